@@ -13,9 +13,18 @@ const blockBytes = 64
 
 /** SHA-256 (FIPS 180-4) for platforms without a native one. */
 export function sha256(bytes: Uint8Array): Digest {
-  let text = ''
-  for (const word of sha256Words(bytes)) text += (word >>> 0).toString(16).padStart(8, '0')
-  return text
+  return digestFrom(sha256Words(bytes))
+}
+
+const digits = Array.from({ length: 64 }, () => 0)
+
+/** The digest that these eight words spell. It is made in one piece: a concatenated text is slow to read and compare. */
+export function digestFrom(words: Int32Array): Digest {
+  for (let at = 0; at < digits.length; at++) {
+    const digit = ((words[at >> 3] ?? 0) >>> (28 - 4 * (at & 7))) & 15
+    digits[at] = digit + (digit < 10 ? 0x30 : 0x57)
+  }
+  return String.fromCharCode(...digits)
 }
 
 /** The same as eight words of 32 bits. */

@@ -1,4 +1,4 @@
-import { crc32, type Digests } from '../core/index.ts'
+import { crc32, digestFrom, type Digests } from '../core/index.ts'
 
 /**
  * Digests for a world without attackers on hash functions: two short hashes in place of SHA-256, which would take most of
@@ -6,13 +6,13 @@ import { crc32, type Digests } from '../core/index.ts'
  */
 export const virtualDigests: Digests = {
   digest(bytes) {
-    return `${hexadecimal(crc32(bytes))}${hexadecimal(fnv1a(bytes))}`.padEnd(64, '0')
+    words[0] = crc32(bytes)
+    words[1] = fnv1a(bytes)
+    return digestFrom(words)
   },
 }
 
-function hexadecimal(number: number): string {
-  return number.toString(16).padStart(8, '0')
-}
+const words = new Int32Array(8)
 
 /** Fowler, Noll and Vo. Not linear like a CRC, so that both together tell as much apart as 64 bits can. */
 function fnv1a(bytes: Uint8Array): number {

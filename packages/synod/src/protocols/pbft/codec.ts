@@ -1,4 +1,5 @@
 import {
+  digestFrom,
   Malformed,
   readMembership,
   writeMembership,
@@ -11,7 +12,7 @@ import {
   type Urgency,
   type Writer,
 } from '../../core/index.ts'
-import { digitsOf, numberIn } from './hexadecimal.ts'
+import { numberIn } from './hexadecimal.ts'
 import { bundleMax } from './messages.ts'
 import type {
   Checkpoint,
@@ -505,10 +506,11 @@ function writeDigest(digest: Digest, out: Writer): void {
   for (let at = 0; at < 64; at += 8) out.u32(numberIn(digest, at, at + 8))
 }
 
+const digestWords = new Int32Array(8)
+
 function readDigest(input: Reader): Digest {
-  let digest = ''
-  for (let i = 0; i < 8; i++) digest += digitsOf(input.u32())
-  return digest
+  for (let i = 0; i < digestWords.length; i++) digestWords[i] = input.u32()
+  return digestFrom(digestWords)
 }
 
 function writeList<T>(items: readonly T[], out: Writer, write: (item: T, out: Writer) => void): void {
