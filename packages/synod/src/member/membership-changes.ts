@@ -80,6 +80,8 @@ interface Pending {
   readonly answer: ChangeAnswer
   readonly deadline: Milliseconds
   state: State
+  /** A change that waits to be published is tried in every turn, and validated once for each membership. */
+  validated?: { readonly against: Membership; readonly sound: readonly MembershipChange[] | ChangeRefusal }
 }
 
 type AppendOutcome = { readonly index: Index } | ChangeRefusal
@@ -144,8 +146,10 @@ export class MembershipChanges {
   }
 
   private publish(pending: Pending, distrust: Distrust): void {
-    const { self } = this.dependencies
-    const sound = this.validate(self, pending.changes)
+    const { self, status } = this.dependencies
+    if (pending.validated?.against !== status.membership)
+      pending.validated = { against: status.membership, sound: this.validate(self, pending.changes) }
+    const { sound } = pending.validated
     if ('code' in sound) return this.handleOutcome(pending, sound, 0)
     const [change] = sound
     if (change?.type !== 'update' || change.id !== self || sound.length > 1) {
