@@ -164,8 +164,18 @@ export class Snapshots {
     const now = this.dependencies.now()
     if (this.busy || now < this.pausedUntil) return false
     if (this.wantsWhole) return true
-    const bytesMax = this.saved.base(now) === undefined ? this.limits.bytes : incrementShare * this.limits.bytes
-    return entries >= share * this.limits.entries || (bytes >= share * bytesMax && entries > 0)
+    return entries >= share * this.limits.entries || (bytes >= share * this.bytesMax(now) && entries > 0)
+  }
+
+  /**
+   * The log stays in memory until a snapshot covers it, and a restart applies it again. So a whole snapshot of a small
+   * state comes as early as an increment.
+   */
+  private bytesMax(now: Milliseconds): number {
+    const least = incrementShare * this.limits.bytes
+    if (this.saved.base(now) !== undefined) return least
+    const wholeBytes = this.saved.increments?.wholeBytes ?? Infinity
+    return Math.min(this.limits.bytes, Math.max(least, wholeBytes / 2))
   }
 
   take(snapshot: SnapshotId): void {

@@ -27,9 +27,8 @@ class Bench {
   machine = new ReplicatedStore(crc32)
   snapshots = this.start()
 
-  private start(): Snapshots {
+  start(limits = { ...defaultMemberOptions.snapshots, entries: 1 }): Snapshots {
     const { machine, schedule } = this
-    const limits = { ...defaultMemberOptions.snapshots, entries: 1 }
     const snapshots: Snapshots = new Snapshots(this.disk, crc32, limits, {
       log: { debug: silent, info: silent, warn: silent, error: silent },
       now: () => schedule.now,
@@ -197,4 +196,15 @@ test('without space for a whole snapshot, increments go on', () => {
   faults.capacity = undefined
   bench.run(600_000)
   expect(bench.take(4)).toEqual(['snapshot-4-1'])
+})
+
+test.for([
+  { state: 10, journal: 1000 },
+  { state: 6000, journal: 3000 },
+  { state: 100_000, journal: 4000 },
+])('the first snapshot of $state bytes is due after about $journal bytes of journal', ({ state, journal }) => {
+  const bench = new Bench()
+  const snapshots = bench.start({ ...defaultMemberOptions.snapshots, bytes: 4000 })
+  bench.put('key', 'v'.repeat(state))
+  expect([snapshots.due(1, journal - 100, 1), snapshots.due(1, journal + 100, 1)]).toEqual([false, true])
 })
