@@ -61,7 +61,7 @@ test('a renewal that this member did not know of yet counts', async () => {
   await tickAt(0)
   await tickAt(5900)
   now = 6000
-  etcd.submit({ type: 'leaseRenew', id: 1n, question: 7n }, ignored)
+  etcd.submit({ type: 'leaseRegrant', id: 1n }, ignored)
   await tickAt(6000)
   await tickAt(11_900)
   expect(living()).toBe(1)
@@ -113,28 +113,26 @@ test('a new view gives every lease its full time again', async () => {
   expect(living()).toBe(0)
 })
 
-test('a question that a later view decides ends no lease', async () => {
-  await grant(5)
-  await tickAt(5500)
-  now = 6000
-  lessor.tick()
-  replica.term++
-  await tickAt(6000)
-  expect(living()).toBe(1)
-})
-
-test.each<[string, Operation['type'], Operation]>([
-  ['a renewal right after the question', 'leaseAsk', { type: 'leaseRenew', id: 1n, question: 7n }],
-  ['a new leader that takes over before the end is decided', 'leaseExpire', { type: 'leaseLead', term: 3 }],
-])('%s saves the lease', async (_, trigger, other) => {
+test.each<[string, Operation]>([
+  ['a renewal', { type: 'leaseRegrant', id: 1n }],
+  ['a new leader that takes over', { type: 'leaseLead', term: 3 }],
+])('%s just before the end is decided saves the lease', async (_, other) => {
   await grant(5)
   const submit = etcd.submit.bind(etcd)
   const spy = vi.spyOn(etcd, 'submit').mockImplementation((operation, context) => {
-    if (operation.type === trigger && trigger === 'leaseExpire') submit(other, ignored)
+    if (operation.type === 'leaseExpire') submit(other, ignored)
     submit(operation, context)
-    if (operation.type === trigger && trigger === 'leaseAsk') submit(other, ignored)
   })
   await tickAt(6000)
-  expect(spy.mock.calls.map(([{ type }]) => type)).toContain(trigger)
+  expect(spy.mock.calls.map(([{ type }]) => type)).toContain('leaseExpire')
   expect(living()).toBe(1)
+})
+
+test('a renewal that is decided after the end is answered with a lost lease', async () => {
+  await grant(5)
+  const told: number[] = []
+  etcd.submit({ type: 'leaseRevoke', id: 1n }, ignored)
+  lessor.ask('leaseRenew', 1n, (seconds) => told.push(seconds))
+  await tickAt(500)
+  expect(told).toEqual([-1])
 })

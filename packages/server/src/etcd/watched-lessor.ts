@@ -1,5 +1,5 @@
-import { randomBytes } from 'node:crypto'
-import type { Lease } from 'synod/store'
+import type { Lease, OperationResult } from 'synod/store'
+import { lostLease } from './lease-time.ts'
 import { Lessor } from './lessor.ts'
 import type { MemberContext } from './member-context.ts'
 import { QuorumClock } from './quorum-clock.ts'
@@ -8,13 +8,12 @@ interface Watched {
   readonly lease: Lease
   /** When the leader must have ended it. */
   readonly overdueAt: number
-  /** The question that this member has put into the log, to be sure that it knows all renewals before it. */
-  readonly question: bigint | undefined
 }
 
 /**
  * Lets leases expire where members may lie. The leader keeps the time, as elsewhere. All others watch it: every renewal
- * goes through the log, and a lease that the leader has not ended long after its time is ended by any of them.
+ * grants the lease anew in the log, and a lease that the leader has not ended long after its time is ended by any of them.
+ * An expiration names its grant, so it has no effect after a renewal that its member did not know of.
  */
 export class WatchedLessor extends Lessor {
   private readonly context: MemberContext
@@ -37,15 +36,17 @@ export class WatchedLessor extends Lessor {
     this.clock.tick()
     super.tick()
     this.followView()
-    for (const { id } of this.context.store.leases.values()) if (!this.watched.has(id)) this.watch(id)
+    for (const lease of this.context.store.leases.values()) if (!this.watched.has(lease.id)) this.watch(lease)
     if (this.view === undefined) return
     const now = this.clock.now()
+    // The leader of a later view gives the lease new time: the end must not count then. Against a liar that has claimed
+    // a term for itself, only the highest term counts.
+    const term = this.isUsurped ? Number.MAX_SAFE_INTEGER : this.view
     for (const [id, { lease, overdueAt }] of this.watched) {
       if (overdueAt > now) continue
-      const question = BigInt.asIntN(64, randomBytes(8).readBigUInt64BE())
-      // Asked again if it is lost.
-      this.watched.set(id, { lease, overdueAt: now + this.patienceMs, question })
-      this.context.submit({ type: 'leaseAsk', id, question }, ignored)
+      // Proposed again if it is lost.
+      this.watched.set(id, { lease, overdueAt: now + this.patienceMs })
+      this.context.submit({ type: 'leaseExpire', id, grantedAt: lease.grantedAt, term }, ignored)
     }
   }
 
@@ -58,7 +59,7 @@ export class WatchedLessor extends Lessor {
     const view = leader === undefined ? undefined : term
     if (view === this.view) return
     this.view = view
-    for (const lease of this.context.store.leases.values()) this.watch(lease.id, lease)
+    for (const lease of this.context.store.leases.values()) this.watch(lease)
   }
 
   /** The others must see each renewal. */
@@ -68,7 +69,7 @@ export class WatchedLessor extends Lessor {
 
   override granted(lease: Lease): void {
     super.granted(lease)
-    this.watch(lease.id, lease)
+    this.watch(lease)
   }
 
   override ended(lease: Lease): void {
@@ -81,11 +82,15 @@ export class WatchedLessor extends Lessor {
     this.watched.clear()
   }
 
-  override renewalAsked(id: bigint, question: bigint): void {
-    super.renewalAsked(id, question)
-    this.watch(id)
-    const lease = this.context.store.leases.get(id)
-    if (lease !== undefined && this.isUsurped) this.told(question, lease.ttlSeconds)
+  /** A renewal needs no answer of the leader: it holds once it is applied. */
+  override ask(type: 'leaseAsk' | 'leaseRenew', id: bigint, told: (seconds: number) => void): () => void {
+    if (type === 'leaseAsk') return super.ask(type, id, told)
+    let isAwaited = true
+    const applied = (result: OperationResult): void => {
+      if (isAwaited) told(result.type === 'leaseGrant' ? result.ttlSeconds : lostLease)
+    }
+    this.context.submit({ type: 'leaseRegrant', id }, { ...ignored, applied })
+    return () => void (isAwaited = false)
   }
 
   /** A liar has claimed the leases for a term that does not exist. No leader answers then, and none is needed. */
@@ -93,31 +98,16 @@ export class WatchedLessor extends Lessor {
     return this.context.store.leases.term > this.context.replica.status.term
   }
 
-  /** No renewal came before the own question, so the lease is over, whatever the leader says. */
   override asked(id: bigint, question: bigint): void {
     super.asked(id, question)
-    this.followView()
-    const overdue = this.watched.get(id)
-    if (overdue !== undefined && this.isUsurped) {
-      const left = overdue.overdueAt - this.patienceMs - this.clock.now()
-      this.told(question, Math.max(0, Math.floor(left / 1000)))
-    }
-    if (overdue?.question !== question) return
-    const { grantedAt } = overdue.lease
-    // The leader of a later view may renew the lease before this end is decided: the end must not count then. Against
-    // a liar that has claimed a term for itself, only the highest term counts.
-    const term = this.isUsurped ? Number.MAX_SAFE_INTEGER : this.context.replica.status.term
-    setImmediate(() => {
-      // A renewal may have followed the question at once.
-      if (this.watched.get(id) !== overdue) return
-      this.context.submit({ type: 'leaseExpire', id, grantedAt, term }, ignored)
-    })
+    const watched = this.watched.get(id)
+    if (watched === undefined || !this.isUsurped) return
+    const left = watched.overdueAt - this.patienceMs - this.clock.now()
+    this.told(question, Math.max(0, Math.floor(left / 1000)))
   }
 
-  private watch(id: bigint, lease: Lease | undefined = this.context.store.leases.get(id)): void {
-    if (lease === undefined) return
-    const overdueAt = this.clock.now() + lease.ttlSeconds * 1000 + this.patienceMs
-    this.watched.set(id, { lease, overdueAt, question: undefined })
+  private watch(lease: Lease): void {
+    this.watched.set(lease.id, { lease, overdueAt: this.clock.now() + lease.ttlSeconds * 1000 + this.patienceMs })
   }
 }
 

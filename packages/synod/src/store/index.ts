@@ -38,6 +38,7 @@ export type {
   AlarmOperation,
   CompactOperation,
   LeaseAskOperation,
+  LeaseRegrantOperation,
   LeaseRenewOperation,
   LeaseExpireOperation,
   LeaseGrantOperation,

@@ -119,6 +119,25 @@ test('a lease is granted once, ends once, and its id may be granted again', () =
   expect(heard.filter((what) => what.startsWith('ended'))).toHaveLength(2)
 })
 
+test('a lease that is granted anew keeps its keys, and outlasts an expiration that was proposed before', () => {
+  const store = new Store()
+  grant(store, 7n)
+  grant(store, 8n)
+  put(store, 'k', 7n)
+  const expire = (from: Store): OperationResult =>
+    from.apply({ type: 'leaseExpire', id: 7n, grantedAt: from.leases.get(7n)?.grantedAt ?? 0, term: 0 })
+  const reader = store.leases.read()
+  expect(store.apply({ type: 'leaseRegrant', id: 7n })).toMatchObject({ id: 7n, ttlSeconds: 60 })
+  expect([reader.next()?.grantedAt, reader.next()?.grantedAt, reader.next()]).toEqual([1, 2, undefined])
+  for (const one of [restart(store), store]) {
+    expect(one.apply({ type: 'leaseExpire', id: 7n, grantedAt: 1, term: 0 })).toMatchObject({ expired: false })
+    expect(keysOf(one)).toEqual(['k'])
+    expect(expire(one)).toMatchObject({ expired: true })
+    expect(keysOf(one)).toEqual([])
+    expect(one.apply({ type: 'leaseRegrant', id: 7n })).toBe(errors.leaseNotFound)
+  }
+})
+
 test('many leases come and go without leaving a trace', () => {
   const store = new Store()
   const reader = store.leases.read()

@@ -81,6 +81,14 @@ export class Leases {
     return this.restore(id, ttlSeconds, ++this.clock)
   }
 
+  /** Replaces a lease by a new grant with the same id, time and keys. */
+  regrant(id: bigint): Lease | StoreError {
+    const lease = this.active.get(id)
+    if (lease === undefined) return errors.leaseNotFound
+    this.remove(lease)
+    return this.restore(id, lease.ttlSeconds, ++this.clock, lease.attached)
+  }
+
   /** Adds a lease from a snapshot; they come in the order of their grants. */
   restore(id: bigint, ttlSeconds: number, grantedAt: number, attached?: Set<KeyId>): Lease {
     assert(!this.active.has(id), 'an id names one living lease')
@@ -101,6 +109,10 @@ export class Leases {
   /** Ends a lease, which has no more keys. */
   end(lease: Lease): void {
     assert(this.active.get(lease.id) === lease && lease.attached.size === 0, 'a lease ends once, after its keys')
+    this.remove(lease)
+  }
+
+  private remove(lease: Lease): void {
     this.active.delete(lease.id)
     lease.endedAt = ++this.clock
     if (this.granted.length > 2 * this.active.size + 64) {

@@ -115,6 +115,15 @@ export interface LeaseRenewOperation {
   readonly question: bigint
 }
 
+/**
+ * Renews a lease in the log itself, where members may lie and each of them may end it. The lease counts as granted
+ * anew, so an expiration that was proposed before has no effect.
+ */
+export interface LeaseRegrantOperation {
+  readonly type: 'leaseRegrant'
+  readonly id: bigint
+}
+
 /** The leader's answer: the seconds that are left, counted from the question. It changes nothing. */
 export interface LeaseTellOperation {
   readonly type: 'leaseTell'
@@ -145,6 +154,7 @@ export type Operation =
   | LeaseLeadOperation
   | LeaseAskOperation
   | LeaseRenewOperation
+  | LeaseRegrantOperation
   | LeaseTellOperation
   | AlarmOperation
   | UsersOperation

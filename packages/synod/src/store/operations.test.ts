@@ -114,6 +114,7 @@ const anOperation: fc.Arbitrary<Operation> = fc.oneof(
   fc.record({ type: fc.constant('leaseExpire' as const), id: anId, grantedAt: aCount, term: aCount }),
   fc.record({ type: fc.constant('leaseLead' as const), term: aCount }),
   fc.record({ type: fc.constant('leaseAsk' as const), id: anId, question: anId }),
+  fc.record({ type: fc.constant('leaseRegrant' as const), id: anId }),
   fc.record({ type: fc.constant('leaseRenew' as const), id: anId, question: anId }),
   fc.record({ type: fc.constant('leaseTell' as const), question: anId, seconds: aCount }),
   fc.record({
@@ -156,7 +157,7 @@ test('another format and an unknown kind are refused by number', () => {
   expect(() => decoded(Uint8Array.of(((operationFormat + 1) << 4) | 1))).toThrow(
     'format 2, this version reads format 1',
   )
-  expect(() => decoded(Uint8Array.of((operationFormat << 4) | 15))).toThrow('unknown kind 15')
+  expect(() => decoded(Uint8Array.of((operationFormat << 4) | 15, 255))).toThrow('unknown kind 15.255')
 })
 
 test('what no client may send is not decoded either', () => {

@@ -43,6 +43,13 @@ const kinds = {
   leaseRenew: 13,
   /** Written only once every member can read it. The next byte says more: see `users-operations.ts`. */
   users: 14,
+  /** The next byte is one of `furtherKinds`. */
+  further: 15,
+} as const
+
+const furtherKinds = {
+  /** Written only under PBFT, whose members can all read it. */
+  leaseRegrant: 0,
 } as const
 
 const flags = { prevKv: 1, ignoreValue: 2, ignoreLease: 4, lease: 8 } as const
@@ -192,6 +199,10 @@ export function encodeOperation(out: Writer, operation: Operation): void {
       head(out, kinds.leaseRenew)
       writeId(out, operation.id)
       return writeId(out, operation.question)
+    case 'leaseRegrant':
+      head(out, kinds.further)
+      out.u8(furtherKinds.leaseRegrant)
+      return writeId(out, operation.id)
     case 'leaseTell':
       head(out, kinds.leaseTell)
       writeId(out, operation.question)
@@ -267,11 +278,19 @@ function decodeKind(input: Reader, depth: number, isAsked = false): Operation | 
     case kinds.users:
       if (depth > 0) throw new Malformed('users inside another operation')
       return readUsersOperation(input, isAsked ? undefined : decodeAsked)
+    case kinds.further:
+      return decodeFurther(input)
     case kinds.nothing:
       return { type: 'nothing' }
     default:
       throw new Malformed(`an operation of the unknown kind ${first & 0xf}`)
   }
+}
+
+function decodeFurther(input: Reader): Operation {
+  const kind = input.u8()
+  if (kind !== furtherKinds.leaseRegrant) throw new Malformed(`an operation of the unknown kind 15.${kind}`)
+  return { type: 'leaseRegrant', id: readId(input) }
 }
 
 function decodeAlarm(input: Reader): AlarmOperation {
@@ -391,6 +410,7 @@ function decodeBranch(input: Reader, depth: number): RequestOp[] {
       case 'leaseLead':
       case 'leaseAsk':
       case 'leaseRenew':
+      case 'leaseRegrant':
       case 'leaseTell':
       case 'alarm':
       case 'users':

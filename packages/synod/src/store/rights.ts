@@ -44,6 +44,7 @@ export function refuseOperation(store: Guarded, operation: Operation): StoreErro
     case 'leaseLead':
     case 'leaseAsk':
     case 'leaseRenew':
+    case 'leaseRegrant':
     case 'leaseTell':
     case 'nothing':
       return undefined

@@ -145,6 +145,7 @@ class Model {
       case 'leaseLead':
       case 'leaseAsk':
       case 'leaseRenew':
+      case 'leaseRegrant':
       case 'leaseTell':
       case 'alarm':
       case 'users':

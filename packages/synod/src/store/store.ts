@@ -15,7 +15,7 @@ import type { Lease } from './leases.ts'
 import { keysBetween, keysInOrder } from './long-deletion.ts'
 import type { Doomed } from './long-deletion.ts'
 import type { CallerOperation, UsersChange } from './operation-types.ts'
-import type { AlarmOperation, LeaseExpireOperation, LeaseGrantOperation, Operation } from './operation-types.ts'
+import type { AlarmOperation, LeaseExpireOperation, Operation } from './operation-types.ts'
 import { checkRevision, evaluateRange, keysFor } from './range.ts'
 import type {
   DeleteRangeRequest,
@@ -58,6 +58,7 @@ export interface StoreObserver {
   readonly ignoresChanges?: boolean
   /** Called instead of `changed` for a revision with so many changes that their list would take long to make. */
   changedMuch?(revision: number, changes: () => readonly KeyValue[]): void
+  /** A lease was granted, or granted anew. */
   granted?(lease: Lease): void
   /** A lease was revoked or has expired. */
   ended?(lease: Lease): void
@@ -228,7 +229,9 @@ export class Store {
       case 'compact':
         return this.compact(operation.revision)
       case 'leaseGrant':
-        return this.grant(operation)
+        return this.granted(this.leases.grant(operation.id, operation.ttlSeconds))
+      case 'leaseRegrant':
+        return this.granted(this.leases.regrant(operation.id))
       case 'leaseRevoke': {
         const lease = this.leases.get(operation.id)
         if (lease === undefined) return errors.leaseNotFound
@@ -281,6 +284,7 @@ export class Store {
       case 'leaseLead':
       case 'leaseAsk':
       case 'leaseRenew':
+      case 'leaseRegrant':
       case 'leaseTell':
       case 'alarm':
       case 'users':
@@ -494,11 +498,10 @@ export class Store {
 
   // Leases
 
-  private grant({ id, ttlSeconds }: LeaseGrantOperation): OperationResult {
-    const lease = this.leases.grant(id, ttlSeconds)
+  private granted(lease: Lease | StoreError): OperationResult {
     if ('type' in lease) return lease
     this.observer?.granted?.(lease)
-    return { type: 'leaseGrant', revision: this.revision, id, ttlSeconds }
+    return { type: 'leaseGrant', revision: this.revision, id: lease.id, ttlSeconds: lease.ttlSeconds }
   }
 
   private mayExpire(lease: Lease, { grantedAt, term }: LeaseExpireOperation): boolean {
