@@ -34,6 +34,11 @@ export function isVoter({ replicas }: Pick<PbftState, 'replicas'>, id: NodeId): 
   return replicas.includes(id)
 }
 
+/** Whether the node was a member once. It never is one again, so its requests have no effect any more. */
+export function isRemoved(state: PbftState, id: NodeId): boolean {
+  return Object.hasOwn(state.lastExecuted, id) && !isMember(state, id)
+}
+
 /** Whether the node may make requests: voters and learners may. */
 export function isMember({ membership, replicas }: PbftState, id: NodeId): boolean {
   return replicas.includes(id) || membersOf(membership).includes(id)

@@ -12,6 +12,7 @@ import {
   type Signs,
   type TakesSnapshots,
 } from '../../core/index.ts'
+import { isMember } from './configuration.ts'
 import { assertForward, fold } from './durable.ts'
 import { bundleMax, type Durable, type Message, type SingleMessage } from './messages.ts'
 import type { PbftOptions } from './options.ts'
@@ -73,6 +74,7 @@ function followConfiguration({ state, env }: PbftContext, former: Membership): v
   state.former = former
   Object.assign(state, { failedViews: 0, crossed: [], viewChanges: {}, checkpoints: {}, missing: [], claims: {} })
   state.lastOrdered = decided
+  for (const origin of Object.keys(state.waiting)) if (!isMember(state, origin)) delete state.waiting[origin]
   for (const pending of state.reads) pending.answers = {}
   env.reconfigured(state.membership, decided)
 }

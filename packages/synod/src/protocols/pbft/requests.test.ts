@@ -108,3 +108,16 @@ test('a liar that shows its requests to the primary alone delays no other member
   }
   expect(['a', 'b', 'c'].map((id) => decidedOf(world.node(id).state))).toEqual([6, 6, 6])
 })
+
+test.each([
+  { origin: 'x', is: 'was removed', prepares: 4 },
+  { origin: 'constructor', is: 'never was a member', prepares: 0 },
+])('a request of a node that $is gets $prepares prepares of a backup that has to fetch it', ({ origin, prepares }) => {
+  const world = pbftWorld('abcd')
+  world.ask('c', ({ state }) => void (state.lastExecuted['x'] = 0))
+  const request = { ...requestOf(world, origin, 'late'), signature: new Uint8Array(4) }
+  tell(world, 'a', 'c', request)
+  world.ask('c', ({ state }) => expect(state.waiting).toEqual({}))
+  tell(world, 'a', 'c', prePrepareOf(world, 'a', 0, 1, request), request)
+  expect(said(world, 'prepare')).toHaveLength(prepares)
+})

@@ -1,5 +1,5 @@
 import { assert, type Command, type Digest } from '../../core/index.ts'
-import { isMember, isVoter } from './configuration.ts'
+import { isMember, isRemoved, isVoter } from './configuration.ts'
 import type { Content, Request, Sequence } from './messages.ts'
 import { isPrimary, tellOthers, type PbftContext } from './pbft-context.ts'
 import { decidedOf, entryAt, isExecuted, type PbftState } from './state.ts'
@@ -45,18 +45,23 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
 /**
  * Handles a request of any member, sent by it or forwarded. Returns the sequence numbers whose pre-prepare has named it
  * already. Keeps only the newest request of each member, and none that was executed.
+ *
+ * A request may have got its number before its member was removed. No later one is executed until the replica has its
+ * bytes. It needs no signature, since it has no effect, and the member's key may be forgotten.
  */
 export function onRequest(pbft: PbftContext, message: Request): readonly Sequence[] {
   const { state, env, options } = pbft
   const { command } = message
   const { origin, sequence } = command
   const known = state.waiting[origin]
-  const isNewer = !isExecuted(state, message) && (known === undefined || sequence > known.request.command.sequence)
-  if (!isMember(state, origin) || (!isNewer && state.missing.length === 0)) return []
+  const isVoid = isRemoved(state, origin)
+  if (!isVoid && !isMember(state, origin)) return []
+  const isNewer = !isVoid && !isExecuted(state, message) && sequence > (known?.request.command.sequence ?? -1)
+  if (!isNewer && state.missing.length === 0) return []
   const digest = digestOf(env, command, message.content)
   const named = state.missing.filter((missing) => isNamed(state, missing, digest))
   if (!isNewer && named.length === 0) return []
-  if (!env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
+  if (!isVoid && !env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
   if (isNewer) state.waiting[origin] = { request: message, digest, age: 0 }
   for (const missing of named) {
     const slot = state.slots[missing]
