@@ -90,6 +90,12 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     return !membersOf(newestOf(this.replicas.values()).membership).includes(id)
   }
 
+  /** A learner is removed within a configuration, and may be so after the core was chosen. */
+  override settled(core: readonly NodeId[]): boolean {
+    const members = membersOf(newestOf(this.replicas.values()).membership)
+    return super.settled(core.filter((id) => members.includes(id)))
+  }
+
   /** All sound members, if they can decide something with every set of voters that may come into force by itself. */
   override core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const { replicas, next, membership, lastExecuted } = newestOf(this.replicas.values())

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { isThorough } from '../../../../../scripts/thorough.ts'
+import { isThorough, thorough } from '../../../../../scripts/thorough.ts'
 import { drawPlan, simulate } from '../../simulator/index.ts'
 import { pbftSubject, type PbftSettings } from './pbft-subject.ts'
 
@@ -29,4 +29,15 @@ test('a replica that runs twice under one identity is harmless', () => {
   const plan = drawPlan(pbftSubject, 3, { nodes: 4, without: 'all', duration: 1000, load: 20 })
   const settings = { ...(plan.settings as PbftSettings), liars: { a: 'twins' } }
   expect(simulate(pbftSubject, { ...plan, settings }).violation).toBe(undefined)
+})
+
+test('a member may be added before the first members have met', () => {
+  const plan = drawPlan(pbftSubject, 1_331_000_344)
+  const early = { ...plan, duration: 3000, patience: 0 }
+  expect(plan.errands[0]).toMatchObject({ newcomers: [{ id: 'n1' }] })
+  expect(simulate(pbftSubject, early).violation).toBe(undefined)
+})
+
+thorough('no progress is demanded of a learner that is removed after the faults', () => {
+  expect(simulate(pbftSubject, drawPlan(pbftSubject, 1_311_000_189)).violation).toBe(undefined)
 })

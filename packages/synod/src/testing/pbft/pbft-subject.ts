@@ -44,7 +44,12 @@ function testedPbft(plan: Plan, replicas: Map<NodeId, ObservedPbft>): TestedEngi
     },
     observe: (id) => {
       const options = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn, ...pbft }
-      const votersNow = (): readonly NodeId[] => (plan.nodes.includes(id) ? [] : newestOf(replicas.values()).replicas)
+      const votersNow = (): readonly NodeId[] => {
+        if (plan.nodes.includes(id)) return []
+        const { replicas: voters } = newestOf(replicas.values())
+        // The first members may not have met yet.
+        return voters.length === 0 ? plan.nodes : voters
+      }
       const replica = new ObservedPbft(id, options, signatures, liars[id], votersNow)
       if (liars[id] === undefined) replicas.set(id, replica)
       return replica
