@@ -5,7 +5,8 @@ import type { Caller, Store, StoreContext, StoreError } from 'synod/store'
 import { noBytes, writeKeepAlive, ProtoReader, readLeaseId } from '@synod/client/messages'
 import { failCall, leaveOpen, refuse, timedOut } from './failures.ts'
 import type { EtcdContext } from './etcd-context.ts'
-import { askForTime, lostLease } from './lease-time.ts'
+import { askForTime } from './lease-time.ts'
+import { lostLease } from './lessor.ts'
 
 /** How many leases may wait on one stream; beyond it the client has to wait. */
 const waitingMax = 1000

@@ -1,10 +1,8 @@
 import type { EtcdContext } from './etcd-context.ts'
+import { lostLease } from './lessor.ts'
 
 /** When a question that may be lost with its leader is repeated. */
 const askAgainMs = 500
-
-/** The remaining time of a lease that does not exist, in etcd's API. */
-export const lostLease = -1
 
 /**
  * Asks the leader how long a lease still runs (`leaseAsk`), or to renew it (`leaseRenew`). `answered` gets the seconds,

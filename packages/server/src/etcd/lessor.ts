@@ -10,6 +10,9 @@ const tickMs = 500
  */
 const endsPerTick = 500
 
+/** The remaining time of a lease that does not exist, in etcd's API. */
+export const lostLease = -1
+
 interface Countdown {
   readonly id: bigint
   readonly grantedAt: number

@@ -1,6 +1,5 @@
 import type { Lease, OperationResult } from 'synod/store'
-import { lostLease } from './lease-time.ts'
-import { Lessor } from './lessor.ts'
+import { Lessor, lostLease } from './lessor.ts'
 import type { MemberContext } from './member-context.ts'
 import { QuorumClock } from './quorum-clock.ts'
 
