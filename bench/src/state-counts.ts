@@ -1,7 +1,11 @@
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
+import { parentPort, Worker, workerData } from 'node:worker_threads'
 import { publishedSpace, search, type Published, type Space } from 'synod/explorer'
 import { ownModels, publishedCounts } from 'synod/testing'
+import { sideBySide } from '../../scripts/side-by-side.ts'
 
 // All numbers of states in docs/state-counts.md, also of models that take too long for the tests: published numbers,
 // and those of our own protocols. Arguments choose rows, or our own models by name. Models with tens of millions of
@@ -18,6 +22,7 @@ interface Row {
 
 const root = join(import.meta.dirname, '../..')
 const giant = 20_000_000
+const ownThreadFrom = 500_000
 /** The published number comes from a search that takes some different states for the same one; a test covers it. */
 const unsound = 'stateright-2pc-5-symmetry'
 
@@ -47,26 +52,49 @@ function own(): Row[] {
   )
 }
 
-const wanted = process.argv.slice(2)
-const isWanted = ({ id, states }: Row): boolean => {
-  if (wanted.includes(id)) return true
-  return states < giant && (wanted.length === 0 || wanted.includes(id.split(' ')[0] ?? ''))
-}
-const rows = [...published(), ...own()].filter(isWanted)
-let failed = 0
-for (const row of rows) {
+/** Prints how the search of a row has ended, and returns whether its numbers are the expected ones. */
+function check(row: Row): boolean {
   const { space, options } = row.space()
   const began = performance.now()
   const { states, generated, depth, bytes } = search(space, options)
   const { id, levels = depth, transitions = generated } = row
   const seconds = (performance.now() - began) / 1000
   const isRight = states === row.states && depth === levels && generated === transitions
-  if (!isRight) failed++
-  const memory = process.memoryUsage().rss
   console.log(
     `${isRight ? '✓' : '✗'} ${id}: ${states} states (${row.states}), ${generated} transitions, ${depth} levels (${levels}), ` +
-      `${seconds.toFixed(1)} s, ${Math.round(states / seconds)}/s, table ${Math.round(bytes / 1e6)} MB, process ${Math.round(memory / 1e6)} MB`,
+      `${seconds.toFixed(1)} s, ${Math.round(states / seconds)}/s, table ${Math.round(bytes / 1e6)} MB`,
   )
+  return isRight
 }
-console.log(`${rows.length - failed} of ${rows.length} as published`)
-process.exitCode = failed === 0 ? 0 : 1
+
+/** Returns how many of these rows are right. */
+async function checkInThread(rows: readonly Row[]): Promise<number> {
+  const worker = new Worker(new URL(import.meta.url), { workerData: rows.map(({ id }) => id) })
+  let right = 0
+  worker.on('message', (count: number) => (right = count))
+  await once(worker, 'exit')
+  return right
+}
+
+/** A large row has a thread of its own: after other models, V8 runs its search more slowly. */
+async function checkAll(rows: readonly Row[]): Promise<void> {
+  const large = rows.filter(({ states }) => states >= ownThreadFrom).toSorted((a, b) => b.states - a.states)
+  const groups = [rows.filter(({ states }) => states < ownThreadFrom), ...large.map((row) => [row])]
+  let right = 0
+  await sideBySide(groups, availableParallelism(), checkInThread, (_, count) => (right += count))
+  console.log(`${right} of ${rows.length} as published`)
+  process.exitCode = right === rows.length ? 0 : 1
+}
+
+const all = [...published(), ...own()]
+if (parentPort === null) {
+  const wanted = process.argv.slice(2)
+  const isWanted = ({ id, states }: Row): boolean => {
+    if (wanted.includes(id)) return true
+    return states < giant && (wanted.length === 0 || wanted.includes(id.split(' ')[0] ?? ''))
+  }
+  await checkAll(all.filter(isWanted))
+} else {
+  const ids = workerData as readonly string[]
+  parentPort.postMessage(all.filter((row) => ids.includes(row.id) && check(row)).length, [])
+}
