@@ -1,26 +1,22 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import type { InlineConfig } from 'vitest/node'
-import { readMutant } from './scripts/mutant.ts'
 import { WaitingFirst } from './scripts/sequencer.ts'
 
 const source = { conditions: ['@synod/source'] }
 
-/** A bug that is put back into one module as it is loaded; production code has no switch for it. */
-const mutant = process.env['SYNOD_MUTANT'] === undefined ? undefined : readMutant(process.env['SYNOD_MUTANT'])
-const mutation = {
-  name: 'mutant',
-  enforce: 'pre' as const,
-  transform(code: string, id: string) {
-    if (mutant === undefined || id !== resolve(mutant.module)) return undefined
-    return code.replace(mutant.old, () => mutant.new)
-  },
-}
+const isThorough = process.env['THOROUGH'] !== undefined
+const hasMutant = process.env['SYNOD_MUTANT'] !== undefined
 
 /** Data that others published, by its name, and the folder that has it: `npm run reference` sets it. */
 const published = JSON.parse(process.env['SYNOD_PUBLISHED'] ?? '{}') as Readonly<Record<string, string>>
+
+const isReference = Object.keys(published).length > 0
+
+/** They read the playground's scenarios by `import.meta.glob`. */
+const needVite = 'packages/web/src/session/*.test.ts'
 
 /** `NAME.reference.test.ts` compare Synod with published data, where there is any. */
 const reference: InlineConfig = {
@@ -36,18 +32,24 @@ function own(): InlineConfig {
     exclude: [
       '**/node_modules/**',
       '**/*.reference.test.ts',
+      needVite,
       ...(chromium === undefined ? ['**/*.chromium.test.ts'] : []),
-      // They build their pages first.
-      ...(process.env['THOROUGH'] === undefined ? ['**/{play,console}.chromium.test.ts'] : []),
+      ...(isThorough ? [] : slowTests()),
     ],
     globalSetup: 'packages/server/src/testing/bundled-command.ts',
     provide: chromium === undefined ? {} : { chromium },
   }
 }
 
+/** The files and folders that only `npm run test:thorough` runs. */
+function slowTests(): string[] {
+  const paths = readFileSync('scripts/slow-tests.txt', 'utf8').trim().split('\n')
+  return paths.map((path) => (path.endsWith('/') ? `${path}**` : path))
+}
+
 function findChromium(): string | undefined {
   // Each mutant has a process of its own, which a browser would only slow down.
-  if (mutant !== undefined) return undefined
+  if (hasMutant || !isThorough) return undefined
   const folders = (process.env['PATH'] ?? '').split(delimiter)
   const found = ['chromium-headless-shell', 'chromium']
     .flatMap((name) => folders.map((folder) => join(folder, name)))
@@ -58,26 +60,41 @@ function findChromium(): string | undefined {
   return undefined
 }
 
-export default defineConfig({
-  plugins: [mutation],
+/** What holds for all tests. */
+const common: InlineConfig = {
+  pool: 'threads',
+  isolate: false,
+  sequence: { shuffle: { tests: true } },
+  // Only what hangs is ended: a shared machine may be several times slower than another day.
+  testTimeout: 100_000,
+  hookTimeout: 100_000,
+  expect: { poll: { timeout: 30_000, interval: 20 } },
+  // Members and commands are processes of their own, some hundred of them: their modules are compiled once.
+  env: { NODE_COMPILE_CACHE: resolve('node_modules/.cache/node-compile') },
+  execArgv: ['-C', '@synod/source'],
+}
+
+/** Node.js loads the source itself. Under Vite each use of an import goes through a getter, which costs a fifth. */
+const byNode: InlineConfig = {
+  ...common,
+  ...(isReference ? reference : own()),
+  name: 'node',
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  setupFiles: hasMutant ? ['scripts/mutant-setup.ts'] : [],
+}
+
+const byVite = {
   resolve: source,
   ssr: { resolve: { ...source, externalConditions: source.conditions } },
+  test: { ...common, name: 'vite', include: [needVite], fsModuleCache: true },
+}
+
+export default defineConfig({
   test: {
-    // A transformed module of a run before must not stand in for a mutant, nor a mutant for the module.
-    fsModuleCache: mutant === undefined,
-    pool: 'threads',
+    ...(isThorough && !hasMutant && !isReference ? { projects: [{ test: byNode }, byVite] } : byNode),
     // One more than cores: much of the time of the longest files is spent waiting for processes that they started.
     maxWorkers: availableParallelism() + 1,
     reporters: ['default', './scripts/summary-reporter.ts'],
-    ...(Object.keys(published).length > 0 ? reference : own()),
-    isolate: false,
     sequence: { shuffle: { files: true, tests: true }, sequencer: WaitingFirst },
-    // Only what hangs is ended: a shared machine may be several times slower than another day.
-    testTimeout: 100_000,
-    hookTimeout: 100_000,
-    expect: { poll: { timeout: 30_000, interval: 20 } },
-    // Members and commands are processes of their own, some hundred of them: their modules are compiled once.
-    env: { NODE_COMPILE_CACHE: resolve('node_modules/.cache/node-compile') },
-    execArgv: ['-C', '@synod/source'],
   },
 })

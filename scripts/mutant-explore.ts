@@ -1,10 +1,8 @@
 import { spawnSync } from 'node:child_process'
-import { registerHooks } from 'node:module'
-import { resolve } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { readExploredMutants, rowOf, writeExploredMutants, type Caught } from './explored-mutants.ts'
-import { readMutant, type Mutant } from './mutant.ts'
+import { mutate, readMutant } from './mutant.ts'
 
 const usage = `Lets the explorer look for those mutants that are about a bare protocol.
 
@@ -91,18 +89,4 @@ async function one(name: string, withoutBug: string | undefined): Promise<Explor
   const { states, findings } = search(space, { maxStates: Number(withoutBug ?? maxStates) })
   const found = findings.find(({ kind }) => kind === 'always')
   return found === undefined ? { states } : { property: found.property, events: found.path.length, states }
-}
-
-/** Puts the bug into its module when the module is loaded. */
-function mutate(mutant: Mutant): void {
-  const mutated = pathToFileURL(resolve(mutant.module)).href
-  registerHooks({
-    load(url, context, nextLoad) {
-      const loaded = nextLoad(url, context)
-      if (url !== mutated) return loaded
-      const { source } = loaded
-      const text = typeof source === 'string' ? source : new TextDecoder().decode(source ?? undefined)
-      return { ...loaded, source: text.replace(mutant.old, () => mutant.new) }
-    },
-  })
 }

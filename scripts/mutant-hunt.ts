@@ -1,8 +1,5 @@
-import { registerHooks } from 'node:module'
-import { resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import type { Hunted } from './mutant-hunts.ts'
-import { readMutant } from './mutant.ts'
+import { mutate, readMutant } from './mutant.ts'
 
 /**
  * Searches for one mutant with the simulator, in this process: `node -C @synod/source scripts/mutant-hunt.ts FILE SEEDS
@@ -13,23 +10,12 @@ const [file = '', seeds = '300', seconds = '60'] = process.argv.slice(2)
 const shrinkMs = 57_000
 
 const mutant = readMutant(file)
-const mutated = pathToFileURL(resolve(mutant.module)).href
-let applied = false
-registerHooks({
-  load(url, context, nextLoad) {
-    const loaded = nextLoad(url, context)
-    if (url !== mutated) return loaded
-    applied = true
-    const { source } = loaded
-    const text = typeof source === 'string' ? source : new TextDecoder().decode(source ?? undefined)
-    return { ...loaded, source: text.replace(mutant.old, () => mutant.new) }
-  },
-})
+const isApplied = mutate(mutant)
 
 // after the hook is installed: modules that are loaded before keep their text
 const { drawPlan, shrink, simulate, sizeOf } = await import('synod/simulator')
 const { raftSubject } = await import('synod/testing')
-report(applied ? hunt() : { seeds: null, why: 'no simulated run loads its module' })
+report(isApplied() ? hunt() : { seeds: null, why: 'no simulated run loads its module' })
 
 function hunt(): Hunted {
   const deadline = performance.now() + 1000 * Number(seconds)

@@ -4,7 +4,7 @@ import type { Report } from './mutant-trials.ts'
 
 /**
  * The process of one mutant, started by mutant-trials.ts. Runs one test file with the mutant that SYNOD_MUTANT names
- * (vitest.config.ts applies it), in the order of the file, and reports the first test that fails. Only a failing test
+ * (mutant-setup.ts applies it), in the order of the file, and reports the first test that fails. Only a failing test
  * catches a mutant: a module that cannot be loaded shows nothing.
  */
 function report(found: Report): void {
@@ -19,13 +19,16 @@ const reporter: Reporter = {
     const errors = [...modules.flatMap((module) => module.errors()), ...unhandled]
     if (errors.length > 0) report({ why: `no test failed, but: ${errors.map(({ message }) => message).join('; ')}` })
     else if (modules.length === 0) report({ why: 'its test is none that vitest runs' })
+    else if (modules.every((module) => module.state() === 'skipped')) report({ why: `its test has no case "${name}"` })
     else report({ why: 'its test passes with it' })
   },
 }
 
 // the parent process may have exited
 process.once('disconnect', () => process.exit())
-await startVitest(process.argv.slice(2), {
+const [file = '', name = ''] = process.argv.slice(2)
+await startVitest([file], {
+  testNamePattern: name.replaceAll(/[^\w ]/g, '\\$&'),
   watch: false,
   bail: 1,
   reporters: [reporter],

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process'
+import { resolve as resolvePath } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Mutant } from './mutant.ts'
 import { sideBySide } from './side-by-side.ts'
@@ -35,14 +36,17 @@ export async function tryAll(
   await sideBySide(mutants, limits.jobs, async (mutant) => tryOne(mutant, limits), onResult)
 }
 
+/** Its keys cover the text of a module, so a mutant never stands in for the original. */
+const compileCache = resolvePath('node_modules/.cache/node-compile')
+
 /** The first report ends the trial: the rest of the process does not matter, and it may hang. */
 async function tryOne(mutant: Mutant, limits: TrialLimits): Promise<Verdict> {
   const began = performance.now()
   const trial = fileURLToPath(limits.trial ?? new URL('mutant-trial.ts', import.meta.url))
   // the kernel counts the time, because a process that hangs could not
   const limited = `ulimit -c 0; ulimit -S -t ${limits.processorSeconds}; exec "$0" "$@"`
-  const child = spawn('sh', ['-c', limited, process.execPath, trial, mutant.test], {
-    env: { ...process.env, SYNOD_MUTANT: mutant.file, THOROUGH: '1' },
+  const child = spawn('sh', ['-c', limited, process.execPath, trial, mutant.test, mutant.case ?? ''], {
+    env: { ...process.env, SYNOD_MUTANT: mutant.file, THOROUGH: '1', NODE_COMPILE_CACHE: compileCache },
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   })
   let complaints = ''

@@ -67,7 +67,9 @@ async function run(mutants: readonly Mutant[], jobs: number): Promise<number> {
     if (verdict.by === undefined) survivors.push([mutant, verdict])
   })
   for (const [{ name, file, claim, test }, { why }] of survivors) {
-    console.log(`\nSURVIVED ${name}: ${claim}\n  ${why}\n  again: SYNOD_MUTANT=${file} npx vitest run ${test}`)
+    console.log(
+      `\nSURVIVED ${name}: ${claim}\n  ${why}\n  again: THOROUGH=1 SYNOD_MUTANT=${file} npx vitest run ${test}`,
+    )
   }
   const caught = mutants.length - survivors.length
   // .ci/run adds up the first of these two lines
