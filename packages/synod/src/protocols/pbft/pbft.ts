@@ -206,7 +206,7 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
       case 'checkpoint':
         return onCheckpoint(this, message, from)
       case 'viewChange':
-        return onViewChange(this, message)
+        return onViewChange(this, message, from)
       case 'newView':
         return onNewView(this, message)
       case 'status':

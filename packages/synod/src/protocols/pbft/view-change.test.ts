@@ -139,3 +139,10 @@ test('a replica that is behind f + 1 others does not blame the primary', () => {
   world.fire('d', 'status')
   expect(world.timers('d')).toEqual(['status', 'viewChange'])
 })
+
+test('a liar cannot ask for a view in the name of the receiver', () => {
+  const world = pbftWorld('abcd')
+  const own = emptyViewChange(world, 'd', 1000)
+  tell(world, 'd', 'b', { ...own, signer: 'b' }, own)
+  expect(world.node('b').state.view).toBe(0)
+})

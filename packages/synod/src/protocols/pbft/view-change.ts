@@ -1,3 +1,4 @@
+import type { NodeId } from '../../core/index.ts'
 import { isViewChange } from './certificates.ts'
 import type { PreparedCertificate, View, ViewChange } from './messages.ts'
 import { forgetPace } from './pace.ts'
@@ -43,12 +44,13 @@ export function leaveView({ state, env }: PbftContext): void {
 }
 
 /** Keeps only the newest one of each replica, so that a liar cannot fill the memory with views that never start. */
-export function onViewChange(pbft: PbftContext, message: ViewChange): void {
+export function onViewChange(pbft: PbftContext, message: ViewChange, from: NodeId): void {
   const { state } = pbft
   const { view, signer } = message
   const hasBegun = view === state.view && state.changing === undefined
   if (view < state.view || hasBegun || (state.viewChanges[signer]?.view ?? 0) >= view) return
-  if (signer !== pbft.env.self && !isViewChange(pbft, message)) return
+  // Only the link tells that a message is the replica's own: a liar can name any signer.
+  if (from !== pbft.env.self && !isViewChange(pbft, message)) return
   state.viewChanges[signer] = message
   joinOthers(pbft)
   awaitNewView(pbft)

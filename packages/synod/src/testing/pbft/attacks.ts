@@ -38,7 +38,7 @@ export const attacks = [
   'replay',
   /** It leaves out what it has prepared, and every stable checkpoint, from view changes. */
   'stale',
-  /** It uses views and sequence numbers far ahead. */
+  /** It uses views and sequence numbers far ahead, also in the name of the receiver. */
   'huge',
   /** It votes for checkpoints of invented states, and forwards modified requests. */
   'wrong-state',
@@ -77,7 +77,7 @@ export function distorted(liar: Liar, attack: Attack, to: NodeId, message: Singl
     case 'stale':
       return [forgetful(liar, message)]
     case 'huge':
-      return liar.env.choose(2) === 0 ? [message] : [enlarged(liar, message)]
+      return liar.env.choose(2) === 0 ? [message] : alsoAs(to, enlarged(liar, message))
     case 'wrong-state':
       return [corrupted(liar, message)]
     case 'twins':
@@ -131,6 +131,11 @@ function forgetfulNewView(liar: Liar, { view, viewChanges: asked }: NewView): Ne
   )
   const signature = env.sign(newViewStatement(options.instance, { view, viewChanges }))
   return { type: 'newView', view, viewChanges, prePrepares, signature }
+}
+
+/** A view-change is the one message that names its signer. */
+function alsoAs(signer: NodeId, message: Message): readonly Message[] {
+  return message.type === 'viewChange' ? [{ ...message, signer }, message] : [message]
 }
 
 function enlarged(liar: Liar, message: SingleMessage): Message {
