@@ -12,16 +12,22 @@ import {
 } from '../../testing/pbft/pbft-world.ts'
 import { Audit, type Contradiction } from './audit.ts'
 import { firstViewOf } from './configuration.ts'
+import type { Durable } from './messages.ts'
 import { primaryOf } from './quorums.ts'
 import { newViewStatement, signedPhase } from './statements.ts'
 
 // Goal: the journals of honest replicas that have decided differently name f + 1 liars at least, and no honest replica.
 // Method: four replicas of which two lie, in the two ways in which they can undo a decision.
 
-function auditOf(world: PbftWorld, honest: readonly string[]): readonly Contradiction[] {
+function auditOf(
+  world: PbftWorld,
+  honest: readonly string[],
+  forged: readonly Durable[] = [],
+): readonly Contradiction[] {
   const { env, options } = keyOf(world, '')
   const audit = new Audit({ env, options, groups: new Map([[0, { replicas: world.ids }]]) })
   for (const id of honest) for (const record of world.disk(id)) audit.add(record)
+  for (const record of forged) audit.add(record)
   return audit.contradictions
 }
 
@@ -77,7 +83,10 @@ test('a view change that hides what its signer had committed', () => {
   decide(world, 'd', second, 'a')
   expect(world.decided).toHaveLength(2)
   for (const id of ['c', 'd']) world.fire(id, 'status')
-  expect(auditOf(world, ['c', 'd'])).toMatchObject([
+  // The journal of a has its view-change with another claim.
+  const own = emptyViewChange(world, 'a', 1)
+  const viewChange = { ...own, stable: { ...own.stable, sequence: 32 } }
+  expect(auditOf(world, ['c', 'd'], [{ type: 'viewChange', viewChange }])).toMatchObject([
     { signer: 'a', second: expect.stringMatching(/says that it has prepared no such request/) },
     { signer: 'b' },
   ])

@@ -11,7 +11,14 @@ import type {
   ViewChange,
 } from './messages.ts'
 import { primaryOf, type Group } from './quorums.ts'
-import { checkpointStatement, isPhaseSignedBy, isViewChangeSigned, type Phase, type Verifying } from './statements.ts'
+import {
+  checkpointStatement,
+  isPhaseSignedBy,
+  isViewChangeSigned,
+  viewChangeStatement,
+  type Phase,
+  type Verifying,
+} from './statements.ts'
 
 // Not in the paper. After more than f replicas have lied, honest ones may have decided differently. The certificates in
 // their journals then prove which replicas have contradicted themselves: at least f + 1 of them. An honest replica never
@@ -157,7 +164,10 @@ export class Audit {
   }
 
   private addViewChange(viewChange: ViewChange): void {
-    this.viewChanges.set(`${viewChange.signer} ${viewChange.view} ${viewChange.signature.join()}`, viewChange)
+    const { env, options } = this.auditor
+    // A liar's own journal may have other claims under the same signature.
+    const claims = env.digest(viewChangeStatement(options.instance, viewChange))
+    this.viewChanges.set(`${viewChange.signer} ${claims} ${viewChange.signature.join()}`, viewChange)
     this.addStable(viewChange.stable)
     for (const certificate of viewChange.prepared) this.addPrepared(certificate)
   }
