@@ -34,7 +34,9 @@ export class VirtualSignatures {
 }
 
 function bytesOf(checksum: number): Signature {
-  return Uint8Array.of(checksum >>> 24, checksum >>> 16, checksum >>> 8, checksum)
+  const bytes = new Uint8Array(4)
+  for (let i = 0; i < 4; i++) bytes[i] = checksum >>> (24 - 8 * i)
+  return bytes
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { crc32, Malformed, Reader, Writer } from '../../core/index.ts'
 import { pbftCodec } from './codec.ts'
 import { bundleMax, type Durable, type Message, type SingleMessage } from './messages.ts'
+import { executedOf, initialState } from './state.ts'
 
 // Goal: what is written is read again, and bytes that are nothing of ours, or that were changed on their way, are `Malformed`.
 const signature = fc.uint8Array({ maxLength: 64 })
@@ -62,7 +63,10 @@ const single: fc.Arbitrary<SingleMessage> = fc.oneof(
 )
 const message: fc.Arbitrary<Message> = fc.oneof(
   single,
-  fc.record({ type: fc.constant('bundle' as const), messages: fc.array(single, few) }),
+  fc.record({
+    type: fc.constant('bundle' as const),
+    messages: fc.array(single, few),
+  }),
 )
 const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({
@@ -123,6 +127,23 @@ test('a bundle is short, and contains no other one', () => {
     { type: 'bundle', messages: Array.from({ length: bundleMax + 1 }, () => fetch) } as const,
   ])
     expect(() => pbftCodec.readMessage(new Reader(...messageBytes(bundle), crc32))).toThrow(Malformed)
+})
+
+test('an offer inside a bundle is malformed: it would be installed without its file', () => {
+  const state = initialState(['a', 'b', 'c', 'd'])
+  const snapshot = { id: { index: 1, term: 0, membership: state.membership }, executed: executedOf(state) }
+  const bytes = messageBytes({ type: 'bundle', messages: [{ type: 'offer', snapshot }] })
+  expect(() => pbftCodec.readMessage(new Reader(...bytes, crc32))).toThrow('inside a bundle')
+})
+
+test('a signature has a bound: a replica hands on those of requests without having checked them', () => {
+  const bytes = messageBytes({
+    type: 'checkpoint',
+    sequence: 1,
+    digest: '0'.repeat(64),
+    signature: new Uint8Array(257),
+  })
+  expect(() => pbftCodec.readMessage(new Reader(...bytes, crc32))).toThrow('a signature of 257 bytes')
 })
 
 test('other bytes are malformed', () => {

@@ -72,7 +72,7 @@ const records = {
   voting: 75,
 } as const
 
-/** The encoding of PBFT's messages and records. It accepts signatures of any length; the environment checks them. */
+/** The encoding of PBFT's messages and records. The environment checks the signatures. */
 export const pbftCodec: Codec<Message, Durable> = {
   protocol: 'pbft',
   message: writeMessage,
@@ -139,9 +139,11 @@ function readMessage(input: Reader): Message {
   return { type: 'bundle', messages: Array.from({ length }, () => readSingle(input)) }
 }
 
-/** A bundle contains no other one. */
+/** A bundle contains no other one. Nor does it contain an offer: the member would not fetch its snapshot first. */
 function readSingle(input: Reader): SingleMessage {
-  return readTagged(input.u8(), input)
+  const tag = input.u8()
+  if (tag === messages.offer) throw new Malformed('an offer of a snapshot inside a bundle')
+  return readTagged(tag, input)
 }
 
 function readTagged(tag: number, input: Reader): SingleMessage {
@@ -497,8 +499,13 @@ function readSigned(input: Reader): Signed {
 }
 
 /** Copies the signature, which is kept long after its frame. */
+/** Entries are handed on with the signatures of their requests, which no replica needs to check. */
+const signatureBytesMax = 256
+
 function readSignature(input: Reader): Signature {
-  return input.bytes().slice()
+  const bytes = input.bytes()
+  if (bytes.length > signatureBytesMax) throw new Malformed(`a signature of ${bytes.length} bytes`)
+  return bytes.slice()
 }
 
 /** Writes the 64 hexadecimal digits as eight numbers, the first digits first. */

@@ -2,7 +2,7 @@ import { present } from '../../core/index.ts'
 import { isCommitCertificate } from './certificates.ts'
 import { voteForCheckpoint } from './checkpoints.ts'
 import type { CommitCertificate, Entry, Request } from './messages.ts'
-import { miss } from './ordering.ts'
+import { acceptProposed, miss } from './ordering.ts'
 import { recordLater, writeRecords, type PbftContext } from './pbft-context.ts'
 import { answerReadsBefore } from './reads.ts'
 import { forgetExecuted, requestOf } from './requests.ts'
@@ -34,6 +34,8 @@ function decide(pbft: PbftContext, certificate: CommitCertificate, request: Requ
   tellDecision(pbft, sequence)
   if (state.membership !== membership) env.reconfigured(state.membership, sequence)
   forgetExecuted(pbft)
+  // It may have waited for room.
+  acceptProposed(pbft, sequence + 1)
   if (request?.command.origin === env.self) answerReadsBefore(pbft, request.command.sequence, sequence)
   if (sequence % options.checkpointInterval !== 0) return
   voteForCheckpoint(pbft, sequence)

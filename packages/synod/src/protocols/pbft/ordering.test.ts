@@ -215,3 +215,16 @@ test('replicas that all lose power before a decision is written come to it again
   }
   expect(world.ids.map((id) => decidedOf(world.node(id).state))).toEqual([1, 1, 1, 1])
 })
+
+test('a lying primary cannot keep a replica from asking an honest one for decisions', () => {
+  const world = pbftWorld('abcd')
+  tell(world, 'a', 'c', prePrepareOf(world, 'a', 0, 2, requestOf(world, 'a', 'withheld')))
+  const asked = new Set<string>()
+  for (let interval = 0; interval < 3; interval++) {
+    for (const from of ['a', 'b'])
+      tell(world, from, 'c', { type: 'status', view: 0, changing: false, decided: 1, stable: 0 })
+    world.fire('c', 'status')
+    for (const { to, message } of world.underWay) if (message.type === 'fetch') asked.add(to)
+  }
+  expect(asked).toEqual(new Set(['a', 'b']))
+})

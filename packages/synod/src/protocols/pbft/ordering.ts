@@ -3,6 +3,7 @@ import { checkpointFrom } from './configuration.ts'
 import type { Commit, Prepare, PrePrepare, Proposal, Request, Sequence, Signed, Voting } from './messages.ts'
 import { isPrimary, multicast, record, recordLater, sendTogether, type PbftContext } from './pbft-context.ts'
 import { primaryOf, quorumOf } from './quorums.ts'
+import { hasRoomFor } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
 import { decidedOf, entryAt, slotAt, type PbftState, type Slot } from './state.ts'
 import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
@@ -94,6 +95,7 @@ export function acceptProposed(pbft: PbftContext, sequence: Sequence): void {
   const { view, digest } = slot.proposed
   const request = requestOf(state, sequence, digest)
   if (request === undefined && digest !== nullRequest) return miss(state, sequence)
+  if (request !== undefined && !hasRoomFor(state, sequence, request)) return
   const prePrepare = slot.proposed
   slot.proposed = undefined
   // The replica has learned another decision from the commits of the others, so the primary lies. It can do so even in

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { pbftWorld, propose, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
+import { pbftWorld, propose, requestOf, tell, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
 
 // Goal: a primary that stays just below the timeout is replaced, and one that is as slow as all others is not. Method: a
 // world without time, in which the status timers fire so often before the messages of a request arrive.
@@ -34,4 +34,16 @@ test('pitfall I21: a primary that is as slow as those before it stays', () => {
   expect(views(world)).toEqual([1, 1, 1, 1])
   decide(world, 30, 8)
   expect(views(world)).toEqual([1, 1, 1, 1])
+})
+
+test('a liar that keeps replacing its request at the backups does not make the primary seem slow', () => {
+  const world = pbftWorld('abcd')
+  const honest = ['a', 'b', 'c']
+  for (let interval = 1; interval <= 100; interval++) {
+    for (const id of ['b', 'c']) tell(world, 'd', id, requestOf(world, 'd', 'again', interval))
+    if (interval % 10 === 0) propose(world, 'b', 'honest')
+    for (const id of honest) world.fire(id, 'status')
+    world.deliverAll(({ to }) => to !== 'd')
+  }
+  expect(views(world)).toEqual([0, 0, 0, 0])
 })

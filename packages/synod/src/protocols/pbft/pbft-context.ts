@@ -1,4 +1,5 @@
 import {
+  isJoint,
   membersOf,
   type AnswersReads,
   type ChangesMembership,
@@ -111,6 +112,7 @@ export function sendTogether(
 
 /** All others that follow: voters, learners, and removed voters that may not know yet that the new ones work. */
 export function followersOf({ membership, replicas, former }: PbftState): readonly NodeId[] {
+  if (former === undefined && membership.learners.length === 0 && !isJoint(membership)) return replicas
   return [...new Set([...replicas, ...membersOf(membership), ...(former === undefined ? [] : membersOf(former))])]
 }
 

@@ -2,6 +2,7 @@ import { assert, type Command, type Digest } from '../../core/index.ts'
 import { isMember, isRemoved, isVoter } from './configuration.ts'
 import type { Content, Request, Sequence } from './messages.ts'
 import { isPrimary, tellOthers, type PbftContext } from './pbft-context.ts'
+import { hasRoomFor, requestBytesMax } from './request-bytes.ts'
 import { decidedOf, entryAt, isExecuted, type PbftState } from './state.ts'
 import { digestOf, requestStatement } from './statements.ts'
 
@@ -32,6 +33,7 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   if (!isVoter(state, env.self) && !state.caughtUp) return false
   assert(command.origin === env.self, 'a member signs its own commands only')
   assert(command.sequence > (state.lastExecuted[env.self] ?? 0), 'a member numbers its commands in order')
+  assert(command.bytes.length <= requestBytesMax, 'the others accept a request of this size')
   const digest = digestOf(env, command, content)
   const signature = env.sign(requestStatement(options.instance, digest))
   const own: Request = { type: 'request', command, content, signature }
@@ -56,13 +58,17 @@ export function onRequest(pbft: PbftContext, message: Request): readonly Sequenc
   const known = state.waiting[origin]
   const isVoid = isRemoved(state, origin)
   if (!isVoid && !isMember(state, origin)) return []
+  if (command.bytes.length > requestBytesMax) return []
   const isNewer = !isVoid && !isExecuted(state, message) && sequence > (known?.request.command.sequence ?? -1)
   if (!isNewer && state.missing.length === 0) return []
   const digest = digestOf(env, command, message.content)
-  const named = state.missing.filter((missing) => isNamed(state, missing, digest))
+  const named = state.missing.filter(
+    (missing) => isNamed(state, missing, digest) && hasRoomFor(state, missing, message),
+  )
   if (!isNewer && named.length === 0) return []
   if (!isVoid && !env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
-  if (isNewer) state.waiting[origin] = { request: message, digest, age: 0 }
+  // The age stays: a liar could replace its request before it is handed on, and the primary would seem slow.
+  if (isNewer) state.waiting[origin] = { request: message, digest, age: known?.age ?? 0 }
   for (const missing of named) {
     const slot = state.slots[missing]
     if (slot !== undefined) slot.arrived = { digest, request: message }

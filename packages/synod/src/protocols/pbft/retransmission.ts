@@ -39,6 +39,7 @@ export function onStatusTimer(pbft: PbftContext): void {
         repeatVotes(pbft, next)
     fetchRequests(pbft)
     fetchDecided(pbft)
+    state.fetches++
   }
   stopWaitingForOthers(pbft)
   repeatCheckpointVote(pbft)
@@ -67,18 +68,22 @@ function handOnRequests(pbft: PbftContext): void {
   }
 }
 
-/** Chooses the other replicas in turn, so that a liar can only delay the answer. */
+/**
+ * The first of these replicas from the one whose turn it is. Each replica has its turn, whatever liars claim or withhold,
+ * so they can only delay the answer.
+ */
 function turnOf({ state, env }: PbftContext, among: readonly NodeId[]): NodeId | undefined {
-  const others = among.filter((id) => id !== env.self).toSorted()
-  return others[state.fetches++ % Math.max(1, others.length)]
+  const others = state.replicas.filter((id) => id !== env.self)
+  const first = state.fetches % others.length
+  return [...others.slice(first), ...others.slice(0, first)].find((id) => among.includes(id))
 }
 
 function fetchRequests(pbft: PbftContext): void {
   const { state, env } = pbft
   const still = state.missing.filter((sequence) => missingDigest(pbft, sequence) !== undefined)
   state.missing = still
+  const to = turnOf(pbft, state.replicas)
   for (const sequence of still.slice(0, fetched)) {
-    const to = turnOf(pbft, state.replicas)
     const digest = missingDigest(pbft, sequence)
     if (to !== undefined && digest !== undefined) env.sendAhead(to, { type: 'fetchRequest', sequence, digest })
   }

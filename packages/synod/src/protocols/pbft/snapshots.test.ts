@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { loseAll, pbftWorld, propose, said, tell, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
 import type { Offer } from './messages.ts'
-import { decidedOf } from './state.ts'
+import { decidedOf, executedOf } from './state.ts'
 
 // Snapshots replace requests, which replicas must not forget too early.
 
@@ -72,4 +72,19 @@ test('a primary that starts again directly after a checkpoint goes on ordering',
   expect(said(world, 'request')).toHaveLength(3)
   world.deliverAll()
   expect(world.ids.map((id) => decidedOf(world.node(id).state))).toEqual([3, 3, 3, 3])
+})
+
+test('the offer of a voter that was removed since confirms no snapshot', () => {
+  const world = pbftWorld('abcde', options)
+  const { state } = world.node('a')
+  const id = { index: 1000, term: 0, membership: state.membership, digest: '1'.repeat(64) }
+  const offer: Offer = { type: 'offer', snapshot: { id, executed: executedOf(state) } }
+  tell(world, 'e', 'a', offer)
+  state.replicas = ['a', 'b', 'c', 'd']
+  tell(world, 'd', 'a', offer)
+  expect(world.node('a').distrust.expects(id)).toBe(false)
+  tell(world, 'c', 'a', offer)
+  expect(world.node('a').distrust.expects(id)).toBe(true)
+  // It would be another file.
+  expect(world.node('a').distrust.expects({ ...id, term: 1 })).toBe(false)
 })

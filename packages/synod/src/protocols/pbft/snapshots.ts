@@ -69,12 +69,13 @@ export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): v
     return
   }
   state.offers[from] = digest
-  const same = Object.keys(state.offers).filter((id) => id !== env.self && state.offers[id] === digest)
+  // The offer of a removed liar would count beside those of f present ones.
+  const same = state.replicas.filter((id) => id !== env.self && state.offers[id] === digest)
   if (same.length >= weakQuorumOf(state)) state.confirmed[digest] = snapshot.id
 }
 
-export function expects({ state }: PbftContext, { index, digest }: SnapshotId): boolean {
-  return Object.values(state.confirmed).some((id) => id.index === index && id.digest === digest)
+export function expects({ state }: PbftContext, { index, term, digest }: SnapshotId): boolean {
+  return Object.values(state.confirmed).some((id) => id.index === index && id.term === term && id.digest === digest)
 }
 
 function install(pbft: PbftContext, snapshot: Snapshot): void {

@@ -168,7 +168,7 @@ export interface PbftState {
   answered: NodeId[]
   /** The last decided sequence number when the status timer last fired. */
   decidedBefore: Sequence
-  /** The number of requests for decided entries, each sent to another replica. */
+  /** The number of status intervals without a decision. In each, another replica is asked for what is missing. */
   fetches: number
   reads: PendingRead[]
   /** Snapshots that the member is taking, with what was executed when they began. */

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest'
+import { virtualDigests } from '../../simulator/index.ts'
+import { keyOf, pbftWorld, requestOf, said, tell, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
+import type { Request } from './messages.ts'
+import { requestBytesMax } from './request-bytes.ts'
+import { decidedOf } from './state.ts'
+import { digestOf, requestStatement, signedPhase } from './statements.ts'
+
+// Goal: a liar's large requests neither overflow a frame nor fill the memory. Method: a is the primary and lies. Digests
+// cover the first bytes only, which saves time.
+
+const digest = (bytes: Uint8Array): string => virtualDigests.digest(bytes.subarray(0, 256))
+const zeros = new Uint8Array(requestBytesMax + 1)
+
+function largeWorld(): PbftWorld {
+  const world = pbftWorld('abcd')
+  for (const id of world.ids) world.node(id).env.digest = digest
+  return world
+}
+
+/** The primary gives this number to a request of its own, of so many bytes. */
+function order(world: PbftWorld, sequence: number, length: number, to: readonly string[]): void {
+  const { options, env: port } = keyOf(world, 'a')
+  const env = { ...port, digest }
+  const command = { ...requestOf(world, 'a', '', sequence).command, bytes: zeros.subarray(0, length) }
+  const named = digestOf(env, command)
+  const signature = env.sign(requestStatement(options.instance, named))
+  const request: Request = { type: 'request', command, content: 'operations', signature }
+  const prePrepare = signedPhase({ env, options }, 'prePrepare', { view: 0, sequence, digest: named })
+  for (const id of to) tell(world, 'a', id, request, prePrepare, request)
+}
+
+test.each([
+  [requestBytesMax, 4],
+  [requestBytesMax + 1, 0],
+])('a request of %i bytes gets %i prepares of a backup', (length, prepares) => {
+  const world = largeWorld()
+  order(world, 1, length, ['b'])
+  expect(said(world, 'prepare')).toHaveLength(prepares)
+})
+
+test('behind an open number a backup keeps four of the largest requests, and takes the next when its turn comes', () => {
+  const world = largeWorld()
+  const backups = ['b', 'c', 'd']
+  for (let sequence = 2; sequence <= 7; sequence++) order(world, sequence, requestBytesMax, backups)
+  const holding = Object.entries(world.node('b').state.slots).filter(
+    ([, { accepted, arrived }]) => accepted !== undefined || arrived !== undefined,
+  )
+  expect(holding.map(([sequence]) => sequence)).toEqual(['2', '3', '4', '5'])
+  for (let round = 0; round < 3; round++) {
+    order(world, 1, 10, backups)
+    order(world, 6, requestBytesMax, backups)
+    world.deliverAll(({ to }) => to !== 'a')
+  }
+  expect(decidedOf(world.node('b').state)).toBe(7)
+})
