@@ -78,8 +78,11 @@ function contactProblem(id: NodeId, contact: string, context: ValidationContext)
   const unreachable = peerUrls.find((url) => addressIn(url) === undefined)
   if (unreachable !== undefined)
     return { code: 'malformed', message: `${unreachable} is not http://host:port, nor https://host:port` }
+  // A member keeps what it has: a liar may have published the same address since.
+  const own = Object.hasOwn(contacts, id) ? readContact(contacts[id]).peerUrls : []
+  const added = peerUrls.filter((url) => !own.includes(url))
   for (const [other, text] of Object.entries(contacts)) {
-    const taken = other === id ? undefined : readContact(text).peerUrls.find((url) => peerUrls.includes(url))
+    const taken = readContact(text).peerUrls.find((url) => added.includes(url))
     if (taken !== undefined) return { code: 'exists', message: `${taken} is the address of member ${other}` }
   }
   return undefined

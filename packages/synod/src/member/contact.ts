@@ -104,7 +104,9 @@ function parse(text: string | undefined): Fields {
     throw new Malformed(`a contact has at most ${contactLengthMax} characters, not ${text.length}`)
   }
   const { v, ...fields } = objectIn(text)
-  if (v !== version) throw new Malformed(`a contact of version ${String(v)}; this program knows version ${version}`)
+  // `String` would call what the text names `toString`.
+  if (v !== version)
+    throw new Malformed(`a contact of version ${JSON.stringify(v)}; this program knows version ${version}`)
   textIn(fields, 'name')
   textsIn(fields, 'peerUrls')
   textsIn(fields, 'clientUrls')

@@ -130,7 +130,8 @@ export function peerSetDependencies<Message, Durable, Context>(
     now: () => member.ports.clock.now(),
     scheduleDrop: () => member.timers.ensure('removed-peers', member.options.farewell),
     checkDisk: (id, disk) => member.knownDisks.checkDisk(id, disk),
-    membersRemoved: (ids) => member.knownDisks.membersRemoved(ids),
+    // After a loss of power the engine may need their votes again.
+    membersRemoved: (ids) => member.effects.onceDurable(() => member.knownDisks.membersRemoved(ids)),
     forgetMismatches: () => member.knownDisks.forgetMismatches(),
     membershipChanged: () => member.selfDescription.publishIfNew(),
     selfRemoved: () => {

@@ -110,7 +110,7 @@ export class Member<Message, Durable, Context>
   readonly syncWatch: SyncWatch
   /** Refusals are delivered at the end of the turn: an answer never comes inside the call. */
   private refusals: (() => void)[] = []
-  private readonly refusalsOfPeers = new Testimonies(() => this.engine.distrust?.witnesses ?? 1)
+  private readonly refusalsOfPeers: Testimonies
   private readonly awaitingSnapshot = new MessagesAwaitingSnapshot<Message>()
   readonly logCompaction: LogCompaction<Message, Durable>
   private flushScheduled = false
@@ -136,6 +136,7 @@ export class Member<Message, Durable, Context>
     this.deferredMessages = new DeferredMessages(deferredMessagesDependencies(this))
     this.effects = new Effects(effectsDependencies(this))
     this.engine = parts.engine(this.effects)
+    this.refusalsOfPeers = new Testimonies(this.engine)
     this.syncWatch = new SyncWatch(this.engine, this.timers, ports, options.electionTimeout)
     this.snapshots = new Snapshots(ports.disk, checksum, options.snapshots, snapshotsDependencies(this, parts.digests))
     this.proposals = new Proposals(proposalsDependencies(this), { ...options.proposals, retry: options.retry })

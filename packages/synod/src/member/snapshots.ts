@@ -16,6 +16,8 @@ import {
 import type { PeerMessage } from './peer-messages.ts'
 import { loadFiles } from './load-snapshot.ts'
 import { SavedStates } from './saved-state.ts'
+import { SenderTurns } from './sender-turns.ts'
+import { ServedSnapshots } from './served-snapshots.ts'
 import { readSnapshot, SnapshotWriter } from './snapshot-file.ts'
 import { incrementName, SnapshotFiles, snapshotName } from './snapshot-files.ts'
 import type { Position } from './snapshot-files.ts'
@@ -89,9 +91,7 @@ interface Fetching {
 const takingFile = 'snapshot-aside'
 /** The file of the snapshot that is being fetched from a peer. */
 export const fetchingFile = 'snapshot-incoming'
-const servedFor: Milliseconds = 30_000
 const pauseAfterFailure: Milliseconds = 10_000
-const firstTurn: Milliseconds = 10_000
 const window = 4
 /** An increment costs no more than the journal since the last one, so it comes earlier than a whole snapshot. */
 const incrementShare = 1 / 4
@@ -112,7 +112,7 @@ export class Snapshots {
   private readonly saved: SavedStates
   private taking: Taking | undefined
   private fetching: Fetching | undefined
-  private readonly served = new Map<string, { readonly index: Index; readonly until: Milliseconds }>()
+  private readonly served: ServedSnapshots
   private pausedUntil: Milliseconds = 0
   /**
    * A file turned out to be damaged, or a peer needs a whole one: the state is written as a whole, even if nothing was
@@ -120,10 +120,8 @@ export class Snapshots {
    */
   private wantsWhole = false
   private damageIgnoredUntil: Milliseconds = 0
-  /** Where members may lie: how long one peer may take to send a snapshot before it is another one's turn. */
-  private turn = firstTurn
-  /** Where members may lie: peers from which nothing is fetched for a while, since they have sent none or a wrong one. */
-  private readonly avoidedUntil = new Map<NodeId, Milliseconds>()
+  /** Only where members may lie. */
+  private readonly turns: SenderTurns | undefined
   /** For each peer, the file of which it was sent the last byte. */
   private readonly sentWhole = new Map<NodeId, string>()
   private checking: string | undefined
@@ -136,6 +134,9 @@ export class Snapshots {
     this.limits = limits
     this.dependencies = dependencies
     this.saved = new SavedStates(dependencies.increments)
+    const mayLie = dependencies.stateDigest !== undefined
+    this.served = new ServedSnapshots(mayLie)
+    this.turns = mayLie ? new SenderTurns(2 * limits.retry) : undefined
   }
 
   /** Takes over the files that an opening found. */
@@ -282,13 +283,7 @@ export class Snapshots {
    * it.
    */
   get servedIndex(): Index {
-    const now = this.dependencies.now()
-    let least = Infinity
-    for (const [name, { index, until }] of this.served) {
-      if (until <= now) this.served.delete(name)
-      else least = Math.min(least, index)
-    }
-    return least
+    return this.served.least(this.dependencies.now())
   }
 
   /** A member asks for the next bytes of a file. */
@@ -299,7 +294,7 @@ export class Snapshots {
       if (!this.busy && this.saved.askWhole({ index, term }, now)) this.wantsWhole = true
       return this.dependencies.send(to, { type: 'gone', index, term })
     }
-    this.served.set(name, { index, until: now + servedFor })
+    this.served.asked(name, index, now)
     // A peer that begins again after the last byte has found the file damaged, on its disk or on this one.
     if (offset === 0 && this.sentWhole.get(to) === name) this.checkServed(to, { index, term })
     else this.sendChunks(to, { index, term }, offset)
@@ -310,6 +305,7 @@ export class Snapshots {
     const gone = (): void => this.dependencies.send(to, { type: 'gone', index, term })
     this.disk.size(name, (total) => {
       if (total instanceof DiskError) return gone()
+      this.served.measured(name, total)
       this.disk.read(name, offset, this.limits.chunkBytes * window, (bytes) => {
         if (bytes instanceof DiskError) {
           if (bytes.code === 'unreadable') this.replaceDamaged(bytes)
@@ -362,13 +358,11 @@ export class Snapshots {
   /** A peer offers a snapshot that is not here. A fetch under way is finished first: it may be enough. */
   fetch(from: NodeId, snapshot: SnapshotId): void {
     const now = this.dependencies.now()
-    if (now < this.pausedUntil || now < (this.avoidedUntil.get(from) ?? 0)) return
-    if (this.fetching !== undefined && !this.endTurn(this.fetching, from)) {
-      // The new leader may have the old snapshot, too. If not, it answers so, and the next offer is fetched.
-      if (now - this.fetching.progress >= 2 * this.limits.retry) this.fetching.from = from
-      return
-    }
-    const turnEnds = now + this.turn
+    this.turns?.offered(from, now)
+    if (now < this.pausedUntil) return
+    if (this.fetching !== undefined && this.fetching.from !== from) this.reconsiderSender(this.fetching, from, now)
+    if (this.fetching !== undefined || this.turns?.isNext(from, now) === false) return
+    const turnEnds = now + (this.turns?.length ?? Infinity)
     const fetching = { snapshot, from, offset: 0, total: -1, progress: now, turnEnds, complete: false, ready: false }
     this.fetching = fetching
     this.disk.remove(fetchingFile, (error) => {
@@ -379,23 +373,19 @@ export class Snapshots {
     this.dependencies.scheduleRepeat()
   }
 
-  /**
-   * A liar may send as slowly as it likes, or without end. Then another peer begins anew, with twice the time, so that
-   * an honest one has enough in the end.
-   */
-  private endTurn(fetching: Fetching, next: NodeId): boolean {
-    const now = this.dependencies.now()
-    if (this.dependencies.stateDigest === undefined || fetching.complete) return false
-    if (next === fetching.from || now < fetching.turnEnds) return false
-    this.turn *= 2
-    this.avoid(fetching.from, this.turn)
-    this.fetching = undefined
-    return true
-  }
-
-  /** Lets others begin, however often this peer repeats its offer. */
-  private avoid(peer: NodeId, duration: Milliseconds): void {
-    if (this.dependencies.stateDigest !== undefined) this.avoidedUntil.set(peer, this.dependencies.now() + duration)
+  /** Another peer than the sender offers a snapshot. */
+  private reconsiderSender(fetching: Fetching, other: NodeId, now: Milliseconds): void {
+    const isStalled = now - fetching.progress >= 2 * this.limits.retry
+    if (this.turns === undefined) {
+      // The new leader may have the old snapshot, too. If not, it answers so, and the next offer is fetched.
+      if (isStalled) fetching.from = other
+      return
+    }
+    // No peer continues the bytes of one that may lie: it would get the blame for them.
+    const isOver = now >= fetching.turnEnds
+    if (fetching.complete || !(isStalled || isOver)) return
+    if (isOver) this.turns.length *= 2
+    this.giveUp(fetching)
   }
 
   private ask(): void {
@@ -412,8 +402,7 @@ export class Snapshots {
     const fetching = this.current(from, index, term)
     if (fetching?.ready !== true || fetching.complete || bytes.length === 0) return
     if (fetching.total >= 0 && fetching.total !== total) {
-      this.avoid(from, pauseAfterFailure)
-      return this.restart()
+      return this.giveUp(fetching)
     }
     if (offset !== fetching.offset) return
     const error = this.disk.write(fetchingFile, offset, bytes)
@@ -422,7 +411,7 @@ export class Snapshots {
       const message = `no ${error.lacks} for a snapshot of the leader: it will be fetched again`
       this.dependencies.log.warn(message, { error: error.message })
       this.pausedUntil = this.dependencies.now() + pauseAfterFailure
-      this.fetching = undefined
+      this.giveUp(fetching)
       this.discard(fetchingFile)
       return
     }
@@ -453,13 +442,12 @@ export class Snapshots {
           digest?.finish() !== fetching.snapshot.digest
         ) {
           this.dependencies.log.warn('a fetched snapshot is damaged: it will be fetched again', { from: fetching.from })
-          this.avoid(fetching.from, pauseAfterFailure)
-          return this.restart()
+          return this.giveUp(fetching)
         }
         this.publish(fetchingFile, snapshotName(fetching.snapshot), (error) => {
           if (error !== undefined) return this.dependencies.failed(error)
           this.fetching = undefined
-          this.turn = firstTurn
+          this.turns?.succeeded()
           this.dependencies.fetched(fetching.snapshot)
         })
       },
@@ -468,9 +456,8 @@ export class Snapshots {
 
   /** The sender no longer has the file; it will offer a newer one. */
   handleGone(from: NodeId, { index, term }: Extract<PeerMessage<never>, { type: 'gone' }>): void {
-    if (this.current(from, index, term)?.complete !== false) return
-    this.avoid(from, 2 * this.limits.retry)
-    this.fetching = undefined
+    const fetching = this.current(from, index, term)
+    if (fetching?.complete === false) this.giveUp(fetching)
   }
 
   /** The fetch to which a peer's answer belongs: other peers than the one that is asked have no say in it. */
@@ -480,7 +467,9 @@ export class Snapshots {
     return fetching.snapshot.term === term ? fetching : undefined
   }
 
-  private restart(): void {
+  /** The next offer begins anew. */
+  private giveUp({ from }: Fetching): void {
+    this.turns?.failed(from)
     this.fetching = undefined
   }
 
@@ -510,9 +499,9 @@ export class Snapshots {
 
   /** The engine durably relies on `newest`: older files are removed, unless a member is fetching them. */
   clear(newest: SnapshotId): void {
-    void this.servedIndex
+    const served = this.served.supersede(newest.index, this.dependencies.now())
     for (const name of this.files.superseded(newest, this.saved.position)) {
-      if (this.served.has(name)) continue
+      if (served.has(name)) continue
       this.files.names.delete(name)
       this.discard(name)
     }

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
-import { defaultMemberOptions } from '../../member/index.ts'
+import { defaultMemberOptions, mergeContact, writeConsent, writeContact } from '../../member/index.ts'
 import { PbftCluster } from './pbft-cluster.ts'
 
 test.each([
   ['no UTF-8', '\ud800'],
   ['no JSON', 'somewhere'],
   ['other fields', '{"v":1,"peerUrls":7}'],
+  ['a version that cannot be printed', '{"v":{"toString":0}}'],
   ['too long', JSON.stringify({ v: 1, name: 'd'.repeat(70_000) })],
 ])('a member cannot stop the others by a contact that they cannot read: %s', (_, contact) => {
   const cluster = new PbftCluster()
@@ -49,4 +50,107 @@ test('a member that sends a snapshot too slowly is replaced by another one', () 
   expect(cluster.machines.get('d')?.operations).toHaveLength(5)
   cluster.run(10_000)
   expect(cluster.machines.get('d')?.operations).toHaveLength(120)
+})
+
+const compacting = { snapshots: { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0 } }
+
+test('a liar that offers a snapshot whenever none is fetched, and sends one byte, does not keep a member behind', () => {
+  const cluster = new PbftCluster(['a', 'b', 'c', 'd'], { options: compacting })
+  cluster.startAll()
+  cluster.puts(1, 5, () => 'd')
+  cluster.kill('d')
+  cluster.puts(6, 70, () => 'a')
+  const liar = cluster.present('b')
+  liar.snapshots.serve = (to, { index, term }) =>
+    void liar.transmit(to, { type: 'chunk', index, term, offset: 0, total: 999_999, bytes: new Uint8Array(1) })
+  cluster.start('d')
+  const { snapshots } = cluster.present('d')
+  const fetch = snapshots.fetch.bind(snapshots)
+  const turns = snapshots as unknown as { fetching?: object }
+  // The liar offers at the instant at which a fetch may begin.
+  snapshots.fetch = (from, offered) => {
+    fetch(turns.fetching === undefined ? 'b' : from, offered)
+    if (turns.fetching === undefined) fetch(from, offered)
+  }
+  cluster.run(1500)
+  expect(cluster.machines.get('d')?.operations.length).toBeLessThan(70)
+  expect(cluster.run(2000, () => cluster.machines.get('d')?.operations.length === 70)).toBe(true)
+})
+
+test('a liar that keeps asking for an old snapshot holds neither the file nor the log for long', () => {
+  const cluster = new PbftCluster(
+    ['a', 'b', 'c', 'd'],
+    { options: compacting },
+    { statusInterval: 1000, viewChangeTimeout: 5000, viewChangeTimeoutMax: 5000 },
+  )
+  cluster.startAll()
+  cluster.puts(1, 30, () => 'a')
+  cluster.run(100)
+  const { status, snapshots } = cluster.present('a')
+  const old = status.snapshot
+  if (old === undefined) throw new Error('a has a snapshot')
+  const isHeld = [0, 1, 2, 3].map((round) => {
+    cluster.act('d', () =>
+      cluster.present('d').transmit('a', { type: 'fetch', index: old.index, term: 0, offset: 1e9 }),
+    )
+    cluster.puts(31 + 20 * round, 50 + 20 * round, () => 'a')
+    cluster.run(20_000)
+    return [snapshots.has(old), status.compacted <= old.index]
+  })
+  expect(isHeld.map(String)).toEqual(['true,true', 'true,true', 'false,false', 'false,false'])
+})
+
+const five = ['a', 'b', 'c', 'd', 'e']
+
+function consentToRemoveE(cluster: PbftCluster): void {
+  for (const id of five.slice(0, 4)) {
+    const contact = writeConsent({ type: 'remove', id: 'e' })
+    expect(cluster.change(id, { type: 'update', id, contact })).toHaveProperty('index')
+  }
+}
+
+test('a liar that publishes the addresses of the others cannot keep them from removing it', () => {
+  const cluster = new PbftCluster(five)
+  cluster.startAll()
+  cluster.put('a', 1)
+  for (const id of five) {
+    const member = cluster.present(id)
+    const peerUrls = (id === 'e' ? five : [id]).map((host) => `http://${host}.test:2380`)
+    const contact = mergeContact(member.status.membership.contacts[id], writeContact({ peerUrls }))
+    cluster.act(id, () => expect(member.engine.distrust?.publish(contact, member.nextSequence())).toBe(true))
+    cluster.run(100)
+  }
+  consentToRemoveE(cluster)
+  expect(cluster.run(5000, () => !cluster.voters.includes('e'))).toBe(true)
+})
+
+test('what a voter has said about a member counts no more after its removal', () => {
+  const cluster = new PbftCluster(five)
+  cluster.startAll()
+  cluster.put('a', 1)
+  const member = cluster.present('a')
+  const accuse = (by: string): boolean => {
+    cluster.act('a', () => member.refused(by, { code: 'removed', message: '' }))
+    return member.isRemoved
+  }
+  accuse('e')
+  consentToRemoveE(cluster)
+  cluster.run(1000)
+  expect([accuse('d'), accuse('c')]).toEqual([false, true])
+})
+
+test('a removed voter is refused only once the proof of its removal is durable', () => {
+  const cluster = new PbftCluster(five)
+  cluster.startAll()
+  cluster.put('a', 1)
+  const { knownDisks, journal } = cluster.present('a')
+  const remember = knownDisks.membersRemoved.bind(knownDisks)
+  const unsynced: number[] = []
+  knownDisks.membersRemoved = (ids) => {
+    unsynced.push(journal.waiting)
+    remember(ids)
+  }
+  consentToRemoveE(cluster)
+  cluster.run(1000)
+  expect(unsynced).toEqual([0])
 })
