@@ -58,5 +58,5 @@ function isOfRaft(path: string): boolean {
 
 /** Whether every run of a mutant depends on this file. */
 function isTooling(path: string): boolean {
-  return /^(scripts\/(mutant|tally)|vitest\.config|package-lock|tsconfig)/.test(path)
+  return /^(scripts\/(mutant|thorough)|vitest\.config|package-lock|tsconfig)/.test(path)
 }

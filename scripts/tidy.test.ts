@@ -246,3 +246,11 @@ describe('a planted defect is found:', () => {
     expect([file('a.ts'), file('testdata/a.mjs'), file('a.md')].map(isCode)).toEqual([true, false, false])
   })
 })
+
+test('the list of slow tests names what there is, and every test of a browser: no other command runs those', () => {
+  const listed = readFileSync(join(root, 'scripts/slow-tests.txt'), 'utf8').trim().split('\n')
+  expect(listed.filter((path) => path === '' || !existsSync(join(root, path)))).toEqual([])
+  const ofBrowsers = files.map(({ path }) => path).filter((path) => path.endsWith('.chromium.test.ts'))
+  expect(ofBrowsers).not.toEqual([])
+  expect(listed).toEqual(expect.arrayContaining(ofBrowsers))
+})

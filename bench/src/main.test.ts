@@ -1,7 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { isThorough } from '../../scripts/thorough.ts'
 
 /** `npm run bench -- …`, without npm. */
 function bench(...args: readonly string[]): { status: number | null; stdout: string; stderr: string } {
@@ -39,6 +38,6 @@ const wrong: [string[], string][] = [
   [['etcd', '--rounds', 'many'], '--rounds is many: expected a whole number above 0'],
 ]
 
-test.each(isThorough ? wrong : wrong.slice(0, 1))('%j is wrong', (args, why) => {
+test.each(wrong)('%j is wrong', (args, why) => {
   expect(bench(...args)).toMatchObject({ status: 2, stderr: expect.stringContaining(why) })
 })

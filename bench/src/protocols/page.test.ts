@@ -3,12 +3,11 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { detectors, lockStep, logEngines, onceDeciding, pbft } from './contenders.ts'
 import { tableOf, valueOf, type Row } from './page.ts'
-import { isThorough } from '../../../scripts/thorough.ts'
 
 // docs/protocols.md has formulas for the cost of each protocol without faults. They are compared with counts from a
 // simulated world for each cluster size up to this one. The page's plain numbers are those of one such size.
 
-const largest = isThorough ? 7 : 5
+const largest = 7
 const page = readFileSync(join(import.meta.dirname, '../../../docs/protocols.md'), 'utf8')
 const sizes = Array.from({ length: largest - 1 }, (_, i) => i + 2)
 

@@ -7,7 +7,6 @@ import { build, type Rolldown } from 'vite'
 import { afterAll, beforeAll, expect, inject, test } from 'vitest'
 import { explored, type Explored } from './explorer-worker.ts'
 import { tracedRuns, type TracedRun } from './runs.ts'
-import { isThorough } from '../../../scripts/thorough.ts'
 
 // Goal: what is for every platform loads on a page, and comes to the same there as on a server. Method: the modules,
 // bundled for a page, in Chromium; and the same modules here.
@@ -19,8 +18,7 @@ declare module 'vitest' {
   }
 }
 
-/** `npm run test:thorough` plays more. */
-const seeds = isThorough ? 8 : 3
+const seeds = 8
 
 /** The public modules that need Node.js. */
 const ofNode = new Set(['./runtime', './grpc', './package.json'])

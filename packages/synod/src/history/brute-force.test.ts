@@ -32,12 +32,11 @@ import type {
 } from './index.ts'
 import { at, run } from './models/store-run.ts'
 import type { StoreState } from './models/store-run.ts'
-import { isThorough } from '../../../../scripts/thorough.ts'
 
 // Goal: search, incremental checker and explanations agree with the definition. Method: small random histories, some of
 // whose answers are guessed, are checked by trying every order of every choice of the calls that need not have
 // happened. There are few instants, so that many events share one; an operation takes effect when it is invoked, when
-// it is answered, or long after its client gave up. `SEEDS=50000 npx vitest run brute-force` tries more of them.
+// it is answered, or long after its client gave up. `SEEDS=50000 THOROUGH=1 npx vitest run brute-force` tries more of them.
 
 /** A call of which it is known whether it must have happened; if it did, then between its invocation and its return. */
 interface Candidate<Operation, Result> {
@@ -246,7 +245,7 @@ function isSame(a: Call, b: Call): boolean {
   )
 }
 
-const seeds = Number(process.env['SEEDS'] ?? (isThorough ? 700 : 200))
+const seeds = Number(process.env['SEEDS'] ?? 700)
 
 function testAgainstDefinition<Operation, Result, State>(name: string, use: Use<Operation, Result, State>): void {
   test(`${name} is judged, and explained, as the definition says`, { timeout: 60_000 + 50 * seeds }, () => {

@@ -1,14 +1,12 @@
 import { expect, it } from 'vitest'
 import { runMembershipChurn } from './membership-churn.ts'
-import { isThorough } from '../../../../scripts/thorough.ts'
 
 /**
  * Goal: whatever happens while members are added and removed, nothing acknowledged is lost, no answer to a change is
  * wrong, no member halts without a reason, and the cluster settles. Method: random runs of sixty events each, after
  * which all faults end: some runs, and more until each event that matters has occurred often enough.
- * `npm run test:thorough` wants more of both.
  */
-const least = isThorough ? { runs: 20, times: 4 } : { runs: 5, times: 1 }
+const least = { runs: 20, times: 4 }
 
 const wanted = [
   'addVoter: done',

@@ -4,7 +4,6 @@ import { explorableBenOr } from './ben-or/ben-or-model.ts'
 import { explorableChandraToueg } from './chandra-toueg/chandra-toueg-model.ts'
 import { explorablePaxos } from './paxos/paxos-model.ts'
 import { explorableRaft } from './raft/raft-model.ts'
-import { isThorough } from '../../../../scripts/thorough.ts'
 
 // Goal: a search with sleep sets misses nothing. Method: of each model with nodes some small bounds, with what makes events
 // depend on each other: crashes, late disks, coins, timers that may fire so often, messages that arrive twice. A search
@@ -13,7 +12,6 @@ import { isThorough } from '../../../../scripts/thorough.ts'
 
 type Bounds = readonly [name: string, chosen: Readonly<Record<string, number>>]
 
-/** `npm run test:thorough` has them too. */
 const larger: readonly Bounds[] = [
   ['raft', { proposals: 0, elections: 2 }],
   ['raft', { proposals: 0, elections: 1, crashes: 1 }],
@@ -26,7 +24,7 @@ const larger: readonly Bounds[] = [
 ]
 
 const bounds: readonly Bounds[] = [
-  ...(isThorough ? larger : []),
+  ...larger,
   ['raft', { proposals: 0, elections: 1, 'late-disk': 1 }],
   ['paxos', { proposers: 1, retries: 0, broadcast: 1 }],
   ['ben-or', { participants: 2, faults: 0, rounds: 2, crashes: 1, 'late-disk': 1 }],

@@ -18,7 +18,6 @@ import {
   type RaftEnvironment,
   type RaftState,
 } from './index.ts'
-import { isThorough } from '../../../../../scripts/thorough.ts'
 
 type StruckRaft = FaultyCluster<RaftState, Message, Durable, EngineNode<RaftState>>
 
@@ -31,8 +30,7 @@ const settings = [
   { name: 'CheckQuorum only', preVote: false, checkQuorum: true },
   { name: 'neither', preVote: false, checkQuorum: false },
 ]
-/** `npm run test:thorough` plays all settings, and more seeds. */
-const seeds = isThorough ? [1, 2] : [1]
+const seeds = [1, 2]
 
 function struck(fault: LinkFault, preVote: boolean, checkQuorum: boolean, seed: number): StruckRaft {
   const parts = {
@@ -47,12 +45,11 @@ function struck(fault: LinkFault, preVote: boolean, checkQuorum: boolean, seed: 
 describe('README promises, and it is so, for Pre-Vote and CheckQuorum: both, the first, the second, neither', () => {
   const readme = readFileSync(new URL('README.md', import.meta.url), 'utf8')
   test.each([...linkFaults, constrainedAndBehind].map((fault) => [fault.name, fault] as const))('%s', (_, fault) => {
-    const played = isThorough ? settings : settings.slice(0, 1)
-    const measured = played.map(({ preVote, checkQuorum }) => {
+    const measured = settings.map(({ preVote, checkQuorum }) => {
       const met = new Set(seeds.map((seed) => struck(fault, preVote, checkQuorum, seed).outcome().outcome))
       return outcomes.findLast((outcome) => met.has(outcome))
     })
-    expect(measured).toEqual(promisedIn(readme, fault).slice(0, played.length))
+    expect(measured).toEqual(promisedIn(readme, fault))
   })
 })
 
@@ -60,7 +57,7 @@ describe('with both, where some member reaches a quorum and has all that is deci
   test.each(linkFaults.map((fault) => [fault.name, fault] as const))(
     '%s: a stable leader within ten election timeouts',
     (_, fault) => {
-      for (const seed of isThorough ? [11, 12, 13] : [11]) {
+      for (const seed of [11, 12, 13]) {
         const { outcome, settledAfter } = struck(fault, true, true, seed).outcome()
         expect(['undisturbed', 'settles']).toContain(outcome)
         expect(settledAfter).toBeLessThanOrEqual(10_000)
