@@ -1,6 +1,7 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
 
 const firstTurn: Milliseconds = 10_000
+const patienceMax = 8
 
 /**
  * Where members may lie: from which peer a snapshot is fetched. A liar may send slowly, without end, or the wrong bytes,
@@ -9,6 +10,8 @@ const firstTurn: Milliseconds = 10_000
 export class SenderTurns {
   /** How long one peer may take. It doubles, so that an honest one has enough in the end. */
   length: Milliseconds = firstTurn
+  /** How many times the usual pause a sender may make. It doubles, too. */
+  patience = 1
   private readonly offerLasts: Milliseconds
   private readonly offeredAt = new Map<NodeId, Milliseconds>()
   private readonly failures = new Map<NodeId, number>()
@@ -32,8 +35,13 @@ export class SenderTurns {
     this.failures.set(peer, (this.failures.get(peer) ?? 0) + 1)
   }
 
+  stalled(): void {
+    this.patience = Math.min(2 * this.patience, patienceMax)
+  }
+
   succeeded(): void {
     this.length = firstTurn
+    this.patience = 1
     this.failures.clear()
     this.offeredAt.clear()
   }

@@ -375,7 +375,7 @@ export class Snapshots {
 
   /** Another peer than the sender offers a snapshot. */
   private reconsiderSender(fetching: Fetching, other: NodeId, now: Milliseconds): void {
-    const isStalled = now - fetching.progress >= 2 * this.limits.retry
+    const isStalled = now - fetching.progress >= 2 * this.limits.retry * (this.turns?.patience ?? 1)
     if (this.turns === undefined) {
       // The new leader may have the old snapshot, too. If not, it answers so, and the next offer is fetched.
       if (isStalled) fetching.from = other
@@ -385,6 +385,7 @@ export class Snapshots {
     const isOver = now >= fetching.turnEnds
     if (fetching.complete || !(isStalled || isOver)) return
     if (isOver) this.turns.length *= 2
+    else this.turns.stalled()
     this.giveUp(fetching)
   }
 

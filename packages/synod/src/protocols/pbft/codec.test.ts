@@ -146,6 +146,13 @@ test('a signature has a bound: a replica hands on those of requests without havi
   expect(() => pbftCodec.readMessage(new Reader(...bytes, crc32))).toThrow('a signature of 257 bytes')
 })
 
+test('a request that is read does not keep the frame in which it came', () => {
+  const bytes = messageBytes({ type: 'bundle', messages: fc.sample(request, 5) })
+  const read = pbftCodec.readMessage(new Reader(...bytes, crc32))
+  const commands = read.type === 'bundle' ? read.messages.flatMap((one) => ('command' in one ? [one.command] : [])) : []
+  expect(commands.map((command) => command.bytes.buffer.byteLength - command.bytes.length)).toEqual([0, 0, 0, 0, 0])
+})
+
 test('other bytes are malformed', () => {
   fc.assert(
     fc.property(fc.constantFrom(...Array.from({ length: 18 }, (_, i) => 64 + i)), fc.uint8Array(), (tag, bytes) => {

@@ -266,7 +266,9 @@ function writeRequest({ command, content, signature }: Request, out: Writer): vo
 
 function readRequest(input: Reader): Request {
   const [command, content] = [input.command(), input.flag() ? 'contact' : 'operations'] as const
-  return { type: 'request', command, content, signature: readSignature(input) }
+  // A view would keep the whole frame, which a liar may have padded.
+  const kept = { ...command, bytes: new Uint8Array(command.bytes) }
+  return { type: 'request', command: kept, content, signature: readSignature(input) }
 }
 
 function writeProposal({ view, sequence, digest }: Proposal, out: Writer): void {
@@ -505,7 +507,7 @@ const signatureBytesMax = 256
 function readSignature(input: Reader): Signature {
   const bytes = input.bytes()
   if (bytes.length > signatureBytesMax) throw new Malformed(`a signature of ${bytes.length} bytes`)
-  return bytes.slice()
+  return new Uint8Array(bytes)
 }
 
 /** Writes the 64 hexadecimal digits as eight numbers, the first digits first. */

@@ -228,3 +228,18 @@ test('a lying primary cannot keep a replica from asking an honest one for decisi
   }
   expect(asked).toEqual(new Set(['a', 'b']))
 })
+
+test('a replica that lags asks the others, though a liar sends it one decision in each interval', () => {
+  const world = pbftWorld('abcd')
+  for (let i = 0; i < 20; i++) {
+    propose(world, 'b', `request ${i}`)
+    world.deliverAll(({ to }) => to !== 'd')
+  }
+  loseAll(world)
+  for (const entry of world.node('c').state.log.slice(0, 4)) {
+    tell(world, 'c', 'd', { type: 'entries', entries: [entry] })
+    for (const id of ['a', 'b', 'd']) world.fire(id, 'status')
+    world.deliverAll(({ to }) => to !== 'c')
+  }
+  expect(world.node('d').status.decided).toBe(20)
+})

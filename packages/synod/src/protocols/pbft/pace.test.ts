@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { pbftWorld, propose, requestOf, tell, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
+import { pbftWorld, prePrepareOf, propose, requestOf, tell, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
 
 // Goal: a primary that stays just below the timeout is replaced, and one that is as slow as all others is not. Method: a
 // world without time, in which the status timers fire so often before the messages of a request arrive.
@@ -46,4 +46,19 @@ test('a liar that keeps replacing its request at the backups does not make the p
     world.deliverAll(({ to }) => to !== 'd')
   }
   expect(views(world)).toEqual([0, 0, 0, 0])
+})
+
+test('a primary that keeps its own requests coming cannot keep backups from timing one that it ignores', () => {
+  const world = pbftWorld('abcd')
+  const backups = ['b', 'c', 'd']
+  const own = (sequence: number): ReturnType<typeof requestOf> => requestOf(world, 'a', 'own', sequence)
+  for (const id of backups) tell(world, 'a', id, own(1))
+  for (let sequence = 1; sequence <= 6; sequence++) {
+    if (sequence === 3) propose(world, 'b', 'ignored')
+    for (const id of backups)
+      tell(world, 'a', id, prePrepareOf(world, 'a', 0, sequence, own(sequence)), own(sequence + 1))
+    world.deliverAll(({ to }) => to !== 'a')
+    for (const id of backups) world.fire(id, 'status')
+  }
+  expect(world.node('c').state).toMatchObject({ lastExecuted: { a: 6 }, awaited: { origin: 'b' } })
 })

@@ -37,7 +37,7 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   const digest = digestOf(env, command, content)
   const signature = env.sign(requestStatement(options.instance, digest))
   const own: Request = { type: 'request', command, content, signature }
-  state.waiting[env.self] = { request: own, digest, age: 0 }
+  state.waiting[env.self] = { request: own, digest, age: 0, ageOfOrigin: 0 }
   for (const pending of state.reads) pending.request ??= command.sequence
   // The primary sends its own request with the pre-prepare (§4.2).
   if (state.changing !== undefined || !isPrimary(pbft)) tellOthers(pbft, own)
@@ -67,8 +67,7 @@ export function onRequest(pbft: PbftContext, message: Request): readonly Sequenc
   )
   if (!isNewer && named.length === 0) return []
   if (!isVoid && !env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
-  // The age stays: a liar could replace its request before it is handed on, and the primary would seem slow.
-  if (isNewer) state.waiting[origin] = { request: message, digest, age: known?.age ?? 0 }
+  if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin: known?.ageOfOrigin ?? 0 }
   for (const missing of named) {
     const slot = state.slots[missing]
     if (slot !== undefined) slot.arrived = { digest, request: message }

@@ -33,10 +33,12 @@ export function onStatusTimer(pbft: PbftContext): void {
   for (const id of followersOf(state)) if (id !== env.self) env.sendAhead(id, status)
   handOnRequests(pbft)
   if (changing !== undefined) multicast(pbft, changing)
-  if (decided === state.decidedBefore) {
-    if (changing === undefined)
-      for (let next = decided + 1; next <= Math.min(decided + repeated, state.lastOrdered); next++)
-        repeatVotes(pbft, next)
+  const isStuck = decided === state.decidedBefore
+  if (isStuck && changing === undefined)
+    for (let next = decided + 1; next <= Math.min(decided + repeated, state.lastOrdered); next++)
+      repeatVotes(pbft, next)
+  // A liar could send one decision in each interval.
+  if (isStuck || (Number.isFinite(state.claimed) && decided < state.claimed)) {
     fetchRequests(pbft)
     fetchDecided(pbft)
     state.fetches++
@@ -62,7 +64,8 @@ function handOnRequests(pbft: PbftContext): void {
   const primary = primaryOf(state, state.view)
   for (const [origin, waiting] of Object.entries(state.waiting)) {
     waiting.age++
-    if (waiting.age < 2) continue
+    // A liar could replace its request before it is handed on, and the primary would seem slow.
+    if (++waiting.ageOfOrigin < 2) continue
     if (origin === env.self) tellOthers(pbft, waiting.request)
     else if (primary !== env.self && !isOrdered(state, origin)) env.sendAhead(primary, waiting.request)
   }

@@ -2,6 +2,7 @@ import { Writer, type Digest, type Index, type NodeId, type SnapshotId } from '.
 import { writeSnapshot } from './codec.ts'
 import { configurationOf, isNewcomer, isVoter } from './configuration.ts'
 import type { Offer, Sequence, Snapshot, Status } from './messages.ts'
+import { acceptProposed } from './ordering.ts'
 import { record, type PbftContext } from './pbft-context.ts'
 import { weakQuorumOf } from './quorums.ts'
 import { forgetExecuted } from './requests.ts'
@@ -90,6 +91,8 @@ function install(pbft: PbftContext, snapshot: Snapshot): void {
   forgetExecuted(pbft)
   env.reconfigured(state.membership, id.index)
   env.install(id)
+  // It may have waited for room.
+  acceptProposed(pbft, id.index + 1)
 }
 
 /** Equal snapshots are equal bytes. */

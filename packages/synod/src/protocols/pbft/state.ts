@@ -68,6 +68,8 @@ export interface Waiting {
   readonly digest: Digest
   /** How often the status timer has fired since the replica received the request, or since the view started. */
   age: number
+  /** The same, with the requests of its member that this one has replaced. */
+  ageOfOrigin: number
 }
 
 /** What the view-change timer waits for: the new-view, the execution of this request, or the decision of this number. */
@@ -168,7 +170,7 @@ export interface PbftState {
   answered: NodeId[]
   /** The last decided sequence number when the status timer last fired. */
   decidedBefore: Sequence
-  /** The number of status intervals without a decision. In each, another replica is asked for what is missing. */
+  /** The number of status intervals in which the replica was stuck or lagged. In each, it asks another one. */
   fetches: number
   reads: PendingRead[]
   /** Snapshots that the member is taking, with what was executed when they began. */

@@ -39,7 +39,7 @@ export function leaveView({ state, env }: PbftContext): void {
   forgetPace(state)
   for (const slot of Object.values(state.slots)) slot.proposed = undefined
   state.waiting = Object.fromEntries(
-    Object.entries(state.waiting).map(([origin, waiting]) => [origin, { ...waiting, age: 0 }]),
+    Object.entries(state.waiting).map(([origin, waiting]) => [origin, { ...waiting, age: 0, ageOfOrigin: 0 }]),
   )
 }
 

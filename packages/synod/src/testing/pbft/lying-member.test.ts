@@ -48,8 +48,7 @@ test('a member that sends a snapshot too slowly is replaced by another one', () 
   const cluster = withLaggard((chunk) => chunk % 4 === 0)
   cluster.run(5000)
   expect(cluster.machines.get('d')?.operations).toHaveLength(5)
-  cluster.run(10_000)
-  expect(cluster.machines.get('d')?.operations).toHaveLength(120)
+  expect(cluster.run(15_000, () => cluster.machines.get('d')?.operations.length === 120)).toBe(true)
 })
 
 const compacting = { snapshots: { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0 } }
@@ -153,4 +152,23 @@ test('a removed voter is refused only once the proof of its removal is durable',
   consentToRemoveE(cluster)
   cluster.run(1000)
   expect(unsynced).toEqual([0])
+})
+
+test('a snapshot arrives though every sender needs three seconds for its first bytes', () => {
+  const cluster = new PbftCluster(
+    ['a', 'b', 'c', 'd'],
+    { options: compacting },
+    { statusInterval: 100, viewChangeTimeout: 500 },
+  )
+  cluster.startAll()
+  cluster.put('d', 1)
+  cluster.kill('d')
+  cluster.puts(2, 70, () => 'a')
+  for (const id of ['a', 'b', 'c']) {
+    const { snapshots } = cluster.present(id)
+    const serve = snapshots.serve.bind(snapshots)
+    snapshots.serve = (...asked) => cluster.schedule.after(3000, () => cluster.act(id, () => serve(...asked)))
+  }
+  cluster.start('d')
+  expect(cluster.run(6000, () => cluster.machines.get('d')?.operations.length === 70)).toBe(true)
 })
