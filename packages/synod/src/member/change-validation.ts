@@ -80,9 +80,9 @@ function contactProblem(id: NodeId, contact: string, context: ValidationContext)
     return { code: 'malformed', message: `${unreachable} is not http://host:port, nor https://host:port` }
   // A member keeps what it has: a liar may have published the same address since.
   const own = Object.hasOwn(contacts, id) ? readContact(contacts[id]).peerUrls : []
-  const added = peerUrls.filter((url) => !own.includes(url))
+  const added = new Set(peerUrls.filter((url) => !own.includes(url)))
   for (const [other, text] of Object.entries(contacts)) {
-    const taken = readContact(text).peerUrls.find((url) => added.includes(url))
+    const taken = readContact(text).peerUrls.find((url) => added.has(url))
     if (taken !== undefined) return { code: 'exists', message: `${taken} is the address of member ${other}` }
   }
   return undefined
