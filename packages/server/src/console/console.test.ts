@@ -61,7 +61,7 @@ describe('who gets something', () => {
       expect((await ask(node, 'cluster', {}, headers)).status, host).toBe(403)
       expect((await askHttp(node.port, 'GET', '/console', '', { host })).status, host).toBe(403)
     }
-    node.replica.publish({ name: 'm1', clientUrls: ['http://Db.Example:2379'] })
+    node.replica.publish({ name: 'm1', clientUrls: ['no URL', 'http://Db.Example:2379'] })
     await expect
       .poll(async () => (await ask(node, 'cluster', {}, { host: 'db.example', origin: 'http://db.example' })).status)
       .toBe(200)

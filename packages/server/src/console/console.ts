@@ -169,9 +169,11 @@ class Console implements ConsolePages {
     }
   }
 
-  /** The host names under which clients are told to reach the members. */
+  /** The host names under which clients are told to reach the members. A liar may publish any text or name. */
   private hosts(): ReadonlySet<string> {
-    return new Set(this.members().flatMap(({ clientUrls }) => clientUrls.map((url) => new URL(url).hostname)))
+    const { config, identity } = this.options.etcd
+    const believed = this.members().filter(({ id }) => config.engine !== 'pbft' || id === identity.self)
+    return new Set(believed.flatMap(({ clientUrls }) => clientUrls.flatMap((url) => URL.parse(url)?.hostname ?? [])))
   }
 }
 
