@@ -79,8 +79,11 @@ test('without a socket nothing is run', async () => {
 test('that systemd cannot be told is said once, with what to do', async () => {
   const warnings: string[] = []
   const log = { warn: (message: string): void => void warnings.push(message) }
-  const manager = new ServiceManager(listening(1).env, log)
+  const { env, heard } = listening(1)
+  const manager = new ServiceManager(env, log)
   manager.ready('serves')
   manager.stopping()
+  // A helper that still runs would write into the folder while it is removed.
+  await expect.poll(() => heard()).toContain('STOPPING=1')
   await expect.poll(() => warnings).toEqual([expect.stringContaining('Type=exec')])
 })
