@@ -1,14 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isJoint, membersOf, simpleMembership } from 'synod'
 import type { Halt, Introduction, Logger, Membership, NodeId, Ports } from 'synod'
-import { readContact, writeContact } from 'synod/member'
+import { readContact, writeContact, writeNewcomer } from 'synod/member'
 import { weakQuorumOf } from 'synod/pbft'
 import { askForIntroduction, saidBy, storedIdentity } from 'synod/runtime'
 import type { PeerTls, StoredIdentity } from 'synod/runtime'
 import { parseAddress } from './config/addresses.ts'
 import type { ServerConfig } from './config/server-config.ts'
 import { CommandError } from './config/exit.ts'
-import { hasSameMembers } from './config/identity.ts'
+import { hasSameMembers, memberWithKey } from './config/identity.ts'
+import { signerText, type SigningSettings } from './config/signers.ts'
 
 /** Which member of which cluster this is, and how it begins if its directory is empty. */
 export interface MemberIdentity {
@@ -28,8 +29,17 @@ const askTimeoutMs = 5_000
 const askPauseMs = 300
 
 /** A first member, as the flags describe it: all of them compute the same. */
-export function firstMemberIdentity({ cluster, self }: Pick<ServerConfig, 'cluster' | 'self'>): MemberIdentity {
-  const contacts = cluster.members.map(({ node, peerUrl }) => [node, writeContact({ peerUrls: [peerUrl] })])
+export function firstMemberIdentity({
+  cluster,
+  self,
+  signing,
+}: Pick<ServerConfig, 'cluster' | 'self'> & {
+  readonly signing?: Pick<SigningSettings, 'publicKeys'> | undefined
+}): MemberIdentity {
+  const contacts = cluster.members.map(({ node, peerUrl }) => {
+    const key = signing?.publicKeys[node]
+    return [node, key === undefined ? writeContact({ peerUrls: [peerUrl] }) : writeNewcomer([peerUrl], signerText(key))]
+  })
   const membership = simpleMembership(
     cluster.members.map(({ node }) => node),
     Object.fromEntries(contacts) as Record<NodeId, string>,
@@ -74,7 +84,7 @@ export async function resolveIdentity(
       `cluster ${cluster} runs the engine ${protocol}, and this member would run ${config.engine}: start it with --engine=${protocol}`,
     )
   }
-  const self = memberAt(introduction, config.self.peerUrl)
+  const self = memberAt(introduction, config)
   if (self === undefined) throw notAdded(config, cluster, [])
   const named = readContact(membership.contacts[self]).disk !== undefined
   if (named || !membership.learners.includes(self)) {
@@ -111,7 +121,7 @@ export async function explainRemoval(
 ): Promise<Halt> {
   if (halt.code !== 'removed') return halt
   const { newest } = await askOnce(config, tls)
-  const added = newest === undefined ? undefined : memberAt(newest, config.self.peerUrl)
+  const added = newest === undefined ? undefined : memberAt(newest, config)
   if (added === undefined || added === removed) return halt
   const message =
     `this data directory belongs to member ${removed}, which was removed from the cluster, and member ${added} was added at ` +
@@ -120,8 +130,16 @@ export async function explainRemoval(
   return { code: 'incompatible', message }
 }
 
-function memberAt({ membership }: Introduction, peerUrl: string): NodeId | undefined {
-  return membersOf(membership).find((id) => readContact(membership.contacts[id]).peerUrls.includes(peerUrl))
+/** The member at this one's address. A liar may have published it too, so the one with this member's key comes first. */
+export function memberAt(
+  { membership }: Pick<Introduction, 'membership'>,
+  { self, signing }: Pick<ServerConfig, 'self'> & { readonly signing: Pick<SigningSettings, 'publicKeys'> | undefined },
+): NodeId | undefined {
+  const there = membersOf(membership).filter((id) =>
+    readContact(membership.contacts[id]).peerUrls.includes(self.peerUrl),
+  )
+  const key = signing?.publicKeys[self.node]
+  return there.find((id) => key !== undefined && id === memberWithKey(signerText(key))) ?? there[0]
 }
 
 /** Asks until an answer knows this member, and returns the newest one. The flags name the members to ask. */
@@ -135,7 +153,7 @@ async function askAll(config: ServerConfig, tls: PeerTls | undefined, log: Logge
   const until = performance.now() + askTimeoutMs
   for (;;) {
     const { newest, failures } = await askOnce(config, tls)
-    if (newest !== undefined && memberAt(newest, config.self.peerUrl) !== undefined) return newest
+    if (newest !== undefined && memberAt(newest, config) !== undefined) return newest
     if (performance.now() > until) {
       if (newest !== undefined) throw notAdded(config, newest.cluster, failures)
       throw new CommandError(`no member of --initial-cluster says who takes part:\n${failures.join('\n')}`)

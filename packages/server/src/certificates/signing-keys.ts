@@ -6,7 +6,7 @@ import { signersName, signingKeyName } from '../config/certificate-flags.ts'
 import { CommandError, messageOf } from '../config/exit.ts'
 import { memberWithKey } from '../config/identity.ts'
 import { readBytes } from '../config/input.ts'
-import type { SigningSettings } from '../config/signers.ts'
+import { signerText, type SigningSettings } from '../config/signers.ts'
 import type { CertificateFolder } from './folder.ts'
 import { pemOf } from './reading.ts'
 
@@ -32,9 +32,8 @@ export function createSigningKeys(folder: CertificateFolder): void {
 export function readSigningKey({ keyFile, signersFile, publicKeys }: SigningSettings, self: NodeId): KeyObject {
   const key = privateKeyIn(keyFile)
   const own = createPublicKey(key)
-  const text = own.export({ type: 'spki', format: 'der' }).toString('base64')
   // The settings compute the ids of first members. That of an added one follows from its key.
-  if (publicKeys[self]?.equals(own) === true || memberWithKey(text) === self) return key
+  if (publicKeys[self]?.equals(own) === true || memberWithKey(signerText(own)) === self) return key
   throw new CommandError(
     `--signing-key-file ${keyFile} is not the key that --signers-file ${signersFile} names for this member`,
   )

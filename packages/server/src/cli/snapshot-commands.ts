@@ -10,6 +10,7 @@ import { isYes, parseTime } from '../config/options.ts'
 import { noDirectory, resolveFirstMember } from '../config/server-config.ts'
 import type { FirstMemberOptions } from '../config/server-config.ts'
 import { size } from '../config/size.ts'
+import { publicKeysIn } from '../config/signers.ts'
 import { firstMemberIdentity } from '../member-identity.ts'
 import { readSnapshotPiece } from '../proto/other-messages.ts'
 import { ProtoReader } from '@synod/client/messages'
@@ -185,7 +186,9 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
   const skipHashCheck = isYes(options.skipHashCheck)
   const read = await readSnapshot(file, { skipHashCheck, bumpRevision, markCompacted })
   const directory = dataDir ?? `synod-data/${name}`
-  const { self, membership } = firstMemberIdentity(first)
+  const signersFile = engine === 'pbft' ? options.signersFile : undefined
+  const signing = signersFile === undefined ? undefined : { publicKeys: publicKeysIn(signersFile, first.cluster) }
+  const { self, membership } = firstMemberIdentity({ ...first, signing })
   const cluster = restoredCluster(first.cluster, read.digest, String(bumpRevision))
   await restoreDirectory({ directory, engine, cluster, self, membership, state: read.machine })
   const { store } = read.machine

@@ -49,7 +49,7 @@ export function signersIn(file: string): ReadonlyMap<string, string> {
     if (key === undefined || more.length > 0)
       throw new UsageError(`${at}: expected a member's name and its public key, separated by a space`)
     if (signers.has(name)) throw new UsageError(`${at}: ${name} is there twice`)
-    const same = publicKey(key, at).export({ type: 'spki', format: 'der' }).toString('base64')
+    const same = signerText(publicKey(key, at))
     const twin = [...signers.keys()].find((other) => signers.get(other) === same)
     // Signatures do not name their signer: each vote of one member would count for the other, too.
     if (twin !== undefined) throw new UsageError(`${at}: ${name} has the key of ${twin}: each member needs its own`)
@@ -58,7 +58,12 @@ export function signersIn(file: string): ReadonlyMap<string, string> {
   return signers
 }
 
-function publicKey(text: string, at: string): KeyObject {
+/** A public key as signers files and contacts have it. */
+export function signerText(key: KeyObject): string {
+  return key.export({ type: 'spki', format: 'der' }).toString('base64')
+}
+
+export function publicKey(text: string, at: string): KeyObject {
   try {
     const key = createPublicKey({ key: Buffer.from(text, 'base64'), format: 'der', type: 'spki' })
     if (key.asymmetricKeyType === 'ed25519') return key
@@ -78,13 +83,17 @@ export function resolveSigners(
     throw new UsageError(
       '--engine pbft needs --signing-key-file and --signers-file: `synod certificates create` makes both',
     )
+  return { keyFile: signingKeyFile, signersFile, publicKeys: publicKeysIn(signersFile, cluster) }
+}
+
+/** The keys of these members by their ids. Throws a `UsageError` if one is missing. */
+export function publicKeysIn(signersFile: string, cluster: ClusterIdentity): SigningSettings['publicKeys'] {
   const signers = signersIn(signersFile)
-  const publicKeys = Object.fromEntries(
+  return Object.fromEntries(
     cluster.members.map(({ name, node }) => {
       const text = signers.get(name)
       if (text === undefined) throw new UsageError(`--signers-file ${signersFile} has no key of member ${name}`)
       return [node, publicKey(text, `--signers-file ${signersFile}`)]
     }),
   )
-  return { keyFile: signingKeyFile, signersFile, publicKeys }
 }

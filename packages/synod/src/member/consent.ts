@@ -2,8 +2,8 @@ import type { MembershipChange } from '../core/index.ts'
 import { isContact } from './contact.ts'
 
 // Where members may lie, none of them changes the membership alone. Each says in its own contact to which change it
-// consents, and the change is made once enough of them name the same one. A contact also has the public key of a member
-// that was added: the others have consented to it, so the member cannot exchange it.
+// consents, and the change is made once enough of them name the same one. A contact also has the member's public key.
+// The others have begun with it or consented to it, so the member cannot exchange it.
 //
 //     {"v":1,…,"consent":{"type":"remove","id":"8e9e05c52164694d"},"signer":"MCowBQYDK2VwAyEA…"}
 
@@ -18,12 +18,12 @@ export function consentIn(contact: string): MembershipChange | undefined {
   return isChange(consent) ? consent : undefined
 }
 
-/** The contact of a member that is to be added: where its peers reach it, and its public key. */
+/** The contact with which a member begins: where its peers reach it, and its public key. */
 export function writeNewcomer(peerUrls: readonly string[], signer: string): string {
   return JSON.stringify({ v: 1, peerUrls, signer })
 }
 
-/** The public key of a member that was added. The first members have none in their contacts. */
+/** The public key of a member. First members may have none in their contacts. */
 export function signerIn(contact: string | undefined): string | undefined {
   const signer = contact === undefined ? undefined : fieldIn(contact, 'signer')
   return typeof signer === 'string' ? signer : undefined

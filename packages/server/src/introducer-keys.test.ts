@@ -1,0 +1,44 @@
+import { generateKeyPairSync, type KeyObject } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { simpleMembership } from 'synod'
+import { mergeContact, writeContact, writeNewcomer } from 'synod/member'
+import { identify, memberWithKey } from './config/identity.ts'
+import { signerText } from './config/signers.ts'
+import { keysOfIntroducers } from './introducer-keys.ts'
+import { firstMemberIdentity, memberAt } from './member-identity.ts'
+
+// Goal: a liar that publishes the address of another member misleads no newcomer. Method: the contacts that f + 1 honest
+// members would then tell it.
+
+const url = (name: string): string => `http://${name}.test:2380`
+const keys = new Map(['a', 'liar', 'new'].map((name) => [name, generateKeyPairSync('ed25519').publicKey]))
+const keyOf = (name: string): KeyObject => keys.get(name) as KeyObject
+
+function settings(names: readonly string[], token: string, name: string) {
+  const cluster = identify(
+    names.map((one) => ({ name: one, peerUrl: url(one) })),
+    token,
+  )
+  const publicKeys = Object.fromEntries(cluster.members.map((one) => [one.node, keyOf(one.name)]))
+  const self = cluster.members.find((one) => one.name === name)
+  if (self === undefined) throw new Error(`${name} is named`)
+  return { cluster, self, signing: { publicKeys } }
+}
+
+test('a newcomer knows a first member by the key that it began with, whatever address it publishes', () => {
+  const liar = settings(['a', 'liar'], 'first', 'liar')
+  const { contacts } = firstMemberIdentity(liar).membership
+  const id = liar.self.node
+  const introducers = { ...contacts, [id]: mergeContact(contacts[id], writeContact({ peerUrls: [url('a')] })) }
+  const { cluster, signing } = settings(['a', 'liar', 'new'], 'another token', 'new')
+  const found = keysOfIntroducers(introducers, cluster.members, signing.publicKeys)
+  expect(found[id]?.equals(keyOf('liar'))).toBe(true)
+})
+
+test('a newcomer knows itself by its key, though a liar has published its address', () => {
+  const signer = signerText(keyOf('new'))
+  const [liar, own] = ['0000000000000001', memberWithKey(signer)]
+  const contacts = { [liar]: writeContact({ peerUrls: [url('new')] }), [own]: writeNewcomer([url('new')], signer) }
+  const membership = simpleMembership([liar, own], contacts)
+  expect(memberAt({ membership }, settings(['a', 'liar', 'new'], 'first', 'new'))).toBe(own)
+})
