@@ -108,6 +108,7 @@ export function knownDisksDependencies<Message, Durable, Context>(
       return member.status.membership
     },
     isMember: (id) => member.peerSet.isMember(id),
+    admitsStranger: (id) => member.engine.distrust === undefined || member.peerSet.trusts(id),
     confirmed: () => member.join(),
     peerWelcomed: (hello) => member.peerSet.peerWelcomed(hello),
     failed: (error) => member.diskFailed(error),

@@ -47,6 +47,7 @@ export class DirectoryAdmission implements Admission {
       log: ports.log,
       membership: simpleMembership(Object.keys(contacts), contacts),
       isMember: (id) => Object.hasOwn(contacts, id),
+      admitsStranger: () => true,
       confirmed: () => {
         this.isAdmitted = true
         this.start?.()

@@ -24,6 +24,8 @@ export interface KnownDisksDependencies {
    * entry were lost.
    */
   isMember(id: NodeId): boolean
+  /** Whether a node may connect though it is no member here. Where members may lie, it could be one under a further id. */
+  admitsStranger(id: NodeId): boolean
   /** All other first members know this member by this disk, and by no other: it may vote from now on. That is durable. */
   confirmed(): void
   /** A peer was welcomed. */
@@ -100,6 +102,9 @@ export class KnownDisks {
     }
     if (this.peers.removed.includes(hello.from)) {
       return answer({ code: 'removed', message: `member ${hello.from} was removed from the cluster` })
+    }
+    if (!this.dependencies.isMember(hello.from) && !this.dependencies.admitsStranger(hello.from)) {
+      return answer({ code: 'busy', message: `member ${self} does not know member ${hello.from} yet` })
     }
     const known = diskIn(membership.contacts, hello.from) ?? this.diskOf(hello.from)
     if (known !== undefined && known !== hello.diskId) {

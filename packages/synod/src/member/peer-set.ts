@@ -50,7 +50,7 @@ interface UnknownPeer {
  * - Removed members, while the leader still has to tell them of their removal, and a little longer.
  * - Peers that connect and are not in the membership here. This member may lag, and the peer may be the leader: a
  *   server accepts requests of a leader, and votes for a candidate, that is not part of its own latest configuration
- *   (§4.1). It is answered at the address that it sends.
+ *   (§4.1). It is answered at the address that it sends. Where members may lie, no such peer is welcomed.
  */
 export class PeerSet {
   private readonly dependencies: PeerSetDependencies

@@ -124,6 +124,8 @@ export class Snapshots {
   private readonly turns: SenderTurns | undefined
   /** For each peer, the file of which it was sent the last byte. */
   private readonly sentWhole = new Map<NodeId, string>()
+  /** Peers for which a part of a file is being read. A further question would cost a buffer of its own. */
+  private readonly readingFor = new Set<NodeId>()
   private checking: string | undefined
   /** A finished file is getting its final name; no other snapshot is begun until it has it. */
   private publishing = false
@@ -302,7 +304,12 @@ export class Snapshots {
 
   private sendChunks(to: NodeId, { index, term }: Position, offset: number): void {
     const name = snapshotName({ index, term })
-    const gone = (): void => this.dependencies.send(to, { type: 'gone', index, term })
+    const gone = (): void => {
+      this.readingFor.delete(to)
+      this.dependencies.send(to, { type: 'gone', index, term })
+    }
+    if (this.readingFor.has(to)) return
+    this.readingFor.add(to)
     this.disk.size(name, (total) => {
       if (total instanceof DiskError) return gone()
       this.served.measured(name, total)
@@ -311,6 +318,7 @@ export class Snapshots {
           if (bytes.code === 'unreadable') this.replaceDamaged(bytes)
           return gone()
         }
+        this.readingFor.delete(to)
         for (let at = 0; at < bytes.length; at += this.limits.chunkBytes) {
           const chunk = bytes.subarray(at, at + this.limits.chunkBytes)
           this.dependencies.send(to, { type: 'chunk', index, term, offset: offset + at, total, bytes: chunk })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { virtualDigests } from '../../simulator/index.ts'
-import { keyOf, pbftWorld, requestOf, said, tell, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
+import { keyOf, loseAll, pbftWorld, requestOf, said, tell, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
 import type { Request } from './messages.ts'
 import { requestBytesMax } from './request-bytes.ts'
 import { decidedOf } from './state.ts'
@@ -53,4 +53,21 @@ test('behind an open number a backup keeps four of the largest requests, and tak
     world.deliverAll(({ to }) => to !== 'a')
   }
   expect(decidedOf(world.node('b').state)).toBe(7)
+})
+
+test('a replica that asks for a large request again and again gets it at most twice in a status interval', () => {
+  const world = largeWorld()
+  order(world, 1, requestBytesMax, ['b', 'c', 'd'])
+  world.deliverAll(({ to }) => to !== 'a')
+  const named = world.node('b').state.log[0]?.certificate.digest ?? ''
+  for (const question of [
+    { type: 'fetch', after: 0 },
+    { type: 'fetchRequest', sequence: 1, digest: named },
+  ] as const) {
+    world.fire('b', 'status')
+    loseAll(world)
+    for (let i = 0; i < 100; i++) tell(world, 'a', 'b', question)
+    expect(world.underWay.length).toBeGreaterThan(0)
+    expect(world.underWay.length).toBeLessThanOrEqual(2)
+  }
 })

@@ -1,3 +1,4 @@
+import type { NodeId } from '../../core/index.ts'
 import type { Request, Sequence } from './messages.ts'
 import { decidedOf, type PbftState } from './state.ts'
 
@@ -27,4 +28,19 @@ export function hasRoomFor(state: PbftState, sequence: Sequence, { command }: Re
     for (const kept of new Set([...Object.values(requests), arrived?.request])) bytes += kept?.command.bytes.length ?? 0
   }
   return bytes <= undecidedBytesMax
+}
+
+/** Smaller answers cost little more than their questions. */
+const freeBytes = 4096
+
+/**
+ * Whether another replica may get an answer of this size, which then counts against it. A liar could ask for the largest
+ * request thousands of times in one turn. An honest replica asks again in the next status interval.
+ */
+export function mayHandOn(state: PbftState, to: NodeId, bytes: number): boolean {
+  if (bytes <= freeBytes) return true
+  const before = state.handedOn[to] ?? 0
+  if (before > requestBytesMax) return false
+  state.handedOn[to] = before + bytes
+  return true
 }

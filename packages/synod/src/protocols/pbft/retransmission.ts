@@ -9,6 +9,7 @@ import { followersOf, multicast, tellOthers, writeRecords, type PbftContext } fr
 import { primaryOf, quorumOf, weakQuorumOf } from './quorums.ts'
 import { repeatReads } from './reads.ts'
 import { isLastExecuted } from './reconfiguration.ts'
+import { mayHandOn } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
 import { offerSnapshot } from './snapshots.ts'
 import { decidedOf, entryAt } from './state.ts'
@@ -52,6 +53,7 @@ export function onStatusTimer(pbft: PbftContext): void {
   state.decidedBefore = decided
   state.claims = {}
   state.answered = []
+  state.handedOn = {}
   env.setTimer('status', options.statusInterval, options.statusInterval)
 }
 
@@ -191,15 +193,18 @@ export function onFetch({ state, env, options }: PbftContext, { after }: Fetch, 
     if (entries.length === entriesMax || (entries.length > 0 && bytes > options.maxMessageBytes)) break
     entries.push({ certificate, request })
   }
-  if (entries.length > 0) env.sendAhead(from, { type: 'entries', entries })
+  const sent = entries.reduce((sum, { request }) => sum + certificateBytes + (request?.command.bytes.length ?? 0), 0)
+  if (entries.length > 0 && mayHandOn(state, from, sent)) env.sendAhead(from, { type: 'entries', entries })
 }
 
 /** The receiver checks a quorum's signatures for each entry: too many at once would delay its votes. */
 const entriesMax = 64
+/** About. */
+const certificateBytes = 512
 
 export function onFetchRequest({ state, env }: PbftContext, { sequence, digest }: FetchRequest, from: NodeId): void {
   const request = requestOf(state, sequence, digest)
-  if (request !== undefined) env.sendAhead(from, request)
+  if (request !== undefined && mayHandOn(state, from, request.command.bytes.length)) env.sendAhead(from, request)
 }
 
 /** Asks the same replica again while this one still lags. */

@@ -168,6 +168,8 @@ export interface PbftState {
   claims: Record<NodeId, Sequence>
   /** Replicas whose status was answered since then. */
   answered: NodeId[]
+  /** The bytes of requests and decisions that each replica has got since the status timer last fired. */
+  handedOn: Record<NodeId, number>
   /** The last decided sequence number when the status timer last fired. */
   decidedBefore: Sequence
   /** The number of status intervals in which the replica was stuck or lagged. In each, it asks another one. */
@@ -237,6 +239,7 @@ export function initialState(replicas: readonly NodeId[]): PbftState {
     failedViews: 0,
     claims: {},
     answered: [],
+    handedOn: {},
     decidedBefore: 0,
     fetches: 0,
     reads: [],

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { defaultMemberOptions, mergeContact, writeConsent, writeContact } from '../../member/index.ts'
 import { PbftCluster } from './pbft-cluster.ts'
 
@@ -171,4 +171,33 @@ test('a snapshot arrives though every sender needs three seconds for its first b
   }
   cluster.start('d')
   expect(cluster.run(6000, () => cluster.machines.get('d')?.operations.length === 70)).toBe(true)
+})
+
+test('a liar cannot connect under the id of a member that is not added yet', () => {
+  const cluster = new PbftCluster()
+  cluster.startAll()
+  cluster.put('a', 1)
+  const member = cluster.present('a')
+  const hello = { cluster: member.options.cluster, from: 'e', to: 'a', diskId: 'any', protocol: 'pbft', contact: '' }
+  const answers: unknown[] = []
+  cluster.act('a', () => member.greeted(hello, (refusal) => answers.push(refusal?.code)))
+  cluster.run(100)
+  expect(answers).toEqual(['busy'])
+})
+
+test('a member reads one part of a snapshot at a time for a peer, however often that one asks', () => {
+  const cluster = new PbftCluster(['a', 'b', 'c', 'd'], { options: compacting })
+  cluster.startAll()
+  cluster.puts(1, 30, () => 'a')
+  cluster.run(100)
+  const { status, snapshots } = cluster.present('a')
+  const reads = vi.spyOn(cluster.node('a').disk, 'read')
+  const question = { type: 'fetch', index: status.snapshot?.index ?? 0, term: 0, offset: 1 } as const
+  for (const round of [1, 2]) {
+    cluster.act('a', () => {
+      for (let i = 0; i < 100; i++) snapshots.serve('d', question)
+    })
+    cluster.run(100)
+    expect(reads).toHaveBeenCalledTimes(round)
+  }
 })
