@@ -18,7 +18,7 @@ function brokenBy(attack: Attack, liars: readonly string[], seed: number): strin
 
 // Whether two of them succeed depends on the order of events, and so on the seed.
 const attacks: readonly [Attack, number, string][] = [
-  ['equivocate', 3, 'assertion: a replica has the state of a stable checkpoint'],
+  ['equivocate', 1, 'assertion: a replica has the state of a stable checkpoint'],
   ['silent', 2, 'progress'],
   ['huge', 2, 'no honest replica is more than one view ahead of f + 1 honest ones'],
 ]
