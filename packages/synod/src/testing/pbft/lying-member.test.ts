@@ -65,11 +65,11 @@ test('a liar that offers a snapshot whenever none is fetched, and sends one byte
   cluster.start('d')
   const { snapshots } = cluster.present('d')
   const fetch = snapshots.fetch.bind(snapshots)
-  const turns = snapshots as unknown as { fetching?: object }
+  const isFetching = (): boolean => snapshots.repeat()
   // The liar offers at the instant at which a fetch may begin.
   snapshots.fetch = (from, offered) => {
-    fetch(turns.fetching === undefined ? 'b' : from, offered)
-    if (turns.fetching === undefined) fetch(from, offered)
+    fetch(isFetching() ? from : 'b', offered)
+    if (!isFetching()) fetch(from, offered)
   }
   cluster.run(1500)
   expect(cluster.machines.get('d')?.operations.length).toBeLessThan(70)
