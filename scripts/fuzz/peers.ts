@@ -89,11 +89,17 @@ const executed = {
   next: { at: 8, voters: ['a', 'b', 'c', 'd'] },
   filled: 8,
 }
+const vouchers = [{ signer: 'a', signature: bytes }]
 const pbftMessages: readonly PbftMessage[] = [
   {
     type: 'offer',
-    snapshot: { id: { index: 4, term: 0, membership: executed.membership, digest: proposal.digest }, executed },
+    snapshot: {
+      id: { index: 4, term: 0, membership: executed.membership, digest: proposal.digest },
+      executed,
+      vouchers,
+    },
   },
+  { type: 'vouch', index: 4, digest: proposal.digest, vouchers, asks: true },
   { type: 'request', command, content: 'operations', signature: bytes },
   { type: 'prePrepare', ...proposal, signature: bytes },
   { type: 'checkpoint', sequence: 5, digest: proposal.digest, signature: bytes },

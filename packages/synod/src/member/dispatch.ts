@@ -34,10 +34,12 @@ export function handleMessage<Message, Durable, Context>(
   message: PeerMessage<Message>,
 ): void {
   const { proposals, reads, snapshots, changes } = member
-  if (member.engine.distrust !== undefined && !amongLiars.has(message.type)) return
+  const mayLie = member.engine.distrust !== undefined
+  if (mayLie && !amongLiars.has(message.type)) return
   switch (message.type) {
     case 'protocol':
-      return member.peerSet.acceptsMessagesFrom(from) ? member.admit(from, message.message) : undefined
+      // Where members may lie, a newcomer publishes its disk after it has caught up, and needs the leader's offer before.
+      return mayLie || member.peerSet.acceptsMessagesFrom(from) ? member.admit(from, message.message) : undefined
     case 'forward':
       return proposals.handleForward(from, message, member.hasSpace())
     case 'refused':

@@ -21,6 +21,8 @@ export class LogCompaction<Message, Durable> {
   private snapshotPosition = 0
   /** The share of the limits at which the next snapshot is due. */
   private limitShare = 1
+  /** The index of the snapshot for which older files were deleted last. */
+  private cleared: Index = 0
 
   constructor(dependencies: LogCompactionDependencies<Message, Durable>) {
     this.dependencies = dependencies
@@ -35,7 +37,9 @@ export class LogCompaction<Message, Durable> {
 
   takeSnapshotIfDue(): void {
     const { engine, snapshots, journal, applied } = this.dependencies
-    if (snapshots.busy || engine.distrust !== undefined) return
+    // Such an engine says itself when one is due, and relies on it once other members have written the same.
+    if (engine.distrust !== undefined) return this.deleteIfSuperseded()
+    if (snapshots.busy) return
     const entries = applied - (engine.status.snapshot?.index ?? 0)
     if (!snapshots.due(entries, journal.position - this.snapshotPosition, this.limitShare)) return
     this.snapshotBegan()
@@ -76,14 +80,21 @@ export class LogCompaction<Message, Durable> {
     const small = journal.segments.indexWithin(keepBytes, journal.position)
     const through = Math.min(Math.max(snapshot.index - keepEntries, small), snapshot.index, snapshots.servedIndex)
     engine.compact(snapshot, Math.max(through, compacted))
+    if (engine.distrust !== undefined) return this.deleteIfSuperseded()
     // An engine may have no use for it, and still rely on the one before.
     this.deleteSuperseded(engine.status.snapshot ?? snapshot)
+  }
+
+  private deleteIfSuperseded(): void {
+    const { snapshot } = this.dependencies.engine.status
+    if (snapshot !== undefined && snapshot.index > this.cleared) this.deleteSuperseded(snapshot)
   }
 
   /** Files are deleted only when the record that supersedes them is durable. */
   deleteSuperseded(snapshot: SnapshotId): void {
     const { engine, snapshots, journal } = this.dependencies
     const { compacted } = engine.status
+    this.cleared = snapshot.index
     this.dependencies.onceDurable(() => {
       snapshots.clear(snapshot)
       journal.cut(compacted)

@@ -121,6 +121,7 @@ function meaningOf(message: Message): Meaning {
     case 'entries':
     case 'askCommitted':
     case 'tellCommitted':
+    case 'vouch':
     case 'offer':
       return { kind: 'other', text: message.type, isAnswer: true }
   }

@@ -104,6 +104,7 @@ test('a snapshot that the member was still writing when the next ones were due i
     world.deliverAll()
   }
   const { membership } = world.node('a').state
-  world.ask('a', (pbft) => pbft.compact({ index: 1, term: 0, membership }, 1))
+  for (const id of 'ab') world.ask(id, (pbft) => pbft.compact({ index: 1, term: 0, membership }, 1))
+  world.deliverAll()
   expect(world.node('a').status).toMatchObject({ snapshot: { index: 1 }, compacted: 1, decided: 3 })
 })

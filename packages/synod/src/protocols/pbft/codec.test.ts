@@ -57,6 +57,13 @@ const single: fc.Arbitrary<SingleMessage> = fc.oneof(
     stable: number,
   }),
   fc.record({ type: fc.constant('stabilized' as const), stable }),
+  fc.record({
+    type: fc.constant('vouch' as const),
+    index: number,
+    digest,
+    vouchers: fc.array(signed, few),
+    asks: fc.boolean(),
+  }),
   fc.record({ type: fc.constant('fetch' as const), after: number }),
   fc.record({ type: fc.constant('fetchRequest' as const), sequence: number, digest }),
   fc.record({ type: fc.constant('entries' as const), entries: fc.array(entry, few) }),
@@ -131,7 +138,11 @@ test('a bundle is short, and contains no other one', () => {
 
 test('an offer inside a bundle is malformed: it would be installed without its file', () => {
   const state = initialState(['a', 'b', 'c', 'd'])
-  const snapshot = { id: { index: 1, term: 0, membership: state.membership }, executed: executedOf(state) }
+  const snapshot = {
+    id: { index: 1, term: 0, membership: state.membership },
+    executed: executedOf(state),
+    vouchers: [],
+  }
   const bytes = messageBytes({ type: 'bundle', messages: [{ type: 'offer', snapshot }] })
   expect(() => pbftCodec.readMessage(new Reader(...bytes, crc32))).toThrow('inside a bundle')
 })

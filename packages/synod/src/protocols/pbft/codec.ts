@@ -36,6 +36,7 @@ import type {
   StableCheckpoint,
   ViewChange,
   Voting,
+  Vouch,
 } from './messages.ts'
 
 // The numbers of messages and records are part of the formats: an old number never gets a new meaning. They follow
@@ -57,6 +58,7 @@ const messages = {
   tellCommitted: 78,
   offer: 79,
   bundle: 80,
+  vouch: 81,
 } as const
 const records = {
   prePrepared: 65,
@@ -124,6 +126,8 @@ function writeMessage(message: Message, out: Writer): void {
     case 'tellCommitted':
       out.u53(message.id)
       return out.u53(message.sequence)
+    case 'vouch':
+      return writeVouch(message, out)
     case 'offer':
       return writeSnapshot(message.snapshot, out)
     case 'bundle':
@@ -178,6 +182,8 @@ function readTagged(tag: number, input: Reader): SingleMessage {
       return { type: 'askCommitted', id: input.u53(), configuration: input.u53() }
     case messages.tellCommitted:
       return { type: 'tellCommitted', id: input.u53(), sequence: input.u53() }
+    case messages.vouch:
+      return readVouch(input)
     case messages.offer:
       return { type: 'offer', snapshot: readSnapshot(input) }
     default:
@@ -359,19 +365,39 @@ function readNewView(input: Reader): NewView {
   return { type: 'newView', view, viewChanges, prePrepares, signature: readSignature(input) }
 }
 
-export function writeSnapshot({ id, executed }: Snapshot, out: Writer): void {
+function writeVouch({ index, digest, vouchers, asks }: Vouch, out: Writer): void {
+  out.u53(index)
+  writeDigest(digest, out)
+  writeList(vouchers, out, writeSigned)
+  out.flag(asks)
+}
+
+function readVouch(input: Reader): Vouch {
+  const [index, digest, vouchers] = [input.u53(), readDigest(input), readList(input, signedBytes, readSigned)]
+  return { type: 'vouch', index, digest, vouchers, asks: input.flag() }
+}
+
+/** The optional parts of a snapshot. */
+const parts = { digest: 1, vouchers: 2 } as const
+
+export function writeSnapshot({ id, executed, vouchers }: Snapshot, out: Writer): void {
   out.u53(id.index)
   out.u53(id.term)
-  writeOptional(id.digest, out, writeDigest)
+  out.u8((id.digest === undefined ? 0 : parts.digest) | (vouchers.length === 0 ? 0 : parts.vouchers))
+  if (id.digest !== undefined) writeDigest(id.digest, out)
+  if (vouchers.length > 0) writeList(vouchers, out, writeSigned)
   writeExecuted(executed, out)
 }
 
 /** The membership of a snapshot is the one that was in force when it was taken. */
 function readSnapshot(input: Reader): Snapshot {
-  const [index, term, digest] = [input.u53(), input.u53(), readOptional(input, readDigest)]
+  const [index, term, given] = [input.u53(), input.u53(), input.u8()]
+  if (given > (parts.digest | parts.vouchers)) throw new Malformed(`a snapshot with the unknown parts ${given}`)
+  const digest = (given & parts.digest) === 0 ? undefined : readDigest(input)
+  const vouchers = (given & parts.vouchers) === 0 ? [] : readList(input, signedBytes, readSigned)
   const executed = readExecuted(input)
   const id: SnapshotId = { index, term, membership: executed.membership, ...(digest !== undefined && { digest }) }
-  return { id, executed }
+  return { id, executed, vouchers }
 }
 
 /** Members in the order of their ids, so that equal states are equal bytes. */
@@ -500,10 +526,10 @@ function readSigned(input: Reader): Signed {
   return { signer: input.text(), signature: readSignature(input) }
 }
 
-/** Copies the signature, which is kept long after its frame. */
 /** Entries are handed on with the signatures of their requests, which no replica needs to check. */
 const signatureBytesMax = 256
 
+/** Copies the signature, which is kept long after its frame. */
 function readSignature(input: Reader): Signature {
   const bytes = input.bytes()
   if (bytes.length > signatureBytesMax) throw new Malformed(`a signature of ${bytes.length} bytes`)

@@ -109,7 +109,11 @@ function foldDecided(pbft: Folding, { certificate, request }: Entry): void {
   if (!isDue || sequence % options.checkpointInterval !== 0) return
   state.snapshotDue = sequence
   state.bytesSince = 0
-  state.due = { id: { index: sequence, term: 0, membership: state.membership }, executed: executedOf(state) }
+  state.due = {
+    id: { index: sequence, term: 0, membership: state.membership },
+    executed: executedOf(state),
+    vouchers: [],
+  }
 }
 
 /**

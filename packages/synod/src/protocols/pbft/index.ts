@@ -48,6 +48,7 @@ export type {
   View,
   ViewChange,
   Voting,
+  Vouch,
 } from './messages.ts'
 export { inheritanceOf } from './new-view.ts'
 export type { Inheritance } from './new-view.ts'
@@ -59,5 +60,5 @@ export { faultsOf, primaryOf, quorumOf, weakQuorumOf } from './quorums.ts'
 export type { Group } from './quorums.ts'
 export { restoredHead } from './restored.ts'
 export { decidedOf, initialState } from './state.ts'
-export type { Awaited, Folding, LoggedEntry, PbftState, Slot, Waiting } from './state.ts'
+export type { Awaited, Folding, LoggedEntry, OwnSnapshot, PbftState, Slot, Waiting } from './state.ts'
 export { digestOf, nullRequest } from './statements.ts'

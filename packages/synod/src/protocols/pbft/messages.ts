@@ -196,6 +196,18 @@ export interface NextVoters {
 export interface Snapshot {
   readonly id: SnapshotId
   readonly executed: ExecutedState
+  /** Signatures of replicas that have written the same. Those of f + 1 prove it. */
+  readonly vouchers: readonly Signed[]
+}
+
+/** These replicas have written the snapshot at this index. */
+export interface Vouch {
+  readonly type: 'vouch'
+  readonly index: Sequence
+  readonly digest: Digest
+  readonly vouchers: readonly Signed[]
+  /** The sender may lack vouchers: a receiver that relies on this snapshot answers with its own. */
+  readonly asks: boolean
 }
 
 /** The sender has this snapshot, and no longer the requests that the receiver lacks. */
@@ -233,6 +245,7 @@ export type SingleMessage =
   | Entries
   | AskCommitted
   | TellCommitted
+  | Vouch
   | Offer
 
 /** A replica may have said prepare for any number of this view up to `through`, also where no record tells so. */

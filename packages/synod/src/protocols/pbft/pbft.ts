@@ -33,9 +33,17 @@ import { adoptSnapshot, compact, expects, onOffer, takeSnapshotIfDue } from './s
 import { decidedOf, initialState, type PbftState } from './state.ts'
 import { PbftStatus } from './status.ts'
 import { askForView, onViewChange, onViewChangeTimeout } from './view-change.ts'
+import { onVouch } from './vouchers.ts'
 
 const votes: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange'])
-const followers: ReadonlySet<Message['type']> = new Set(['request', 'status', 'fetch', 'fetchRequest', 'askCommitted'])
+const followers: ReadonlySet<Message['type']> = new Set([
+  'request',
+  'status',
+  'fetch',
+  'fetchRequest',
+  'askCommitted',
+  'vouch',
+])
 
 /**
  * One replica of Practical Byzantine Fault Tolerance (Castro and Liskov, OSDI'99). This class only selects the rule for
@@ -223,6 +231,8 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
         return onAskCommitted(this, message, from)
       case 'tellCommitted':
         return onTellCommitted(this, message, from)
+      case 'vouch':
+        return onVouch(this, message, from)
       case 'offer':
         return onOffer(this, message, from)
     }

@@ -84,7 +84,7 @@ test('a member that was added and has not caught up does not count', () => {
     propose(world, 'b', text)
     world.deliverAll()
   }
-  expect(all(world, decidedOf, 'abc')).toEqual([11, 11, 11])
+  expect(all(world, decidedOf, 'abc')).toEqual([10, 10, 10])
   expect(all(world, ({ replicas }) => replicas.join(''), 'abc')).toEqual(['abcd', 'abcd', 'abcd'])
 })
 
@@ -170,7 +170,7 @@ test('a removed liar and another one deceive a replica that has missed the chang
   const { state } = world.node('a')
   expect([state.replicas.join(''), world.node('d').state.replicas.join('')]).toEqual(['abcd', 'abcde'])
   const id = { index: 100, term: 0, membership: state.membership, digest: 'f'.repeat(64) }
-  const offer = { type: 'offer', snapshot: { id, executed: executedOf(state) } } as const
+  const offer = { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } } as const
   const heard: number[] = []
   for (const liar of 'eebe') {
     tell(world, liar, 'd', offer)

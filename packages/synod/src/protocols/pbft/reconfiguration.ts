@@ -87,9 +87,9 @@ function make({ state, options }: Folding, change: MembershipChange, sequence: S
   const contact = change.type === 'promote' || !('contact' in change) ? {} : { contact: change.contact }
   state.membership = applyMembershipSteps(membership, [{ id, become: 'learner', joining, ...contact }])
   if (change.type === 'promote') return
-  // The next checkpoint has a snapshot, with which the newcomer begins. It shows that it can go on with the number after it.
+  // The next checkpoint has a snapshot, with which the newcomer begins.
   state.bytesSince = Math.max(state.bytesSince, options.snapshotBytes)
-  state.filled = Math.max(state.filled, checkpointFrom(sequence + 1, options.checkpointInterval) + 1)
+  state.filled = Math.max(state.filled, checkpointFrom(sequence + 1, options.checkpointInterval))
 }
 
 /** Removed members are remembered: old consents must not add them again. */

@@ -3,7 +3,7 @@ import { virtualDigests } from '../../simulator/index.ts'
 import { keyOf, loseAll, pbftWorld, requestOf, said, tell, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
 import type { Request } from './messages.ts'
 import { requestBytesMax } from './request-bytes.ts'
-import { decidedOf } from './state.ts'
+import { decidedOf, executedOf } from './state.ts'
 import { digestOf, requestStatement, signedPhase } from './statements.ts'
 
 // Goal: a liar's large requests neither overflow a frame nor fill the memory. Method: a is the primary and lies. Digests
@@ -19,10 +19,10 @@ function largeWorld(): PbftWorld {
 }
 
 /** The primary gives this number to a request of its own, of so many bytes. */
-function order(world: PbftWorld, sequence: number, length: number, to: readonly string[]): void {
+function order(world: PbftWorld, sequence: number, length: number, to: readonly string[], own = sequence): void {
   const { options, env: port } = keyOf(world, 'a')
   const env = { ...port, digest }
-  const command = { ...requestOf(world, 'a', '', sequence).command, bytes: zeros.subarray(0, length) }
+  const command = { ...requestOf(world, 'a', '', own).command, bytes: zeros.subarray(0, length) }
   const named = digestOf(env, command)
   const signature = env.sign(requestStatement(options.instance, named))
   const request: Request = { type: 'request', command, content: 'operations', signature }
@@ -70,4 +70,17 @@ test('a replica that asks for a large request again and again gets it at most tw
     expect(world.underWay.length).toBeGreaterThan(0)
     expect(world.underWay.length).toBeLessThanOrEqual(2)
   }
+})
+
+test('a number that has waited for room is prepared once a snapshot covers those before it', () => {
+  const world = largeWorld()
+  for (const sequence of [3, 4, 5, 6]) order(world, sequence, requestBytesMax, ['b'])
+  order(world, 2, requestBytesMax, ['b'], 7)
+  const { state } = world.node('b')
+  expect(state.slots[2]?.accepted).toBe(undefined)
+  state.stable = { ...state.stable, sequence: 1 }
+  const id = { index: 1, term: 0, membership: state.membership }
+  for (const from of 'cdc')
+    tell(world, from, 'b', { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } })
+  expect(said(world, 'prepare').filter(({ sequence }) => sequence === 2)).toHaveLength(4)
 })

@@ -121,3 +121,16 @@ test.each([
   tell(world, 'a', 'c', prePrepareOf(world, 'a', 0, 1, request), request)
   expect(said(world, 'prepare')).toHaveLength(prepares)
 })
+
+test('a backup stops waiting for the request of a learner that was removed', () => {
+  const world = pbftWorld('abcd')
+  const { state } = world.node('c')
+  const { membership } = state
+  state.membership = { ...membership, learners: ['x'] }
+  tell(world, 'x', 'c', requestOf(world, 'x', 'late'))
+  expect(Object.keys(state.waiting)).toEqual(['x'])
+  state.membership = membership
+  propose(world, 'a', 'y')
+  world.deliverAll()
+  expect(state.waiting).toEqual({})
+})

@@ -18,5 +18,5 @@ export function restoredHead(snapshot: SnapshotId): Durable {
     since: beginning,
     snapshotDue: sequence,
   }
-  return headOf({ ...state, stable: beginning, snapshot: { id: snapshot, executed: executedOf(state) } })
+  return headOf({ ...state, stable: beginning, snapshot: { id: snapshot, executed: executedOf(state), vouchers: [] } })
 }

@@ -14,6 +14,7 @@ import { requestOf } from './requests.ts'
 import { offerSnapshot } from './snapshots.ts'
 import { decidedOf, entryAt } from './state.ts'
 import { askForView, startTimer } from './view-change.ts'
+import { repeatVouchers } from './vouchers.ts'
 
 // Replaces lost messages and helps replicas that were down. Each replica regularly reports its progress. It gets or
 // requests what it lacks, and repeats its messages while it waits (Castro's thesis, §5.2). In normal operation nothing
@@ -46,6 +47,7 @@ export function onStatusTimer(pbft: PbftContext): void {
   }
   stopWaitingForOthers(pbft)
   repeatCheckpointVote(pbft)
+  repeatVouchers(pbft)
   repeatReads(pbft)
   watchPrimary(pbft)
   watchPace(pbft, decided - state.decidedBefore)
@@ -146,11 +148,13 @@ function watchPace(pbft: PbftContext, decided: number): void {
 }
 
 /**
- * A learner has caught up when it has executed all that an honest replica had at the last status, and at least one request
- * after its snapshot. So it can verify what the others sign.
+ * A learner has caught up when it has all that an honest replica had executed at the last status, and has verified what a
+ * quorum has signed: a request after its snapshot, or the snapshot's checkpoint. An idle cluster decides no such request.
  */
 function watchProgress({ state }: PbftContext): void {
-  state.caughtUp = !isNewcomer(state) && state.log.length > 0 && decidedOf(state) >= state.claimed
+  const decided = decidedOf(state)
+  const hasVerified = state.log.length > 0 || state.stable.sequence >= decided
+  state.caughtUp = !isNewcomer(state) && hasVerified && decided >= state.claimed
   const claims = Object.values(state.claims).toSorted((a, b) => b - a)
   state.claimed = claims[weakQuorumOf(state) - 1] ?? Infinity
 }

@@ -18,9 +18,10 @@ function withoutCheckpoint(): PbftWorld {
   return world
 }
 
-function write(world: PbftWorld, id: string, index: number): void {
+function write(world: PbftWorld, id: string, index: number, digest = '1'.repeat(64)): void {
   const { membership } = world.node(id).state
-  world.ask(id, (pbft) => pbft.compact({ index, term: 0, membership }, index))
+  world.ask(id, (pbft) => pbft.compact({ index, term: 0, membership, digest }, index))
+  world.deliverAll(({ to, message }) => to !== 'd' && message.type === 'vouch')
 }
 
 function repeatCheckpointVotes(world: PbftWorld): void {
@@ -31,7 +32,7 @@ function repeatCheckpointVotes(world: PbftWorld): void {
 
 test('requests are replaced by a snapshot once its checkpoint is stable', () => {
   const world = withoutCheckpoint()
-  write(world, 'a', 2)
+  for (const id of 'ab') write(world, id, 2)
   expect(world.node('a').status).toMatchObject({ snapshot: undefined, compacted: 0, decided: 2 })
   repeatCheckpointVotes(world)
   expect(world.node('a').status).toMatchObject({ snapshot: { index: 2 }, compacted: 2, decided: 2 })
@@ -55,7 +56,7 @@ test('a snapshot that a crash has interrupted is taken again', () => {
   repeatCheckpointVotes(world)
   world.crash('a')
   world.start('a')
-  write(world, 'a', 2)
+  for (const id of 'ab') write(world, id, 2)
   expect(world.node('a').status).toMatchObject({ snapshot: { index: 2 } })
 })
 
@@ -78,7 +79,7 @@ test('the offer of a voter that was removed since confirms no snapshot', () => {
   const world = pbftWorld('abcde', options)
   const { state } = world.node('a')
   const id = { index: 1000, term: 0, membership: state.membership, digest: '1'.repeat(64) }
-  const offer: Offer = { type: 'offer', snapshot: { id, executed: executedOf(state) } }
+  const offer: Offer = { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } }
   tell(world, 'e', 'a', offer)
   state.replicas = ['a', 'b', 'c', 'd']
   tell(world, 'd', 'a', offer)
@@ -87,4 +88,42 @@ test('the offer of a voter that was removed since confirms no snapshot', () => {
   expect(world.node('a').distrust.expects(id)).toBe(true)
   // It would be another file.
   expect(world.node('a').distrust.expects({ ...id, term: 1 })).toBe(false)
+})
+
+test('requests are kept until f + 1 replicas vouch for the same snapshot', () => {
+  const world = withoutCheckpoint()
+  repeatCheckpointVotes(world)
+  write(world, 'a', 2)
+  write(world, 'b', 2, '2'.repeat(64))
+  expect(world.node('a').status).toMatchObject({ snapshot: undefined, compacted: 0 })
+  write(world, 'c', 2)
+  expect(world.node('a').state.snapshot?.vouchers).toMatchObject([{ signer: 'a' }, { signer: 'c' }])
+  expect(world.node('b').status.compacted).toBe(0)
+})
+
+test('a replica that has lost the vouchers gets them from one that relies on the snapshot', () => {
+  const world = withoutCheckpoint()
+  repeatCheckpointVotes(world)
+  for (const id of 'ab') write(world, id, 2)
+  world.crash('c')
+  world.start('c')
+  write(world, 'c', 2)
+  expect(world.node('c').status.compacted).toBe(2)
+})
+
+test('one replica proves a snapshot by its vouchers, also after a restart, and cannot invent or repeat one', () => {
+  const world = withoutCheckpoint()
+  repeatCheckpointVotes(world)
+  for (const id of 'ab') write(world, id, 2)
+  world.crash('a')
+  world.start('a')
+  const { snapshot } = world.node('a').state
+  const own = snapshot?.vouchers[0]
+  if (snapshot === undefined || own === undefined) throw new Error('a has a snapshot')
+  const isBelieved = (vouchers: typeof snapshot.vouchers): boolean => {
+    tell(world, 'a', 'd', { type: 'offer', snapshot: { ...snapshot, vouchers } })
+    return world.node('d').distrust.expects(snapshot.id)
+  }
+  const tried = [[own, own], [own, { ...own, signer: 'c' }], snapshot.vouchers]
+  expect(tried.map((vouchers) => isBelieved(vouchers))).toEqual([false, false, true])
 })

@@ -1,5 +1,4 @@
-import { Writer, type Digest, type Index, type NodeId, type SnapshotId } from '../../core/index.ts'
-import { writeSnapshot } from './codec.ts'
+import type { Index, NodeId, SnapshotId } from '../../core/index.ts'
 import { configurationOf, isNewcomer, isVoter } from './configuration.ts'
 import type { Offer, Sequence, Snapshot, Status } from './messages.ts'
 import { acceptProposed } from './ordering.ts'
@@ -7,9 +6,13 @@ import { record, type PbftContext } from './pbft-context.ts'
 import { weakQuorumOf } from './quorums.ts'
 import { forgetExecuted } from './requests.ts'
 import { decidedOf } from './state.ts'
+import { digestOfSnapshot, equalVouchers, validVouchers, vouchFor } from './vouchers.ts'
 
 // Not in the paper's §4.3, whose checkpoints are whole states. Here a checkpoint is a digest, and a few of them are also
 // snapshots of the state machine. All replicas take these after the same requests, so f + 1 of them can confirm one.
+
+/** How many written snapshots wait for vouchers. A slow replica signs one after a fast one has written the next. */
+const takenMax = 4
 
 /**
  * Asks the member for a snapshot if one is due after this decision: when it was executed, and again after a restart,
@@ -19,29 +22,37 @@ export function takeSnapshotIfDue({ state, env }: PbftContext, sequence: Sequenc
   const { due } = state
   if (due?.id.index !== sequence) return
   // The member takes one at a time, so it may still be writing an earlier one.
-  state.taking.push(due)
+  state.taking.push({ snapshot: due, vouchers: {} })
   env.takeSnapshot(due.id)
 }
 
 /** The member has written a snapshot, and needs no requests up to `through` any more. */
 export function compact(pbft: PbftContext, id: SnapshotId, through: Index): void {
   const { state } = pbft
-  const begun = state.taking.find((one) => one.id.index === id.index)
+  const begun = state.taking.find((one) => one.snapshot.id.index === id.index)
   if (begun === undefined || id.index <= (state.snapshot?.id.index ?? 0)) return
-  state.taking = state.taking.filter((one) => one.id.index > id.index)
-  state.taken = { snapshot: { id, executed: begun.executed }, through }
+  state.taking = state.taking.filter((one) => one.snapshot.id.index > id.index)
+  const taken = { snapshot: { ...begun.snapshot, id }, vouchers: begun.vouchers, through }
+  state.taken = [...state.taken, taken].slice(-takenMax)
+  vouchFor(pbft, taken)
   adoptSnapshot(pbft)
 }
 
 /**
  * Replaces requests by the snapshot that was taken, once its checkpoint is stable. Up to then a view change may have to
- * report these requests, and a replica that lags may need them to vote for the checkpoint.
+ * report these requests, and a replica that lags may need them to vote for the checkpoint. It also needs f + 1
+ * vouchers: this replica may be the only one from which a laggard can get it.
  */
 export function adoptSnapshot(pbft: PbftContext): void {
-  const { taken, stable, compacted } = pbft.state
-  if (taken === undefined || taken.snapshot.id.index > stable.sequence) return
-  pbft.state.taken = undefined
-  record(pbft, { type: 'snapshot', snapshot: taken.snapshot, through: Math.max(compacted, taken.through) })
+  const { state } = pbft
+  for (const taken of state.taken) {
+    const { index } = taken.snapshot.id
+    const vouchers = equalVouchers(pbft, taken)
+    if (index > state.stable.sequence || vouchers.length < weakQuorumOf(state)) continue
+    state.taken = state.taken.filter((one) => one.snapshot.id.index > index)
+    const through = Math.max(state.compacted, taken.through)
+    record(pbft, { type: 'snapshot', snapshot: { ...taken.snapshot, vouchers }, through })
+  }
 }
 
 /** Offers the newest snapshot to a replica that lacks requests which are forgotten here. */
@@ -56,27 +67,30 @@ export function offerSnapshot({ state, env }: PbftContext, { decided, view }: St
 
 /**
  * A single replica may lie about a snapshot, so the first offers are only counted. The member fetches the bytes once
- * f + 1 have offered the same; the next such offer arrives when they are on the disk.
+ * f + 1 have offered or vouched for the same; the next such offer arrives when they are on the disk.
  */
 export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): void {
   const { state, env } = pbft
   if (snapshot.id.index <= decidedOf(state)) return
   const digest = digestOfSnapshot(pbft, snapshot)
-  if (state.confirmed[digest] !== undefined) {
+  const confirmed = state.confirmed[digest]
+  if (confirmed !== undefined) {
     // Otherwise the replica would forget what it has prepared and must report. The proof of the checkpoint follows. What
     // it has prepared in an earlier configuration is decided or lost by now.
     const isLater = isNewcomer(state) || snapshot.executed.configuration > state.configuration
-    if (isLater || snapshot.id.index <= state.stable.sequence) install(pbft, snapshot)
+    if (isLater || snapshot.id.index <= state.stable.sequence) install(pbft, confirmed)
     return
   }
   state.offers[from] = digest
+  const vouchers = validVouchers(pbft, digest, snapshot.vouchers, state.replicas)
+  const vouches = (id: NodeId): boolean => vouchers.some(({ signer }) => signer === id)
   // The offer of a removed liar would count beside those of f present ones.
-  const same = state.replicas.filter((id) => id !== env.self && state.offers[id] === digest)
-  if (same.length >= weakQuorumOf(state)) state.confirmed[digest] = snapshot.id
+  const same = state.replicas.filter((id) => vouches(id) || (id !== env.self && state.offers[id] === digest))
+  if (same.length >= weakQuorumOf(state)) state.confirmed[digest] = { ...snapshot, vouchers }
 }
 
 export function expects({ state }: PbftContext, { index, term, digest }: SnapshotId): boolean {
-  return Object.values(state.confirmed).some((id) => id.index === index && id.term === term && id.digest === digest)
+  return Object.values(state.confirmed).some(({ id }) => id.index === index && id.term === term && id.digest === digest)
 }
 
 function install(pbft: PbftContext, snapshot: Snapshot): void {
@@ -86,18 +100,11 @@ function install(pbft: PbftContext, snapshot: Snapshot): void {
   state.offers = {}
   state.confirmed = {}
   state.taking = []
-  state.taken = undefined
+  state.taken = []
   state.lastOrdered = Math.max(state.lastOrdered, id.index)
   forgetExecuted(pbft)
   env.reconfigured(state.membership, id.index)
   env.install(id)
   // It may have waited for room.
   acceptProposed(pbft, id.index + 1)
-}
-
-/** Equal snapshots are equal bytes. */
-function digestOfSnapshot({ env }: PbftContext, snapshot: Snapshot): Digest {
-  const out = new Writer(1024)
-  writeSnapshot(snapshot, out)
-  return env.digest(out.control.slice(0, out.length))
 }

@@ -5,7 +5,7 @@ import {
   type Membership,
   type NodeId,
   type ReadId,
-  type SnapshotId,
+  type Signature,
 } from '../../core/index.ts'
 import type {
   Checkpoint,
@@ -176,13 +176,13 @@ export interface PbftState {
   fetches: number
   reads: PendingRead[]
   /** Snapshots that the member is taking, with what was executed when they began. */
-  taking: Snapshot[]
-  /** The newest snapshot that was taken, until its checkpoint is stable. `through`: as in `compact`. */
-  taken: { readonly snapshot: Snapshot; readonly through: Sequence } | undefined
+  taking: OwnSnapshot[]
+  /** The snapshots that it has written, until f + 1 vouch for one whose checkpoint is stable. `through`: as in `compact`. */
+  taken: (OwnSnapshot & { readonly through: Sequence })[]
   /** For each replica, the digest of the snapshot that it has offered last. */
   offers: Record<NodeId, Digest>
-  /** The snapshots that f + 1 replicas have offered, by these digests. */
-  confirmed: Record<Digest, SnapshotId>
+  /** The snapshots that f + 1 replicas have offered or vouched for, by these digests. */
+  confirmed: Record<Digest, Snapshot>
   /** The membership before the newest change of the voters, until a quorum of the new ones has come to that change. */
   former: Membership | undefined
   /** Other voters that have come to it. */
@@ -195,6 +195,13 @@ export interface PbftState {
   caughtUp: boolean
   /** f + 1 replicas had executed this much at the last status. */
   claimed: Sequence
+}
+
+/** A snapshot of this replica that has not replaced any requests yet. */
+export interface OwnSnapshot {
+  readonly snapshot: Snapshot
+  /** The first valid one of each replica. A liar's may be for another digest. */
+  readonly vouchers: Record<NodeId, { readonly digest: Digest; readonly signature: Signature }>
 }
 
 export function initialState(replicas: readonly NodeId[]): PbftState {
@@ -244,7 +251,7 @@ export function initialState(replicas: readonly NodeId[]): PbftState {
     fetches: 0,
     reads: [],
     taking: [],
-    taken: undefined,
+    taken: [],
     offers: {},
     confirmed: {},
     former: undefined,

@@ -27,7 +27,7 @@ import type {
 /** The digest of a request without an effect: a new view fills gaps with it. No bytes with this digest are known. */
 export const nullRequest: Digest = '0'.repeat(64)
 
-const kinds = { request: 1, vote: 2, keys: 3, checkpoint: 5, viewChange: 6, newView: 7 } as const
+const kinds = { request: 1, vote: 2, keys: 3, checkpoint: 5, viewChange: 6, newView: 7, snapshot: 8 } as const
 
 /** Holds nothing between two calls. To allocate a buffer takes longer than to write a statement. */
 const scratch = new Writer()
@@ -105,6 +105,10 @@ export function checkpointStatement(
     out.u53(sequence)
     out.text(digest)
   })
+}
+
+export function snapshotStatement(instance: string, digest: Digest): Uint8Array {
+  return statement(instance, 'snapshot', (out) => out.text(digest))
 }
 
 /** Covers what the replica claims. The certificates inside have their own signatures. */

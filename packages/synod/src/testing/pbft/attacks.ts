@@ -15,12 +15,14 @@ import {
   type Request,
   type SingleMessage,
   type ViewChange,
+  type Vouch,
 } from '../../protocols/pbft/index.ts'
 import {
   checkpointStatement,
   newViewStatement,
   requestStatement,
   signedPhase,
+  snapshotStatement,
   viewChangeStatement,
 } from '../../protocols/pbft/statements.ts'
 
@@ -164,6 +166,8 @@ function enlarged(liar: Liar, message: SingleMessage): Message {
       return { ...message, sequence: far }
     case 'offer':
       return { ...message, snapshot: { ...message.snapshot, id: { ...message.snapshot.id, index: far } } }
+    case 'vouch':
+      return { ...message, index: far }
     case 'newView':
     case 'stabilized':
     case 'fetchRequest':
@@ -178,6 +182,12 @@ function signedCheckpoint({ env, options }: Liar, { sequence, digest }: Checkpoi
   return { type: 'checkpoint', sequence, digest, signature }
 }
 
+/** In the name of each signer, with the liar's own key. */
+function signedVouch({ env, options }: Liar, message: Vouch): Vouch {
+  const signature = env.sign(snapshotStatement(options.instance, message.digest))
+  return { ...message, vouchers: message.vouchers.map(({ signer }) => ({ signer, signature })) }
+}
+
 function corrupted(liar: Liar, message: SingleMessage): Message {
   const digest = liar.env.digest(Uint8Array.of(liar.env.choose(256)))
   switch (message.type) {
@@ -189,6 +199,8 @@ function corrupted(liar: Liar, message: SingleMessage): Message {
       return { ...message, entries: message.entries.map((entry) => ({ ...entry, request: ownRequest(liar, 1) })) }
     case 'offer':
       return { ...message, snapshot: { ...message.snapshot, id: { ...message.snapshot.id, digest } } }
+    case 'vouch':
+      return signedVouch(liar, { ...message, digest })
     case 'request':
       return message.command.origin === liar.env.self
         ? message

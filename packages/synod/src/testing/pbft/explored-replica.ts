@@ -312,6 +312,7 @@ function wordOf(by: NodeId, message: SingleMessage): Said | undefined {
     case 'entries':
     case 'askCommitted':
     case 'tellCommitted':
+    case 'vouch':
     case 'offer':
       return undefined
   }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import type { PbftState } from '../../protocols/pbft/index.ts'
 import { tallyOperation } from '../tally-machine.ts'
 import { PbftCluster } from './pbft-cluster.ts'
@@ -62,6 +63,10 @@ test('pitfall I29: a snapshot that one peer alone offers is not fetched', () => 
   // The state machine of b lies from now on.
   cluster.machines.get('b')?.operations.push(666)
   cluster.puts(6, 120, () => 'a')
+  const lying = cluster.present('b').engine.state as PbftState
+  const { snapshot, through } = present(lying.taken.at(-1), 'b has written a snapshot')
+  lying.log.splice(0, through - lying.compacted)
+  Object.assign(lying, { snapshot, compacted: through, taken: [] })
   cluster.partition(['d', 'b'], ['a', 'c'])
   cluster.start('d')
   cluster.run(5000)
@@ -77,9 +82,15 @@ test('pitfall I29: a snapshot with another content than its digest says is throw
   cluster.kill('d')
   cluster.machines.get('b')?.operations.push(666)
   cluster.puts(6, 120, () => 'a')
-  const [honest, lying] = ['a', 'b'].map((id) => (cluster.present(id).engine.state as PbftState).snapshot)
-  expect(lying?.id.index).toBe(honest?.id.index)
-  Object.assign(lying ?? {}, honest)
+  cluster.run(100)
+  const [honest, lying] = ['a', 'b'].map((id) => cluster.present(id).engine.state as PbftState)
+  expect(lying?.taken.at(-1)?.snapshot.id.index).toBe(honest?.snapshot?.id.index)
+  Object.assign(lying ?? {}, {
+    snapshot: honest?.snapshot,
+    compacted: honest?.compacted,
+    log: [...(honest?.log ?? [])],
+    taken: [],
+  })
   // At first only b sends the bytes of snapshots.
   const isChunk = (frame: Uint8Array): boolean => frame[12] === 8
   cluster.onFrame = (from, _, frame) => from === 'b' || !isChunk(frame)

@@ -145,6 +145,8 @@ class Player {
         return `ask for commits, read ${message.id}`
       case 'tellCommitted':
         return `committed ${message.sequence}, read ${message.id}`
+      case 'vouch':
+        return `vouch for snapshot ${message.index}`
       case 'offer':
         return `offer snapshot ${message.snapshot.id.index}`
     }

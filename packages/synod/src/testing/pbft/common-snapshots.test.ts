@@ -1,0 +1,96 @@
+import { expect, test } from 'vitest'
+import { DiskError, type NodeId } from '../../core/index.ts'
+import { defaultMemberOptions, writeConsent } from '../../member/index.ts'
+import type { PbftState } from '../../protocols/pbft/index.ts'
+import { PbftCluster } from './pbft-cluster.ts'
+
+// Goal: a laggard or a newcomer gets the same snapshot from f + 1 members, and goes on from it. Method: whole members on
+// virtual machines, which keep no log behind a snapshot.
+
+const snapshots = { ...defaultMemberOptions.snapshots, keepEntries: 0, keepBytes: 0 }
+
+function withoutD(): PbftCluster {
+  const cluster = new PbftCluster(undefined, { options: { snapshots } })
+  cluster.startAll()
+  cluster.puts(1, 3, () => 'a')
+  cluster.run(100)
+  cluster.kill('d')
+  return cluster
+}
+
+function stateOf(cluster: PbftCluster, id: NodeId): PbftState {
+  return cluster.present(id).engine.state as PbftState
+}
+
+function snapshotsOf(cluster: PbftCluster, ids: readonly NodeId[]): (number | undefined)[] {
+  return ids.map((id) => cluster.present(id).status.snapshot?.index)
+}
+
+/** The disk has no space for the member's next snapshots. */
+function refuseSnapshots(cluster: PbftCluster, id: NodeId, count: number): void {
+  const { disk } = cluster.present(id).ports
+  const write = disk.write.bind(disk)
+  let left = count
+  disk.write = (name, ...rest) =>
+    name === 'snapshot-aside' && left-- > 0 ? new DiskError('no-space', 'the disk is full') : write(name, ...rest)
+}
+
+function addE(cluster: PbftCluster): void {
+  const contact = writeConsent({ type: 'addVoter', id: 'e', contact: '{"v":1}' })
+  for (const id of 'abc') expect(cluster.change(id, { type: 'update', id, contact })).toHaveProperty('index')
+  cluster.run(200)
+  cluster.add('e')
+  cluster.start('e')
+}
+
+test('a laggard catches up though the two others that run have different snapshots', () => {
+  const cluster = withoutD()
+  cluster.puts(4, 25, () => 'a')
+  cluster.run(100)
+  refuseSnapshots(cluster, 'c', 1)
+  cluster.puts(26, 45, () => 'a')
+  cluster.run(100)
+  expect(snapshotsOf(cluster, ['a', 'b', 'c'])).toEqual([40, 40, 20])
+  cluster.kill('a')
+  cluster.start('d')
+  for (let value = 46; value < 80; value++) expect(cluster.put('b', value)).toBe(value)
+})
+
+test('the file of a snapshot stays until the member relies on a later one', () => {
+  const cluster = withoutD()
+  const has = (index: number): boolean => {
+    const { snapshots: files, status } = cluster.present('a')
+    return files.has({ index, term: 0, membership: status.membership })
+  }
+  for (const id of 'bc') refuseSnapshots(cluster, id, 2)
+  cluster.puts(4, 45, () => 'a')
+  cluster.run(100)
+  expect([...snapshotsOf(cluster, ['a']), has(20), has(40)]).toEqual([undefined, true, true])
+  cluster.puts(46, 62, () => 'a')
+  cluster.run(100)
+  expect([...snapshotsOf(cluster, ['a']), has(20), has(40)]).toEqual([60, false, false])
+})
+
+test('a newcomer becomes a voter in an idle cluster, which decides nothing after its snapshot', () => {
+  const cluster = withoutD()
+  addE(cluster)
+  const { snapshot, decided } = cluster.present('a').status
+  expect(snapshot?.index).toBe(decided)
+  expect(cluster.run(3000, () => stateOf(cluster, 'e').replicas.includes('e'))).toBe(true)
+})
+
+test('a newcomer that cannot verify what the others sign stays a learner', () => {
+  const cluster = withoutD()
+  addE(cluster)
+  Object.assign(cluster.present('e').effects, { verify: () => false })
+  cluster.run(1000)
+  expect(cluster.present('e').applied).toBeGreaterThan(0)
+  expect(stateOf(cluster, 'a').membership.learners).toEqual(['e'])
+})
+
+test('the primary offers its snapshot to a newcomer too', () => {
+  const cluster = withoutD()
+  cluster.onFrame = (from, to) => to !== 'e' || from === 'a' || cluster.present('e').applied > 0
+  addE(cluster)
+  expect(cluster.run(3000, () => stateOf(cluster, 'e').replicas.includes('e'))).toBe(true)
+})
