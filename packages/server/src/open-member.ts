@@ -25,6 +25,7 @@ import {
   startTimeout,
 } from 'synod/runtime'
 import type { DiskCounters, Identity as PeerIdentity, PeerTls, RunningMember } from 'synod/runtime'
+import { Budget } from 'synod/store'
 import type { ReplicatedStore, StoreContext } from 'synod/store'
 import type { LyingPbft } from 'synod/testing'
 import { readSigningKey } from './certificates/signing-keys.ts'
@@ -90,7 +91,7 @@ export async function openMember(
   log: Logger,
   halted: (reason: Halt) => void,
 ): Promise<OpenedMember> {
-  const machine = new MeteredStore(nativeChecksum)
+  const machine = new MeteredStore(nativeChecksum, undefined, config.engine === 'pbft' ? new Budget() : undefined)
   const slow = new SlowLog(machine, config, log)
   const peers = new PeerWatch(config.heartbeatInterval, () => performance.now())
   const made = Promise.withResolvers<{ readonly member: StoreMember; readonly identity: MemberIdentity }>()

@@ -285,3 +285,8 @@ test('a slip of the finger finds the word, and a strange one nothing', () => {
   expect(closest('SYNOD_LISTEN_CLIENT_URL', known)).toBe('SYNOD_LISTEN_CLIENT_URLS')
   expect(closest('XYZZY_PLUGH_QUUX', known)).toBeUndefined()
 })
+
+test('PBFT takes no quota above the size that all its members allow', () => {
+  expect(refusal({ engine: 'pbft', quotaBackendBytes: 2 ** 31 + 1 })).toContain('at most 2147483648 bytes')
+  expect(refusal({ quotaBackendBytes: 2 ** 31 + 1 })).toBe('accepted')
+})

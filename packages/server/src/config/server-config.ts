@@ -1,5 +1,6 @@
 import { assert } from 'synod'
 import { contactLengthMax, writeContact } from 'synod/member'
+import { budgetLimits } from 'synod/store'
 import type { Attack } from 'synod/testing'
 import { isLoopback, isWildcard, parseAddress, parseAddresses } from './addresses.ts'
 import type { Address } from './addresses.ts'
@@ -110,6 +111,7 @@ function resolved(options: StartOptions, checks: SettingChecks): ServerConfig | 
   checks.run(() => mustDiffer(clientAddresses, peerAddress))
   const memory = memoryHere()
   const quotaBytes = options.quotaBackendBytes === 0 ? defaultQuota(memory) : options.quotaBackendBytes
+  checks.run(() => mustFitBudget(quotaBytes, options.engine))
   const tooLarge = quotaWarning(quotaBytes, memory)
   if (tooLarge !== undefined) warnings.push(tooLarge)
   const others = [...clientAddresses, peerAddress]
@@ -220,6 +222,15 @@ function mustFitContact(name: string, peerUrl: string, clientUrls: readonly stri
   throw new UsageError(
     `--advertise-client-urls: what the cluster is told of this member would have ${length} characters, and may have ` +
       `${contactLengthMax}: name fewer or shorter URLs`,
+  )
+}
+
+function mustFitBudget(quotaBytes: number, engine: Engine): void {
+  const { storeBytes } = budgetLimits
+  if (engine !== 'pbft' || quotaBytes <= storeBytes) return
+  throw new UsageError(
+    `--quota-backend-bytes ${quotaBytes}: with --engine pbft the store has at most ${storeBytes} bytes, so that no lying ` +
+      'member can fill the memory of the others: leave the flag out, or give less',
   )
 }
 

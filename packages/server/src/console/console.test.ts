@@ -69,6 +69,18 @@ describe('who gets something', () => {
       expect((await ask(node, 'cluster', {}, { host, origin: `http://${host}` })).status, host).toBe(200)
   })
 
+  test('with PBFT, a name that another member publishes gets nothing', async () => {
+    const node = await startedNode()
+    const { membership } = node.replica
+    const contacts = { ...membership.contacts, abc: '{"v":1,"name":"m2","clientUrls":["http://m2.example:2379"]}' }
+    node.replica.membership = { ...membership, voters: [...membership.voters, 'abc'], contacts }
+    const status = async (): Promise<number> =>
+      (await ask(node, 'cluster', {}, { host: 'm2.example', origin: 'http://m2.example' })).status
+    expect(await status()).toBe(200)
+    Object.assign(node.etcd.config, { engine: 'pbft' })
+    expect(await status()).toBe(403)
+  })
+
   test('with authentication on, each user sees what the API would tell that user', async () => {
     const node = await startedNode({ bcryptCost: 4 })
     await put(node, 'app/a', '1')

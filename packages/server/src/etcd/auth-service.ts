@@ -242,7 +242,9 @@ export class AuthService {
 
   /** A member that cannot read users would skip them in the log, and then answer everybody. */
   private membersWithoutUsers(): string[] {
-    const { identity, replica } = this.etcd
+    const { identity, replica, config } = this.etcd
+    // Every release with PBFT has users, and a liar could deny it.
+    if (config.engine === 'pbft') return []
     const { committedMembership, membership } = replica.status
     const known = [committedMembership, membership].flatMap(({ contacts }) => Object.entries(contacts))
     const all = [...new Set([...membersOf(committedMembership), ...membersOf(membership)])]

@@ -8,7 +8,7 @@ const tickMs = 500
  * How many leases end in one tick at most: 1000 in a second, as in etcd, so that clients' writes get through between
  * them.
  */
-const endsPerTick = 500
+export const endsPerTick = 500
 
 /** The remaining time of a lease that does not exist, in etcd's API. */
 export const lostLease = -1

@@ -215,3 +215,18 @@ test('an alarm or action that does not exist is refused, and none at all changes
   for (const action of [0, 1, 2])
     expect(await client.call('Maintenance/Alarm', { action })).not.toHaveProperty('alarms')
 })
+
+test('the value that a put with ignore_value stores again counts before it is stored', async () => {
+  expect(await put(60_000)).toBe('ok')
+  expect(await client.call('KV/Put', { key: base64('k'), ignoreValue: true })).toEqual(noSpace)
+})
+
+test('puts with ignore_value that are under way together copy a bounded number of bytes', async () => {
+  expect(await put(40_000)).toBe('ok')
+  const copy = putOf(Buffer.from('k'), new Uint8Array(0), { ignoreValue: true })
+  const answers = Array.from({ length: 5000 }, () => node.etcd.space.refuse(copy))
+  expect(answers.filter((refused) => refused === undefined)).toHaveLength(Math.ceil(2 ** 26 / 40_000))
+  expect(answers.at(-1)?.message).toBe('etcdserver: too many requests')
+  await tick()
+  expect(node.etcd.space.refuse(copy)).toBe(undefined)
+})

@@ -1,7 +1,8 @@
 import type { Logger } from 'synod'
-import { alarmTypes, checkQuota, errors, keysMax, takesSpace } from 'synod/store'
+import { alarmTypes, checkQuota, copiedBy, errors, keysMax, takesSpace } from 'synod/store'
 import type { Alarm, LeaseGrantOperation, PutRequest, StoreContext, TxnRequest } from 'synod/store'
 import { size } from '../config/size.ts'
+import { tooManyRequests } from './failures.ts'
 import type { Status } from './failures.ts'
 import type { MemberContext } from './member-context.ts'
 
@@ -17,6 +18,11 @@ const pagesPerTick = 64
  * raise it again.
  */
 const freeShare = 1 / 16
+/**
+ * A put with `ignore_value` has few bytes, and stores the value again. So the member's limit on waiting bytes does not
+ * bound how far such puts, all under way at once, exceed the quota.
+ */
+const copiedBytesPerTick = 64 * 1024 * 1024
 
 /**
  * Keeps the store within the quota, and within the memory of this process. A member that refuses a write for lack of
@@ -37,6 +43,8 @@ export class SpaceKeeper {
   private proposing = false
   /** The size of the store when this member last refused a write: there is space again only if it is smaller. */
   private full = Infinity
+  /** By the requests that were accepted since the last tick. */
+  private copiedBytes = 0
 
   constructor(etcd: MemberContext) {
     this.etcd = etcd
@@ -61,11 +69,18 @@ export class SpaceKeeper {
     const { store, config } = this.etcd
     const forbidden = store.checkAlarms(request)
     if (forbidden !== undefined) return forbidden === errors.noSpace ? this.noSpace() : forbidden
-    const overQuota = checkQuota(request, store.sizeBytes, config.quotaBytes) !== undefined
-    if (!overQuota && (this.memoryShortage() === undefined || !takesSpace(request))) return undefined
+    const copied = request.type === 'leaseGrant' ? 0 : copiedBy(store, request)
+    const overQuota = checkQuota(request, store.sizeBytes + copied, config.quotaBytes) !== undefined
+    if (!overQuota && (this.memoryShortage() === undefined || !takesSpace(request))) return this.refuseCopies(copied)
     // If even an empty store had no space for the request, the store is not full, and no compaction would help.
-    if (checkQuota(request, 0, config.quotaBytes) === undefined) this.raise()
+    if (checkQuota(request, copied, config.quotaBytes) === undefined) this.raise()
     return this.noSpace()
+  }
+
+  private refuseCopies(bytes: number): Status | undefined {
+    if (bytes > 0 && this.copiedBytes >= copiedBytesPerTick) return tooManyRequests
+    this.copiedBytes += bytes
+    return undefined
   }
 
   /**
@@ -111,6 +126,7 @@ export class SpaceKeeper {
 
   tick(): void {
     const { store } = this.etcd
+    this.copiedBytes = 0
     store.reclaim(pagesPerTick)
     if (this.memoryShortage() !== undefined && store.alarms.find(alarmTypes.noSpace, this.self) === undefined)
       this.raise()

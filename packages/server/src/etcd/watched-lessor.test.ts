@@ -56,6 +56,15 @@ test('a lease that the leader does not end is ended by another member', async ()
   expect(living()).toBe(0)
 })
 
+test('leases that are overdue together are ended in parts, so that clients are heard too', async () => {
+  for (let id = 1n; id <= 700n; id++) etcd.submit({ type: 'leaseGrant', id, ttlSeconds: 5 }, ignored)
+  await tickAt(0)
+  await tickAt(6000)
+  expect(living()).toBe(200)
+  await tickAt(6500)
+  expect(living()).toBe(0)
+})
+
 test('a renewal that this member did not know of yet counts', async () => {
   etcd.submit({ type: 'leaseGrant', id: 1n, ttlSeconds: 5 }, ignored)
   await tickAt(0)

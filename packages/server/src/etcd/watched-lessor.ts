@@ -1,5 +1,5 @@
 import type { Lease, OperationResult } from 'synod/store'
-import { Lessor, lostLease } from './lessor.ts'
+import { endsPerTick, Lessor, lostLease } from './lessor.ts'
 import type { MemberContext } from './member-context.ts'
 import { QuorumClock } from './quorum-clock.ts'
 
@@ -41,8 +41,10 @@ export class WatchedLessor extends Lessor {
     // The leader of a later view gives the lease new time: the end must not count then. Against a liar that has claimed
     // a term for itself, only the highest term counts.
     const term = this.isUsurped ? Number.MAX_SAFE_INTEGER : this.view
+    let left = endsPerTick
     for (const [id, { lease, overdueAt }] of this.watched) {
       if (overdueAt > now) continue
+      if (left-- === 0) return
       // Proposed again if it is lost.
       this.watched.set(id, { lease, overdueAt: now + this.patienceMs })
       this.context.submit({ type: 'leaseExpire', id, grantedAt: lease.grantedAt, term }, ignored)

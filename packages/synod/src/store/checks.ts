@@ -158,7 +158,7 @@ export function takesSpace(request: SpaceRequest): boolean {
 const leaseBytes = 64
 
 /** About how many bytes the request takes; for a transaction, in the larger branch on each level. */
-function spaceOf(request: SpaceRequest): number {
+export function spaceOf(request: SpaceRequest): number {
   switch (request?.type) {
     case 'put':
       return changeOverhead + request.key.length + request.value.length

@@ -10,26 +10,29 @@ export function appendOperation(command: Writer, operation: Uint8Array): void {
 /** Reads the operations of a command one after the other. A wrong length ends this: nothing after it can be told apart. */
 export class Operations {
   private readonly reader: Reader
+  private readonly end: number
   private next = 0
 
   constructor(command: Uint8Array) {
     this.reader = new Reader(command)
+    this.end = command.length
   }
 
   /** Those that were not taken yet, in memory of their own. */
   rest(): Operations {
-    return new Operations(this.reader.control.slice(this.next, this.reader.end))
+    return new Operations(this.reader.control.slice(this.next, this.end))
   }
 
   get done(): boolean {
-    return this.next >= this.reader.end
+    return this.next >= this.end
   }
 
   /** The next operation, or the reason why its bytes cannot be read. */
   take(): Operation | Malformed {
     const { reader } = this
     reader.at = this.next
-    this.next = reader.end
+    reader.end = this.end
+    this.next = this.end
     try {
       const length = reader.u32()
       if (length > reader.end - reader.at) {
@@ -37,6 +40,8 @@ export class Operations {
       }
       const end = reader.at + length
       this.next = end
+      // Otherwise each operation of a liar's command could read all those after it.
+      reader.end = end
       const operation = decodeOperation(reader)
       if (reader.at !== end) {
         throw new Malformed(`an operation of ${length} bytes ends after ${reader.at - end + length} of them`)

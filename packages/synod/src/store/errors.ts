@@ -38,6 +38,10 @@ export type ErrorName =
   | 'leaseNotFound'
   | 'noSpace'
   | 'tooManyKeys'
+  | 'overBudget'
+  | 'keyTooLong'
+  | 'tooManyUsers'
+  | 'nameTooLong'
   | 'leaseExists'
   | 'compacted'
   | 'futureRevision'
@@ -81,6 +85,17 @@ export const errors: Readonly<Record<ErrorName, StoreError>> = {
   tooManyKeys: error(
     resourceExhausted,
     'synod: the ranges of this transaction take more than 1000000 keys: ask for fewer, by a limit or in several requests',
+  ),
+  /** This one and the next three come from a `Budget`. */
+  overBudget: error(
+    resourceExhausted,
+    'synod: with PBFT this request takes too much work, alone or with those decided together with it: compare, delete, copy or read the past less at once',
+  ),
+  keyTooLong: error(invalidArgument, 'synod: with PBFT a key has at most 16384 bytes'),
+  tooManyUsers: error(resourceExhausted, 'synod: users, roles and permissions may take 4 MiB together: delete some'),
+  nameTooLong: error(
+    invalidArgument,
+    'synod: the name of this user is too long for a login: add one with a shorter name',
   ),
   leaseExists: error(failedPrecondition, 'etcdserver: lease already exists'),
   compacted: error(outOfRange, 'etcdserver: mvcc: required revision has been compacted'),

@@ -25,6 +25,8 @@ export {
   takesSpace,
   txnOperationsMax,
 } from './checks.ts'
+export { Budget, budgetLimits } from './budget.ts'
+export { copiedBy } from './work.ts'
 export { keysMax, keysThatFit } from './capacity.ts'
 export { alarmTypes, Alarms, isAlarmType } from './alarms.ts'
 export type { Alarm } from './alarms.ts'
@@ -51,7 +53,7 @@ export type {
 export { refuseCaller, refuseLeaseKeys, refuseReading, refuseRequest, refuseRoot } from './rights.ts'
 export type { Guarded } from './rights.ts'
 export { permissionTypes, rootName, Users } from './users.ts'
-export type { Permission, Role, Session, User } from './users.ts'
+export type { Permission, Role, Session, User } from './user-records.ts'
 export type { Caller, CallerOperation, SessionOperation, UsersChange, UsersOperation } from './operation-types.ts'
 export { RangeReader } from './range-reader.ts'
 export { ReplicatedStore } from './replicated-store.ts'

@@ -39,7 +39,10 @@ export function keysInOrder(table: KeyTable, keys: ReadonlySet<KeyId>): Doomed {
         const run: Entry[] = []
         for (const key of unsorted) if (run.push({ key, text: table.text(key) }) === most) break
         isSorted = run.length < most
-        runs.push(run.toSorted((a, b) => (a.text < b.text ? 1 : -1)))
+        insert(
+          runs,
+          run.toSorted((a, b) => (a.text < b.text ? 1 : -1)),
+        )
       }
       return isSorted ? merged(runs, most) : undefined
     },
@@ -47,20 +50,27 @@ export function keysInOrder(table: KeyTable, keys: ReadonlySet<KeyId>): Doomed {
 }
 
 /** Takes the next keys off the ends of the runs. */
-function merged(runs: readonly Entry[][], most: number): KeyId[] {
+function merged(runs: Entry[][], most: number): KeyId[] {
   const keys: KeyId[] = []
   while (keys.length < most) {
-    let least: Entry | undefined
-    let from: Entry[] | undefined
-    for (const run of runs) {
-      const last = run.at(-1)
-      if (last === undefined || (least !== undefined && least.text < last.text)) continue
-      least = last
-      from = run
-    }
-    if (least === undefined) break
-    from?.pop()
+    const run = runs.pop()
+    const least = run?.pop()
+    if (run === undefined || least === undefined) break
     keys.push(least.key)
+    insert(runs, run)
   }
   return keys
+}
+
+/** Keeps the runs in the order of their least keys, the least one last. Drops an empty run. */
+function insert(runs: Entry[][], run: Entry[]): void {
+  const least = run.at(-1)
+  if (least === undefined) return
+  let [low, high] = [0, runs.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((runs[middle]?.at(-1)?.text ?? '') > least.text) low = middle + 1
+    else high = middle
+  }
+  runs.splice(low, 0, run)
 }

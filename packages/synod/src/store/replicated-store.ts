@@ -10,9 +10,11 @@ import {
   type SnapshotSource,
   type StateMachine,
 } from '../core/index.ts'
+import type { Budget } from './budget.ts'
 import { malformedOperation } from './errors.ts'
 import { notifyAll } from './observers.ts'
 import { Operations } from './command.ts'
+import type { Operation } from './operation-types.ts'
 import { StoreSink } from './snapshot-sink.ts'
 import { StoreSnapshot, wholeBytes } from './snapshot.ts'
 import { Store } from './store.ts'
@@ -34,13 +36,14 @@ export interface StoreContext {
 /** How many steps of reclaiming follow each command: the memory freed by a compaction comes back in small parts. */
 const pagesPerCommand = 2
 
-/** A command of which an operation is applied in steps. */
+/** A command of which an operation is applied in steps, or which waits until the store has reclaimed. */
 interface Unfinished {
   /** The operations after it. */
   readonly walk: Operations
   readonly contexts: readonly StoreContext[] | undefined
   /** How many operations came before it. */
   readonly answered: number
+  readonly waits: boolean
 }
 
 /** The key-value store as the state machine of a member. */
@@ -56,10 +59,15 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   hasCaughtUp = false
 
   private readonly keysPerStep: number
+  private readonly budget: Budget | undefined
   private unfinished: Unfinished | undefined
 
-  /** `keysPerStep`: how many keys one turn deletes. Members may differ in it. */
-  constructor(checksum: Checksum = crc32, keysPerStep = 2000) {
+  /**
+   * `keysPerStep`: how many keys one turn deletes. Members may differ in it. `budget`: for members that may lie. All
+   * members of a cluster have one from their first start on, or none has.
+   */
+  constructor(checksum: Checksum = crc32, keysPerStep = 2000, budget?: Budget) {
+    this.budget = budget
     this.checksum = checksum
     this.keysPerStep = keysPerStep
     this.current = new Store(checksum)
@@ -77,23 +85,32 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   }
 
   apply(index: Index, operations: Uint8Array, contexts: readonly StoreContext[] | undefined): void {
-    if (this.applyInSteps(index, operations, contexts)) while (this.proceed());
+    // No reader can end inside this call, so the command does not wait.
+    if (this.applyInSteps(index, operations, contexts))
+      while (this.unfinished !== undefined) this.resume(this.unfinished)
   }
 
   applyInSteps(index: Index, operations: Uint8Array, contexts: readonly StoreContext[] | undefined): boolean {
     assert(index > this.appliedIndex && this.unfinished === undefined, 'commands are applied once, in order')
     this.appliedIndex = index
     if (contexts !== undefined) this.hasCaughtUp = true
-    return this.applyFrom(new Operations(operations), contexts, 0)
+    const walk = new Operations(operations)
+    if (this.budget?.beginCommand(this.current) !== false) return this.applyFrom(walk, contexts, 0)
+    this.unfinished = { walk: walk.rest(), contexts, answered: 0, waits: true }
+    return true
   }
 
   proceed(): boolean {
     const { unfinished } = this
     if (unfinished === undefined) return false
-    const result = this.current.proceed(this.keysPerStep)
-    if (result === undefined) return true
-    const { walk, contexts, answered } = unfinished
+    return (unfinished.waits && this.budget?.beginCommand(this.current) === false) || this.resume(unfinished)
+  }
+
+  private resume({ walk, contexts, answered, waits }: Unfinished): boolean {
+    const result = waits ? undefined : this.current.proceed(this.keysPerStep)
+    if (!waits && result === undefined) return true
     this.unfinished = undefined
+    if (result === undefined) return this.applyFrom(walk, contexts, answered)
     contexts?.[answered]?.applied(result)
     return this.applyFrom(walk, contexts, answered + 1)
   }
@@ -101,12 +118,10 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   /** `from`: how many operations of the command were applied before. true: one of the others is unfinished. */
   private applyFrom(walk: Operations, contexts: readonly StoreContext[] | undefined, from: number): boolean {
     let answered = from
-    while (!walk.done) {
-      const operation = walk.take()
-      const malformed = operation instanceof Malformed
-      const result = malformed ? malformedOperation(operation.message) : this.current.begin(operation, this.keysPerStep)
+    while (!walk.done && this.budget?.takesMore() !== false) {
+      const result = this.begin(walk.take(), contexts !== undefined)
       if (result === undefined) {
-        this.unfinished = { walk: walk.rest(), contexts, answered }
+        this.unfinished = { walk: walk.rest(), contexts, answered, waits: false }
         return true
       }
       contexts?.[answered]?.applied(result)
@@ -118,6 +133,11 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     }
     this.current.reclaim(pagesPerCommand)
     return false
+  }
+
+  private begin(operation: Operation | Malformed, isAnswered: boolean): OperationResult | undefined {
+    if (operation instanceof Malformed) return malformedOperation(operation.message)
+    return this.budget?.refuse(this.current, operation) ?? this.current.begin(operation, this.keysPerStep, isAnswered)
   }
 
   read(context: StoreContext): void {

@@ -213,6 +213,13 @@ export class Page {
     return index
   }
 
+  /** Visits the changes that are obsolete after a compaction, and still there. */
+  eachObsolete(compacted: number, visit: (key: KeyId, valueLength: number) => void): void {
+    for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1))
+      if (this.obsoleteRow(index * width, compacted))
+        visit(this.keyAt(index), this.words[index * wordWidth + words.length] ?? 0)
+  }
+
   /** Removes the changes that are obsolete after a compaction, except for deletions after `keptFrom`. */
   reclaim(
     compacted: number,

@@ -23,6 +23,10 @@ export class RevisionLog {
   size = 0
   /** How many changes are in it. */
   count = 0
+  /** The size of the changes that were reclaimed. */
+  private reclaimedSize = 0
+  /** The size of all changes that a compaction has made obsolete, reclaimed or not, as it was counted last. */
+  private obsolete = { compacted: 0, size: 0 }
   private nextPlace: Place = 1
   /** How many readers there are. */
   private pins = 0
@@ -134,11 +138,31 @@ export class RevisionLog {
     return true
   }
 
+  /**
+   * The size that is left when everything is reclaimed, which is equal on all members. The first call after a compaction
+   * reads the whole log.
+   */
+  readableSize(compacted: number): number {
+    if (this.obsolete.compacted !== compacted) {
+      let size = this.reclaimedSize
+      for (const page of this.pages)
+        page.eachObsolete(compacted, (key, valueLength) => (size += this.sizeOf(key, valueLength)))
+      this.obsolete = { compacted, size }
+    }
+    return this.size + this.reclaimedSize - this.obsolete.size
+  }
+
+  private sizeOf(key: KeyId, valueLength: number): number {
+    return changeOverhead + this.table.length(key) + valueLength
+  }
+
   /** Removes the obsolete changes of one page, and calls `forgotten` for each. */
   reclaim(page: Page, compacted: number, keptFrom: number, forgotten: (key: KeyId, place: Place) => void): void {
     assert(!this.pinned, 'nothing is reclaimed while somebody reads the log')
     page.reclaim(compacted, keptFrom, (key, place, valueLength) => {
-      this.size -= changeOverhead + this.table.length(key) + valueLength
+      const size = this.sizeOf(key, valueLength)
+      this.size -= size
+      this.reclaimedSize += size
       this.count--
       forgotten(key, place)
     })

@@ -4,7 +4,8 @@ import { interval, keyBytes } from './key-text.ts'
 import type { Lease, Leases } from './leases.ts'
 import type { Operation } from './operation-types.ts'
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from './requests.ts'
-import type { User, Users } from './users.ts'
+import type { User } from './user-records.ts'
+import type { Users } from './users.ts'
 import type { Caller } from './operation-types.ts'
 
 // Who may do what. These rules need the state, so they are applied with it: by every member to what was decided, and by

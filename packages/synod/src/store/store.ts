@@ -127,6 +127,8 @@ export class Store {
   private changes = 0
   private firstChange: Place = 0
   private deletion: LongDeletion | undefined
+  /** Whether a client of this member waits for the result of the operation under way. */
+  private isAnswered = true
   private readonly reclaiming: Reclaiming = new Reclaiming(this.log, (key, place) => this.forget(key, place))
 
   constructor(checksum: Checksum = crc32) {
@@ -157,6 +159,7 @@ export class Store {
   /** Answers a checked read-only transaction. */
   read(txn: TxnRequest): TxnResult | StoreError {
     assert(isReadOnly(txn), 'a transaction that is not decided changes nothing')
+    this.isAnswered = true
     return this.txn(txn)
   }
 
@@ -173,8 +176,12 @@ export class Store {
     return present(this.begin(operation, Infinity), 'without a limit, one step is enough')
   }
 
-  /** As `apply`, but a deletion of more keys than a step may have is only begun: then there is no result yet. */
-  begin(operation: Operation, keysPerStep: number): OperationResult | undefined {
+  /**
+   * As `apply`, but a deletion of more keys than a step may have is only begun: then there is no result yet. If the
+   * operation is not answered, the result of a transaction lacks its ranges.
+   */
+  begin(operation: Operation, keysPerStep: number, isAnswered = true): OperationResult | undefined {
+    this.isAnswered = isAnswered
     const refused = refuseOperation(this, operation) ?? this.checkAlarms(operation)
     if (refused !== undefined) return refused
     const asked = operation.type === 'caller' ? operation.operation : operation
@@ -485,6 +492,7 @@ export class Store {
         return this.deleteRange(op)
       case 'range': {
         this.tally.ranges++
+        if (!this.isAnswered) return undefined
         const result = evaluateRange(this, op, this.revisionSoFar)
         assert(result.type === 'range', 'a range that was checked can be read')
         return result

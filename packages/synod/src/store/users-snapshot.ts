@@ -1,5 +1,6 @@
 import { Malformed, type Reader, type Writer } from '../core/index.ts'
-import type { Permission, Role, Session, User, Users } from './users.ts'
+import type { Permission, Role, Session, User } from './user-records.ts'
+import type { Users } from './users.ts'
 
 /*
  * The body of the part `users` in a snapshot: flag enabled, revision (u53); then three lists, each after its length (u32).

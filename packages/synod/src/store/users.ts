@@ -3,51 +3,20 @@ import type { StoreError } from './errors.ts'
 import { KeyRanges } from './key-ranges.ts'
 import { interval, keyText } from './key-text.ts'
 import type { SessionOperation, UsersChange } from './operation-types.ts'
+import type { Permission, Role, Session, User } from './user-records.ts'
+import { bytesOfRights } from './users-size.ts'
 
 /** What a permission allows, with the numbers of etcd's API. */
 export const permissionTypes = { read: 0, write: 1, readWrite: 2 } as const
-
-/** A right on one key, or on a range of them. */
-export interface Permission {
-  /** One of `permissionTypes`. */
-  readonly type: number
-  readonly key: Uint8Array
-  readonly rangeEnd: Uint8Array
-}
-
-/** Records are replaced, never changed, so readers may keep them. */
-export interface User {
-  readonly name: string
-  /** The slow hash of the password, as its proposer made it; empty: no password is right. */
-  readonly password: Uint8Array
-  /** The user has a certificate instead. */
-  readonly noPassword: boolean
-  /** Sorted. */
-  readonly roles: readonly string[]
-  /** The revision of the users that gave the user this password: what was proven before it counts no more. */
-  readonly since: number
-}
-
-/** A named set of rights. */
-export interface Role {
-  readonly name: string
-  /** In the order of their keys. */
-  readonly permissions: readonly Permission[]
-}
-
-/** A user who has logged in, under the hash of a token. */
-export interface Session {
-  readonly id: string
-  readonly user: string
-  /** By the wall clocks of the members, in milliseconds. */
-  readonly until: number
-}
 
 /** The name of the user who must exist, and of the role that may do everything. */
 export const rootName = 'root'
 
 /** Every login makes a session. Beyond so many, the oldest ends. */
 const sessionsMax = 100_000
+
+/** Many users may share a large role, and each gets a copy of its ranges. Beyond this, all copies are forgotten. */
+const rightsBytesMax = 64 * 1024 * 1024
 
 interface Rights {
   readonly read: KeyRanges
@@ -65,6 +34,7 @@ export class Users {
   readonly sessions: Map<string, Session> = new Map()
   /** What each user may do, as far as it was asked for since the last change. */
   private readonly rights = new Map<string, Rights>()
+  private rightsBytes = 0
 
   /** There never was a user, role or session: a snapshot says nothing of them. */
   get isUntouched(): boolean {
@@ -75,7 +45,8 @@ export class Users {
   clear(): void {
     this.enabled = false
     this.revision = 1
-    for (const map of [this.users, this.roles, this.sessions, this.rights]) map.clear()
+    for (const map of [this.users, this.roles, this.sessions]) map.clear()
+    this.forgetRights()
   }
 
   /** Whether the user has the role that may do everything. */
@@ -86,6 +57,8 @@ export class Users {
   rightsOf(user: User): Rights {
     const known = this.rights.get(user.name)
     if (known !== undefined) return known
+    if (this.rightsBytes > rightsBytesMax) this.forgetRights()
+    this.rightsBytes += bytesOfRights(this, user)
     const permissions = user.roles.flatMap((name) => this.roles.get(name)?.permissions ?? [])
     const without = (type: number): KeyRanges =>
       new KeyRanges(permissions.filter((one) => one.type !== type).map(({ key, rangeEnd }) => interval(key, rangeEnd)))
@@ -94,11 +67,16 @@ export class Users {
     return rights
   }
 
+  private forgetRights(): void {
+    this.rights.clear()
+    this.rightsBytes = 0
+  }
+
   /** Makes a change, or says why it is refused. */
   change(change: UsersChange): StoreError | undefined {
     const { revision } = this
     const refused = this.make(change)
-    if (this.revision !== revision) this.rights.clear()
+    if (this.revision !== revision) this.forgetRights()
     return refused
   }
 

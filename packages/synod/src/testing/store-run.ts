@@ -18,7 +18,7 @@ import {
 import type { StoreOperation, StoreRequest } from '../history/index.ts'
 import { defaultMemberOptions, Member, writeContact, type MemberOptions } from '../member/index.ts'
 import type { Answer, Plan, RunContext, Situation, SubjectRun } from '../simulator/index.ts'
-import { ReplicatedStore, type StoreContext, type StoreObserver } from '../store/index.ts'
+import { Budget, ReplicatedStore, type StoreContext, type StoreObserver } from '../store/index.ts'
 import { MembershipChangesCheck } from './log-engine/membership-changes-check.ts'
 import { DecidedMembership, quorumOfAll, type KnownMemberships } from './log-engine/decided-membership.ts'
 import { changesOf, type EngineAdminOperation } from './log-engine/admin-operations.ts'
@@ -222,7 +222,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const observed = this.observed.get(id) ?? this.tested.observe(id, this.plan.settings)
     this.observed.set(id, observed)
     // Every deletion of several keys is one in steps.
-    const machine = new ReplicatedStore(undefined, 1)
+    const machine = new ReplicatedStore(undefined, 1, this.tested.distrust && new Budget())
     this.machines.set(id, machine)
     const agreement: StoreObserver = {
       changed: (revision, changes) => {
