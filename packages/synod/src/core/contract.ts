@@ -115,6 +115,8 @@ export interface Distrust {
   readonly witnesses: number
   /** Whether so many peers have named this snapshot. Only then the member fetches its bytes, and checks their digest. */
   expects(snapshot: SnapshotId): boolean
+  /** The member deletes a snapshot that it has reported by `compact`, and on which the engine does not rely yet. */
+  giveUp(index: Index): void
   /**
    * Proposes this member's own contact for the membership, under a number like that of a command. false: it was not
    * taken, and never will be.

@@ -1,6 +1,7 @@
 import { encodeUtf8, type Checksum, type Index, type LogEngine, type SnapshotId } from '../core/index.ts'
 import type { Journal } from '../journal/index.ts'
 import type { MemberOptions } from './options.ts'
+import { snapshotName } from './snapshot-files.ts'
 import type { Snapshots } from './snapshots.ts'
 
 export interface LogCompactionDependencies<Message, Durable> {
@@ -14,6 +15,12 @@ export interface LogCompactionDependencies<Message, Durable> {
   onceDurable(action: () => void): void
 }
 
+/**
+ * Where members may lie: how many earlier snapshots keep waiting for peers that write the same, when the next one
+ * begins. A slow peer ends one after a fast member has ended the next.
+ */
+const waitingMax = 2
+
 /** Bounds the size of log and journal: decides when to take a snapshot, and what to delete once it is durable. */
 export class LogCompaction<Message, Durable> {
   private readonly dependencies: LogCompactionDependencies<Message, Durable>
@@ -23,6 +30,8 @@ export class LogCompaction<Message, Durable> {
   private limitShare = 1
   /** The index of the snapshot for which older files were deleted last. */
   private cleared: Index = 0
+  /** The member had no time for the last snapshot that the engine asked for. */
+  private wasBusy = false
 
   constructor(dependencies: LogCompactionDependencies<Message, Durable>) {
     this.dependencies = dependencies
@@ -48,9 +57,18 @@ export class LogCompaction<Message, Durable> {
 
   /** The engine asks for a snapshot of the state as it is now. Without the time for one, the next one has to do. */
   takeSnapshot(snapshot: SnapshotId): void {
-    if (this.dependencies.snapshots.busy) return
+    const { engine, snapshots, options, checksum } = this.dependencies
+    const waiting = snapshots.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
+    // A member that has time for every other snapshot may write just those that its peers miss. Chance ends that.
+    const isOutOfStep = this.wasBusy && waiting.length >= waitingMax
+    this.wasBusy = snapshots.busy
+    if (snapshots.busy || (isOutOfStep && checksum(encodeUtf8(`${options.self} ${snapshot.index}`)) % 3 === 0)) return
+    for (const old of snapshots.lackedSpace ? waiting : waiting.slice(0, -waitingMax)) {
+      engine.distrust?.giveUp(old.index)
+      snapshots.remove(snapshotName(old))
+    }
     this.snapshotBegan()
-    this.dependencies.snapshots.take(snapshot)
+    snapshots.take(snapshot)
   }
 
   /**

@@ -49,6 +49,14 @@ export class SnapshotFiles {
     return undefined
   }
 
+  /** The whole files after one index and before another, the oldest first. */
+  between(after: Index, before: Index): Position[] {
+    return [...this.names]
+      .filter((name) => isSnapshot(name) && after < indexOf(name) && indexOf(name) < before)
+      .map((name) => ({ index: indexOf(name), term: Number(name.split('-')[2]) }))
+      .toSorted((a, b) => a.index - b.index)
+  }
+
   /** The files that are needed neither for `newest`, nor for a later snapshot, nor for an increment after `saved`. */
   superseded(newest: Position, saved: Position | undefined): string[] {
     const kept = new Set([...(this.of(newest) ?? []), ...((saved && this.of(saved)) ?? [])])

@@ -108,7 +108,9 @@ export class Snapshots {
   readonly limits: SnapshotLimits
   readonly dependencies: SnapshotsDependencies
 
-  private readonly files = new SnapshotFiles()
+  readonly files: SnapshotFiles = new SnapshotFiles()
+  /** The last attempt to take one has failed for want of space. */
+  lackedSpace = false
   private readonly saved: SavedStates
   private taking: Taking | undefined
   private fetching: Fetching | undefined
@@ -197,6 +199,7 @@ export class Snapshots {
     }
     this.taking = taking
     this.wantsWhole = false
+    this.lackedSpace = false
     this.disk.remove(takingFile, (error) => {
       if (this.taking !== taking) return
       if (error !== undefined && error.code !== 'not-found') return this.abandon(error)
@@ -260,6 +263,7 @@ export class Snapshots {
     this.taking?.source.close()
     this.taking = undefined
     if (error.lacks === undefined) return this.dependencies.failed(error)
+    this.lackedSpace = error.lacks === 'space'
     this.pausedUntil = this.dependencies.now() + pauseAfterFailure
     this.dependencies.log.warn(`no ${error.lacks} for a snapshot: it will be tried again`, { error: error.message })
     this.discard(takingFile)
@@ -509,10 +513,11 @@ export class Snapshots {
   /** The engine durably relies on `newest`: older files are removed, unless a member is fetching them. */
   clear(newest: SnapshotId): void {
     const served = this.served.supersede(newest.index, this.dependencies.now())
-    for (const name of this.files.superseded(newest, this.saved.position)) {
-      if (served.has(name)) continue
-      this.files.names.delete(name)
-      this.discard(name)
-    }
+    for (const name of this.files.superseded(newest, this.saved.position)) if (!served.has(name)) this.remove(name)
+  }
+
+  remove(name: string): void {
+    this.files.names.delete(name)
+    this.discard(name)
   }
 }

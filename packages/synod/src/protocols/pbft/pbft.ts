@@ -29,7 +29,7 @@ import { answerReads, onAskCommitted, onTellCommitted, read } from './reads.ts'
 import { changeProblem } from './reconfiguration.ts'
 import { isGathering, onRequest, request } from './requests.ts'
 import { fetchMore, onFetch, onFetchRequest, onStatus, onStatusTimer } from './retransmission.ts'
-import { adoptSnapshot, compact, expects, onOffer, takeSnapshotIfDue } from './snapshots.ts'
+import { adoptSnapshot, compact, expects, giveUp, onOffer, takeSnapshotIfDue } from './snapshots.ts'
 import { decidedOf, initialState, type PbftState } from './state.ts'
 import { PbftStatus } from './status.ts'
 import { askForView, onViewChange, onViewChangeTimeout } from './view-change.ts'
@@ -66,6 +66,7 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
         return witnesses()
       },
       expects: (snapshot) => expects(this, snapshot),
+      giveUp: (index) => giveUp(this, index),
       publish: (contact, sequence) => this.publish(contact, sequence),
     }
   }

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { loseAll, pbftWorld, propose, said, tell, type PbftWorld } from '../../testing/pbft/pbft-world.ts'
 import type { Offer } from './messages.ts'
 import { decidedOf, executedOf } from './state.ts'
+import { digestOfSnapshot } from './vouchers.ts'
 
 // Snapshots replace requests, which replicas must not forget too early.
 
@@ -25,8 +26,10 @@ function write(world: PbftWorld, id: string, index: number, digest = '1'.repeat(
 }
 
 function repeatCheckpointVotes(world: PbftWorld): void {
-  for (const id of ['a', 'b', 'c']) world.fire(id, 'status')
-  world.deliverAll(({ to, message }) => to !== 'd' && message.type === 'checkpoint')
+  for (const type of ['checkpoint', 'vouch']) {
+    for (const id of ['a', 'b', 'c']) world.fire(id, 'status')
+    world.deliverAll(({ to, message }) => to !== 'd' && message.type === type)
+  }
   loseAll(world)
 }
 
@@ -126,4 +129,26 @@ test('one replica proves a snapshot by its vouchers, also after a restart, and c
   }
   const tried = [[own, own], [own, { ...own, signer: 'c' }], snapshot.vouchers]
   expect(tried.map((vouchers) => isBelieved(vouchers))).toEqual([false, false, true])
+})
+
+test('no voucher leaves before its checkpoint is stable', () => {
+  const world = withoutCheckpoint()
+  write(world, 'a', 2)
+  expect(world.node('b').state.taking[0]?.vouchers).toEqual({})
+})
+
+test('the vouchers of one snapshot do not take the place of those of the next', () => {
+  const world = withoutCheckpoint()
+  repeatCheckpointVotes(world)
+  for (const id of 'ab') write(world, id, 2)
+  for (const text of ['z', 'w']) {
+    propose(world, 'a', text)
+    world.deliverAll(({ to }) => to !== 'd')
+  }
+  const { snapshot } = world.node('a').state
+  if (snapshot === undefined) throw new Error('a has a snapshot')
+  const digest = digestOfSnapshot(world.node('a'), snapshot)
+  tell(world, 'd', 'a', { type: 'vouch', index: 4, digest, vouchers: snapshot.vouchers, asks: false })
+  for (const id of 'ab') write(world, id, 4)
+  expect(world.node('a').status.compacted).toBe(4)
 })

@@ -1,6 +1,6 @@
-import type { Index, NodeId, SnapshotId } from '../../core/index.ts'
+import type { Digest, Index, NodeId, SnapshotId } from '../../core/index.ts'
 import { configurationOf, isNewcomer, isVoter } from './configuration.ts'
-import type { Offer, Sequence, Snapshot, Status } from './messages.ts'
+import type { Offer, Sequence, Signed, Snapshot, Status } from './messages.ts'
 import { acceptProposed } from './ordering.ts'
 import { record, type PbftContext } from './pbft-context.ts'
 import { weakQuorumOf } from './quorums.ts'
@@ -10,9 +10,6 @@ import { digestOfSnapshot, equalVouchers, validVouchers, vouchFor } from './vouc
 
 // Not in the paper's §4.3, whose checkpoints are whole states. Here a checkpoint is a digest, and a few of them are also
 // snapshots of the state machine. All replicas take these after the same requests, so f + 1 of them can confirm one.
-
-/** How many written snapshots wait for vouchers. A slow replica signs one after a fast one has written the next. */
-const takenMax = 4
 
 /**
  * Asks the member for a snapshot if one is due after this decision: when it was executed, and again after a restart,
@@ -33,7 +30,7 @@ export function compact(pbft: PbftContext, id: SnapshotId, through: Index): void
   if (begun === undefined || id.index <= (state.snapshot?.id.index ?? 0)) return
   state.taking = state.taking.filter((one) => one.snapshot.id.index > id.index)
   const taken = { snapshot: { ...begun.snapshot, id }, vouchers: begun.vouchers, through }
-  state.taken = [...state.taken, taken].slice(-takenMax)
+  state.taken.push(taken)
   vouchFor(pbft, taken)
   adoptSnapshot(pbft)
 }
@@ -55,6 +52,11 @@ export function adoptSnapshot(pbft: PbftContext): void {
   }
 }
 
+/** The member deletes the file of a snapshot that has waited in vain. */
+export function giveUp({ state }: PbftContext, index: Index): void {
+  state.taken = state.taken.filter((one) => one.snapshot.id.index !== index)
+}
+
 /** Offers the newest snapshot to a replica that lacks requests which are forgotten here. */
 export function offerSnapshot({ state, env }: PbftContext, { decided, view }: Status, to: NodeId): void {
   const { snapshot, compacted } = state
@@ -73,8 +75,11 @@ export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): v
   const { state, env } = pbft
   if (snapshot.id.index <= decidedOf(state)) return
   const digest = digestOfSnapshot(pbft, snapshot)
-  const confirmed = state.confirmed[digest]
-  if (confirmed !== undefined) {
+  const before = state.confirmed[digest]
+  const vouchers = withVouchers(pbft, before?.vouchers ?? [], snapshot, digest)
+  const confirmed = { ...snapshot, vouchers }
+  if (before !== undefined) {
+    state.confirmed[digest] = confirmed
     // Otherwise the replica would forget what it has prepared and must report. The proof of the checkpoint follows. What
     // it has prepared in an earlier configuration is decided or lost by now.
     const isLater = isNewcomer(state) || snapshot.executed.configuration > state.configuration
@@ -82,11 +87,21 @@ export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): v
     return
   }
   state.offers[from] = digest
-  const vouchers = validVouchers(pbft, digest, snapshot.vouchers, state.replicas)
   const vouches = (id: NodeId): boolean => vouchers.some(({ signer }) => signer === id)
   // The offer of a removed liar would count beside those of f present ones.
   const same = state.replicas.filter((id) => vouches(id) || (id !== env.self && state.offers[id] === digest))
-  if (same.length >= weakQuorumOf(state)) state.confirmed[digest] = { ...snapshot, vouchers }
+  if (same.length >= weakQuorumOf(state)) state.confirmed[digest] = confirmed
+}
+
+/** Liars may have confirmed a true snapshot without its vouchers, which the next laggard needs. */
+function withVouchers(
+  pbft: PbftContext,
+  known: readonly Signed[],
+  { id, vouchers }: Snapshot,
+  digest: Digest,
+): Signed[] {
+  const lacking = pbft.state.replicas.filter((one) => !known.some(({ signer }) => signer === one))
+  return [...known, ...validVouchers(pbft, { index: id.index, digest, vouchers }, lacking)]
 }
 
 export function expects({ state }: PbftContext, { index, term, digest }: SnapshotId): boolean {

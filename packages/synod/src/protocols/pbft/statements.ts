@@ -18,6 +18,7 @@ import type {
   StableCheckpoint,
   View,
   ViewChange,
+  Vouch,
 } from './messages.ts'
 
 // The signed bytes. They begin with the protocol and the cluster, so that a signature cannot be replayed elsewhere, and
@@ -107,8 +108,12 @@ export function checkpointStatement(
   })
 }
 
-export function snapshotStatement(instance: string, digest: Digest): Uint8Array {
-  return statement(instance, 'snapshot', (out) => out.text(digest))
+/** Names the index too: a replica checks a voucher before it knows the digest of its own snapshot. */
+export function snapshotStatement(instance: string, { index, digest }: Pick<Vouch, 'index' | 'digest'>): Uint8Array {
+  return statement(instance, 'snapshot', (out) => {
+    out.u53(index)
+    out.text(digest)
+  })
 }
 
 /** Covers what the replica claims. The certificates inside have their own signatures. */

@@ -20,12 +20,11 @@ export function digestOfSnapshot({ env }: PbftContext, snapshot: Snapshot): Dige
 /** Those of the vouchers that these replicas have really signed, one for each. */
 export function validVouchers(
   { env, options }: PbftContext,
-  digest: Digest,
-  vouchers: readonly Signed[],
+  { index, digest, vouchers }: Pick<Vouch, 'index' | 'digest' | 'vouchers'>,
   signers: readonly NodeId[],
 ): Signed[] {
   if (vouchers.length > replicasMax) return []
-  const statement = snapshotStatement(options.instance, digest)
+  const statement = snapshotStatement(options.instance, { index, digest })
   return signers.flatMap((id) => {
     const voucher = vouchers.find(({ signer }) => signer === id)
     return voucher !== undefined && env.verify(id, statement, voucher.signature) ? [voucher] : []
@@ -36,7 +35,8 @@ export function validVouchers(
 export function vouchFor(pbft: PbftContext, own: OwnSnapshot): void {
   const { env, options } = pbft
   const digest = digestOfSnapshot(pbft, own.snapshot)
-  own.vouchers[env.self] = { digest, signature: env.sign(snapshotStatement(options.instance, digest)) }
+  const statement = snapshotStatement(options.instance, { index: own.snapshot.id.index, digest })
+  own.vouchers[env.self] = { digest, signature: env.sign(statement) }
   sendVoucher(pbft, own)
 }
 
@@ -45,9 +45,10 @@ export function repeatVouchers(pbft: PbftContext): void {
   for (const own of pbft.state.taken) sendVoucher(pbft, own)
 }
 
+/** Not before the checkpoint is stable: a laggard that installs the snapshot never votes for it. */
 function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSnapshot): void {
   const own = vouchers[env.self]
-  if (own === undefined) return
+  if (own === undefined || snapshot.id.index > state.stable.sequence) return
   const signed = [{ signer: env.self, signature: own.signature }]
   const message: Vouch = { type: 'vouch', index: snapshot.id.index, digest: own.digest, vouchers: signed, asks: true }
   for (const id of followersOf(state)) if (id !== env.self) env.sendAhead(id, message)
@@ -62,7 +63,7 @@ export function onVouch(pbft: PbftContext, { index, digest, vouchers, asks }: Vo
   const own = [...state.taking, ...state.taken].find((one) => one.snapshot.id.index === index)
   if (own === undefined) return
   const lacking = state.replicas.filter((id) => own.vouchers[id] === undefined)
-  for (const { signer, signature } of validVouchers(pbft, digest, vouchers, lacking))
+  for (const { signer, signature } of validVouchers(pbft, { index, digest, vouchers }, lacking))
     own.vouchers[signer] = { digest, signature }
 }
 

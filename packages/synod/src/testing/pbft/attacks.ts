@@ -184,7 +184,7 @@ function signedCheckpoint({ env, options }: Liar, { sequence, digest }: Checkpoi
 
 /** In the name of each signer, with the liar's own key. */
 function signedVouch({ env, options }: Liar, message: Vouch): Vouch {
-  const signature = env.sign(snapshotStatement(options.instance, message.digest))
+  const signature = env.sign(snapshotStatement(options.instance, message))
   return { ...message, vouchers: message.vouchers.map(({ signer }) => ({ signer, signature })) }
 }
 

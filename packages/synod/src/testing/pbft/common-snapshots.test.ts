@@ -71,6 +71,41 @@ test('the file of a snapshot stays until the member relies on a later one', () =
   expect([...snapshotsOf(cluster, ['a']), has(20), has(40)]).toEqual([60, false, false])
 })
 
+test('few snapshots wait for vouchers, and none if the disk has no space for the next', () => {
+  const cluster = withoutD()
+  const files = (): number[] =>
+    cluster
+      .present('a')
+      .snapshots.files.between(0, Infinity)
+      .map(({ index }) => index)
+  for (const id of 'bc') refuseSnapshots(cluster, id, Infinity)
+  cluster.puts(4, 105, () => 'a')
+  cluster.run(100)
+  expect(files()).toEqual([60, 80, 100])
+  refuseSnapshots(cluster, 'a', 1)
+  cluster.puts(106, 145, () => 'a')
+  cluster.run(100)
+  expect(files()).toEqual([140])
+  expect(stateOf(cluster, 'a').taken).toHaveLength(1)
+})
+
+test('a member that has time for just those snapshots that the others miss comes into step', () => {
+  const cluster = withoutD()
+  for (const id of 'abc') {
+    const { snapshots: own } = cluster.present(id)
+    const take = own.take.bind(own)
+    let busyThrough = id === 'c' ? 20 : 0
+    Object.defineProperty(own, 'busy', { get: () => cluster.present(id).applied <= busyThrough })
+    own.take = (snapshot) => {
+      busyThrough = snapshot.index + 20
+      take(snapshot)
+    }
+  }
+  cluster.puts(4, 400, () => 'a')
+  cluster.run(100)
+  expect(cluster.present('c').status.compacted).toBeGreaterThan(300)
+})
+
 test('a newcomer becomes a voter in an idle cluster, which decides nothing after its snapshot', () => {
   const cluster = withoutD()
   addE(cluster)
