@@ -152,3 +152,12 @@ test('the vouchers of one snapshot do not take the place of those of the next', 
   for (const id of 'ab') write(world, id, 4)
   expect(world.node('a').status.compacted).toBe(4)
 })
+
+test('vouchers do not replace requests at a replica that has not seen the checkpoint become stable', () => {
+  const world = withoutCheckpoint()
+  for (const id of 'abc') world.fire(id, 'status')
+  world.deliverAll(({ to, message }) => 'bc'.includes(to) && message.type === 'checkpoint')
+  loseAll(world)
+  for (const id of 'abc') write(world, id, 2)
+  expect(['a', 'b'].map((id) => world.node(id).status.compacted)).toEqual([0, 2])
+})
