@@ -3,6 +3,7 @@ import type { Journal } from '../journal/index.ts'
 import type { MemberOptions } from './options.ts'
 import { snapshotName } from './snapshot-files.ts'
 import type { Snapshots } from './snapshots.ts'
+import { WaitingSnapshots } from './waiting-snapshots.ts'
 
 export interface LogCompactionDependencies<Message, Durable> {
   readonly options: MemberOptions
@@ -15,12 +16,6 @@ export interface LogCompactionDependencies<Message, Durable> {
   onceDurable(action: () => void): void
 }
 
-/**
- * Where members may lie: how many earlier snapshots keep waiting for peers that write the same, when the next one
- * begins. A slow peer ends one after a fast member has ended the next.
- */
-const waitingMax = 2
-
 /** Bounds the size of log and journal: decides when to take a snapshot, and what to delete once it is durable. */
 export class LogCompaction<Message, Durable> {
   private readonly dependencies: LogCompactionDependencies<Message, Durable>
@@ -30,8 +25,7 @@ export class LogCompaction<Message, Durable> {
   private limitShare = 1
   /** The index of the snapshot for which older files were deleted last. */
   private cleared: Index = 0
-  /** The member had no time for the last snapshot that the engine asked for. */
-  private wasBusy = false
+  private readonly waiting = new WaitingSnapshots()
 
   constructor(dependencies: LogCompactionDependencies<Message, Durable>) {
     this.dependencies = dependencies
@@ -58,12 +52,12 @@ export class LogCompaction<Message, Durable> {
   /** The engine asks for a snapshot of the state as it is now. Without the time for one, the next one has to do. */
   takeSnapshot(snapshot: SnapshotId): void {
     const { engine, snapshots, options, checksum } = this.dependencies
+    if (snapshots.busy) return
     const waiting = snapshots.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
-    // A member that has time for every other snapshot may write just those that its peers miss. Chance ends that.
-    const isOutOfStep = this.wasBusy && waiting.length >= waitingMax
-    this.wasBusy = snapshots.busy
-    if (snapshots.busy || (isOutOfStep && checksum(encodeUtf8(`${options.self} ${snapshot.index}`)) % 3 === 0)) return
-    for (const old of snapshots.lackedSpace ? waiting : waiting.slice(0, -waitingMax)) {
+    const chance = checksum(encodeUtf8(`${options.self} ${snapshot.index}`))
+    const next = snapshots.lackedSpace ? 'replace' : this.waiting.next(waiting.length, chance)
+    if (next === 'skip') return
+    for (const old of next === 'replace' ? waiting : []) {
       engine.distrust?.giveUp(old.index)
       snapshots.remove(snapshotName(old))
     }
@@ -105,7 +99,9 @@ export class LogCompaction<Message, Durable> {
 
   private deleteIfSuperseded(): void {
     const { snapshot } = this.dependencies.engine.status
-    if (snapshot !== undefined && snapshot.index > this.cleared) this.deleteSuperseded(snapshot)
+    if (snapshot === undefined || snapshot.index <= this.cleared) return
+    this.waiting.adopted()
+    this.deleteSuperseded(snapshot)
   }
 
   /** Files are deleted only when the record that supersedes them is durable. */

@@ -71,7 +71,7 @@ test('the file of a snapshot stays until the member relies on a later one', () =
   expect([...snapshotsOf(cluster, ['a']), has(20), has(40)]).toEqual([60, false, false])
 })
 
-test('few snapshots wait for vouchers, and none if the disk has no space for the next', () => {
+test('few snapshots wait for vouchers, and are replaced if none come', () => {
   const cluster = withoutD()
   const files = (): number[] =>
     cluster
@@ -79,14 +79,41 @@ test('few snapshots wait for vouchers, and none if the disk has no space for the
       .snapshots.files.between(0, Infinity)
       .map(({ index }) => index)
   for (const id of 'bc') refuseSnapshots(cluster, id, Infinity)
-  cluster.puts(4, 105, () => 'a')
+  const counts: number[] = []
+  for (let value = 4; value <= 145; value++) {
+    cluster.put('a', value)
+    counts.push(files().length)
+  }
+  expect(Math.max(...counts)).toBe(3)
+  expect(files()[0]).toBeGreaterThan(60)
+  expect(stateOf(cluster, 'a').taken.map(({ snapshot }) => snapshot.id.index)).toEqual(files())
+})
+
+test('waiting snapshots make room if the disk has none for the next', () => {
+  const cluster = withoutD()
+  for (const id of 'bc') refuseSnapshots(cluster, id, Infinity)
+  cluster.puts(4, 25, () => 'a')
   cluster.run(100)
-  expect(files()).toEqual([60, 80, 100])
   refuseSnapshots(cluster, 'a', 1)
-  cluster.puts(106, 145, () => 'a')
+  cluster.puts(26, 65, () => 'a')
   cluster.run(100)
-  expect(files()).toEqual([140])
-  expect(stateOf(cluster, 'a').taken).toHaveLength(1)
+  expect(cluster.present('a').snapshots.files.between(0, Infinity)).toEqual([{ index: 60, term: 0 }])
+})
+
+test('a member that writes snapshots much faster than its peers compacts too', () => {
+  const cluster = withoutD()
+  for (const id of 'bc') {
+    const { snapshots: own, timers } = cluster.present(id)
+    const [take, step] = [own.take.bind(own), own.step.bind(own)]
+    let endsAt = 0
+    own.take = (snapshot) => {
+      endsAt = snapshot.index + 65
+      take(snapshot)
+    }
+    own.step = () => (cluster.present(id).applied < endsAt ? timers.set('snapshot', 1) : step())
+  }
+  cluster.puts(4, 400, () => 'a')
+  expect(cluster.present('a').status.compacted).toBeGreaterThan(200)
 })
 
 test('a member that has time for just those snapshots that the others miss comes into step', () => {
