@@ -18,6 +18,12 @@ const modulePreload = {
     hostType === 'html' || /\/raft-[^/]*$/.test(file) ? needed : [],
 }
 
+/** What nearly every protocol needs, in one file: many small ones compress badly. */
+const shared = {
+  name: 'shared',
+  test: /\/(core\/(contract|quorum|membership-steps)|recording\/(recording|strength|disagreement|explored-lens)|json-text)\.ts$/,
+}
+
 export default defineConfig({
   // From any folder of any host.
   base: './',
@@ -34,6 +40,12 @@ export default defineConfig({
       ],
     },
   ],
-  build: { outDir: '../server/dist/site', emptyOutDir: true, modulePreload, assetsInlineLimit: 0 },
+  build: {
+    outDir: '../server/dist/site',
+    emptyOutDir: true,
+    modulePreload,
+    assetsInlineLimit: 0,
+    rolldownOptions: { output: { codeSplitting: { groups: [shared] } } },
+  },
   server: { host: '127.0.0.1', port: 24500 },
 })

@@ -18,7 +18,7 @@ import {
 import type { StoreOperation, StoreRequest } from '../history/index.ts'
 import { defaultMemberOptions, Member, writeContact, type MemberOptions } from '../member/index.ts'
 import type { Answer, Plan, RunContext, Situation, SubjectRun } from '../simulator/index.ts'
-import { Budget, ReplicatedStore, type StoreContext, type StoreObserver } from '../store/index.ts'
+import { ReplicatedStore, type Budget, type StoreContext, type StoreObserver } from '../store/index.ts'
 import { MembershipChangesCheck } from './log-engine/membership-changes-check.ts'
 import { DecidedMembership, quorumOfAll, type KnownMemberships } from './log-engine/decided-membership.ts'
 import { changesOf, type EngineAdminOperation } from './log-engine/admin-operations.ts'
@@ -41,6 +41,8 @@ export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   /** Set if members may lie. */
   readonly distrust?: {
     readonly digests: Digests
+    /** A new one for each store. */
+    budget(): Budget
     /** How many members must work together to decide something. */
     quorum(nodes: number): number
     /** Those of them that lie. Nothing is promised about them, or to their clients. */
@@ -222,7 +224,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const observed = this.observed.get(id) ?? this.tested.observe(id, this.plan.settings)
     this.observed.set(id, observed)
     // Every deletion of several keys is one in steps.
-    const machine = new ReplicatedStore(undefined, 1, this.tested.distrust && new Budget())
+    const machine = new ReplicatedStore(undefined, 1, this.tested.distrust?.budget())
     this.machines.set(id, machine)
     const agreement: StoreObserver = {
       changed: (revision, changes) => {

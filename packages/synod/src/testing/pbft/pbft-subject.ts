@@ -11,6 +11,7 @@ import {
   type PbftOptions,
 } from '../../protocols/pbft/index.ts'
 import { virtualDigests, VirtualSignatures, type Plan, type Subject } from '../../simulator/index.ts'
+import { Budget } from '../../store/index.ts'
 import { judgeHistory, type HistoryJudge } from '../log-engine/judge-history.ts'
 import { drawOperation, memberSettings, pace, StoreRun, type StoreMember, type TestedEngine } from '../store-run.ts'
 import { attacks, liarsMax, type Attack } from './attacks.ts'
@@ -39,6 +40,7 @@ function testedPbft(plan: Plan, replicas: Map<NodeId, ObservedPbft>): TestedEngi
     membershipSituations: [],
     distrust: {
       digests: virtualDigests,
+      budget: () => new Budget(),
       quorum: (nodes) => quorumOf({ replicas: Array.from({ length: nodes }, (_, i) => String(i)) }),
       liars: Object.keys(liars),
     },
