@@ -18,11 +18,17 @@ const modulePreload = {
     hostType === 'html' || /\/raft-[^/]*$/.test(file) ? needed : [],
 }
 
-/** What nearly every protocol needs, in one file: many small ones compress badly. */
-const shared = {
-  name: 'shared',
-  test: /\/(core\/(contract|quorum|membership-steps)|recording\/(recording|strength|disagreement|explored-lens)|json-text)\.ts$/,
-}
+/** Few files, since many small ones compress badly: what all protocols need, and the replicated store. */
+const groups = [
+  {
+    name: 'shared',
+    test: /\/(core\/(contract|quorum|membership-steps|sha256)|recording\/(recording|strength|disagreement|explored-lens)|json-text)\.ts$|preload-helper/,
+  },
+  {
+    name: 'store',
+    test: /\/(testing\/store-run|store\/budget|lenses\/store-text|synced-records|recording\/recorder)\.ts$/,
+  },
+]
 
 export default defineConfig({
   // From any folder of any host.
@@ -45,7 +51,7 @@ export default defineConfig({
     emptyOutDir: true,
     modulePreload,
     assetsInlineLimit: 0,
-    rolldownOptions: { output: { codeSplitting: { groups: [shared] } } },
+    rolldownOptions: { output: { codeSplitting: { groups } } },
   },
   server: { host: '127.0.0.1', port: 24500 },
 })

@@ -76,6 +76,30 @@ test('a liar that offers a snapshot whenever none is fetched, and sends one byte
   expect(cluster.run(2000, () => cluster.machines.get('d')?.operations.length === 70)).toBe(true)
 })
 
+test('a liar that ends each fetch, and offers again at once, does not keep a member behind', () => {
+  const cluster = new PbftCluster(['a', 'b', 'c', 'd'], { options: compacting })
+  cluster.startAll()
+  cluster.puts(1, 5, () => 'd')
+  cluster.kill('d')
+  cluster.puts(6, 70, () => 'a')
+  cluster.run(100)
+  const liar = cluster.present('b')
+  const offered = liar.status.snapshot
+  if (offered === undefined) throw new Error('b has a snapshot')
+  liar.snapshots.serve = (to, { index, term }) => void liar.transmit(to, { type: 'gone', index, term })
+  cluster.start('d')
+  const { snapshots } = cluster.present('d')
+  const [fetch, handleGone] = [snapshots.fetch.bind(snapshots), snapshots.handleGone.bind(snapshots)]
+  snapshots.fetch = (from, snapshot) => {
+    for (const sender of ['b', from]) fetch(sender, snapshot)
+  }
+  snapshots.handleGone = (from, gone) => {
+    handleGone(from, gone)
+    fetch('b', offered)
+  }
+  expect(cluster.run(3000, () => cluster.machines.get('d')?.operations.length === 70)).toBe(true)
+})
+
 test('a liar that keeps asking for an old snapshot holds neither the file nor the log for long', () => {
   const cluster = new PbftCluster(
     ['a', 'b', 'c', 'd'],
