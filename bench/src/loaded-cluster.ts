@@ -44,6 +44,7 @@ export interface Make {
   readonly requestsMin?: number
   /** Whether old revisions stay after a load. A large store is busy for a while with their compaction. */
   readonly keepsHistory?: boolean
+  readonly quotaBytes?: number
   /** Added to this process's environment, for each member. */
   readonly environment?: (name: string) => Readonly<Record<string, string>>
 }
@@ -65,14 +66,23 @@ export class LoadedCluster {
   private readonly environment: NonNullable<Make['environment']>
   private readonly requestsMin: number
   private readonly keepsHistory: boolean
+  private readonly quotaBytes: number
 
   constructor(
     name: string,
     command: ServerCommand,
     folder: string,
-    { size = 3, tls = false, requestsMin = requestsMinUsual, keepsHistory = false, environment }: Make = {},
+    {
+      size = 3,
+      tls = false,
+      requestsMin = requestsMinUsual,
+      keepsHistory = false,
+      quotaBytes = 8 * 2 ** 30,
+      environment,
+    }: Make = {},
   ) {
     this.keepsHistory = keepsHistory
+    this.quotaBytes = quotaBytes
     this.requestsMin = requestsMin
     this.environment = environment ?? (() => ({}))
     this.name = name
@@ -91,7 +101,7 @@ export class LoadedCluster {
       const peerPort = ports[2 * i + 1] ?? 0
       return { name, clientPort: ports[2 * i] ?? 0, peerPort, knownPeerPort: peerPort }
     })
-    const extra = ['--log-level', 'error', '--quota-backend-bytes', String(8 * 2 ** 30), ...flags]
+    const extra = ['--log-level', 'error', '--quota-backend-bytes', String(this.quotaBytes), ...flags]
     const dataDir = join(this.folder, `${this.name}-${title}`)
     const { certificates } = this
     this.members = places.map((place) => {

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { budgetLimits } from 'synod/store'
 import { synod, withEngine } from '../cluster.ts'
 import { LoadedCluster } from '../loaded-cluster.ts'
 
@@ -23,7 +24,12 @@ export function clusterOf(
   const flagged = { ...command, arguments: [...flags, ...command.arguments] }
   if (engine !== 'pbft')
     return new LoadedCluster(name, flagged, folder, requests === undefined ? {} : { requestsMin: requests })
-  return new LoadedCluster(name, flagged, folder, { size: 4, requestsMin, environment: signingKeys(folder) })
+  return new LoadedCluster(name, flagged, folder, {
+    size: 4,
+    requestsMin,
+    quotaBytes: budgetLimits.storeBytes,
+    environment: signingKeys(folder),
+  })
 }
 
 /** The settings of each member, by the keys that `certificates create` makes. */
