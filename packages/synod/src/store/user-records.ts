@@ -26,7 +26,7 @@ export interface Role {
   readonly permissions: readonly Permission[]
 }
 
-/** A user who has logged in, under the hash of a token. */
+/** One login of a user, under the hash of its token. */
 export interface Session {
   readonly id: string
   readonly user: string
