@@ -1,6 +1,7 @@
 import { createSecretKey } from 'node:crypto'
 import { Etcd3 } from 'etcd3'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { simpleMembership } from 'synod'
 import { errors, putOf, Store } from 'synod/store'
 import type { Operation, UsersChange } from 'synod/store'
 import type { AuthSettings } from '../config/auth-settings.ts'
@@ -117,6 +118,45 @@ test('npm’s etcd3 logs in, works within the rights of its user, and logs in ag
   await client.call('Auth/UserChangePassword', { name: 'alice', password: 'alice' }, { token })
   await expect(user.get('b')).resolves.toBe('v')
 })
+
+test('a user who may not write a key raises no alarm with a put that the quota has no room for', async () => {
+  const { root, alice } = await enable()
+  Object.assign(node.config, { quotaBytes: 100_000 })
+  const put = { key: base64('a'), value: base64('v'.repeat(60_000)) }
+  await client.call('KV/Put', put, { token: root })
+  const alarmsAfter = async (method: string, request: object, token: string): Promise<readonly string[]> => {
+    expect(await client.call(method, { ...request }, { token })).toMatchObject({ error: { code: 8 } })
+    await client.call('KV/Range', { key: put.key, countOnly: true }, { token })
+    return node.etcd.alarms()
+  }
+  expect(await alarmsAfter('KV/Put', put, alice)).toEqual([])
+  expect(await alarmsAfter('KV/Txn', { success: [{ requestPut: put }] }, alice)).toEqual([])
+  expect(await alarmsAfter('KV/Put', put, root)).toEqual(['NOSPACE'])
+})
+
+test('a user who may not write a key takes nothing from what puts with ignore_value may copy', async () => {
+  const { root, alice } = await enable()
+  // No tick renews the allowance.
+  node.etcd.space.stop()
+  await client.call('KV/Put', { key: base64('a'), value: base64('v'.repeat(2 ** 20)) }, { token: root })
+  const copy = { key: base64('a'), ignoreValue: true }
+  for (let i = 0; i < 70; i++) {
+    expect(await client.call('KV/Put', copy, { token: alice })).toMatchObject({ error: { code: 7 } })
+  }
+  expect(await client.call('KV/Put', copy, { token: root })).toHaveProperty('header')
+})
+
+test.each([
+  ['raft', { error: { code: 9, message: expect.stringContaining('users need all members: 77 was not started yet') } }],
+  ['pbft', { header: expect.anything() }],
+])(
+  'a member that does not say that it knows users blocks the first one, unless it may lie: %s',
+  async (engine, answer) => {
+    Object.assign(node.config, { engine })
+    node.replica.membership = simpleMembership([node.replica.self, '77'])
+    expect(await client.call('Auth/RoleAdd', { name: 'first' })).toMatchObject(answer)
+  },
+)
 
 test('an observer of an election needs the right to read its keys', async () => {
   const { alice: token } = await enable()

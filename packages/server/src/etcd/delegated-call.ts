@@ -58,13 +58,10 @@ export class DelegatedCall {
   private check(request: TxnRequest | DeleteRangeRequest | LeaseGrantOperation): Status | undefined {
     const { space, config, store } = this.etcd
     if (request.type === 'deleteRange') return checkDeleteRange(request)
-    if (request.type === 'txn') {
-      const puts = request.success.filter((one) => one?.type === 'put')
-      if (puts.some(({ key, value }) => key.length + value.length > config.maxRequestBytes)) return requestTooLarge
-      const refused = checkTxn(request, store.compacted)
-      if (refused !== undefined) return refused
-    }
-    return space.refuse(request)
+    if (request.type === 'leaseGrant') return space.refuse(request)
+    const puts = request.success.filter((one) => one?.type === 'put')
+    if (puts.some(({ key, value }) => key.length + value.length > config.maxRequestBytes)) return requestTooLarge
+    return checkTxn(request, store.compacted) ?? this.etcd.refuseSpace(this.call, request)
   }
 
   /** Calls `readable` when this member's store is recent enough for a linearizable read. */

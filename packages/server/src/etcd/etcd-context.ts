@@ -1,8 +1,8 @@
 import { membersOf, Writer } from 'synod'
 import type { Membership } from 'synod'
 import { readContact } from 'synod/member'
-import { encodeOperation } from 'synod/store'
-import type { Operation, Store, StoreContext } from 'synod/store'
+import { encodeOperation, refuseRequest } from 'synod/store'
+import type { Operation, PutRequest, RangeRequest, Store, StoreContext, StoreError, TxnRequest } from 'synod/store'
 import type { Member } from '../proto/member-messages.ts'
 import { ProtoWriter } from '@synod/client/messages'
 import type { ServerConfig } from '../config/server-config.ts'
@@ -11,6 +11,7 @@ import { Passwords } from '../users/passwords.ts'
 import { Access } from './access.ts'
 import type { Asking } from './access.ts'
 import { AutoCompactor } from './auto-compactor.ts'
+import type { Status } from './failures.ts'
 import { Lessor } from './lessor.ts'
 import type { MemberContext } from './member-context.ts'
 import { WatchedLessor } from './watched-lessor.ts'
@@ -95,6 +96,16 @@ export class EtcdContext implements MemberContext {
    */
   answersAlone(revision: number): boolean {
     return this.machine.hasCaughtUp && !this.store.isBusy && revision <= this.store.revision
+  }
+
+  /** Why the caller may not make this request, by the rights in the present state. */
+  forbidden(call: Asking, request: RangeRequest | PutRequest | TxnRequest): StoreError | undefined {
+    return this.access.refusal(call, (store, caller) => refuseRequest(store, caller, request))
+  }
+
+  /** Why a write is refused for lack of space, or because of an alarm. */
+  refuseSpace(call: Asking, request: PutRequest | TxnRequest): Status | undefined {
+    return this.space.refuse(request, () => this.forbidden(call, request) === undefined)
   }
 
   /** Proposes a checked operation. */

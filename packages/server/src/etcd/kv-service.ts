@@ -1,8 +1,8 @@
 import { Writer } from 'synod'
 import type { Unary } from 'synod/grpc'
 import { checkDeleteRange, checkPut, checkRange, checkTxn, encodePut, isReadOnly, isSerializable } from 'synod/store'
-import { checkComparisons, refuseRequest } from 'synod/store'
-import type { RangeRequest, StoreError, TxnRequest } from 'synod/store'
+import { checkComparisons } from 'synod/store'
+import type { RangeRequest, TxnRequest } from 'synod/store'
 import {
   readCompaction,
   readDeleteRange,
@@ -36,7 +36,7 @@ export class KvService {
 
   put(call: Unary, message: Uint8Array): void {
     const request = readPut(new ProtoReader(message))
-    const refused = checkPut(request) ?? this.tooLarge(message) ?? this.etcd.space.refuse(request)
+    const refused = checkPut(request) ?? this.tooLarge(message) ?? this.etcd.refuseSpace(call, request)
     if (refused !== undefined) return refuse(call, refused)
     const { operation, etcd } = this
     if (etcd.store.users.enabled) return etcd.submitFor(call, request, new WriteCall(etcd, call))
@@ -58,9 +58,9 @@ export class KvService {
     if (refused !== undefined) return refuse(call, refused)
     const tooMany = checkComparisons(request, this.etcd.store.tree)
     // A client without the right to read these keys does not learn how many there are.
-    if (tooMany !== undefined) return refuse(call, this.forbidden(call, request) ?? tooMany)
+    if (tooMany !== undefined) return refuse(call, this.etcd.forbidden(call, request) ?? tooMany)
     if (isReadOnly(request)) return this.readOnlyTxn(call, message, request)
-    const tooMuch = this.tooLarge(message) ?? this.etcd.space.refuse(request)
+    const tooMuch = this.tooLarge(message) ?? this.etcd.refuseSpace(call, request)
     if (tooMuch !== undefined) return refuse(call, tooMuch)
     this.etcd.submitFor(call, request, new WriteCall(this.etcd, call))
   }
@@ -88,7 +88,7 @@ export class KvService {
     const mayBeLong = request.rangeEnd.length > 0 && !request.countOnly && unsupported(request) === undefined
     const isCut = mayBeLong && !(request.limit > 0 && request.limit <= keysPerPart)
     const first = isCut ? { ...request, limit: keysPerPart } : request
-    const result = this.forbidden(call, request) ?? etcd.store.range(first)
+    const result = etcd.forbidden(call, request) ?? etcd.store.range(first)
     if (result.type === 'error') return refuse(call, result)
     if (isCut && result.more) {
       new LongRange(etcd, call, request, result).begin()
@@ -113,17 +113,12 @@ export class KvService {
 
   private answerTxn(call: Unary, request: TxnRequest): void {
     const { etcd } = this
-    const result = this.forbidden(call, request) ?? etcd.store.read(request)
+    const result = etcd.forbidden(call, request) ?? etcd.store.read(request)
     if (result.type === 'error') return refuse(call, result)
     const out = etcd.out.reset()
     writeTxnResult(out, result)
     etcd.writeHeader(result.revision)
     call.respond(out.finish())
-  }
-
-  /** The rights are those of the state that is read. */
-  private forbidden(call: Unary, request: RangeRequest | TxnRequest): StoreError | undefined {
-    return this.etcd.access.refusal(call, (store, caller) => refuseRequest(store, caller, request))
   }
 
   private tooLarge(message: Uint8Array): Status | undefined {

@@ -6,6 +6,8 @@ import { tooManyRequests } from './failures.ts'
 import type { Status } from './failures.ts'
 import type { MemberContext } from './member-context.ts'
 
+type Write = PutRequest | TxnRequest | LeaseGrantOperation
+
 /** How often it checks whether there is space again. */
 const tickMs = 500
 /**
@@ -64,21 +66,26 @@ export class SpaceKeeper {
   /**
    * Why a request is refused before it is proposed: an alarm is active, or there is no space, which raises one. A
    * member that has not learned of an alarm yet refuses the request when it is applied.
+   *
+   * The store refuses a user without the right to write these keys. Such a request costs no space, so it must not stop
+   * the writes of others. `isPermitted` is called only where that matters.
    */
-  refuse(request: PutRequest | TxnRequest | LeaseGrantOperation): Status | undefined {
+  refuse(request: Write, isPermitted: () => boolean = () => true): Status | undefined {
     const { store, config } = this.etcd
     const forbidden = store.checkAlarms(request)
     if (forbidden !== undefined) return forbidden === errors.noSpace ? this.noSpace() : forbidden
     const copied = request.type === 'leaseGrant' ? 0 : copiedBy(store, request)
     const overQuota = checkQuota(request, store.sizeBytes + copied, config.quotaBytes) !== undefined
-    if (!overQuota && (this.memoryShortage() === undefined || !takesSpace(request))) return this.refuseCopies(copied)
+    if (!overQuota && (this.memoryShortage() === undefined || !takesSpace(request))) {
+      return copied > 0 && isPermitted() ? this.refuseCopies(copied) : undefined
+    }
     // If even an empty store had no space for the request, the store is not full, and no compaction would help.
-    if (checkQuota(request, copied, config.quotaBytes) === undefined) this.raise()
+    if (checkQuota(request, copied, config.quotaBytes) === undefined && isPermitted()) this.raise()
     return this.noSpace()
   }
 
   private refuseCopies(bytes: number): Status | undefined {
-    if (bytes > 0 && this.copiedBytes >= copiedBytesPerTick) return tooManyRequests
+    if (this.copiedBytes >= copiedBytesPerTick) return tooManyRequests
     this.copiedBytes += bytes
     return undefined
   }
