@@ -1,6 +1,5 @@
 import { buffer } from 'node:stream/consumers'
 import {
-  range,
   writeCompaction,
   writeDeleteRange,
   writePut,
@@ -10,7 +9,6 @@ import {
   readPutResponse,
   readRangeResponse,
   readTxnResponse,
-  noBytes,
 } from '@synod/client/messages'
 import type { ResponseOp, TxnResponse } from '@synod/client/messages'
 import type { KeyValue, PutRequest } from 'synod/store'
@@ -21,76 +19,39 @@ import type { ClientOptions } from './client.ts'
 import { exitCodes, UsageError } from '../config/exit.ts'
 import { parseTime } from '../config/options.ts'
 import { readStandardInput } from '../config/input.ts'
-import { prefixEnd } from '@synod/client/cluster'
-import { leaseId } from './lease-id.ts'
+import { delRequest, getRequest, putRequest } from './kv-requests.ts'
+import type { DelFlags, GetFlags, IntervalFlags, PutFlags } from './kv-requests.ts'
 import { keyValueJson, printBytes, printJson, printLine } from './output.ts'
 
-export interface PutOptions extends ClientOptions {
-  readonly lease?: string
-  readonly prevKv?: boolean
-  readonly ignoreValue?: boolean
-  readonly ignoreLease?: boolean
+export interface PutOptions extends ClientOptions, PutFlags {
   readonly agree?: boolean
 }
 
-export interface RangeOptions extends ClientOptions {
-  readonly prefix?: boolean
-  readonly fromKey?: boolean
+export interface RangeOptions extends ClientOptions, IntervalFlags {
   readonly hex?: boolean
 }
 
-export interface GetOptions extends RangeOptions {
-  readonly rev?: number
-  readonly limit?: number
-  readonly keysOnly?: boolean
+export interface GetOptions extends RangeOptions, GetFlags {
   readonly valuesOnly?: boolean
-  readonly countOnly?: boolean
-  readonly serializable?: boolean
   readonly agree?: boolean
-  readonly sortBy?: keyof typeof sortTargets
-  readonly order?: keyof typeof sortOrders
   readonly printValueOnly?: boolean
-  readonly consistency?: 'l' | 's'
 }
 
 export interface CompactionOptions extends ClientOptions {
   readonly physical?: boolean
 }
 
-/** The numbers of the API. */
-const sortTargets = { KEY: 0, VERSION: 1, CREATE: 2, MODIFY: 3, VALUE: 4 } as const
-const sortOrders = { ASCEND: 1, DESCEND: 2 } as const
+export interface DelOptions extends RangeOptions, DelFlags {}
 
-export interface DelOptions extends RangeOptions {
-  readonly prevKv?: boolean
-}
-
-function bytes(text: string): Uint8Array {
-  return new TextEncoder().encode(text)
-}
-
-/** The value from the command line, or from standard input. */
-async function valueOf(value: string | undefined): Promise<Uint8Array> {
-  if (value !== undefined) return bytes(value)
+async function valueFromInput(): Promise<Uint8Array> {
   if (process.stdin.isTTY)
     throw new UsageError('the value is missing: give it as the second argument or on standard input')
   return buffer(process.stdin)
 }
 
 export async function put(key: string, value: string | undefined, options: PutOptions): Promise<number> {
-  const ignoreValue = options.ignoreValue === true
-  const ignoreLease = options.ignoreLease === true
-  if (ignoreValue && value !== undefined) throw new UsageError('give a value or --ignore-value, not both')
-  if (ignoreLease && options.lease !== undefined) throw new UsageError('give --lease or --ignore-lease, not both')
-  const request = {
-    type: 'put',
-    key: bytes(key),
-    value: ignoreValue ? noBytes : await valueOf(value),
-    lease: options.lease === undefined ? 0n : leaseId(options.lease, '--lease'),
-    prevKv: options.prevKv === true,
-    ignoreValue,
-    ignoreLease,
-  } as const
+  const given = putRequest(key, value, options)
+  const request = value !== undefined || given.ignoreValue ? given : { ...given, value: await valueFromInput() }
   if (options.agree === true) return putAgreed(request, options)
   const answer = await withClient(options, async (client) =>
     client.change('/etcdserverpb.KV/Put', (out) => writePut(out, request), readPutResponse),
@@ -127,32 +88,8 @@ function printAgreement(agreeing: number, asked: number): void {
   process.stderr.write(`${agreeing} of ${asked} endpoints agree\n`)
 }
 
-/** The end of the range that `[end]`, `--prefix` and `--from-key` together describe. */
-export function rangeEndOf(key: string, end: string | undefined, options: RangeOptions): Uint8Array {
-  const said = [end !== undefined, options.prefix === true, options.fromKey === true].filter(Boolean).length
-  if (said > 1) throw new UsageError('give one of: an end, --prefix, --from-key')
-  if (end !== undefined) return bytes(end)
-  if (options.fromKey === true) return Uint8Array.of(0)
-  return options.prefix === true ? prefixEnd(bytes(key)) : noBytes
-}
-
-/** The API has no empty key: everything begins at `\0`. */
-export function keyOf(key: string, options: RangeOptions): Uint8Array {
-  return key === '' && (options.prefix === true || options.fromKey === true) ? Uint8Array.of(0) : bytes(key)
-}
-
 export async function get(key: string, end: string | undefined, options: GetOptions): Promise<number> {
-  const request = {
-    ...range(keyOf(key, options)),
-    rangeEnd: rangeEndOf(key, end, options),
-    revision: options.rev ?? 0,
-    limit: options.limit ?? 0,
-    keysOnly: options.keysOnly === true,
-    countOnly: options.countOnly === true,
-    serializable: options.serializable === true || options.consistency === 's',
-    sortTarget: options.sortBy === undefined ? 0 : sortTargets[options.sortBy],
-    sortOrder: options.order === undefined ? 0 : sortOrders[options.order],
-  }
+  const request = getRequest(key, end, options)
   if (options.agree === true && request.serializable)
     throw new UsageError('--agree asks for the newest state: leave --serializable out')
   const { answer, agreeing, asked } = await withClient(options, async (client) =>
@@ -190,27 +127,21 @@ function escaped(part: Uint8Array): Uint8Array {
 }
 
 export async function del(key: string, end: string | undefined, options: DelOptions): Promise<number> {
-  const request = {
-    type: 'deleteRange',
-    key: keyOf(key, options),
-    rangeEnd: rangeEndOf(key, end, options),
-    prevKv: options.prevKv === true,
-  } as const
+  const request = delRequest(key, end, options)
   const answer = await withClient(options, async (client) =>
     client.change('/etcdserverpb.KV/DeleteRange', (out) => writeDeleteRange(out, request), readDeleteRangeResponse),
   )
   if (options.json === true) {
-    const { header, deleted, prevKvs } = answer
-    printJson({
-      revision: header.revision,
-      deleted,
-      ...(prevKvs.length === 0 ? {} : { prevKvs: prevKvs.map(keyValueJson) }),
-    })
+    printJson({ revision: answer.header.revision, ...deletionJson(answer) })
     return exitCodes.ok
   }
   printLine(String(answer.deleted))
   for (const kv of answer.prevKvs) printParts(options, kv.key, kv.value)
   return exitCodes.ok
+}
+
+function deletionJson({ deleted, prevKvs }: { deleted: number; prevKvs: readonly KeyValue[] }): object {
+  return { deleted, ...(prevKvs.length === 0 ? {} : { prevKvs: prevKvs.map(keyValueJson) }) }
 }
 
 export async function compaction(revision: number, options: CompactionOptions): Promise<number> {
@@ -249,7 +180,7 @@ function operationJson(answer: ResponseOp): object {
   if (answer?.type === 'put') return { put: answer.prevKv === undefined ? {} : { prevKv: keyValueJson(answer.prevKv) } }
   if (answer?.type === 'range')
     return { get: { count: answer.count, more: answer.more, kvs: answer.kvs.map(keyValueJson) } }
-  if (answer?.type === 'deleteRange') return { del: { deleted: answer.deleted } }
+  if (answer?.type === 'deleteRange') return { del: deletionJson(answer) }
   return answer === undefined ? {} : { txn: txnJson(answer) }
 }
 
@@ -260,12 +191,14 @@ function printTxn(answer: TxnResponse): void {
     switch (one?.type) {
       case 'put':
         printLine('OK')
+        if (one.prevKv !== undefined) printBytes(one.prevKv.key, one.prevKv.value)
         break
       case 'range':
         for (const kv of one.kvs) printBytes(kv.key, kv.value)
         break
       case 'deleteRange':
         printLine(String(one.deleted))
+        for (const kv of one.prevKvs) printBytes(kv.key, kv.value)
         break
       case 'txn':
         printTxn(one)

@@ -77,9 +77,9 @@ const rangeSettings: readonly Setting[] = [
   { flag: '--from-key', description: 'all keys from <key> on', environment: false },
 ]
 
-function addRangeCommands(program: Command, done: Done): void {
-  addCommand(program, 'get', 'Read a key, or all keys of an interval. Linearizable unless --serializable.', [
-    ...clientSettings,
+/** The flags that an operation has in a transaction, too. */
+export const requestSettings: Readonly<Record<'get' | 'del' | 'put', readonly Setting[]>> = {
+  get: [
     ...rangeSettings,
     {
       flag: '--rev',
@@ -96,10 +96,29 @@ function addRangeCommands(program: Command, done: Done): void {
       environment: false,
     },
     { flag: '--keys-only', description: 'without values' },
+    ...sorting,
+  ],
+  del: [...rangeSettings, { flag: '--prev-kv', description: 'print what was deleted', environment: false }],
+  put: [
+    {
+      flag: '--lease',
+      argument: 'id',
+      description: 'attach the key to this lease (hexadecimal)',
+      environment: false,
+    },
+    { flag: '--prev-kv', description: 'print what it replaced', environment: false },
+    { flag: '--ignore-value', description: 'keep the value: only the lease changes', environment: false },
+    { flag: '--ignore-lease', description: 'keep the lease: only the value changes', environment: false },
+  ],
+}
+
+function addRangeCommands(program: Command, done: Done): void {
+  addCommand(program, 'get', 'Read a key, or all keys of an interval. Linearizable unless --serializable.', [
+    ...clientSettings,
+    ...requestSettings.get,
     { flag: '--values-only', description: 'without keys' },
     { flag: '--count-only', description: 'only how many there are' },
     agree,
-    ...sorting,
     hex,
     serializable,
     ...otherWords,
@@ -124,8 +143,7 @@ Examples:
 
   addCommand(program, 'del', 'Delete a key, or all keys of an interval. Prints how many there were.', [
     ...clientSettings,
-    ...rangeSettings,
-    { flag: '--prev-kv', description: 'print what was deleted', environment: false },
+    ...requestSettings.del,
     hex,
   ])
     .argument('<key>')
@@ -174,19 +192,7 @@ Examples:
 }
 
 function addWriteCommands(program: Command, done: Done): void {
-  addCommand(program, 'put', 'Write a key.', [
-    ...clientSettings,
-    {
-      flag: '--lease',
-      argument: 'id',
-      description: 'attach the key to this lease (hexadecimal)',
-      environment: false,
-    },
-    { flag: '--prev-kv', description: 'print what it replaced', environment: false },
-    { flag: '--ignore-value', description: 'keep the value: only the lease changes', environment: false },
-    { flag: '--ignore-lease', description: 'keep the lease: only the value changes', environment: false },
-    agree,
-  ])
+  addCommand(program, 'put', 'Write a key.', [...clientSettings, ...requestSettings.put, agree])
     .argument('<key>')
     .argument('[value]', 'read from standard input if it is missing')
     .addHelpText('after', '\nExamples:\n  synod put greeting hello\n  synod put config/site < site.json')
@@ -211,6 +217,8 @@ The text has three parts, each ended by an empty line: comparisons, what to do
 if all of them hold, what to do if not.
   version|create|mod|value|lease("<key>") =|!=|<|> "<operand>"
   put <key> <value> | get <key> [<end>] | del <key> [<end>]
+An operation takes flags of its command, such as --prefix, --lease or --prev-kv.
+Double quotes know the escapes of Go, such as \\n and \\x00.
 
 Examples:
   printf 'version("lock") = "0"\\n\\nput lock me\\n\\nget lock\\n' | synod txn

@@ -50,6 +50,55 @@ describe("etcdctl's form", () => {
     expect(put).toMatchObject({ key: bytes('a key'), value: bytes('say "hi"\n') })
   })
 
+  test('a flag is a flag wherever it stands, and never an end of an interval', () => {
+    const operation = (line: string): unknown => parseTxn(`\n${line}\n`).success[0]
+    const prefix = { type: 'deleteRange', key: bytes('/reg/'), rangeEnd: bytes('/reg0') }
+    for (const line of ['del --prefix /reg/', 'del /reg/ --prefix', 'del /reg/ "--prefix"', 'del --prefix=true /reg/'])
+      expect(operation(line)).toMatchObject(prefix)
+    const one = { key: bytes('#a'), rangeEnd: bytes('') }
+    expect(operation('del #a --prev-kv')).toMatchObject({ ...one, prevKv: true })
+    expect(operation('del #a --prefix=false')).toMatchObject(one)
+    expect(operation('get m --from-key --limit 2 --rev=5 --order descend')).toMatchObject({
+      key: bytes('m'),
+      rangeEnd: Uint8Array.of(0),
+      limit: 2,
+      revision: 5,
+      sortOrder: 2,
+    })
+    expect(operation('get "" --prefix')).toMatchObject({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) })
+    expect(operation('put --lease 1f k v')).toMatchObject({ key: bytes('k'), value: bytes('v'), lease: 0x1fn })
+    expect(operation('put k --ignore-value --lease=1f')).toMatchObject({ ignoreValue: true, lease: 0x1fn })
+    for (const value of ['-5', '--verbose', '--'])
+      expect(operation(`put k ${value}`)).toMatchObject({ value: bytes(value) })
+    expect(operation('put k "--prev-kv"')).toMatchObject({ value: bytes('--prev-kv'), prevKv: false })
+    expect(operation('del -- --prefix')).toMatchObject({ key: bytes('--prefix'), rangeEnd: bytes('') })
+    expect(operation('del "--key"')).toMatchObject({ key: bytes('--key') })
+  })
+
+  test.each([
+    ['del --prefx /reg/', '--prefx is none of --prefix, --from-key, --prev-kv: quote it if it is a key'],
+    ['del a b --prefix', 'give one of: an end, --prefix, --from-key'],
+    ['put q --lease=1234', 'expected put <key> <value>'],
+    ['get a --limit', "option '--limit <count>' argument missing"],
+    ['get a --limit many', "option '--limit <count>' argument 'many' is invalid"],
+    ['del "a b', 'the quote of "a is not closed'],
+    [String.raw`put k "C:\dir"`, String.raw`\d is no escape`],
+    [String.raw`put k "\x4"`, String.raw`\x is no escape`],
+    [String.raw`put k "\U00110000"`, String.raw`\U00110000 is no escape`],
+    [String.raw`put k "\ud800"`, String.raw`"\ud800" has half a surrogate pair`],
+  ])('%s is refused', (line, says) => {
+    expect(refusal(`\n${line}\n`)).toContain(`line 2: ${line}: ${says}`)
+  })
+
+  test('escapes give the bytes that etcdctl stores, in comparisons too', () => {
+    const word = String.raw`"a\x41\u00e9\r\000\xff\\z"`
+    const stored = Uint8Array.of(97, 65, 0xc3, 0xa9, 13, 0, 0xff, 92, 122)
+    expect(parseTxn(`value(${word}) = ${word}\n\nput ${word} '\\x41'\n`)).toMatchObject({
+      compare: [{ key: stored, operand: { bytes: stored } }],
+      success: [{ key: stored, value: bytes(String.raw`\x41`) }],
+    })
+  })
+
   test('a lease is compared by its hexadecimal id', () => {
     expect(parseTxn('lease("k") = "fffffffffffffff7"\n').compare).toMatchObject([
       { operand: { field: 'lease', id: -9n } },
@@ -108,6 +157,9 @@ describe('the JSON form', () => {
 
   test('what is wrong is named with its place', () => {
     expect(refusal('{')).toContain('not JSON')
+    expect(refusal('{"compare":[{"target":"constructor","key":"a","operand":1}]}')).toContain('expected version')
+    expect(refusal('{"compare":[{"target":"mod","result":"toString","key":"a","operand":1}]}')).toContain('expected =')
+    expect(refusal(String.raw`{"success":[{"put":{"key":"a","value":"\ud800"}}]}`)).toMatch(/put\.value: .* surrogate/)
     expect(refusal('{"succes":[]}')).toContain('succes is unknown')
     expect(refusal('{"success":[{"put":{"key":"a","value":"1"},"put":{"key":"b","value":"2"}}]}')).toContain(
       '"put" is there twice in one object',

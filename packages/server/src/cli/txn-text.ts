@@ -1,9 +1,10 @@
-import { range, noBytes } from '@synod/client/messages'
-import { putOf } from 'synod/store'
+import { noBytes } from '@synod/client/messages'
 import type { Compare, CompareOperand, RequestOp, TxnRequest } from 'synod/store'
 import { UsageError } from '../config/exit.ts'
-import { prefixEnd } from '@synod/client/cluster'
+import { delRequest, getRequest, putRequest } from './kv-requests.ts'
 import { leaseId } from './lease-id.ts'
+import { parseOperation } from './txn-operation.ts'
+import { unquote, utf8 } from './txn-words.ts'
 
 /**
  * Reads a transaction in the form of etcdctl (comparisons, then operations if all hold, then operations otherwise, each
@@ -42,8 +43,17 @@ function parseLines(text: string): TxnRequest {
   return {
     type: 'txn',
     compare: compares.map(({ line, number }) => parseCompare(line, number)),
-    success: success.map(({ line, number }) => parseOperation(line, number)),
-    failure: failure.map(({ line, number }) => parseOperation(line, number)),
+    success: success.map(({ line, number }) => placed(`line ${number}: ${line}`, () => parseOperation(line))),
+    failure: failure.map(({ line, number }) => placed(`line ${number}: ${line}`, () => parseOperation(line))),
+  }
+}
+
+/** Says in an error where it is. */
+function placed<Result>(where: string, read: () => Result): Result {
+  try {
+    return read()
+  } catch (error) {
+    throw error instanceof UsageError ? new UsageError(`${where}: ${error.message}`) : error
   }
 }
 
@@ -51,62 +61,30 @@ function parseCompare(line: string, number: number): Compare {
   const match = /^(\w+)\s*\(\s*("(?:[^"\\]|\\.)*"|[^)\s]+)\s*\)\s*(!=|=|<|>)\s*(.+)$/.exec(line)
   const [, target = '', key = '', result = '', operand = ''] = match ?? []
   if (match === null) throw new UsageError(`line ${number}: ${line}: expected a comparison such as mod("key") > "0"`)
-  return compareOf(target, unquote(key), results[result] ?? 0, unquote(operand.trim()), `line ${number}`)
+  const where = `line ${number}`
+  const bytes = (word: string): Uint8Array => placed(where, () => unquote(word))
+  return compareOf(target, bytes(key), results[result] ?? 0, bytes(operand.trim()), where)
 }
 
-function compareOf(target: string, key: string, result: number, operand: string, where: string): Compare {
-  const number = targets[target.toLowerCase()]
+function compareOf(target: string, key: Uint8Array, result: number, operand: Uint8Array, where: string): Compare {
+  const number = entryOf(targets, target.toLowerCase())
   if (number === undefined) throw new UsageError(`${where}: ${target}: expected version, create, mod, value or lease`)
-  return { target: number, result, key: bytes(key), rangeEnd: noBytes, operand: operandOf(number, operand, where) }
+  return { target: number, result, key, rangeEnd: noBytes, operand: operandOf(number, operand, where) }
 }
 
-function operandOf(target: number, text: string, where: string): CompareOperand {
-  if (target === 3) return { field: 'value', bytes: bytes(text) }
+/** Not one that every object inherits, such as `constructor`. */
+function entryOf(table: Readonly<Record<string, number>>, name: string): number | undefined {
+  return Object.hasOwn(table, name) ? table[name] : undefined
+}
+
+function operandOf(target: number, bytes: Uint8Array, where: string): CompareOperand {
+  if (target === 3) return { field: 'value', bytes }
+  const text = new TextDecoder().decode(bytes)
   if (target === 4) return { field: 'lease', id: leaseId(text, where) }
   const number = Number(text)
   if (!/^-?\d+(\.0+)?$/.test(text) || !Number.isSafeInteger(number))
     throw new UsageError(`${where}: ${text}: expected a whole number`)
   return { field: target === 0 ? 'version' : target === 1 ? 'createRevision' : 'modRevision', number }
-}
-
-function parseOperation(line: string, number: number): RequestOp {
-  const [verb, key, value, ...more] = words(line)
-  const where = `line ${number}`
-  const operation = operationOf(verb, key, value, more)
-  if (operation === undefined)
-    throw new UsageError(`${where}: ${line}: expected put <key> <value>, get <key> [<end>] or del <key> [<end>]`)
-  return operation
-}
-
-function operationOf(
-  verb: string | undefined,
-  key: string | undefined,
-  value: string | undefined,
-  more: readonly string[],
-): RequestOp {
-  if (key === undefined || more.length > 0) return undefined
-  if (verb === 'put') return value === undefined ? undefined : putOf(bytes(key), bytes(value))
-  return rangeOf(verb, bytes(key), value === '--prefix' ? prefixEnd(bytes(key)) : bytes(value ?? ''))
-}
-
-function rangeOf(verb: string | undefined, key: Uint8Array, rangeEnd: Uint8Array): RequestOp {
-  if (verb === 'get') return { ...range(key), rangeEnd }
-  return verb === 'del' ? { type: 'deleteRange', key, rangeEnd, prevKv: false } : undefined
-}
-
-/** Splits at spaces. Quotes keep spaces, a backslash keeps the next character. */
-function words(line: string): string[] {
-  const found = line.match(/"(?:[^"\\]|\\.)*"|'[^']*'|\S+/g) ?? []
-  return found.map((word) => (word.startsWith("'") ? word.slice(1, -1) : unquote(word)))
-}
-
-function unquote(word: string): string {
-  if (!/^".*"$/s.test(word)) return word
-  return word.slice(1, -1).replace(/\\(.)/gs, (_, kept: string) => ({ n: '\n', t: '\t' })[kept] ?? kept)
-}
-
-function bytes(text: string): Uint8Array {
-  return text === '' ? noBytes : new TextEncoder().encode(text)
 }
 
 // The JSON form.
@@ -156,13 +134,13 @@ function asWritten(_: string, value: unknown, ...[context]: readonly { readonly 
 
 function jsonCompare(value: unknown, where: string): Compare {
   const compare = record(value, where, ['target', 'result', 'key', 'operand'])
-  const result = resultNames[asText(compare['result'] ?? '=', `${where}.result`)]
+  const result = entryOf(resultNames, asText(compare['result'] ?? '=', `${where}.result`))
   if (result === undefined) throw new UsageError(`${where}.result: expected =, !=, < or >`)
   return compareOf(
     asText(compare['target'], `${where}.target`),
-    asText(compare['key'], `${where}.key`),
+    asBytes(compare['key'], `${where}.key`),
     result,
-    asText(compare['operand'], `${where}.operand`),
+    asBytes(compare['operand'], `${where}.operand`),
     where,
   )
 }
@@ -173,13 +151,13 @@ function jsonOperation(value: unknown, where: string): RequestOp {
   const at = `${where}.${verb}`
   const fields = verb === 'put' ? ['key', 'value'] : ['key', 'end', 'prefix']
   const body = record(record(value, where, [verb])[verb], at, fields)
-  const key = bytes(asText(body['key'], `${at}.key`))
-  if (verb === 'put') return putOf(key, bytes(asText(body['value'], `${at}.value`)))
+  const key = asBytes(body['key'], `${at}.key`)
+  if (verb === 'put') return putRequest(key, asBytes(body['value'], `${at}.value`), {})
   const { end, prefix = false } = body
   if (typeof prefix !== 'boolean') throw new UsageError(`${at}.prefix: expected true or false`)
   if (prefix && end !== undefined) throw new UsageError(`${at}: give one of end, prefix`)
-  const rangeEnd = prefix ? prefixEnd(key) : end === undefined ? noBytes : bytes(asText(end, `${at}.end`))
-  return rangeOf(verb, key, rangeEnd)
+  const request = verb === 'get' ? getRequest : delRequest
+  return request(key, end === undefined ? undefined : asBytes(end, `${at}.end`), { prefix })
 }
 
 function record(value: unknown, where: string, known: readonly string[]): Plain {
@@ -196,6 +174,11 @@ function list(value: unknown, where: string): readonly unknown[] {
   if (value === undefined) return []
   if (!Array.isArray(value)) throw new UsageError(`${where}: expected a list`)
   return value
+}
+
+function asBytes(value: unknown, where: string): Uint8Array {
+  const text = asText(value, where)
+  return placed(where, () => utf8(text))
 }
 
 function asText(value: unknown, where: string): string {

@@ -4,7 +4,8 @@ import { CommandError, exitCodes, UsageError } from '../config/exit.ts'
 import { runChild } from './child.ts'
 import { withClient } from './client.ts'
 import { follow } from '@synod/client/cluster'
-import { keyOf, printParts, rangeEndOf } from './kv-commands.ts'
+import { printParts } from './kv-commands.ts'
+import { intervalOf } from './kv-requests.ts'
 import type { RangeOptions } from './kv-commands.ts'
 import { asText } from './keys.ts'
 import { keyValueJson, printed, printJson, printLine } from './output.ts'
@@ -25,8 +26,7 @@ export async function watch(
 ): Promise<never> {
   const { key, end, command } = parted(words, behindDashes)
   const followed = {
-    key: keyOf(key, options),
-    rangeEnd: rangeEndOf(key, end, options),
+    ...intervalOf(key, end, options),
     startRevision: options.rev ?? 0,
     prevKv: options.prevKv === true,
   }
