@@ -99,6 +99,21 @@ test('PBFT behind the server: writes and reads at each member, and without the p
   }
 })
 
+// Goal: a cluster of PBFT that is idle recovers from an ordered stop. Method: the primary asks for the next view as it
+// stops, and is alone with that after its restart; no client writes.
+test('a former primary finds a leader again though no client writes', async () => {
+  const cluster = await new RealCluster({ engine: 'pbft' }).start(4)
+  try {
+    const primary = await cluster.leader()
+    await cluster.member(primary).stop(5000)
+    await cluster.member(primary).start()
+    await cluster.until(async () => (await fetch(`${cluster.member(primary).url}/readyz`)).ok)
+    expect(await cluster.leader()).not.toBe(primary)
+  } finally {
+    await cluster.stop()
+  }
+})
+
 // Goal: an operator replaces a member of a cluster whose members may lie, with the same commands as in any other. Method:
 // members on real disks and sockets.
 thorough('a member joins by the consent of the others, goes on after a restart, and another one leaves', async () => {

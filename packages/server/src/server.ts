@@ -52,7 +52,7 @@ export async function startServer(config: ServerConfig, log: Logger): Promise<Ru
   })
   const etcd = new EtcdContext(opened, config)
   const grpcs: GrpcServer[] = []
-  const { lessor } = etcd
+  const tasks = [etcd.lessor, etcd.leader, etcd.space, etcd.compactor]
   const routes = etcdRoutes(etcd)
   const messageBytesMax = config.maxRequestBytes + transportAllowance
   const quotas = connectionQuotas(config.maxClientConnections, openFiles().limit, log)
@@ -68,10 +68,7 @@ export async function startServer(config: ServerConfig, log: Logger): Promise<Ru
   }
   const metrics = new Exposition([...etcdMetrics(sources), ...synodMetrics(sources)])
   const stop = async (graceMs: number): Promise<void> => {
-    lessor.stop()
-    etcd.space.stop()
-    etcd.compactor.stop()
-    etcd.watches.stop()
+    for (const task of [...tasks, etcd.watches]) task.stop()
     await etcd.passwords.close()
     credentials.close()
     const drained = Promise.all([web, ...grpcs].map(async (port) => port.drain(graceMs)))
@@ -99,9 +96,7 @@ export async function startServer(config: ServerConfig, log: Logger): Promise<Ru
       const port = { listen: async (...at: [string, number]) => web.listen(...at, tls) }
       metricsUrls.push(await listen(port, address, '--listen-metrics-urls'))
     }
-    lessor.start()
-    etcd.space.start(log)
-    etcd.compactor.start(log)
+    for (const task of tasks) task.start(log)
     const moved = opened.identity.hasOtherSettings ? { peerUrls: [config.self.peerUrl] } : {}
     const told = config.advertisedClientUrls ?? clientUrls
     opened.replica.publish({ name: config.name, clientUrls: told, features: [usersFeature], ...moved })

@@ -12,6 +12,7 @@ import { Access } from './access.ts'
 import type { Asking } from './access.ts'
 import { AutoCompactor } from './auto-compactor.ts'
 import type { Status } from './failures.ts'
+import { LeaderPresence } from './leader-presence.ts'
 import { Lessor } from './lessor.ts'
 import type { MemberContext } from './member-context.ts'
 import { WatchedLessor } from './watched-lessor.ts'
@@ -47,6 +48,7 @@ export class EtcdContext implements MemberContext {
   readonly applied: () => number
   readonly space: SpaceKeeper
   readonly compactor: AutoCompactor
+  readonly leader: LeaderPresence
   readonly lessor: Lessor
   readonly watches: MemberWatches
   readonly access: Access
@@ -76,6 +78,7 @@ export class EtcdContext implements MemberContext {
     this.ids = out.finish().slice()
     this.space = new SpaceKeeper(this)
     this.compactor = new AutoCompactor(this)
+    this.leader = new LeaderPresence(this)
     this.lessor =
       config.engine === 'pbft' ? new WatchedLessor(this, 10 * config.electionTimeout, now) : new Lessor(this, now)
     this.watches = new MemberWatches(opened.machine.store)

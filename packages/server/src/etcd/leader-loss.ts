@@ -25,7 +25,7 @@ export class LeaderLoss {
 
   private look(): void {
     for (const call of this.calls.keys()) if (call.isOver) this.calls.delete(call)
-    this.looks = this.etcd.replica.status.leader === undefined ? this.looks + 1 : 0
+    this.looks = this.etcd.leader.isPresent ? 0 : this.looks + 1
     if (this.looks >= looksMax) {
       for (const [call, handler] of this.calls) {
         refuse(call, noLeader)

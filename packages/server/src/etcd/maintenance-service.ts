@@ -43,7 +43,7 @@ export class MaintenanceService {
       raftIndex: decided,
       raftTerm: term,
       raftAppliedIndex: etcd.applied(),
-      errors: [...(leader === undefined ? [noLeader.message] : []), ...alarms.list.map(alarmText), ...memory],
+      errors: [...(etcd.leader.isPresent ? [] : [noLeader.message]), ...alarms.list.map(alarmText), ...memory],
       dbSizeInUse: sizeBytes,
       isLearner: etcd.isLearner,
       storageVersion: etcdClusterVersion,

@@ -1,4 +1,5 @@
 import type { MemberContext } from './member-context.ts'
+import { Probe } from './probe.ts'
 
 /** How long the clock runs after a decision, at least: three ticks, for a write and its answer. */
 const leewayMinMs = 1500
@@ -18,11 +19,13 @@ export class QuorumClock {
   private counted = 0
   /** How long it runs from there. */
   private leewayMs = leewayMinMs
-  private isProbing = false
+  /** An idle cluster decides nothing either. */
+  private readonly probe: Probe
 
   constructor(etcd: MemberContext, realTime: () => number) {
     this.etcd = etcd
     this.realTime = realTime
+    this.probe = new Probe(etcd)
     this.confirmedAt = realTime()
   }
 
@@ -33,7 +36,7 @@ export class QuorumClock {
   tick(): void {
     const { decided } = this.etcd.replica.status
     if (decided !== this.decided || this.etcd.store.leases.count === 0) this.confirm(decided)
-    else if (this.realTime() - this.confirmedAt >= this.leewayMs / 4) this.probe()
+    else if (this.realTime() - this.confirmedAt >= this.leewayMs / 4) this.probe.send()
   }
 
   private confirm(decided: number): void {
@@ -44,13 +47,5 @@ export class QuorumClock {
     for (const { ttlSeconds } of this.etcd.store.leases.values()) shortest = Math.min(shortest, ttlSeconds)
     // Long leases need few probes.
     this.leewayMs = shortest === Infinity ? leewayMinMs : Math.max(leewayMinMs, (shortest * 1000) / 4)
-  }
-
-  /** An idle cluster decides nothing either. A read would not do: it needs no primary, and may need no quorum. */
-  private probe(): void {
-    if (this.isProbing) return
-    this.isProbing = true
-    const done = (): void => void (this.isProbing = false)
-    this.etcd.submit({ type: 'nothing' }, { applied: done, readable: done, failed: done })
   }
 }

@@ -125,7 +125,7 @@ const servedByLearners: ReadonlySet<string> = new Set([
 function refusalOf(etcd: EtcdContext, call: Pick<Unary, 'metadata'>, forLearners: boolean): Status | undefined {
   if (etcd.replica.isRemoved) return serverStopped
   if (!forLearners && etcd.isLearner) return notForLearners
-  return etcd.replica.status.leader === undefined && call.metadata('hasleader') === 'true' ? noLeader : undefined
+  return !etcd.leader.isPresent && call.metadata('hasleader') === 'true' ? noLeader : undefined
 }
 
 /** Checks before every method: the call may be refused, and so are malformed messages. */

@@ -81,7 +81,7 @@ export class Health {
   private async unwell(serializable: boolean, excluded: readonly string[]): Promise<Finding> {
     const alarm = this.etcd.alarms().find((name) => !excluded.includes(name))
     if (alarm !== undefined) return `ALARM ${alarm}`
-    if (!serializable && this.etcd.replica.status.leader === undefined) return 'RAFT NO LEADER'
+    if (!serializable && !this.etcd.leader.isPresent) return 'RAFT NO LEADER'
     const failed = serializable ? this.stopped() : await this.linearizableRead()
     return failed === undefined ? undefined : `RANGE ERROR:${failed}`
   }
@@ -118,8 +118,8 @@ export class Health {
 
   /** Makes the same read as a client. Without a leader the failure is known at once. */
   private async linearizableRead(): Promise<Finding> {
-    const { replica } = this.etcd
-    if (replica.status.leader === undefined) return timedOut.message
+    const { replica, leader } = this.etcd
+    if (!leader.isPresent) return timedOut.message
     return new Promise((resolve) => {
       const context: StoreContext = {
         applied: () => assert(false, 'a read is answered when it is readable'),

@@ -23,8 +23,8 @@ function serverMetrics({ etcd, meters }: Sources): MetricDefinition[] {
   const { replica, config, identity } = etcd
   const { counters, store } = meters
   return [
-    gauge('etcd_server_has_leader', 'Whether this member knows who leads: 1 or 0.', () =>
-      Number(replica.status.leader !== undefined),
+    gauge('etcd_server_has_leader', 'Whether a leader serves this member: 1 or 0.', () =>
+      Number(etcd.leader.isPresent),
     ),
     gauge('etcd_server_is_leader', 'Whether this member leads: 1 or 0.', () => Number(replica.status.leading)),
     gauge('etcd_server_is_learner', 'Whether this member takes part without a vote: 1 or 0.', () =>

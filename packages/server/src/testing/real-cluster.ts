@@ -168,10 +168,10 @@ export class RealMember {
     rmSync(this.directory, { recursive: true })
   }
 
-  async stop(): Promise<void> {
+  async stop(graceMs = 0): Promise<void> {
     const { server, known } = this
     this.server = undefined
     known?.client.close()
-    await server?.stop(0)
+    await server?.stop(graceMs)
   }
 }

@@ -1,3 +1,4 @@
+import { isServedAlone } from '../../cli/served-alone.ts'
 import { GrpcError } from 'synod/grpc'
 import { addressIn } from 'synod/member'
 import type { Member } from '../../proto/member-messages.ts'
@@ -119,7 +120,7 @@ function oneCluster(accounts: readonly Account[]): Finding {
 }
 
 function agreement(accounts: readonly Account[]): Finding {
-  const leaders = new Set(accounts.map(({ said }) => said.leader))
+  const leaders = new Set(accounts.flatMap(({ said }) => (isServedAlone(said) ? [] : said.leader)))
   const [first] = leaders
   if (leaders.size > 1) {
     const views = accounts.map(({ url, said }) => `${url}: ${nameOf(said.leader)}, term ${said.raftTerm}`).join('; ')

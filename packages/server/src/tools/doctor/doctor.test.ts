@@ -334,6 +334,15 @@ describe('a cluster, by what its members say', () => {
     expect(judgeCluster(answers, members).find(({ check }) => check.startsWith('peers'))?.found).toContain('m3')
   })
 
+  test('a replica of PBFT that has asked for a view alone is no disagreement while the others serve it', () => {
+    const leaderWith = (errors: string[]): unknown => {
+      const answers = [1n, 2n].map((id) => account(id, { engine: 'pbft' }))
+      const findings = judgeCluster([...answers, account(3n, { engine: 'pbft', leader: 0n, errors })], members)
+      return findings.find(({ check }) => check === 'leader')?.status
+    }
+    expect([leaderWith([]), leaderWith(['etcdserver: no leader'])]).toEqual(['ok', 'warning'])
+  })
+
   test('an even number of voters is warned of', () => {
     const fourth = { id: 4n, name: 'm4', peerUrls: [], clientUrls: [], isLearner: false }
     expect(trouble([...all, account(4n)], [...members, fourth])).toEqual(['warning quorum'])

@@ -1,0 +1,48 @@
+import { startInterval } from 'synod/runtime'
+import type { ServerConfig } from '../config/server-config.ts'
+import type { MemberContext } from './member-context.ts'
+import { Probe } from './probe.ts'
+
+type Context = Pick<MemberContext, 'replica' | 'submit'> & {
+  readonly config: Pick<ServerConfig, 'engine' | 'electionTimeout'>
+}
+
+/** How many ticks a decided probe counts. */
+const ticksTrusted = 3
+
+/**
+ * Whether a leader serves this member, for health checks and for clients that require one.
+ *
+ * With PBFT a replica that has asked for the next view knows no primary until f others follow it, which may be never.
+ * Meanwhile the others order its requests, and it learns their decisions. So such a member probes, and has a leader
+ * while its probes are decided. If it was the primary itself, the probe makes the others follow.
+ */
+export class LeaderPresence {
+  private readonly etcd: Context
+  private readonly probe: Probe
+  private timer: NodeJS.Timeout | undefined
+  private ticksSinceProbe = Infinity
+
+  constructor(etcd: Context) {
+    this.etcd = etcd
+    this.probe = new Probe(etcd)
+  }
+
+  get isPresent(): boolean {
+    return this.etcd.replica.status.leader !== undefined || this.ticksSinceProbe < ticksTrusted
+  }
+
+  start(): void {
+    const { engine, electionTimeout } = this.etcd.config
+    if (engine === 'pbft') this.timer = startInterval(() => this.tick(), electionTimeout)
+  }
+
+  stop(): void {
+    clearInterval(this.timer)
+  }
+
+  tick(): void {
+    this.ticksSinceProbe++
+    if (this.etcd.replica.status.leader === undefined) this.probe.send(() => (this.ticksSinceProbe = 0))
+  }
+}
