@@ -148,7 +148,13 @@ Examples:
 
   const cluster = program.command('cluster').description('Run a whole cluster.').exitOverride()
   const dev = addCommand(cluster, 'dev', 'Run a cluster of several processes on this machine, in this terminal.', [
-    { flag: '--nodes', argument: 'count', fallback: 3, parse: whole(1, 9), description: 'how many members' },
+    {
+      flag: '--nodes',
+      argument: 'count',
+      fallback: 3,
+      parse: whole(1, 13),
+      description: 'how many members, 13 at most',
+    },
     {
       flag: '--data-dir',
       argument: 'directory',

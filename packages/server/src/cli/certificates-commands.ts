@@ -92,6 +92,11 @@ function printNextSteps(
       `\n${copy} each member’s directory to its machine, and start it there with these flags (paths as they are here):`,
     )
     for (const [name, command] of commands) printLine(`\n  # ${name}\n  ${command}`)
+    const own = folder.place('members', 'NAME')
+    printLine(
+      '\nWhere members may lie (docs/byzantine.md), add these flags, and give `member add` the last one:\n\n' +
+        `  --engine pbft --signing-key-file ${quoted(join(own, 'signing.key'))} --signers-file ${quoted(join(own, 'signers'))}`,
+    )
   }
   const [client] = clients
   if (client === undefined) return

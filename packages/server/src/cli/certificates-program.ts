@@ -62,7 +62,8 @@ export function addCertificates(program: Command, done: (exitCode: number) => vo
       'after',
       `
 An authority that is in the directory signs; otherwise a new one is made. Keys:
-ECDSA over P-256, files of mode 0600.
+ECDSA over P-256, files of mode 0600. Each member also gets an Ed25519 key,
+signing.key, and the list of all public ones, signers: --engine pbft needs them.
 
 Examples:
   synod certificates create --directory certificates \\

@@ -31,7 +31,7 @@ export async function status(options: TargetOptions): Promise<number> {
     return { reports: answers, members: await membersBehind(client, targets, answers) }
   })
   const named = reports.map((report) => ({ ...report, name: nameOf(report, members) }))
-  if (options.json === true) printJson({ endpoints: named.map(reportJson) })
+  if (options.json === true) printJson({ endpoints: named.map(reportJson), missing: absent(named, members) })
   else printLine([table([columnsOf(named), ...named.map(reportRow)]), ...notes(named, members)].join('\n'))
   return reports.every(({ said }) => said !== undefined) ? exitCodes.ok : exitCodes.failed
 }
@@ -81,6 +81,7 @@ function reportJson({ endpoint, name, said, error }: Report): object {
     term: said.raftTerm,
     index: said.raftIndex,
     applied: said.raftAppliedIndex,
+    ...(said.windowHigh === 0 ? {} : { window: { first: said.windowLow + 1, last: said.windowHigh } }),
     revision: said.header.revision,
     size: said.dbSize,
     version: said.version,
@@ -132,7 +133,9 @@ function notes(reports: readonly Report[], members: readonly Member[]): string[]
     (report.said?.phis ?? []).flatMap((peer) => missing(titleOf(report), peer, members)),
   )
   const notable = [...silent, ...troubled, ...missed]
-  const ofPbft = reports.some(isOfPbft) ? [...views(reports, members), absent(reports, members)] : []
+  const ofPbft = reports.some(isOfPbft)
+    ? [...views(reports, members), `missing: ${absent(reports, members).join(', ') || 'none'}`]
+    : []
   return [...versions(reports), ...ofPbft, ...notable].map((line, i) => (i === 0 ? `\n${line}` : line))
 }
 
@@ -152,7 +155,7 @@ function views(reports: readonly Report[], members: readonly Member[]): string[]
 }
 
 /** The members that do not answer, and those that most of the others do not hear: the word of one may be a lie. */
-function absent(reports: readonly Report[], members: readonly Member[]): string {
+function absent(reports: readonly Report[], members: readonly Member[]): string[] {
   const silent = reports.filter(({ said, error }) => said === undefined && !wantsUser(error))
   const unheard = members.filter(({ id }) => {
     const others = reports.flatMap(({ said }) => (said === undefined || said.header.memberId === id ? [] : said))
@@ -163,7 +166,7 @@ function absent(reports: readonly Report[], members: readonly Member[]): string 
     ...silent.map(({ name, endpoint }) => name ?? endpoint ?? '-'),
     ...unheard.map(({ id }) => titleOfMember(id, members)),
   ])
-  return `missing: ${names.size === 0 ? 'none' : [...names].join(', ')}`
+  return [...names]
 }
 
 function titleOfMember(id: bigint, members: readonly Member[]): string {

@@ -174,13 +174,34 @@ describe('what it is told', () => {
 
 test.each([
   [['--engine', 'pbft'], /needs at least four members, of which one may lie: add --nodes 4/],
+  [['--data-dir=~/synod'], /--data-dir ~\/synod would make a directory named ~: write \/.*\/synod/],
   [['--adversary', 'm1=silent'], /--adversary needs --engine pbft/],
-  [['--engine', 'pbft', '--nodes', '4', '--adversary', 'm5=silent'], /"m5=silent": expected a member and what it does/],
+  [['--engine', 'pbft', '--nodes', '4', '--adversary', 'm5=silent'], /"m5=silent": the members are m1 to m4/],
+  [['--engine', 'pbft', '--nodes', '4', '--adversary', 'm1=rude'], /"m1=rude": expected a member and what it does/],
 ])('%j is refused', async (args, says) => {
   const { code, stderr } = await runHere(['cluster', 'dev', ...args])
   expect(stderr).toMatch(says)
   expect(code).toBe(2)
 })
+
+thorough(
+  'with PBFT a second start finds its primary, names the engine, and refuses the directory of an equivocator',
+  async () => {
+    using folder = temporaryFolder()
+    const path = `${folder.path}/dev`
+    const port = await freePorts(8)
+    const shape = ['--nodes', '4', '--journal-segment-bytes', '8388608']
+    const refusal = async (...flags: string[]): Promise<string> =>
+      (await runHere(['cluster', 'dev', '--base-port', String(port), '--data-dir', path, ...shape, ...flags])).stderr
+    for (const liar of [[], ['--adversary', 'm2=equivocate']]) {
+      const cluster = await startCluster(path, port, [...shape, '--engine', 'pbft', ...liar])
+      cluster.signal('SIGINT')
+      expect(await cluster.ended()).toMatchObject({ code: 0 })
+      if (liar.length === 0) expect(await refusal()).toContain('with --engine pbft')
+    }
+    expect(await refusal('--engine', 'pbft')).toContain('m2 has contradicted itself')
+  },
+)
 
 thorough('with PBFT, the exported endpoints serve --agree and status, and the audit finds the keys', async () => {
   using folder = temporaryFolder()
@@ -199,6 +220,10 @@ thorough('with PBFT, the exported endpoints serve --agree and status, and the au
   // The last member alone knows it, too.
   const last = endpoints.split(',').at(-1) ?? ''
   while (!(await runHere(['status', '--endpoints', last])).stdout.includes('\nmissing: m1\n')) await sleep(100)
+  expect(JSON.parse((await runHere(['status', '--json', '--endpoints', last])).stdout)).toMatchObject({
+    endpoints: [{ window: { first: 1, last: 256 } }],
+    missing: ['m1'],
+  })
   for (const pid of others) process.kill(pid, 'SIGKILL')
   await cluster.ended()
 
@@ -207,6 +232,8 @@ thorough('with PBFT, the exported endpoints serve --agree and status, and the au
   writeFileSync(`${path}/certificates/members/m2/signers`, `m1 ${foreign}\n`)
   const refused = (text: string): object => ({ code: 2, stdout: '', stderr: expect.stringContaining(text) })
   expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('no signature in these journals verifies'))
+  // A script must not take a wrong path for a liar.
+  expect(await runHere(['audit', path])).toMatchObject(refused('is no data directory of a member'))
   rmSync(`${path}/certificates`, { recursive: true })
   expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('add --signers-file FILE'))
 })

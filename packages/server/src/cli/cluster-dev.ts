@@ -5,13 +5,14 @@ import { styleText } from 'node:util'
 import { GrpcError } from 'synod/grpc'
 import { attacks } from 'synod/testing'
 import type { Attack } from 'synod/testing'
+import { isServedAlone } from './served-alone.ts'
 import { readStatusResponse } from '../proto/other-messages.ts'
 import type { StatusResponse } from '../proto/other-messages.ts'
 import { parseAddress } from '../config/addresses.ts'
 import type { Address } from '../config/addresses.ts'
 import { Client } from './client.ts'
 import { votersNeeded } from '../config/voters-needed.ts'
-import { noDirectory } from '../config/server-config.ts'
+import { checkDataDir } from '../config/server-config.ts'
 import { sharedSettings, startSettings } from '../config/start-settings.ts'
 import { devCertificates } from './dev-certificates.ts'
 import type { DevCertificates } from './dev-certificates.ts'
@@ -49,7 +50,7 @@ const stopTimeoutMs = 10_000
  * to see how the others react. The command to restart it is printed.
  */
 export async function clusterDev(options: DevOptions, environment: Environment): Promise<number> {
-  if (options.dataDir === '') throw new UsageError(noDirectory)
+  checkDataDir(options.dataDir)
   refuseOthers(environment)
   const { nodes, basePort } = options
   const tls = isYes(options.tls)
@@ -57,7 +58,8 @@ export async function clusterDev(options: DevOptions, environment: Environment):
   if (options['engine'] === 'pbft' && nodes < 4)
     throw new UsageError('--engine pbft needs at least four members, of which one may lie: add --nodes 4')
   const liars = liarsIn(options)
-  claimDirectory(dataDir, { nodes, basePort, tls })
+  const equivocator = [...liars].find(([, attack]) => attack === 'equivocate')?.[0]
+  claimDirectory(dataDir, { nodes, basePort, tls, engine: String(options['engine']), equivocator })
   const signs = options['engine'] === 'pbft'
   const made = tls || signs ? await devCertificates(dataDir, nodes) : undefined
   const signing = signs ? made : undefined
@@ -78,7 +80,9 @@ function liarsIn({ adversary, nodes, engine }: DevOptions): ReadonlyMap<string, 
     const [name = '', text] = part.trim().split('=')
     const attack = attacks.find((one) => one === text)
     const isMember = /^m[1-9]\d?$/.test(name) && Number(name.slice(1)) <= nodes
-    if (attack === undefined || !isMember)
+    if (attack !== undefined && !isMember)
+      throw new UsageError(`--adversary ${JSON.stringify(part)}: the members are m1 to m${nodes}`)
+    if (attack === undefined)
       throw new UsageError(
         `--adversary ${JSON.stringify(part)}: expected a member and what it does, as in m2=equivocate: ${attacks.join(', ')}`,
       )
@@ -241,10 +245,13 @@ class DevCluster {
     // printed here.
     const found = await this.askAll()
     if (this.stopping) return
-    const running = found.filter((status) => status !== undefined).length
+    const starting = this.members.filter(({ process }) => process.running && !process.ready)
+    const running = new Set([...found.flatMap((one) => one?.header.memberId ?? []), ...starting.map(({ id }) => id)])
+      .size
     const needed = votersNeeded(this.members.length, this.options['engine'])
+    const quorum = this.options['engine'] === 'pbft' ? 'quorum' : 'majority'
     const consequence =
-      running >= needed ? 'the others go on' : `no majority is left: ${needed} of ${this.members.length} are needed`
+      running >= needed ? 'the others go on' : `no ${quorum} is left: ${needed} of ${this.members.length} are needed`
     this.print(`${styleText('red', `${name} ${how}`)}: ${consequence}. It is not started again by itself; to start it:`)
     this.print(`  npx synod start ${flags.map(quoted).join(' ')}`)
     this.stopIfAlone(found)
@@ -278,7 +285,7 @@ class DevCluster {
       const seen = leaderOf(found)
       const name = seen === undefined ? undefined : this.nameOf(seen)
       const ready = this.expected.every(({ process }) => process.ready)
-      if (!this.summarized && ready && name !== undefined && found.every((status) => status?.leader === seen)) {
+      if (!this.summarized && ready && name !== undefined && found.every((status) => isServedBy(status, seen))) {
         this.summarized = true
         this.summarize(name)
       } else if (this.summarized && seen !== leader && !this.stopping) {
@@ -371,6 +378,10 @@ class DevCluster {
     closeSync(this.log)
     reader.needed = true
   }
+}
+
+function isServedBy(status: StatusResponse | undefined, leader: bigint | undefined): boolean {
+  return status !== undefined && (status.leader === leader || isServedAlone(status))
 }
 
 /** The leader of the highest term, as most of the answers name it. */

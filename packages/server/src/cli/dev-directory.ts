@@ -9,6 +9,10 @@ export interface DevShape {
   readonly basePort: number
   /** The members' URLs begin with `https://`. */
   readonly tls: boolean
+  /** A file of an earlier release lacks it. */
+  readonly engine?: string
+  /** A member that signs requests beside its own, under numbers that it cannot continue from after a restart. */
+  readonly equivocator?: string | undefined
 }
 
 /** The version of the file that stores them. */
@@ -20,13 +24,27 @@ export function claimDirectory(directory: string, shape: DevShape): void {
     createDirectory(directory)
     const file = join(directory, 'cluster.json')
     const held = readdirSync(directory).some((name) => /^m\d$/.test(name)) ? shapeIn(file) : undefined
-    if (held === undefined) return writeFileSync(file, `${JSON.stringify({ v: version, ...shape })}\n`, { mode: 0o600 })
-    if (held.nodes === shape.nodes && held.basePort === shape.basePort && held.tls === shape.tls) return
-    throw new CommandError(
-      `--data-dir ${directory} holds a cluster of --nodes ${held.nodes} on --base-port ${held.basePort}${held.tls ? ' --tls' : ', without --tls'}: ` +
-        'start it with these, give another --data-dir, or delete this one',
-    )
+    if (held !== undefined) checkHeld(directory, held, shape)
+    // Before the member's first lie.
+    if (held === undefined || shape.equivocator !== undefined)
+      writeFileSync(file, `${JSON.stringify({ v: version, ...shape })}\n`, { mode: 0o600 })
   })
+}
+
+function checkHeld(directory: string, held: DevShape, shape: DevShape): void {
+  const { nodes, basePort, tls, engine = shape.engine, equivocator } = held
+  if (equivocator !== undefined) {
+    throw new CommandError(
+      `--data-dir ${directory} holds a cluster in which ${equivocator} has contradicted itself, and cannot go on: ` +
+        'keep it for `synod audit`, and give another --data-dir',
+    )
+  }
+  if (nodes === shape.nodes && basePort === shape.basePort && tls === shape.tls && engine === shape.engine) return
+  const withEngine = held.engine === undefined ? '' : ` with --engine ${held.engine}`
+  throw new CommandError(
+    `--data-dir ${directory} holds a cluster of --nodes ${nodes} on --base-port ${basePort}${withEngine}${tls ? ' --tls' : ', without --tls'}: ` +
+      'start it with these, give another --data-dir, or delete this one',
+  )
 }
 
 /** Opens a log for appending. Throws a `CommandError` that names the flag. */

@@ -7,7 +7,7 @@ import { startTimeout } from 'synod/runtime'
 import { CommandError, exitCodes, messageOf, UsageError } from '../config/exit.ts'
 import { restoredCluster } from '../config/identity.ts'
 import { isYes, parseTime } from '../config/options.ts'
-import { noDirectory, resolveFirstMember } from '../config/server-config.ts'
+import { checkDataDir, resolveFirstMember } from '../config/server-config.ts'
 import type { FirstMemberOptions } from '../config/server-config.ts'
 import { size } from '../config/size.ts'
 import { publicKeysIn } from '../config/signers.ts'
@@ -173,7 +173,7 @@ export interface SnapshotRestoreOptions extends FirstMemberOptions {
 /** Makes the data directory of one member of a new cluster that begins with the state in the file. */
 export async function snapshotRestore(file: string, options: SnapshotRestoreOptions): Promise<number> {
   const { dataDir, name, engine, bumpRevision = 0 } = options
-  if (dataDir === '') throw new UsageError(noDirectory)
+  checkDataDir(dataDir)
   const markCompacted = isYes(options.markCompacted)
   if (markCompacted !== bumpRevision > 0) {
     throw new UsageError(

@@ -80,7 +80,11 @@ class SettingsFile {
 
   read(): void {
     const { errors, warnings, contents } = this.document
-    for (const { pos, message } of [...errors, ...warnings]) this.fault(pos[0], message + this.invisibleAt(pos[0]))
+    for (const { pos, code, message } of [...errors, ...warnings]) {
+      const says =
+        code === 'MULTIPLE_DOCS' ? 'a second document begins: a file has the settings of one member' : message
+      this.fault(pos[0], says + this.invisibleAt(pos[0]))
+    }
     if (!this.isReadable || contents === null) return
     if (isMap(contents)) this.readMap(contents, '')
     else this.fault(contents.range?.[0] ?? 0, 'expected settings, one a line, such as name: a')

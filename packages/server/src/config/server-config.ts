@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs'
+import { homedir } from 'node:os'
 import { assert } from 'synod'
 import { contactLengthMax, writeContact } from 'synod/member'
 import { budgetLimits } from 'synod/store'
@@ -68,7 +70,12 @@ export interface ServerConfig {
   readonly warnings: readonly string[]
 }
 
-export const noDirectory = '--data-dir is empty: expected a directory'
+/** Only a shell expands `~`, and not in `--data-dir=~/x`. A directory that was made under that name stays usable. */
+export function checkDataDir(dataDir: string | undefined): void {
+  if (dataDir === '') throw new UsageError('--data-dir is empty: expected a directory')
+  if (dataDir === undefined || !/^~(?:\/|$)/.test(dataDir) || existsSync(dataDir)) return
+  throw new UsageError(`--data-dir ${dataDir} would make a directory named ~: write ${homedir()}${dataDir.slice(1)}`)
+}
 
 /**
  * Checks everything that can be checked before anything is opened. Throws a `UsageError` that names the flags of all
@@ -152,7 +159,7 @@ function resolved(options: StartOptions, checks: SettingChecks): ServerConfig | 
 }
 
 function checkDirectoryAndName({ dataDir, name }: StartOptions): void {
-  if (dataDir === '') throw new UsageError(noDirectory)
+  checkDataDir(dataDir)
   checkName(name, '--name')
 }
 

@@ -79,7 +79,7 @@ export const startSettings: readonly Setting[] = [
     fallback: defaultEngine,
     choices: engines,
     description:
-      'the protocol that orders the writes, the same on all members; a directory remembers its own. pbft: members may lie',
+      'the protocol that orders the writes, the same on all members; a directory accepts no other later. pbft: members may lie',
   },
   ...signingSettings,
   {

@@ -7,7 +7,7 @@ import { defaultPbftOptions, fold, initialState, pbftCodec } from 'synod/pbft'
 import type { Durable, Group } from 'synod/pbft'
 import { Ed25519Verifier, nativeChecksum, nativeDigest } from 'synod/runtime'
 import { printJson, printLine } from '../cli/output.ts'
-import { CommandError, exitCodes, UsageError } from '../config/exit.ts'
+import { exitCodes, UsageError } from '../config/exit.ts'
 import { signersIn } from '../config/signers.ts'
 import { ReadOnlyDisk } from './doctor/read-only-disk.ts'
 import { scanJournal } from './doctor/scan-journal.ts'
@@ -26,10 +26,10 @@ export interface AuditOptions {
 export async function audit(directories: readonly string[], options: AuditOptions): Promise<number> {
   const journals = await Promise.all(directories.map(read))
   const [first] = journals
-  if (first === undefined) throw new CommandError('no directory is given')
+  if (first === undefined) throw new UsageError('no directory is given')
   const other = journals.find(({ cluster }) => cluster !== first.cluster)
   if (other !== undefined) {
-    throw new CommandError(
+    throw new UsageError(
       `${other.directory} is of cluster ${other.cluster}, and ${first.directory} of ${first.cluster}: audit each by itself`,
     )
   }
@@ -96,16 +96,16 @@ async function read(directory: string): Promise<Journal> {
   const disk = new ReadOnlyDisk(directory)
   const files = new Directory(disk, nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
-  if (identity === undefined) throw new CommandError(`${directory} is no data directory of a member`)
-  if (identity instanceof Error) throw new CommandError(`${directory}: ${identity.message}`)
+  if (identity === undefined) throw new UsageError(`${directory} is no data directory of a member`)
+  if (identity instanceof Error) throw new UsageError(`${directory}: ${identity.message}`)
   if (identity.protocol !== pbftCodec.protocol) {
-    throw new CommandError(
+    throw new UsageError(
       `${directory} was written by the engine ${identity.protocol}, whose members sign nothing: only --engine pbft can be audited`,
     )
   }
   const names = readdirSync(directory).filter((name) => /^journal-\d+$/.test(name))
   const scan = await scanJournal(disk, pbftCodec, names)
-  if (scan instanceof Error) throw new CommandError(`${directory}: ${scan.message}`)
+  if (scan instanceof Error) throw new UsageError(`${directory}: ${scan.message}`)
   const records = scan.items.flatMap((item): readonly Durable[] => {
     if (item.type === 'checkpoint') return [item.record]
     return item.type === 'records' ? item.records : []

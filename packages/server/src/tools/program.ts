@@ -39,8 +39,8 @@ A member is named if it has signed two messages that contradict each other. If
 honest members have decided differently, their journals name more liars than
 the cluster tolerates; an honest member is never named.
 
-Exit codes: 0 no member is named, 1 at least one is, 2 keys are missing or of
-another cluster.
+Exit codes: 0 no member is named, 1 at least one is, 2 a directory cannot be
+read, or keys are missing or of another cluster.
 
 Examples:
   synod audit pbft-data/m1 pbft-data/m2
