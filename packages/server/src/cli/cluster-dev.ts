@@ -16,7 +16,7 @@ import { checkDataDir } from '../config/server-config.ts'
 import { sharedSettings, startSettings } from '../config/start-settings.ts'
 import { devCertificates } from './dev-certificates.ts'
 import type { DevCertificates } from './dev-certificates.ts'
-import { claimDirectory, openLog } from './dev-directory.ts'
+import { claimDirectory, openLog, writeShape } from './dev-directory.ts'
 import { exitCodes, UsageError } from '../config/exit.ts'
 import { hexadecimal, identify } from '../config/identity.ts'
 import { MemberProcess, severity } from './member-process.ts'
@@ -58,14 +58,17 @@ export async function clusterDev(options: DevOptions, environment: Environment):
   if (options['engine'] === 'pbft' && nodes < 4)
     throw new UsageError('--engine pbft needs at least four members, of which one may lie: add --nodes 4')
   const liars = liarsIn(options)
-  const equivocator = [...liars].find(([, attack]) => attack === 'equivocate')?.[0]
-  claimDirectory(dataDir, { nodes, basePort, tls, engine: String(options['engine']), equivocator })
+  const shape = { nodes, basePort, tls, engine: String(options['engine']) }
+  claimDirectory(dataDir, shape)
   const signs = options['engine'] === 'pbft'
   const made = tls || signs ? await devCertificates(dataDir, nodes) : undefined
   const signing = signs ? made : undefined
   const cluster = new DevCluster(options, tls ? made : undefined, signing, liars)
   try {
-    return await cluster.run()
+    const [equivocator] = [...liars].find(([, attack]) => attack === 'equivocate') ?? []
+    return await cluster.run(() => {
+      if (equivocator !== undefined) writeShape(dataDir, { ...shape, equivocator })
+    })
   } finally {
     cluster.close()
   }
@@ -180,7 +183,8 @@ class DevCluster {
     })
   }
 
-  async run(): Promise<number> {
+  /** `onReady` is called once, when the cluster serves. */
+  async run(onReady: () => void): Promise<number> {
     // The cluster serves its clients even if its output is not read; everything is in the log, too.
     reader.needed = false
     this.print(
@@ -188,7 +192,7 @@ class DevCluster {
     )
     for (const text of this.options.ignored ?? []) this.print(text)
     for (const member of this.members) member.process.start()
-    void this.watch()
+    void this.watch(onReady)
     const exitCode = await this.stop.promise
     await this.stopAll()
     return exitCode
@@ -277,7 +281,7 @@ class DevCluster {
   }
 
   /** Prints the leader, at first and whenever it changes. */
-  private async watch(): Promise<void> {
+  private async watch(onReady: () => void): Promise<void> {
     let leader: bigint | undefined
     while (!this.stopping) {
       const found = await this.askAll()
@@ -287,6 +291,7 @@ class DevCluster {
       const ready = this.expected.every(({ process }) => process.ready)
       if (!this.summarized && ready && name !== undefined && found.every((status) => isServedBy(status, seen))) {
         this.summarized = true
+        onReady()
         this.summarize(name)
       } else if (this.summarized && seen !== leader && !this.stopping) {
         this.print(name === undefined ? styleText('yellow', 'no member leads') : `${styleText('green', name)} leads`)

@@ -12,23 +12,27 @@ export interface DevShape {
   /** A file of an earlier release lacks it. */
   readonly engine?: string
   /** A member that signs requests beside its own, under numbers that it cannot continue from after a restart. */
-  readonly equivocator?: string | undefined
+  readonly equivocator?: string
 }
 
 /** The version of the file that stores them. */
 const version = 1
+const fileName = 'cluster.json'
 
 /** Makes the directory, and stores the options of its cluster. Throws a `CommandError` that names the flag. */
 export function claimDirectory(directory: string, shape: DevShape): void {
   guarded(directory, () => {
     createDirectory(directory)
-    const file = join(directory, 'cluster.json')
+    const file = join(directory, fileName)
     const held = readdirSync(directory).some((name) => /^m\d$/.test(name)) ? shapeIn(file) : undefined
-    if (held !== undefined) checkHeld(directory, held, shape)
-    // Before the member's first lie.
-    if (held === undefined || shape.equivocator !== undefined)
-      writeFileSync(file, `${JSON.stringify({ v: version, ...shape })}\n`, { mode: 0o600 })
+    if (held === undefined) writeShape(directory, shape)
+    else checkHeld(directory, held, shape)
   })
+}
+
+export function writeShape(directory: string, shape: DevShape): void {
+  const text = `${JSON.stringify({ v: version, ...shape })}\n`
+  guarded(directory, () => writeFileSync(join(directory, fileName), text, { mode: 0o600 }))
 }
 
 function checkHeld(directory: string, held: DevShape, shape: DevShape): void {

@@ -31,6 +31,9 @@ function roomText({ quotaBytes, storeHeapBytes }: ServerConfig): string {
 /** How long operations under way may take after the signal to stop. */
 const graceMs = 5000
 
+/** PBFT never has fewer than four members, and a key is never used with a second disk. */
+const replacementWithPbft = 'add a member with a new key, then remove this one (docs/byzantine.md)'
+
 /** Runs one member until it gets a signal to stop, or stops by itself. */
 export async function start(options: StartOptions, attack?: Attack): Promise<number> {
   try {
@@ -40,7 +43,7 @@ export async function start(options: StartOptions, attack?: Attack): Promise<num
     // for a problem that a restart solves.
     if (error instanceof MemberHalted && process.connected) process.send?.(error.code)
     if (error instanceof MemberHalted && error.code === 'lost-disk' && options.engine === 'pbft')
-      error.message += '. With PBFT, first add a member with a new key, then remove this one (docs/byzantine.md)'
+      error.message = error.message.replace('remove it and add it again', replacementWithPbft)
     throw error
   }
 }

@@ -24,29 +24,46 @@ export function parseOperation(line: string): RequestOp {
   const [key, second, ...more] = operands
   if (key === undefined || more.length > 0) throw new UsageError(expected)
   if (verb === 'get') return getRequest(key, second, flags)
-  if (verb === 'del') return delRequest(key, second, flags)
+  if (verb === 'del') return deletionOf(key, second, flags)
   if (second === undefined && flags.ignoreValue !== true) throw new UsageError(expected)
   return putRequest(key, second, flags)
 }
 
-/** A flag that is taken for a key makes an interval that the user did not mean. A value may look like anything. */
+/** A variable that a script has left empty must not delete the store. */
+export function deletionOf(key: Uint8Array, end: Uint8Array | undefined, flags: DelFlags): RequestOp {
+  if (key.length > 0) return delRequest(key, end, flags)
+  throw new UsageError(String.raw`the key is empty: to delete all keys, write del "\x00" --from-key`)
+}
+
 function separate(verb: Verb, words: readonly Word[]): { operands: Uint8Array[]; flagWords: string[] } {
-  const settings = requestSettings[verb]
-  const operands: Uint8Array[] = []
+  const operands: Word[] = []
   const flagWords: string[] = []
+  const dashes = words.findIndex(({ text, isQuoted }) => text === '--' && !isQuoted)
+  // `put -- v` and `get --` name a key.
+  const end = dashes >= 0 && words.length > (verb === 'put' ? 2 : 1) ? dashes : words.length
   let isArgument = false
-  for (const [i, { text, bytes, isQuoted }] of words.entries()) {
-    const setting = settings.find(({ flag }) => flag === text.split('=', 1)[0])
-    const isFlag: boolean = !isArgument && setting !== undefined && !(isQuoted && verb === 'put')
-    if (isArgument || isFlag) flagWords.push(text)
-    else if (text === '--' && !isQuoted && i < words.length - 1)
-      return { operands: [...operands, ...words.slice(i + 1).map((word) => word.bytes)], flagWords }
-    else if (isQuoted || verb === 'put' || !text.startsWith('--')) operands.push(bytes)
-    else
-      throw new UsageError(`${text} is none of ${settings.map(({ flag }) => flag).join(', ')}: quote it if it is a key`)
-    isArgument = isFlag && setting?.argument !== undefined && !text.includes('=')
+  for (const word of words.slice(0, end)) {
+    const setting: Setting | undefined = isArgument ? undefined : settingOf(verb, word, operands.length)
+    if (isArgument || setting !== undefined) flagWords.push(word.text)
+    else operands.push(word)
+    isArgument = setting?.argument !== undefined && !word.text.includes('=')
   }
-  return { operands, flagWords }
+  if (verb !== 'put') refuseUnknownFlag(verb, operands)
+  return { operands: [...operands, ...words.slice(end + 1)].map(({ bytes }) => bytes), flagWords }
+}
+
+/** A quoted word is an operand, but for `--prefix` after a key, which is never meant as the end of an interval. */
+function settingOf(verb: Verb, { text, isQuoted }: Word, operandsBefore: number): Setting | undefined {
+  if (isQuoted && !(text === '--prefix' && operandsBefore === 1)) return undefined
+  return requestSettings[verb].find(({ flag }) => flag === text.split('=', 1)[0])
+}
+
+/** A flag that is taken for a key makes an interval that the user did not mean. */
+function refuseUnknownFlag(verb: Verb, operands: readonly Word[]): void {
+  const unknown = operands.find(({ text, isQuoted }) => !isQuoted && /^(?:--|-[a-z])/i.test(text))
+  if (unknown === undefined || operands.length < 2) return
+  const known = requestSettings[verb].map(({ flag }) => flag).join(', ')
+  throw new UsageError(`${unknown.text} is none of ${known}: quote it if it is a key`)
 }
 
 function flagsOf(settings: readonly Setting[], words: readonly string[]): Flags {

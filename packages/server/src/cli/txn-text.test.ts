@@ -72,11 +72,16 @@ describe("etcdctl's form", () => {
       expect(operation(`put k ${value}`)).toMatchObject({ value: bytes(value) })
     expect(operation('put k "--prev-kv"')).toMatchObject({ value: bytes('--prev-kv'), prevKv: false })
     expect(operation('del -- --prefix')).toMatchObject({ key: bytes('--prefix'), rangeEnd: bytes('') })
+    expect(operation('del "--from-key" x')).toMatchObject({ key: bytes('--from-key'), rangeEnd: bytes('x') })
+    expect(operation('put -- v')).toMatchObject({ key: bytes('--'), value: bytes('v') })
+    expect(operation('get -9 -1')).toMatchObject({ key: bytes('-9'), rangeEnd: bytes('-1') })
     expect(operation('del "--key"')).toMatchObject({ key: bytes('--key') })
   })
 
   test.each([
     ['del --prefx /reg/', '--prefx is none of --prefix, --from-key, --prev-kv: quote it if it is a key'],
+    ['del -prefix /reg/', '-prefix is none of'],
+    ['del "" --prefix', 'the key is empty'],
     ['del a b --prefix', 'give one of: an end, --prefix, --from-key'],
     ['put q --lease=1234', 'expected put <key> <value>'],
     ['get a --limit', "option '--limit <count>' argument missing"],
@@ -106,6 +111,7 @@ describe("etcdctl's form", () => {
   })
 
   test('what is wrong is named with its line', () => {
+    expect(refusal('value("k") = "abc\n')).toContain('line 1: the quote of "abc is not closed')
     expect(refusal('nonsense\n')).toContain('line 1: nonsense')
     expect(refusal('\nput onlykey\n')).toContain('line 2: put onlykey')
     expect(refusal('\nput a 1 2\n')).toContain('line 2')
@@ -157,6 +163,7 @@ describe('the JSON form', () => {
 
   test('what is wrong is named with its place', () => {
     expect(refusal('{')).toContain('not JSON')
+    expect(refusal('{"success":[{"del":{"key":"","prefix":true}}]}')).toContain('del: the key is empty')
     expect(refusal('{"compare":[{"target":"constructor","key":"a","operand":1}]}')).toContain('expected version')
     expect(refusal('{"compare":[{"target":"mod","result":"toString","key":"a","operand":1}]}')).toContain('expected =')
     expect(refusal(String.raw`{"success":[{"put":{"key":"a","value":"\ud800"}}]}`)).toMatch(/put\.value: .* surrogate/)

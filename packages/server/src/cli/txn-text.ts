@@ -1,9 +1,9 @@
 import { noBytes } from '@synod/client/messages'
 import type { Compare, CompareOperand, RequestOp, TxnRequest } from 'synod/store'
 import { UsageError } from '../config/exit.ts'
-import { delRequest, getRequest, putRequest } from './kv-requests.ts'
+import { getRequest, putRequest } from './kv-requests.ts'
 import { leaseId } from './lease-id.ts'
-import { parseOperation } from './txn-operation.ts'
+import { deletionOf, parseOperation } from './txn-operation.ts'
 import { unquote, utf8 } from './txn-words.ts'
 
 /**
@@ -156,8 +156,9 @@ function jsonOperation(value: unknown, where: string): RequestOp {
   const { end, prefix = false } = body
   if (typeof prefix !== 'boolean') throw new UsageError(`${at}.prefix: expected true or false`)
   if (prefix && end !== undefined) throw new UsageError(`${at}: give one of end, prefix`)
-  const request = verb === 'get' ? getRequest : delRequest
-  return request(key, end === undefined ? undefined : asBytes(end, `${at}.end`), { prefix })
+  const request = verb === 'get' ? getRequest : deletionOf
+  const endBytes = end === undefined ? undefined : asBytes(end, `${at}.end`)
+  return placed(at, () => request(key, endBytes, { prefix }))
 }
 
 function record(value: unknown, where: string, known: readonly string[]): Plain {

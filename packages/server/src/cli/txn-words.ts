@@ -22,7 +22,8 @@ export function wordsOf(line: string): Word[] {
 
 /** Between double quotes, escapes are those of Go, as etcdctl reads them. */
 export function unquote(word: string): Uint8Array {
-  if (!/^".*"$/s.test(word)) return utf8(word)
+  if (!word.startsWith('"')) return utf8(word)
+  if (!/^".*"$/s.test(word)) throw new UsageError(`the quote of ${word} is not closed`)
   const parts = word.slice(1, -1).split(escape)
   return new Uint8Array(Buffer.concat(parts.map((part, i) => (i % 2 === 0 ? utf8(part) : escaped(part)))))
 }
@@ -36,7 +37,7 @@ function escaped(written: string): Uint8Array {
   if (/^[^a-z\d]/i.test(rest)) return utf8(rest)
   const point = Number.parseInt(rest.slice(1), 16)
   if (point <= 0x10_ffff) return utf8(String.fromCodePoint(point))
-  throw new UsageError(`${written} is no escape: write a backslash as \\\\, or use single quotes`)
+  throw new UsageError(`${written} is no escape: write a backslash as \\\\`)
 }
 
 /** `TextEncoder` would silently store half a surrogate pair as U+FFFD. */

@@ -126,6 +126,8 @@ function agreement(accounts: readonly Account[]): Finding {
     const views = accounts.map(({ url, said }) => `${url}: ${nameOf(said.leader)}, term ${said.raftTerm}`).join('; ')
     return warning('leader', `not agreed on: ${views}`, 'ask again: if it stays so, look at the network between them')
   }
+  if (first === undefined && accounts.length > 0)
+    return warning('leader', 'these members wait for a new view, and others serve them', 'ask all members')
   if (first === undefined || first === 0n) {
     return problem(
       'leader',
