@@ -42,6 +42,8 @@ export interface Make {
   readonly tls?: boolean
   /** How many requests each row has, and warms up with, at least: fewer for a cluster that answers slowly. */
   readonly requestsMin?: number
+  /** The same for rows with a single client; default: as for the others. */
+  readonly singleClientMin?: number
   /** Whether old revisions stay after a load. A large store is busy for a while with their compaction. */
   readonly keepsHistory?: boolean
   readonly quotaBytes?: number
@@ -65,6 +67,7 @@ export class LoadedCluster {
   private readonly certificates: Certificates | undefined
   private readonly environment: NonNullable<Make['environment']>
   private readonly requestsMin: number
+  private readonly singleClientMin: number
   private readonly keepsHistory: boolean
   private readonly quotaBytes: number
 
@@ -76,6 +79,7 @@ export class LoadedCluster {
       size = 3,
       tls = false,
       requestsMin = requestsMinUsual,
+      singleClientMin = requestsMin,
       keepsHistory = false,
       quotaBytes = 8 * 2 ** 30,
       environment,
@@ -84,6 +88,7 @@ export class LoadedCluster {
     this.keepsHistory = keepsHistory
     this.quotaBytes = quotaBytes
     this.requestsMin = requestsMin
+    this.singleClientMin = singleClientMin
     this.environment = environment ?? (() => ({}))
     this.name = name
     this.command = command
@@ -137,7 +142,7 @@ export class LoadedCluster {
   async measure(of: Row, seconds: number): Promise<Measured> {
     for (let attempt = 1; ; attempt++) {
       const leader = await this.leader()
-      if (!this.warm.has(of.name)) await this.load(leader, of, Math.min(ownWarmUpOf(of), 2 * this.requestsMin))
+      if (!this.warm.has(of.name)) await this.load(leader, of, Math.min(ownWarmUpOf(of), 2 * this.leastFor(of)))
       this.warm.add(of.name)
       const requests = of.rate === undefined ? this.requestsFor(of, seconds) : Math.ceil(of.rate * seconds)
       const measured = await this.load(leader, of, requests)
@@ -151,7 +156,11 @@ export class LoadedCluster {
   }
 
   requestsFor(of: Row, seconds: number): number {
-    return Math.max(this.requestsMin, Math.ceil((this.rates.get(of.name) ?? 0) * seconds))
+    return Math.max(this.leastFor(of), Math.ceil((this.rates.get(of.name) ?? 0) * seconds))
+  }
+
+  private leastFor({ connections, streams }: Row): number {
+    return connections * streams === 1 ? this.singleClientMin : this.requestsMin
   }
 
   targetOf(member: ServerProcess): Target {

@@ -10,9 +10,9 @@ export type Engine = keyof typeof names
 export const engines = Object.keys(names) as readonly Engine[]
 
 /** With PBFT a single client gets a few hundred answers a second, so its rows have fewer requests. */
-export const requestsMin = 1000
+export const singleClientMin = 1000
 
-/** A cluster that survives one faulty member: of three, or of four with PBFT. `flags`: for Node.js. */
+/** A cluster that survives one faulty member: of three, or of four with PBFT. `flags`: for Node.js. `requests`: of a single client. */
 export function clusterOf(
   engine: Engine,
   folder: string,
@@ -23,10 +23,10 @@ export function clusterOf(
   const command = withEngine(engine)
   const flagged = { ...command, arguments: [...flags, ...command.arguments] }
   if (engine !== 'pbft')
-    return new LoadedCluster(name, flagged, folder, requests === undefined ? {} : { requestsMin: requests })
+    return new LoadedCluster(name, flagged, folder, requests === undefined ? {} : { singleClientMin: requests })
   return new LoadedCluster(name, flagged, folder, {
     size: 4,
-    requestsMin,
+    singleClientMin,
     quotaBytes: budgetLimits.storeBytes,
     environment: signingKeys(folder),
   })

@@ -3,7 +3,7 @@ import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
 import { positive, readOptions, runProgram, wholeNumber } from '../options.ts'
 import { getRow, putRow } from '../rows.ts'
-import { clusterOf, requestsMin } from './cluster-of.ts'
+import { clusterOf, singleClientMin } from './cluster-of.ts'
 import { crashLeader } from './crashes.ts'
 import { quantile, table } from './tables.ts'
 import { scratchFolder } from '../scratch-folder.ts'
@@ -60,7 +60,7 @@ function read(args: string[]): Effort {
 async function run(effort: Effort): Promise<number> {
   const folder = scratchFolder()
   console.log(`> ${conditions(folder)}; ${JSON.stringify(effort)}`)
-  const [raft, pbft] = [clusterOf('raft', folder, [], requestsMin), clusterOf('pbft', folder)]
+  const [raft, pbft] = [clusterOf('raft', folder, [], singleClientMin), clusterOf('pbft', folder)]
   const chosen = rows.filter(({ row }) => row.name.includes(effort.rows))
   if (chosen.length > 0) console.log(`\n${await measureLoad(raft, pbft, chosen, effort)}`)
   if ('crashes'.includes(effort.rows)) console.log(`\n${await measureCrashes(raft, pbft, effort.crashes)}`)
