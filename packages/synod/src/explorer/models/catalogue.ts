@@ -9,6 +9,7 @@ import { abdRegister } from './register/attiya-bar-noy-dolev.ts'
 import { paxosRegister } from './register/paxos-register.ts'
 import type { RegisterBounds } from './register/register-system.ts'
 import { singleCopyRegister } from './register/single-copy.ts'
+import { srikanthToueg } from './srikanth-toueg.ts'
 import { transactionCommit } from './transaction-commit.ts'
 import { twoPhaseCommit } from './two-phase-commit.ts'
 
@@ -125,5 +126,17 @@ export const catalogue: readonly Explorable[] = [
     ],
     space: ({ replicas = 3, writes = 1, reads = 1, 'max-ballot': maxBallot = 2 }) =>
       new ModelSpace(multiPaxosSmr({ replicas, writes, reads, maxBallot })),
+  },
+  {
+    name: 'srikanth-toueg',
+    description: 'reliable broadcast among liars, without signatures: bcastByz of the examples of TLA+',
+    parameters: [
+      parameter('participants', 'how many', 4, 4, 10),
+      parameter('faults', 'how many liars the thresholds are made for', 1, 0, 3),
+      parameter('liars', 'how many there are', 1, 0, 4),
+      parameter('broadcast', '0: the sender sends nothing', 1, 0, 1),
+    ],
+    space: ({ participants = 4, faults = 1, liars = 1, broadcast = 1 }) =>
+      new ModelSpace(srikanthToueg({ participants, faults, liars, isSent: broadcast === 1 })),
   },
 ]

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { ModelSpace } from '../model-space.ts'
 import { search } from '../search/search.ts'
 import { publishedSpace, type Published } from './published.ts'
+import { srikanthToueg } from './srikanth-toueg.ts'
 
 // Goal: the explorer visits each state once and forgets none. Method: the numbers of states, transitions and levels that
 // other checkers have published for models of which the descriptions are exact (simulation-anchors, 3a and 3b).
@@ -28,8 +30,8 @@ function isReproduced({ reproduced }: Published, figure: 'generated' | 'depth'):
   return reproduced === true || (typeof reproduced === 'string' && reproduced.includes(figure))
 }
 
-test('there are 33 rows', () => {
-  expect(rows.length).toBe(33)
+test('there are 35 rows', () => {
+  expect(rows.length).toBe(35)
 })
 
 describe('as published', () => {
@@ -46,6 +48,11 @@ describe('as published', () => {
     const { space } = publishedSpace({ ...rows[0], id: '', ...singleCopies })
     expect(search(space, { stop: 'never' }).states).toBe(62)
   })
+})
+
+test('with one liar more than the thresholds are made for, a broadcast is forged', () => {
+  const space = new ModelSpace(srikanthToueg({ participants: 4, faults: 1, liars: 2, isSent: false }))
+  expect(JSON.stringify(search(space))).toContain('has accepted what the sender never sent')
 })
 
 const singleCopies = {

@@ -23,7 +23,11 @@ export interface Published {
 }
 
 /** Published names of models that have another name here. */
-const names: Readonly<Record<string, string>> = { 'single-decree-paxos-register': 'paxos-register' }
+const names: Readonly<Record<string, string>> = {
+  'single-decree-paxos-register': 'paxos-register',
+  'srikanth-toueg-broadcast': 'srikanth-toueg',
+  'srikanth-toueg-broadcast-no-initial': 'srikanth-toueg',
+}
 
 /** The space of such a row, and how its publisher searched it. */
 export function publishedSpace(row: Published): { readonly space: Space; readonly options: SearchOptions } {
@@ -39,7 +43,7 @@ export function publishedSpace(row: Published): { readonly space: Space; readonl
   return { space: model.space(chosenBy(row)), options: { stop: 'never' } }
 }
 
-function chosenBy({ parameters, network = '', symmetry = 'none' }: Published): Chosen {
+function chosenBy({ model, parameters, network = '', symmetry = 'none' }: Published): Chosen {
   const whole = (name: string): number => Number(parameters[name])
   // `0..2` and `1..2`: all ballots.
   const ballots = String(parameters['ballots'] ?? '').split('..')[1]
@@ -53,6 +57,10 @@ function chosenBy({ parameters, network = '', symmetry = 'none' }: Published): C
     replicas: whole('replicas'),
     writes: whole('writes'),
     reads: whole('reads'),
+    participants: whole('n'),
+    faults: whole('t'),
+    liars: whole('f'),
+    broadcast: model.endsWith('-no-initial') ? 0 : 1,
     'max-ballot': ballots === undefined ? whole('maxBallot') : Number(ballots),
     'max-count': whole('maxNat'),
     duplicating: network.includes('unordered duplicating') ? 1 : 0,

@@ -8,14 +8,14 @@ import type { Published } from './published.ts'
 const own = join(import.meta.dirname, '../../../testdata/state-counts/counts.json')
 const theirs = join(inject('published')['state-counts'] ?? '', 'state-counts/counts.json')
 
-function figures(file: string): Map<string, unknown> {
+function figures(file: string, alsoOf: ReadonlyMap<string, unknown> = new Map()): Map<string, unknown> {
   const rows = JSON.parse(readFileSync(file, 'utf8')) as Published[]
-  const counted = rows.filter(({ reproduced }) => reproduced !== false)
+  const counted = rows.filter(({ id, reproduced }) => reproduced !== false || alsoOf.has(id))
   return new Map(counted.map(({ id, distinct, generated, depth }) => [id, { distinct, generated, depth }]))
 }
 
-const published = figures(theirs)
 const expected = figures(own)
+const published = figures(theirs, expected)
 
 test.each([...published])('%s', (id, counts) => {
   expect(expected.get(id)).toEqual(counts)

@@ -1,0 +1,89 @@
+import type { Model, ModelState } from '../model.ts'
+
+export interface BroadcastBounds {
+  readonly participants: number
+  /** How many liars the thresholds are made for, and how many there are. */
+  readonly faults: number
+  readonly liars: number
+  /** Whether the sender broadcasts. It may lie too, so its message reaches any set of the participants. */
+  readonly isSent: boolean
+}
+
+interface Participant {
+  readonly phase: 'idle' | 'asked' | 'echoed' | 'accepted'
+  /** The participants whose echo it has, in ascending order. */
+  readonly heard: readonly number[]
+}
+
+/** The liars are shared state, and each message is the number of the participant that has echoed. */
+type State = ModelState<Participant, readonly number[], number>
+
+/**
+ * Reliable broadcast without signatures (Srikanth and Toueg 1987, Figure 7), with the states of `bcastByz` in the examples
+ * of TLA+. A liar takes no steps: any participant may have its echo at any time.
+ */
+export function srikanthToueg(bounds: BroadcastBounds): Model<Participant, readonly number[], number> {
+  const everyone = Array.from({ length: bounds.participants }, (_, i) => i)
+  const subsets = subsetsOf(everyone)
+  const initial = subsets
+    .filter(({ length }) => length === bounds.liars)
+    .flatMap((liars) =>
+      (bounds.isSent ? subsets : [[]]).map((asked: readonly number[]): State => {
+        const processes = everyone.map((i): Participant => ({ phase: asked.includes(i) ? 'asked' : 'idle', heard: [] }))
+        return { processes, shared: liars, messages: [] }
+      }),
+    )
+  return {
+    initial,
+    actions({ processes, shared: liars, messages }, take) {
+      // The published number of transitions includes this one.
+      take('nothing happens', {})
+      for (const [i, { phase, heard: before }] of processes.entries()) {
+        if (liars.includes(i)) continue
+        for (const arriving of subsetsOf([...messages, ...liars])) {
+          const heard = everyone.filter((sender) => before.includes(sender) || arriving.includes(sender))
+          for (const next of nextPhases(phase, heard.length, bounds)) {
+            const action = `${i} has the echoes of {${heard.join(', ')}}, and ${next === 'echoed' ? 'echoes' : 'accepts'}`
+            take(action, { process: [i, { phase: next, heard }], sends: [i] })
+          }
+        }
+      }
+    },
+    properties: [
+      { kind: 'always', name: 'unforgeability', broken: (state) => forged(state, bounds) },
+      { kind: 'always', name: 'relay', broken: (state) => notRelayed(state, bounds) },
+    ],
+  }
+}
+
+/** One phase for each rule that is enabled. */
+function nextPhases(
+  phase: Participant['phase'],
+  echoes: number,
+  { participants, faults }: BroadcastBounds,
+): Participant['phase'][] {
+  if (phase === 'accepted') return []
+  const bySender = phase === 'asked' ? (['echoed'] as const) : []
+  if (echoes >= participants - faults) return [...bySender, 'accepted']
+  return phase !== 'echoed' && echoes >= participants - 2 * faults ? [...bySender, 'echoed'] : [...bySender]
+}
+
+function hasAccepted({ processes }: State): boolean {
+  return processes.some(({ phase }) => phase === 'accepted')
+}
+
+function forged(state: State, { isSent }: BroadcastBounds): string | undefined {
+  return !isSent && hasAccepted(state) ? 'a participant has accepted what the sender never sent' : undefined
+}
+
+/** So many honest echoes make every honest participant echo, and then accept. */
+function notRelayed(state: State, { participants, faults }: BroadcastBounds): string | undefined {
+  if (!hasAccepted(state) || state.messages.length >= participants - 2 * faults) return undefined
+  return 'a participant has accepted, and too few honest ones have echoed for the others to follow'
+}
+
+function subsetsOf(all: readonly number[]): number[][] {
+  let subsets: number[][] = [[]]
+  for (const one of all) subsets = [...subsets, ...subsets.map((subset) => subset.concat(one))]
+  return subsets
+}
