@@ -16,6 +16,7 @@ import {
   type NodeId,
   type RandomState,
   type SnapshotId,
+  type TakesSnapshots,
   type Term,
   type TimerName,
   type Watch,
@@ -35,7 +36,7 @@ export interface EngineNode<State> {
 export interface LogEngineParts<State, Message, Durable, Node> {
   readonly name: string
   /** Must have an election timeout of `electionTimeout`, and a limit of a few commands for a message. */
-  create(env: EngineEnvironment<Message, Durable>): LogEngine<State, Message, Durable>
+  create(env: EngineEnvironment<Message, Durable> & TakesSnapshots): LogEngine<State, Message, Durable>
   readonly invariants: readonly Invariant<Node>[]
   /** Adds what the engine's invariants need beyond that. */
   look(node: EngineNode<State>): Node
@@ -103,6 +104,8 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
   held: { readonly after: number; readonly to: NodeId; readonly message: Message }[]
   readonly timers: Map<TimerName, number>
   machine: Machine
+  /** The snapshots for which the engine has asked, and of which it has not heard yet. */
+  taken: SnapshotId[]
   /** The records that the next start cannot read, and whether the snapshot's file is gone. */
   readonly unreadable: Set<number>
   snapshotUnreadable: boolean
@@ -187,6 +190,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       held: [],
       timers: new Map(),
       machine: { applied: 0, commands: [] },
+      taken: [],
       unreadable: new Set(),
       snapshotUnreadable: false,
     }
@@ -202,7 +206,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     return this.member(id).engine
   }
 
-  private environment(id: NodeId): EngineEnvironment<Message, Durable> {
+  private environment(id: NodeId): EngineEnvironment<Message, Durable> & TakesSnapshots {
     const member = (): EngineMember<State, Message, Durable> => this.member(id)
     return {
       self: id,
@@ -252,6 +256,10 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
         this.installed++
         this.listen({ type: 'installed', node: id, snapshot })
       },
+      takeSnapshot: (snapshot) => {
+        this.snapshots.set(snapshot.index, copyOf(member().machine))
+        member().taken.push(snapshot)
+      },
     }
   }
 
@@ -289,6 +297,11 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.beginSync(member)
   }
 
+  private endSnapshot({ engine, taken }: EngineMember<State, Message, Durable>): void {
+    const snapshot = present(taken.shift(), 'a snapshot was asked for')
+    engine.compact(snapshot, snapshot.index)
+  }
+
   start(id: NodeId): void {
     const member = this.member(id)
     assert(!member.up, `${id} is down`)
@@ -322,11 +335,12 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     member.synced = member.journal.length
     member.syncing = undefined
     member.held = []
+    member.taken = []
     member.timers.clear()
     for (const [read, asked] of this.readFloors) if (asked.id === id) this.readFloors.delete(read)
   }
 
-  /** Runs the next event: an arrival, the end of a sync, a timer. Returns false if there is none before `until`. */
+  /** Runs the next event: an arrival, the end of a sync or of a snapshot, a timer. Returns false if there is none before `until`. */
   step(until: number, timers = true): boolean {
     let at = until
     let event: (() => void) | undefined
@@ -341,6 +355,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     for (const member of this.members.values()) {
       const { syncing } = member
       if (syncing !== undefined) consider(syncing.at, () => this.endSync(member, syncing.through))
+      if (member.taken.length > 0) consider(this.now, () => this.endSnapshot(member))
       if (!timers) continue
       for (const [timer, when] of member.timers) consider(when, () => this.fire(member.id, timer))
     }

@@ -1,4 +1,4 @@
-import { assert, membersOf, present, type NodeId } from '../../core/index.ts'
+import { assert, membersOf, present, type MembershipChange, type NodeId } from '../../core/index.ts'
 import { electionTimeout, EngineWorld, type EngineWorldOptions, type LogEngineParts } from './engine-world.ts'
 
 /** Something that every log engine guarantees to its member, with a proof that throws if it does not hold. */
@@ -7,47 +7,96 @@ export interface Claim {
   readonly prove: () => void
 }
 
-/** The world without the engine's own types. */
-type World = Omit<EngineWorld, 'parts' | 'listen' | 'slow'>
+/** How an engine differs from one with three members of which only the leader serves. */
+export interface LogEngineSuiteOptions {
+  /** How many members a cluster begins with, 3 to 24. They are named a, b, c and so on. Default: 3. */
+  readonly size?: number
+  /** Who takes commands and reads. `every member`: it pursues each until it is decided or answered. Default: `leader`. */
+  readonly takesCommands?: 'leader' | 'every member'
+  /**
+   * For an engine whose members change by consent: the contact that a member publishes to consent to this change.
+   * Default: the leader is asked for the change.
+   */
+  readonly consentTo?: (change: MembershipChange) => string
+  /** Tries a crash only after every so many events, for a quick run of an engine with many messages. Default: 1. */
+  readonly crashStride?: number
+}
 
-/** The guarantees of every log engine, for any test runner: each claim is a test. */
+/** The world without the engine's own types, and how its engine is asked. */
+type World = Omit<EngineWorld, 'parts' | 'listen' | 'slow'> & { readonly suite: LogEngineSuiteOptions }
+
+const names = 'abcdefghijklmnopqrstuvwxyz'
+
+/** The guarantees of a log engine, for any test runner: each claim is a test. */
 export function logEngineClaims<State, Message, Durable, Node>(
   parts: LogEngineParts<State, Message, Durable, Node>,
+  suite: LogEngineSuiteOptions = {},
 ): readonly Claim[] {
-  const three = (options: Partial<EngineWorldOptions> = {}): World => {
-    const world = new EngineWorld(parts, { members: ['a', 'b', 'c'], ...options })
+  const { size = 3, takesCommands = 'leader', crashStride = 1 } = suite
+  // Two names are left for newcomers.
+  if (!Number.isInteger(size) || size < 3 || size > names.length - 2)
+    throw new RangeError(`the log-engine suite needs 3 to ${names.length - 2} members, not ${size}`)
+  if (!Number.isInteger(crashStride) || crashStride < 1)
+    throw new RangeError(`crashStride must be a whole number from 1 on, not ${crashStride}`)
+  const started = (options: Partial<EngineWorldOptions> = {}): World => {
+    const world = new EngineWorld(parts, { members: names.slice(0, size).split(''), ...options })
     world.startAll()
-    return world
+    return Object.assign(world, { suite })
   }
   return [
-    { name: 'a leader is elected, and what it proposes is decided by all in one order', prove: () => decides(three()) },
+    {
+      name: 'a leader is elected, and what it proposes is decided by all in one order',
+      prove: () => decides(started()),
+    },
     {
       name: 'a member that does not lead refuses, and what is refused is never decided',
-      prove: () => refuses(three()),
+      prove: () => refuses(started()),
     },
     {
       name: 'a cluster of one decides by itself',
-      prove: () => alone(new EngineWorld(parts, { members: ['a'] })),
+      prove: () => alone(started({ members: ['a'] })),
     },
-    { name: 'a minority decides nothing, and a leader cut off from its quorum goes', prove: () => minority(three()) },
-    { name: 'a leader that was replaced answers no read', prove: () => staleRead(three()) },
-    { name: 'a read is answered with what was decided when it was asked', prove: () => freshRead(three()) },
-    { name: 'a crash after any event loses nothing that was decided', prove: () => crashAnywhere(three) },
-    { name: 'a loss of power at all members at once loses nothing that was decided', prove: () => blackout(three()) },
-    { name: 'a member that lags behind what is compacted is caught up by a snapshot', prove: () => snapshot(three()) },
-    { name: 'a member starts again from its snapshot', prove: () => restart(three()) },
-    { name: 'what is decided is told at once where a client waits, and is news elsewhere', prove: () => news(three()) },
-    { name: 'no hand-over waits for news', prove: () => newsAndTransfer(three({ newsDelay })) },
-    { name: "no read waits for news, a learner's neither", prove: () => newsAndReads(three({ newsDelay })) },
-    { name: 'leadership is handed to whom it is meant for', prove: () => transfer(three()) },
-    { name: 'a leader that resigns leads no more, and another one is elected', prove: () => resign(three()) },
-    { name: 'a member is added as a learner, and votes once it has caught up', prove: () => added(three()) },
-    { name: 'a member is removed, and the others go on without it', prove: () => removed(three()) },
-    { name: 'a leader that is removed hands over', prove: () => removedLeader(three()) },
-    { name: 'changes that make no sense are refused, and say why', prove: () => refusedChanges(three()) },
+    { name: 'a minority decides nothing, and a leader cut off from its quorum goes', prove: () => minority(started()) },
+    { name: 'a leader that was replaced answers no read', prove: () => staleRead(started()) },
+    { name: 'a read is answered with what was decided when it was asked', prove: () => freshRead(started()) },
+    {
+      name: 'a crash after any event loses nothing that was decided',
+      prove: () => crashAnywhere(started, crashStride),
+    },
+    { name: 'a loss of power at all members at once loses nothing that was decided', prove: () => blackout(started()) },
+    {
+      name: 'a member that lags behind what is compacted is caught up by a snapshot',
+      prove: () => snapshot(started()),
+    },
+    { name: 'a member starts again from its snapshot', prove: () => restart(started()) },
+    {
+      name: 'what is decided is told at once where a client waits, and is news elsewhere',
+      prove: () => news(started()),
+    },
+    { name: 'no hand-over waits for news', prove: () => newsAndTransfer(started({ newsDelay })) },
+    { name: "no read waits for news, a learner's neither", prove: () => newsAndReads(started({ newsDelay })) },
+    { name: 'leadership is handed to whom it is meant for', prove: () => transfer(started()) },
+    { name: 'a leader that resigns leads no more, and another one is elected', prove: () => resign(started()) },
+    { name: 'a member is added as a learner, and votes once it has caught up', prove: () => added(started()) },
+    { name: 'a member is removed, and the others go on without it', prove: () => removed(started()) },
+    { name: 'a leader that is removed hands over', prove: () => removedLeader(started()) },
+    { name: 'changes that make no sense are refused, and say why', prove: () => refusedChanges(started()) },
     {
       name: 'a member that has lost records serves nothing until its peers have made it whole',
-      prove: () => damaged(three()),
+      prove: () => damaged(started()),
+    },
+    ...(takesCommands === 'leader' ? [] : claimsOfEveryMember(started)),
+  ]
+}
+
+/** What takes the place of the claims that only a leader serves, and that it gives up when it is cut off. */
+function claimsOfEveryMember(started: () => World): readonly Claim[] {
+  return [
+    { name: 'every member takes commands, and what is refused is never decided', prove: () => allTake(started()) },
+    { name: 'every member answers reads with what was decided when they were asked', prove: () => allRead(started()) },
+    {
+      name: 'a minority decides nothing, and what it has taken is decided once it is back',
+      prove: () => minorityReturns(started()),
     },
   ]
 }
@@ -62,15 +111,41 @@ function leaderOf(world: World): NodeId {
   return present(world.leader(), 'a leader')
 }
 
-/** Proposes until a leader accepts, and waits until all running members have applied the command. */
+function takesEverywhere(world: World): boolean {
+  return world.suite.takesCommands === 'every member'
+}
+
+function running(world: World): NodeId[] {
+  return [...world.members.keys()].filter((id) => world.member(id).up)
+}
+
+/** The leader, or each member in its turn. */
+function takerOf(world: World, turn: number): NodeId {
+  if (!takesEverywhere(world)) return leaderOf(world)
+  const ids = running(world)
+  return present(ids[turn % ids.length], 'a running member')
+}
+
+/** The name of a machine that is not among the first members. */
+function newcomerOf(world: World, after = 0): NodeId {
+  return names.charAt(world.options.members.length + after)
+}
+
+/**
+ * Proposes until a member accepts, and waits until all running members have applied the command. The numbers of a
+ * claim rise, as those of a real member do, and leave room for that of a consent.
+ */
 function put(world: World, sequence: number): void {
-  const isTaken = (): boolean => world.propose(leaderOf(world), sequence)
-  for (let tries = 0; !isTaken(); tries++) {
+  for (let tries = 0; !world.propose(takerOf(world, sequence + tries), sequence); tries++) {
     assert(tries < 100, 'a proposal is taken')
     world.run(electionTimeout / 10)
   }
+  awaitApplied(world, sequence)
+}
+
+function awaitApplied(world: World, sequence: number, ids: readonly NodeId[] = running(world)): void {
   assert(
-    world.until(() => [...world.members.values()].every((member) => !member.up || has(world, member.id, sequence))),
+    world.until(() => ids.every((id) => has(world, id, sequence))),
     `all have applied ${sequence}`,
   )
 }
@@ -98,6 +173,36 @@ function refuses(world: World): void {
   for (const id of others(world, leader)) assert(!world.propose(id, 99), `${id} does not lead`)
   put(world, 2)
   for (const id of world.members.keys()) assert(!has(world, id, 99), 'refused, and decided')
+}
+
+/** Each member offers a second command while its first is under way: an engine may take it or not, but must say which. */
+function allTake(world: World): void {
+  const ids = running(world)
+  for (const [i, id] of ids.entries()) assert(world.propose(id, 1 + i), `${id} takes a command`)
+  const taken = ids.map((id, i) => world.propose(id, 101 + i))
+  for (const sequence of numbers(1, ids.length)) awaitApplied(world, sequence)
+  world.run(5 * electionTimeout)
+  for (const [i, isTaken] of taken.entries())
+    assert(has(world, 'a', 101 + i) === isTaken, 'what is taken is decided, and nothing else')
+  for (const id of ids) assert(commands(world, id) === commands(world, 'a'), 'one order')
+}
+
+/** The reader has missed the last decision. The world checks the index of each answer. */
+function allRead(world: World): void {
+  for (const [i, reader] of running(world).entries()) {
+    const sequence = 1 + i
+    const rest = others(world, reader)
+    world.partition([reader], rest)
+    assert(world.propose(present(rest[0], 'another member'), sequence), 'another member takes a command')
+    awaitApplied(world, sequence, rest)
+    world.heal()
+    assert(!has(world, reader, sequence) && world.read(reader, sequence), `${reader} lags, and takes a read`)
+    assert(
+      world.until(() => world.answered.has(sequence)),
+      'it is answered',
+    )
+    awaitApplied(world, sequence)
+  }
 }
 
 /** A member defers deferrable messages, so a message for which a client waits must not be deferrable. */
@@ -128,10 +233,10 @@ const newsDelay = 100 * electionTimeout
 
 /** Something is decided, and only its leader knows: tried at several times between two heartbeats. */
 function* decidedUntold(world: World): Generator<number> {
-  for (const sequence of numbers(1, 10)) {
-    put(world, sequence)
-    world.run(electionTimeout + (sequence * electionTimeout) / 50)
-    const [leader, untold] = [leaderOf(world), 100 + sequence]
+  for (const round of numbers(1, 10)) {
+    put(world, 100 * round)
+    world.run(electionTimeout + (round * electionTimeout) / 50)
+    const [leader, untold] = [leaderOf(world), 100 * round + round]
     assert(world.propose(leader, untold), 'a leader takes it')
     assert(
       world.until(() => has(world, leader, untold)),
@@ -145,7 +250,7 @@ function newsAndTransfer(world: World): void {
   for (const untold of decidedUntold(world)) {
     const leader = leaderOf(world)
     const [heir = ''] = others(world, leader)
-    if (untold % 2 === 0) assert(world.propose(leader, 100 + untold), 'it is under way while it hands over')
+    if (untold % 2 === 0) assert(world.propose(leader, untold + 1), 'it is under way while it hands over')
     assert(world.engine(leader).transfer(heir), 'a leader hands over')
     assert(
       world.until(() => world.leader() === heir && has(world, heir, untold), electionTimeout / 8),
@@ -156,10 +261,11 @@ function newsAndTransfer(world: World): void {
 
 /** The member whose client reads must have applied the leader's index, and the leader does not know which member that is. */
 function newsAndReads(world: World): void {
-  put(world, 0)
-  world.add('d')
-  change(world, 'addLearner', 'd')
-  world.start('d')
+  const learner = newcomerOf(world)
+  put(world, 1)
+  world.add(learner)
+  change(world, 'addLearner', learner)
+  world.start(learner)
   for (const untold of decidedUntold(world)) {
     const asked = world.now
     assert(world.read(leaderOf(world), untold), 'a leader takes a read')
@@ -173,7 +279,6 @@ function newsAndReads(world: World): void {
 }
 
 function alone(world: World): void {
-  world.startAll()
   for (const sequence of numbers(1, 5)) put(world, sequence)
   world.crash('a')
   world.start('a')
@@ -205,6 +310,20 @@ function minority(world: World): void {
   for (const id of world.members.keys()) assert(commands(world, id) === commands(world, leader), 'one order')
 }
 
+function minorityReturns(world: World): void {
+  put(world, 1)
+  const leader = leaderOf(world)
+  const rest = others(world, leader)
+  world.partition([leader], rest)
+  assert(world.propose(leader, 2) && world.propose(present(rest[0], 'another member'), 3), 'both sides take a command')
+  awaitApplied(world, 3, rest)
+  world.run(10 * electionTimeout)
+  assert(!has(world, leader, 3) && !running(world).some((id) => has(world, id, 2)), 'a minority decides nothing')
+  world.heal()
+  awaitApplied(world, 2)
+  for (const id of rest) assert(commands(world, id) === commands(world, leader), 'one order')
+}
+
 function staleRead(world: World): void {
   const old = leaderOf(world)
   put(world, 1)
@@ -212,10 +331,17 @@ function staleRead(world: World): void {
   const isReplaced = (): boolean => world.leader() !== undefined && world.leader() !== old
   // The old leader still leads, and cannot know of the new one.
   assert(world.engine(old).status.leading && world.read(old, 1), 'it takes the read')
+  // Such members may have no reason to replace a leader until they wait for it.
+  if (takesEverywhere(world)) world.propose(present(others(world, old)[0], 'another member'), 2)
   assert(world.until(isReplaced), 'the others elect')
   world.run(10 * electionTimeout)
   assert(!world.answered.has(1), 'a leader that was replaced answers no read')
-  assert(world.dropped.has(1), 'it says that it will not')
+  if (!takesEverywhere(world)) return assert(world.dropped.has(1), 'it says that it will not')
+  world.heal()
+  assert(
+    world.until(() => world.answered.has(1)),
+    'it answers like any member once it hears the others',
+  )
 }
 
 function freshRead(world: World): void {
@@ -232,14 +358,18 @@ function freshRead(world: World): void {
 }
 
 /** Each member in turn crashes at each event of a short run. */
-function crashAnywhere(three: (options: Partial<EngineWorldOptions>) => World): void {
+function crashAnywhere(started: (options: Partial<EngineWorldOptions>) => World, stride: number): void {
   for (const victim of ['leader', 'follower'] as const) {
-    for (let events = 1; events < 60; events += victim === 'leader' ? 1 : 3) {
-      const world = three({ sync: [1, 3], delay: [1, 4] })
+    // The run goes on until all have applied what was taken, however many messages an engine needs for that.
+    for (let events = 1, isOver = false; events < 60 || !isOver; events += victim === 'leader' ? stride : 3 * stride) {
+      const world = started({ sync: [1, 3], delay: [1, 4] })
       const leader = leaderOf(world)
       put(world, 1)
-      for (const sequence of numbers(2, 4)) world.propose(leader, sequence)
+      const taken = numbers(2, 4).filter((sequence) => world.propose(takerOf(world, sequence), sequence))
+      const patience = world.now + 5 * electionTimeout
       for (let i = 0; i < events; i++) world.step(Infinity)
+      isOver = running(world).every((id) => taken.every((sequence) => has(world, id, sequence)))
+      assert(isOver || events < 60 || world.now < patience, 'what is taken is decided')
       const decided = [...world.members.values()]
         .map(({ machine }) => machine.commands)
         .toSorted((a, b) => b.length - a.length)
@@ -283,6 +413,7 @@ function restart(world: World): void {
   for (const sequence of numbers(11, 15)) put(world, sequence)
   world.crash('a')
   world.start('a')
+  assert(world.engine('a').status.snapshot !== undefined, 'it has a snapshot')
   put(world, 16)
   for (const sequence of numbers(1, 16)) assert(has(world, 'a', sequence), 'nothing is lost')
 }
@@ -317,6 +448,8 @@ function voters(world: World): readonly NodeId[] {
 }
 
 function change(world: World, type: 'addVoter' | 'addLearner' | 'remove' | 'demote', id: NodeId): void {
+  const { consentTo } = world.suite
+  if (consentTo !== undefined) return publish(world, running(world), consentTo({ type, id, contact: '' }))
   for (let tries = 0; ; tries++) {
     const outcome = world.change(leaderOf(world), { type, id, contact: '' })
     if ('index' in outcome) return
@@ -325,25 +458,44 @@ function change(world: World, type: 'addVoter' | 'addLearner' | 'remove' | 'demo
   }
 }
 
+/** Each of these members publishes the contact, under the number after that of the last command. */
+function publish(world: World, ids: readonly NodeId[], contact: string): void {
+  const sequence = Number(world.member(leaderOf(world)).machine.commands.at(-1)?.slice(1) ?? 0) + 1
+  for (const id of ids) {
+    const distrust = present(world.engine(id).distrust, 'members that consent can publish')
+    for (let tries = 0; !distrust.publish(contact, sequence); tries++) {
+      assert(tries < 100, `${id} publishes at last`)
+      world.run(electionTimeout / 10)
+    }
+  }
+}
+
 function added(world: World): void {
   for (const sequence of numbers(1, 10)) put(world, sequence)
-  world.add('d')
-  change(world, 'addVoter', 'd')
+  const newcomer = newcomerOf(world)
+  world.add(newcomer)
+  change(world, 'addVoter', newcomer)
   world.run(5 * electionTimeout)
-  assert(!voters(world).includes('d'), 'an absent member holds nothing up')
-  put(world, 11)
-  world.start('d')
+  assert(!voters(world).includes(newcomer), 'an absent member holds nothing up')
+  put(world, 20)
+  world.start(newcomer)
+  // No leader is believed that it has caught up: it says so itself, as its member would.
+  if (world.suite.consentTo !== undefined) publish(world, [newcomer], '')
   assert(
-    world.until(() => voters(world).includes('d')),
-    'd votes',
+    world.until(() => voters(world).includes(newcomer)),
+    `${newcomer} votes`,
   )
-  put(world, 12)
-  assert(commands(world, 'd') === commands(world, 'a'), 'it has all')
-  // Two of four are no quorum; with d there is one.
+  put(world, 30)
+  assert(commands(world, newcomer) === commands(world, 'a'), 'it has all')
+  // In the smallest cluster, the others that remain are no quorum without the newcomer.
   const leader = leaderOf(world)
-  const other = others(world, leader).find((id) => id !== 'd')
+  const other = others(world, leader).find((id) => id !== newcomer)
   world.crash(present(other, 'a member'))
-  put(world, 13)
+  put(world, 31)
+}
+
+function hasOneVoterLess(world: World): boolean {
+  return voters(world).length === world.options.members.length - 1
 }
 
 function removed(world: World): void {
@@ -351,27 +503,27 @@ function removed(world: World): void {
   const gone = present(others(world, leaderOf(world))[0], 'a follower')
   change(world, 'remove', gone)
   assert(
-    world.until(() => voters(world).length === 2),
-    'two are left',
+    world.until(() => hasOneVoterLess(world)),
+    'the others are left',
   )
   world.run(5 * electionTimeout)
   assert(!membersOf(world.engine(gone).status.committedMembership).includes(gone), 'it hears of it')
   world.crash(gone)
-  put(world, 2)
+  put(world, 10)
 }
 
 function removedLeader(world: World): void {
   put(world, 1)
   const gone = leaderOf(world)
   change(world, 'remove', gone)
-  const isOver = (): boolean => world.leader() !== undefined && world.leader() !== gone && voters(world).length === 2
+  const isOver = (): boolean => world.leader() !== undefined && world.leader() !== gone && hasOneVoterLess(world)
   assert(world.until(isOver), 'another one leads')
   assert(
     world.until(() => !membersOf(world.engine(gone).status.committedMembership).includes(gone)),
     'it knows that it is gone',
   )
   world.crash(gone)
-  put(world, 2)
+  put(world, 10)
 }
 
 function refusedChanges(world: World): void {
@@ -387,14 +539,20 @@ function refusedChanges(world: World): void {
     [code(leader, { type: 'addVoter', id: follower, contact: '' }), 'exists'],
     [code(leader, { type: 'remove', id: 'z' }), 'unknown-member'],
     [code(leader, { type: 'promote', id: follower }), 'not-learner'],
-    [code(leader, ...['a', 'b', 'c'].map((id) => ({ type: 'remove', id }) as const)), 'no-voters'],
+    [code(leader, ...world.options.members.map((id) => ({ type: 'remove', id }) as const)), 'no-voters'],
   ] as const
   for (const [refused, expected] of refusals) assert(refused === expected, `${refused} instead of ${expected}`)
   for (const id of others(world, leader)) world.crash(id)
-  // Two of the three remaining members are not heard any more, and the leader still leads.
+  // The other members are not heard any more, and the leader still leads.
   world.run(electionTimeout / 2)
-  assert(code(leader, { type: 'addLearner', id: 'd', contact: '' }) === undefined, 'a learner may be added')
-  assert(code(leader, { type: 'addLearner', id: 'e', contact: '' }) === 'pending', 'one change at a time')
+  assert(
+    code(leader, { type: 'addLearner', id: newcomerOf(world), contact: '' }) === undefined,
+    'a learner may be added',
+  )
+  assert(
+    code(leader, { type: 'addLearner', id: newcomerOf(world, 1), contact: '' }) === 'pending',
+    'one change at a time',
+  )
 }
 
 function damaged(world: World): void {
