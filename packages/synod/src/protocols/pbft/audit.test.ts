@@ -92,6 +92,25 @@ test('a view change that hides what its signer had committed', () => {
   ])
 })
 
+// A decision is written with the next record, or at the next status. Without the commits, the liars have only prepared x,
+// and a replica may prepare without ever having a certificate to report.
+test('a decision that a loss of power keeps from the disk is no evidence', () => {
+  const world = pbftWorld('abcd')
+  const [x, y] = [requestOf(world, 'c', 'x'), requestOf(world, 'd', 'y')]
+  const first = prePrepareOf(world, 'a', 0, 1, x)
+  tell(world, 'a', 'c', x, first)
+  decide(world, 'c', first, 'b')
+  world.crash('c')
+  const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, 1))
+  const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: 1, viewChanges }))
+  const second = prePrepareOf(world, 'b', 1, 1, y)
+  tell(world, 'b', 'd', { type: 'newView', view: 1, viewChanges, prePrepares: [], signature }, y, second)
+  decide(world, 'd', second, 'a')
+  world.fire('d', 'status')
+  expect(world.decided.map(({ command }) => command?.origin)).toEqual(['c', 'd'])
+  expect(auditOf(world, ['c', 'd'])).toEqual([])
+})
+
 test('honest replicas are never named, whatever was lost, through view changes and restarts', () => {
   const world = pbftWorld('abcd', { checkpointInterval: 2, window: 8 })
   for (const [round, text] of ['u', 'v', 'w', 'x', 'y', 'z'].entries()) {
