@@ -1,4 +1,6 @@
+import { join } from 'node:path'
 import { freePorts, type Place, type ServerCommand, ServerProcess } from '../../bench/src/cluster.ts'
+import { createSigningKeys } from '../../bench/src/signing-keys.ts'
 import type { Network } from './proxy.ts'
 
 /** What the processes of a cluster's members are started with. */
@@ -6,6 +8,8 @@ export interface ClusterMembersOptions {
   readonly command: ServerCommand
   readonly directory: string
   readonly network: Network
+  /** Whether the members sign what they say. Only the first members get keys. */
+  readonly signs: boolean
   /** Called when a process ends that was neither killed by this run nor removed from the cluster. */
   exited(member: ServerProcess, how: string): void
   /** Called for each member when its process starts for the first time. */
@@ -21,6 +25,7 @@ export class ClusterMembers {
   private readonly mayExit = new Set<ServerProcess>()
   private readonly removed: ServerProcess[] = []
   private count = 0
+  private keysOf: (name: string) => Readonly<Record<string, string>> = () => ({})
 
   constructor(options: ClusterMembersOptions) {
     this.options = options
@@ -30,6 +35,9 @@ export class ClusterMembers {
   async startCluster(count: number): Promise<void> {
     const places: Place[] = []
     for (let i = 0; i < count; i++) places.push(await this.newPlace())
+    const { signs, directory } = this.options
+    const names = places.map(({ name }) => name)
+    if (signs) this.keysOf = createSigningKeys(join(directory, 'keys'), names)
     for (const place of places) this.start(this.process(place, places, []))
   }
 
@@ -52,7 +60,9 @@ export class ClusterMembers {
   private process(place: Place, places: readonly Place[], more: readonly string[]): ServerProcess {
     // a low count, so that members take snapshots and shorten their logs many times in a run
     const extra = ['--snapshot-count', '2000', '--log-level', 'warn', ...more]
-    return new ServerProcess(this.options.command, place, places, this.options.directory, extra)
+    const { command, directory } = this.options
+    const environment = { ...command.environment, ...this.keysOf(place.name) }
+    return new ServerProcess({ ...command, environment }, place, places, directory, extra)
   }
 
   private start(member: ServerProcess): void {

@@ -21,7 +21,9 @@ signal must be aborted before the next one has it.
   --rate N       operations a second of all clients together (default 1000)
   --data-dir D   an empty or new folder for data and logs, which is kept; by default a temporary one, kept on failure
   --fixed        keep the three members; otherwise up to two are added, and members are removed and replaced
-  --engine E     raft (default) or multi-paxos
+  --engine E     raft (default), multi-paxos or pbft. With pbft there are four members with signing keys, and none of them lies.
+                 They are fixed, and keep their disks: a change of the members needs keys and the consent of a quorum, and a
+                 member that has lost its disk must not take part again
   --etcd PATH    test this etcd instead of Synod, to check the checker; with three fixed members and without partitions, for
                  which the proxy must read the greetings of Synod's peers
 
@@ -69,8 +71,11 @@ function read(args: string[]): Options {
   if (!Number.isSafeInteger(seed)) throw new WrongOption(`--seed is ${values.seed}: expected a whole number`)
   const clients = wholeNumber('--clients', values.clients)
   const operationsPerSecond = positive('--rate', values.rate)
-  if (values.engine !== 'raft' && values.engine !== 'multi-paxos')
-    throw new WrongOption(`--engine is ${values.engine}: expected raft or multi-paxos`)
+  const { engine } = values
+  if (engine !== 'raft' && engine !== 'multi-paxos' && engine !== 'pbft')
+    throw new WrongOption(`--engine is ${engine}: expected raft, multi-paxos or pbft`)
+  const signs = engine === 'pbft'
+  if (signs && values.etcd !== undefined) throw new WrongOption('--engine is pbft, which etcd lacks: leave out --etcd')
   if (values.etcd !== undefined && !existsSync(values.etcd))
     throw new WrongOption(`--etcd is ${values.etcd}, and there is no such file`)
   const given = values['data-dir']
@@ -79,11 +84,10 @@ function read(args: string[]): Options {
   }
   if (given !== undefined) mkdirSync(given, { recursive: true })
   const directory = given ?? mkdtempSync(join(tmpdir(), 'synod-chaos-'))
-  const command = values.etcd === undefined ? withEngine(values.engine) : etcd(values.etcd)
+  const command = values.etcd === undefined ? withEngine(engine) : etcd(values.etcd)
   const partitions = values.etcd === undefined
-  const changesMembers = partitions && values.fixed !== true
+  const changesMembers = partitions && !signs && values.fixed !== true
   const temporary = given === undefined
-  const { engine } = values
   return {
     minutes,
     seed,
@@ -91,6 +95,8 @@ function read(args: string[]): Options {
     operationsPerSecond,
     directory,
     command,
+    size: signs ? 4 : 3,
+    signs,
     partitions,
     changesMembers,
     temporary,

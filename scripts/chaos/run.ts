@@ -26,6 +26,10 @@ export interface RunOptions {
   readonly operationsPerSecond: number
   readonly directory: string
   readonly command: ServerCommand
+  /** How many members the cluster begins with. */
+  readonly size: number
+  /** Whether the members need signing keys. */
+  readonly signs: boolean
   readonly partitions: boolean
   /** Whether members are added, removed and replaced during the run. */
   readonly changesMembers: boolean
@@ -43,7 +47,6 @@ export interface Result {
   readonly afterLeaderDeath: readonly number[]
 }
 
-const initialMembers = 3
 const callTimeoutMs = 3000
 /** A cluster without faults elects a leader within a second; a busy machine may need much longer. */
 const recoveryMs = 60_000
@@ -68,7 +71,7 @@ export async function run(options: RunOptions): Promise<Result> {
   })
   const { current } = members
   try {
-    await members.startCluster(initialMembers)
+    await members.startCluster(options.size)
     await introduce(current, network)
     const meter = new Meter(now)
     const ports = (): number[] => current.map(({ place }) => place.clientPort)
@@ -86,13 +89,16 @@ export async function run(options: RunOptions): Promise<Result> {
     log('mended')
     if (options.changesMembers) await settle(membershipChanges, found)
     let whole = await progress(current, 'after everything was mended', found)
+    if (whole) log('all members serve')
     await new Promise((resolve) => setTimeout(resolve, 2000))
     if (whole && !(await clients.lockChangesHands(recoveryMs)))
       found.push(violation('a lock gets free', `no client got it in ${recoveryMs} ms, though all members serve`))
+    log('stopping the clients')
     meter.pause()
     await clients.stop()
     await observer.stop()
     for (const contradiction of observer.contradictions) found.push(violation('one leader a term', contradiction))
+    log('kill all, for the last time')
     // acknowledged writes are on disk: after kill -9 of all members at once they must still be there
     await Promise.all(current.map((member) => member.kill()))
     for (const member of current) member.start()
