@@ -2,6 +2,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { exitCodes } from '../config/exit.ts'
 import { freePorts, isFree } from '../testing/ports.ts'
 import { main, run, Running, runHere, synod, temporaryFolder } from '../testing/processes.ts'
 import type { RunOptions } from '../testing/processes.ts'
@@ -237,3 +238,61 @@ thorough('with PBFT, the exported endpoints serve --agree and status, and the au
   rmSync(`${path}/certificates`, { recursive: true })
   expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('add --signers-file FILE'))
 })
+
+// Goal: the others serve beside a member that lies, and their journals convict it alone. Method: an equivocator lies only
+// as the primary, and the ports decide when its turn comes. So the primaries hand over until there is proof.
+thorough(
+  'an adversary is announced, puts at the others go on, and the audit of their directories names it',
+  async () => {
+    using folder = temporaryFolder()
+    const port = await freePorts(8)
+    const cluster = await startCluster(folder.path, port, [
+      '--nodes',
+      '4',
+      '--engine',
+      'pbft',
+      '--adversary',
+      'm2=equivocate',
+    ])
+    expect(cluster.stdout.match(/UNSAFE.*/g)).toEqual(['UNSAFE: m2 lies (equivocate)'])
+    const honest = [1, 3, 4]
+    const directories = honest.map((number) => `${folder.path}/m${number}`)
+    const ask = async (number: number, ...args: string[]): ReturnType<typeof runHere> =>
+      runHere([...args, '--command-timeout', '60s', '--endpoints', `127.0.0.1:${port + 2 * (number - 1)}`])
+    // A member may give up on a put that waits for a view change: then its outcome is unknown, and it is sent again.
+    const put = async (number: number, value: string): Promise<void> => {
+      let ended = await ask(number, 'put', `by/m${number}`, value)
+      while (ended.code === exitCodes.unknown) ended = await ask(number, 'put', `by/m${number}`, value)
+      expect(ended).toMatchObject({ code: 0 })
+    }
+    for (;;) {
+      for (const number of honest) await put(number, 'before')
+      if ((await runHere(['audit', ...directories])).stdout.includes('has signed both')) break
+      const [, primary] = /primary (m\d)/.exec((await ask(1, 'status')).stdout) ?? []
+      // Only the next one in turn is accepted.
+      for (const name of ['m1', 'm3', 'm4', 'm2'].filter((one) => one !== primary))
+        if (!(await ask(1, 'move-leader', name)).stderr.includes('bad leader transferee')) break
+    }
+    for (const number of honest) await put(number, 'after')
+    for (const number of honest)
+      expect((await ask(number, 'get', 'by/', '--prefix')).stdout).toBe('by/m1\nafter\nby/m3\nafter\nby/m4\nafter\n')
+    const { stdout: members } = await ask(1, 'member', 'list')
+    cluster.signal('SIGINT')
+    expect(await cluster.ended()).toMatchObject({ code: 0 })
+
+    const text = await runHere(['audit', ...directories])
+    expect(text).toMatchObject({ code: 1, stderr: '' })
+    // Two digests for the same kind of message, number and view.
+    const proof = /^m2 has signed both:\n {2}((.+ for number \d+ in view \d+): \w+)\n {2}(\2: \w+)\n$/
+    expect(text.stdout).toMatch(proof)
+    const [, first, , second] = proof.exec(text.stdout) ?? []
+    expect(first).not.toBe(second)
+    const json = await runHere(['audit', '--json', ...directories])
+    expect(json).toMatchObject({ code: 1, stderr: '' })
+    const signature: unknown = expect.stringMatching(/^[\w+/]{128}$/)
+    // By its peer URL: a liar that is the first primary never gets to publish its name.
+    const [, id] = new RegExp(`([\\da-f]{8,}).*:${port + 3}\\b`).exec(members) ?? []
+    const signed = [first, second].map((message) => ({ message, signature }))
+    expect(JSON.parse(json.stdout)).toMatchObject({ liars: [{ member: 'm2', id: id?.padStart(16, '0'), signed }] })
+  },
+)
