@@ -9,10 +9,17 @@ import {
 } from '../../packages/synod/src/core/index.ts'
 import { beginFrame, openFrame, sealFrame } from '../../packages/synod/src/core/frame.ts'
 import { readPeerMessage, writePeerMessage, type PeerMessage } from '../../packages/synod/src/member/peer-messages.ts'
+import { oralMessagesCodec, signedMessagesCodec } from '../../packages/synod/src/protocols/byzantine-generals/index.ts'
+import { dolevStrongCodec } from '../../packages/synod/src/protocols/dolev-strong/index.ts'
 import { multiPaxosCodec } from '../../packages/synod/src/protocols/multi-paxos/codec.ts'
 import type { Message as PaxosMessage } from '../../packages/synod/src/protocols/multi-paxos/messages.ts'
 import { pbftCodec } from '../../packages/synod/src/protocols/pbft/codec.ts'
-import type { Message as PbftMessage, ViewChange } from '../../packages/synod/src/protocols/pbft/messages.ts'
+import type {
+  Durable as PbftDurable,
+  Head,
+  Message as PbftMessage,
+  ViewChange,
+} from '../../packages/synod/src/protocols/pbft/messages.ts'
 import { raftCodec } from '../../packages/synod/src/protocols/raft/codec.ts'
 import type { Durable, Message as RaftMessage } from '../../packages/synod/src/protocols/raft/messages.ts'
 import { FrameReader } from '../../packages/synod/src/runtime/transport/frames.ts'
@@ -102,6 +109,17 @@ const pbftMessages: readonly PbftMessage[] = [
   { type: 'vouch', index: 4, digest: proposal.digest, vouchers, asks: true },
   { type: 'request', command, content: 'operations', signature: bytes },
   { type: 'prePrepare', ...proposal, signature: bytes },
+  { type: 'prepare', ...proposal, signature: bytes },
+  { type: 'status', view: 3, changing: false, decided: 5, stable: 4 },
+  { type: 'fetchRequest', sequence: 5, digest: proposal.digest },
+  {
+    type: 'bundle',
+    messages: [
+      { type: 'commit', ...proposal, signature: bytes },
+      { type: 'fetch', after: 4 },
+      { type: 'tellCommitted', id: 7, sequence: 5 },
+    ],
+  },
   { type: 'checkpoint', sequence: 5, digest: proposal.digest, signature: bytes },
   viewChange,
   {
@@ -121,6 +139,27 @@ const pbftMessages: readonly PbftMessage[] = [
     ],
   },
 ]
+const pbftHead: Head = {
+  type: 'head',
+  replicas: executed.membership.voters,
+  view: 4,
+  changing: viewChange,
+  newView: undefined,
+  stable: viewChange.stable,
+  seals: [viewChange.stable],
+  checkpoint: undefined,
+  snapshot: undefined,
+  decided: 4,
+  executed,
+  voting: { view: 3, through: 8 },
+  slots: [{ sequence: 5, accepted: undefined, prepared: viewChange.prepared[0], requests: [] }],
+}
+const pbftRecords: readonly PbftDurable[] = [
+  pbftHead,
+  { type: 'repairing', head: pbftHead, membership: executed.membership, configuration: 1, isAnew: true },
+  { type: 'decided', certificate: { ...proposal, commits: signed }, request: undefined },
+]
+const inRound = { type: 'said', instance: 'x', round: 2 } as const
 const records: readonly Durable[] = [
   { type: 'hardState', currentTerm: 3, votedFor: 'a' },
   { type: 'entries', currentTerm: 3, votedFor: 'a', prevIndex: 4, prevTerm: 2, entries: [{ term: 3, command }] },
@@ -166,6 +205,9 @@ const frames: readonly Uint8Array[] = [
 ]
 const others: readonly Uint8Array[] = [
   ...records.map((record) => written((out) => raftCodec.record(record, out))),
+  ...pbftRecords.map((record) => written((out) => pbftCodec.record(record, out))),
+  written((out) => oralMessagesCodec.message({ ...inRound, message: { path: ['a', 'b'], order: 'attack' } }, out)),
+  written((out) => dolevStrongCodec.message({ ...inRound, message: { value: 'red', signatures: signed } }, out)),
   encodeGreeting({
     versions,
     hello: {
@@ -206,6 +248,10 @@ function read(input: Uint8Array): void {
   readWith(raftCodec, input)
   readWith(multiPaxosCodec, input)
   readWith(pbftCodec, input)
+  for (const codec of [oralMessagesCodec, signedMessagesCodec, dolevStrongCodec]) {
+    expecting(() => void codec.readMessage(new Reader(input)), isMalformed)
+    expecting(() => void codec.readRecord(new Reader(input)), isMalformed)
+  }
   expecting(() => {
     const head = readGreetingHead(input)
     if (head !== undefined && input.length >= head.length) readGreeting(input, head)

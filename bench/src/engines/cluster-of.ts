@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { budgetLimits } from 'synod/store'
-import { synod, withEngine } from '../cluster.ts'
+import { withEngine } from '../cluster.ts'
 import { LoadedCluster } from '../loaded-cluster.ts'
+import { createSigningKeys } from '../signing-keys.ts'
 
 const names = { raft: 'Raft', 'multi-paxos': 'Multi-Paxos', pbft: 'PBFT' } as const
 export type Engine = keyof typeof names
@@ -28,18 +28,6 @@ export function clusterOf(
     size: 4,
     singleClientMin,
     quotaBytes: budgetLimits.storeBytes,
-    environment: signingKeys(folder),
-  })
-}
-
-/** The settings of each member, by the keys that `certificates create` makes. */
-function signingKeys(folder: string): (name: string) => Readonly<Record<string, string>> {
-  const directory = join(folder, 'keys')
-  const members = ['n1', 'n2', 'n3', 'n4'].map((name) => `${name}=127.0.0.1`).join(',')
-  const create = ['certificates', 'create', '--directory', directory, '--members', members]
-  if (!existsSync(directory)) execFileSync(synod.program, [...synod.arguments.slice(0, -1), ...create])
-  return (name) => ({
-    SYNOD_SIGNING_KEY_FILE: join(directory, 'members', name, 'signing.key'),
-    SYNOD_SIGNERS_FILE: join(directory, 'members', name, 'signers'),
+    environment: createSigningKeys(mkdtempSync(join(folder, 'keys-')), ['n1', 'n2', 'n3', 'n4']),
   })
 }

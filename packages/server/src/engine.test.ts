@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { runHere } from './testing/processes.ts'
@@ -109,6 +109,38 @@ test('a former primary finds a leader again though no client writes', async () =
     await cluster.member(primary).start()
     await cluster.until(async () => (await fetch(`${cluster.member(primary).url}/readyz`)).ok)
     expect(await cluster.leader()).not.toBe(primary)
+  } finally {
+    await cluster.stop()
+  }
+})
+
+// Goal: the others repair a member with a damaged journal, which then makes a quorum with two of them. Method: real disks,
+// sockets and keys; bytes are changed among the first records.
+thorough('a member of PBFT with a damaged journal is repaired, and votes again', async () => {
+  const cluster = await new RealCluster({ engine: 'pbft', snapshotCount: 128 }).start(4)
+  try {
+    const puts = 150
+    for (let i = 1; i <= puts; i++) await cluster.ask(1, 'KV/Put', { key, value: value(`number ${i}.`) })
+    const damaged = cluster.member(4)
+    await damaged.stop()
+    const [first = ''] = readdirSync(damaged.directory)
+      .filter((name) => name.startsWith('journal-'))
+      .toSorted()
+    const journal = join(damaged.directory, first)
+    const bytes = readFileSync(journal)
+    const at = bytes.indexOf('number 140.')
+    writeFileSync(journal, bytes.fill(0xff, at, at + 8))
+    await damaged.start()
+    const check = async (): Promise<string> => (await fetch(`${damaged.url}/readyz/data_corruption`)).text()
+    expect(await check()).toContain('being repaired')
+    await cluster.until(async () => (await check()) === 'ok\n')
+    await cluster.member(2).stop()
+    await cluster.until(async () => 'header' in (await cluster.ask(4, 'KV/Put', { key: value('other') })))
+    expect(await cluster.ask(4, 'KV/Range', { key })).toMatchObject({ kvs: [{ version: String(puts) }] })
+    // The hole is still there.
+    await damaged.stop()
+    const audited = await runHere(['audit', damaged.directory, '--signers-file', damaged.flags.signersFile ?? ''])
+    expect(audited).toMatchObject({ code: 0, stderr: '' })
   } finally {
     await cluster.stop()
   }

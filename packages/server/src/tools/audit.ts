@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { consentIn, Directory, mayReplaceContact } from 'synod/member'
 import type { Identity } from 'synod/member'
-import { defaultPbftOptions, fold, initialState, pbftCodec } from 'synod/pbft'
+import { defaultPbftOptions, fold, initialState, lose, pbftCodec } from 'synod/pbft'
 import type { Durable, Group } from 'synod/pbft'
 import { Ed25519Verifier, nativeChecksum, nativeDigest } from 'synod/runtime'
 import { printJson, printLine } from '../cli/output.ts'
@@ -106,17 +106,19 @@ async function read(directory: string): Promise<Journal> {
   const names = readdirSync(directory).filter((name) => /^journal-\d+$/.test(name))
   const scan = await scanJournal(disk, pbftCodec, names)
   if (scan instanceof Error) throw new UsageError(`${directory}: ${scan.message}`)
-  const records = scan.items.flatMap((item): readonly Durable[] => {
-    if (item.type === 'checkpoint') return [item.record]
-    return item.type === 'records' ? item.records : []
-  })
   // The voters change by requests in which the members consent.
   const state = initialState([])
   const options = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
   const groups = new Map<number, Group>()
-  for (const record of records) {
-    fold({ state, env: { digest: nativeDigest }, options }, record)
-    if (state.membership.voters.length > 0) groups.set(state.configuration, { replicas: state.replicas })
+  const records: Durable[] = []
+  for (const item of scan.items) {
+    // The records behind a hole do not continue the state, and are evidence all the same.
+    if (item.type === 'hole') lose(state)
+    for (const record of item.type === 'records' ? item.records : item.type === 'checkpoint' ? [item.record] : []) {
+      records.push(record)
+      fold({ state, env: { digest: nativeDigest }, options }, record)
+      if (state.membership.voters.length > 0) groups.set(state.configuration, { replicas: state.replicas })
+    }
   }
   return { directory, cluster: identity.cluster, groups, records }
 }

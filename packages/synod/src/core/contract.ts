@@ -147,7 +147,8 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
   mark?(): Durable
   /**
    * Called between two calls of `restore`: the disk cannot give back what it held here. Until its peers have repaired
-   * the log, the engine does not campaign, grants no vote, acknowledges nothing after the hole and serves no read.
+   * the log, the engine does not campaign, grants no vote, acknowledges nothing after the hole and answers no read
+   * from its own knowledge.
    * `snapshot`: the file of the newest snapshot cannot be read.
    */
   lost(what: 'records' | 'snapshot'): void

@@ -379,6 +379,8 @@ export class Member<Message, Durable, Context>
     this.deliverRefusals()
     if (this.phase === 'running' || this.phase === 'stopping') {
       this.changes.flush()
+      // Where members may lie, a repair takes a number of decisions, and an idle cluster makes none.
+      if (this.engine.distrust !== undefined && this.status.repairing) this.proposals.proposeNothing()
       this.proposals.flush()
       this.reads.flush()
       this.carryOutEffects()

@@ -147,6 +147,8 @@ export class MembershipChanges {
 
   private publish(pending: Pending, distrust: Distrust): void {
     const { self, status } = this.dependencies
+    // Its own contact may be an old one here, with a consent that it has withdrawn since.
+    if (status.repairing) return
     if (pending.validated?.against !== status.membership)
       pending.validated = { against: status.membership, sound: this.validate(self, pending.changes) }
     const { sound } = pending.validated

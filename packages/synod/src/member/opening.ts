@@ -233,14 +233,15 @@ function readDirectory<Message, Durable>(
         }
         if (engine.status.unrepairable) {
           const message =
-            engine.distrust !== undefined
-              ? forgotten
-              : 'the journal has lost records that were synced, the newest vote among them, and what is left does not say who the other members are: remove this one and add it again on an empty directory'
+            'the journal has lost records that were synced, the newest vote among them, and what is left does not say who the other members are: remove this one and add it again on an empty directory'
           return done({ code: 'corrupt', message })
         }
         if (engine.status.repairing) {
+          // An engine that begins anew may be offered a snapshot whose file is here, and was not checked.
+          if (engine.distrust !== undefined && snapshot === undefined) snapshots.forget()
+          const does = engine.distrust === undefined ? 'neither votes nor serves' : 'does not vote'
           ports.log.error(
-            'the disk has lost records that were synced: this member neither votes nor serves until its peers have repaired it',
+            `the disk has lost records that were synced: this member ${does} until its peers have repaired it`,
           )
         }
         countOpening(opening, (epoch) => done(typeof epoch === 'number' ? { identity, peers, snapshot, epoch } : epoch))
@@ -248,10 +249,6 @@ function readDirectory<Message, Durable>(
     })
   })
 }
-
-/** Where members may lie, a member that has forgotten what it signed is no better than a liar. */
-const forgotten =
-  'the disk has lost records that were synced: this member has forgotten what it signed, and could contradict itself, so it must not take part any more. The others go on without it. To replace it, add a member with a signing key of its own (synod member add), then remove this one (synod member remove)'
 
 /**
  * Whether this member is the only one of its cluster. True if nothing that is left names another member, and none was

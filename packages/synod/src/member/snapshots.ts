@@ -265,8 +265,15 @@ export class Snapshots {
     if (error.lacks === undefined) return this.dependencies.failed(error)
     this.lackedSpace = error.lacks === 'space'
     this.pausedUntil = this.dependencies.now() + pauseAfterFailure
-    this.dependencies.log.warn(`no ${error.lacks} for a snapshot: it will be tried again`, { error: error.message })
+    this.dependencies.log.warn(`no ${error.lacks} for a snapshot: ${this.remedy('it will be tried again')}`, {
+      error: error.message,
+    })
     this.discard(takingFile)
+  }
+
+  /** Where members may lie, all take their snapshots at the same points of the log, and at no other. */
+  private remedy(usual: string): string {
+    return this.turns === undefined ? usual : 'the next one will replace it'
   }
 
   private discard(name: string): void {
@@ -362,7 +369,9 @@ export class Snapshots {
     if (now < this.damageIgnoredUntil) return
     this.damageIgnoredUntil = now + pauseAfterFailure
     this.wantsWhole = true
-    this.dependencies.log.warn('a snapshot is damaged: it will be written anew', { error: error.message })
+    this.dependencies.log.warn(`a snapshot is damaged: ${this.remedy('it will be written anew')}`, {
+      error: error.message,
+    })
   }
 
   // Fetching

@@ -1,7 +1,7 @@
 /** So many written snapshots may wait on the disk. */
 const waitingMax = 3
 const patienceMin = 2
-const patienceMax = 256
+const patienceMax = 16
 
 /**
  * Where members may lie, the engine relies on a snapshot once peers have written the same. Until then its file waits.

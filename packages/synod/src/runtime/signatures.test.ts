@@ -1,4 +1,4 @@
-import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
+import { createPublicKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { Ed25519Signatures, hasSmallOrder } from './signatures.ts'
 
@@ -55,6 +55,19 @@ test.each(small)('%s is a point of small order, whatever its sign', (point) => {
   expect(hasSmallOrder(bytes)).toBe(true)
   bytes[1] = (bytes[1] ?? 0) ^ 1
   expect(hasSmallOrder(bytes)).toBe(false)
+})
+
+// With r = 0, R is the neutral point, and S = k a satisfies the equation of RFC 8032. Node 22 accepts it.
+test('a signature whose R has small order is refused, though its key has made it', () => {
+  const numberOf = (bytes: Buffer): bigint => BigInt(`0x${reversed(bytes.toString('hex'))}`)
+  const { d = '', x = '' } = a.privateKey.export({ format: 'jwk' })
+  const half = numberOf(hash('sha512', Buffer.from(d, 'base64url'), 'buffer').subarray(0, 32))
+  const secret = (half & (2n ** 254n - 8n)) | (2n ** 254n)
+  const neutral = Buffer.from(encoded(1n), 'hex')
+  const k = numberOf(hash('sha512', Buffer.concat([neutral, Buffer.from(x, 'base64url'), statement]), 'buffer'))
+  const order = 2n ** 252n + 27_742_317_777_372_353_535_851_937_790_883_648_493n
+  const signature = Buffer.concat([neutral, Buffer.from(encoded((k * secret) % order), 'hex')])
+  expect(new Ed25519Signatures(b.privateKey, keys).verify('a', statement, signature)).toBe(false)
 })
 
 test('a key that signs anything is refused, and one of another kind', () => {

@@ -354,22 +354,23 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
    */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const whole = candidates.filter((id) => this.takesPart(id))
-    if (this.tested.distrust !== undefined) return this.honestCore(whole)
+    if (this.tested.distrust !== undefined) return this.honestCore(whole, candidates)
     const electorates = this.plan.errands.length === 0 ? [this.plan.nodes] : this.decided.electoratesAhead(this.alive())
     // The smallest core that is allowed; the seed chooses its nodes.
     const first = whole.length === 0 ? 0 : this.plan.seed % whole.length
     return quorumOfAll([...whole.slice(first), ...whole.slice(0, first)], electorates)
   }
 
-  /** The liars keep their links: the honest members must get on while the others go on lying. */
-  private honestCore(whole: readonly NodeId[]): readonly NodeId[] | undefined {
+  /** The liars keep their links: the honest members must get on while the others go on lying, and repair the damaged. */
+  private honestCore(whole: readonly NodeId[], candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const [honest, lying] = [whole.filter((id) => !this.liars.has(id)), whole.filter((id) => this.liars.has(id))]
     const size = this.tested.distrust?.quorum(this.plan.nodes.length) ?? 0
     // With more liars than the protocol tolerates, the run shows whether they can stop the others.
     if (this.plan.nodes.length - this.liars.size < size) return whole
     if (honest.length < size) return undefined
     const first = this.plan.seed % honest.length
-    return [...honest.slice(first), ...honest.slice(0, first)].slice(0, size).concat(lying).toSorted()
+    const damaged = candidates.filter((id) => this.stage.world.node(id).member?.status.repairing === true)
+    return [...honest.slice(first), ...honest.slice(0, first)].slice(0, size).concat(lying, damaged).toSorted()
   }
 
   takesPart(id: NodeId): boolean {
@@ -413,6 +414,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     })
     // Where members may lie, the primary outside is replaced.
     if (outsiders.length > 0 && this.tested.distrust === undefined) return true
+    if (members.some((member) => member?.status.repairing === true)) return false
     return answered.length === core.length && new Set(members.map((member) => member?.applied)).size === 1
   }
 

@@ -134,32 +134,28 @@ async function checkJournal({ path, owner }: DataDirectory, disk: ReadOnlyDisk, 
   const files = `${names.length} files, ${bytes}`
   if (owner !== undefined) return unknown('journal', `${files}; a member writes to it, so it is not read`)
   try {
-    if (engine === 'pbft') return await readJournal(disk, pbftCodec, names, files, forgotten)
+    if (engine === 'pbft') return await readJournal(disk, pbftCodec, names, files)
     if (engine === 'multi-paxos') return await readJournal(disk, multiPaxosCodec, names, files)
     return await readJournal(disk, raftCodec, names, files)
   } catch (error) {
-    return problem('journal', `${files}; ${messageOf(error)}`, engine === 'pbft' ? forgotten : wiped)
+    return problem('journal', `${files}; ${messageOf(error)}`, engine === 'pbft' ? replaced : wiped)
   }
 }
 
 const wiped = 'if the others are a majority: remove this member, delete the directory, and add it again'
-const forgotten =
-  'leave it stopped: it has forgotten what it signed, and the others go on without it (docs/byzantine.md)'
+const replaced = 'add a member with a new key, then remove this one (docs/byzantine.md)'
 
 async function readJournal<Durable>(
   disk: ReadOnlyDisk,
   codec: Pick<Codec<unknown, Durable>, 'record' | 'readRecord'>,
   names: readonly string[],
   files: string,
-  /** What to do after a loss that the peers cannot repair. */
-  irreparable?: string,
 ): Promise<Finding> {
   const scan = await scanJournal(disk, codec, names)
   if (scan instanceof Error) throw scan
   const bad = scan.unreadable.map(({ file, from, to }) => `${file} from ${from} to ${to}`).join(', ')
   if (bad !== '') {
     const found = `${files}; the disk cannot read ${bad}`
-    if (irreparable !== undefined) return problem('journal', found, irreparable)
     return warning(
       'journal',
       found,
@@ -169,7 +165,6 @@ async function readJournal<Durable>(
   const holes = scan.items.filter(({ type }) => type === 'hole').length
   if (holes > 0) {
     const found = `${files}; ${holes} ${holes === 1 ? 'stretch' : 'stretches'} of it cannot be read, though they were synced`
-    if (irreparable !== undefined) return problem('journal', found, irreparable)
     return warning(
       'journal',
       found,

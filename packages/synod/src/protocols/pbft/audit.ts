@@ -90,6 +90,9 @@ export class Audit {
         }
         return
       }
+      case 'repairing':
+        return this.add(record.head)
+      case 'repaired':
       case 'checkpoint':
       case 'voting':
       case 'snapshot':

@@ -1,6 +1,6 @@
 import { assert, type NodeId } from '../../core/index.ts'
 import { isStableCheckpoint } from './certificates.ts'
-import { isVoter } from './configuration.ts'
+import { mayVote } from './configuration.ts'
 import type { Checkpoint, Sequence, Signed, StableCheckpoint } from './messages.ts'
 import { isInWindow } from './ordering.ts'
 import { multicast, record, type PbftContext } from './pbft-context.ts'
@@ -19,7 +19,7 @@ export function voteForCheckpoint(pbft: PbftContext, sequence: Sequence): void {
   // deterministic.
   if (sequence === stable.sequence)
     assert(digest === stable.digest, 'a replica comes to the state of a stable checkpoint')
-  if (sequence <= stable.sequence || !isVoter(state, env.self)) return
+  if (sequence <= stable.sequence || !mayVote(state, env.self)) return
   const signature = env.sign(checkpointStatement(options.instance, { sequence, digest }))
   const checkpoint = { type: 'checkpoint', sequence, digest, signature } as const
   record(pbft, { type: 'checkpoint', checkpoint })

@@ -72,6 +72,8 @@ const records = {
   head: 73,
   mark: 74,
   voting: 75,
+  repairing: 76,
+  repaired: 77,
 } as const
 
 /** The encoding of PBFT's messages and records. The environment checks the signatures. */
@@ -216,6 +218,12 @@ function writeRecord(record: Durable, out: Writer): void {
       return out.u53(record.through)
     case 'head':
       return writeHead(record, out)
+    case 'repairing':
+      writeHead(record.head, out)
+      writeMembership(record.membership, out)
+      out.u53(record.configuration)
+      return out.flag(record.isAnew)
+    case 'repaired':
     case 'mark':
       return
   }
@@ -244,6 +252,16 @@ function readRecord(input: Reader): Durable {
       return { type: 'snapshot', snapshot: readSnapshot(input), through: input.u53() }
     case records.head:
       return readHead(input)
+    case records.repairing:
+      return {
+        type: 'repairing',
+        head: readHead(input),
+        membership: readMembership(input),
+        configuration: input.u53(),
+        isAnew: input.flag(),
+      }
+    case records.repaired:
+      return { type: 'repaired' }
     case records.mark:
       return { type: 'mark' }
     default:

@@ -34,6 +34,11 @@ export function isVoter({ replicas }: Pick<PbftState, 'replicas'>, id: NodeId): 
   return replicas.includes(id)
 }
 
+/** Whether this replica votes. During a repair it only follows, though it counts among the voters. */
+export function mayVote(state: PbftState, self: NodeId): boolean {
+  return state.repair === undefined && isVoter(state, self)
+}
+
 /** Whether the node was a member once. It never is one again, so its requests have no effect any more. */
 export function isRemoved(state: PbftState, id: NodeId): boolean {
   return Object.hasOwn(state.lastExecuted, id) && !isMember(state, id)

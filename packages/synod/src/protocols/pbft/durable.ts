@@ -1,15 +1,67 @@
-import { applyMembershipSteps, assert, decodeUtf8, present, type Membership } from '../../core/index.ts'
+import {
+  applyMembershipSteps,
+  assert,
+  decodeUtf8,
+  isJoint,
+  present,
+  simpleMembership,
+  type Membership,
+} from '../../core/index.ts'
 import { firstViewOf, isMember, isNewcomer } from './configuration.ts'
-import type { Durable, Entry, Head, Request, Snapshot } from './messages.ts'
+import type { Durable, Entry, Head, KnownVoters, Request, Snapshot } from './messages.ts'
 import { beginOrdering, considerChange, enterNextConfiguration } from './reconfiguration.ts'
-import { decidedOf, executedOf, initialState, isExecuted, slotAt, type PbftState, type Folding } from './state.ts'
+import {
+  decidedOf,
+  executedOf,
+  initialState,
+  isExecuted,
+  slotAt,
+  type PbftState,
+  type Repair,
+  type Folding,
+} from './state.ts'
 import { extendedHistory, nullRequest } from './statements.ts'
 
 /** Applies a record to the state: while the replica runs, and when it reads its journal again. */
 export function fold(pbft: Folding, record: Durable): void {
+  const { repair } = pbft.state
+  if (repair?.isBegun === false && !beginsRepair(record)) return skip(pbft.state, repair, record)
   if (isOver(pbft.state, record)) return
   apply(pbft, record)
   enterNextConfiguration(pbft)
+}
+
+/** The disk has lost something, so the replica forgets all but its peers. */
+export function lose(state: PbftState): void {
+  beginAnew(state, knownVotersOf(state))
+}
+
+export function knownVotersOf(state: PbftState): KnownVoters {
+  const { membership, configuration } = (isNewcomer(state) ? state.repair : undefined) ?? state
+  return { membership, configuration }
+}
+
+/** It waits for a snapshot, like a newcomer. While the first voters are in force, the others may have none yet. */
+function beginAnew(state: PbftState, { membership, configuration }: KnownVoters): void {
+  const first = configuration === 0 ? state.first : undefined
+  const voters = isJoint(membership) ? membership.outgoing : membership.voters
+  const repair = { membership, configuration, isBegun: false }
+  const blank = initialState(voters.length === 0 ? state.replicas : voters)
+  Object.assign(state, blank, { membership: first ?? simpleMembership([]), first, repair })
+}
+
+function beginsRepair(record: Durable): boolean {
+  return record.type === 'repairing' && record.isAnew
+}
+
+/** A record behind the hole may name newer voters. */
+function skip(state: PbftState, repair: Repair, record: Durable): void {
+  let named: KnownVoters
+  if (record.type === 'repairing') named = record
+  else if (record.type === 'head') named = record.executed
+  else if (record.type === 'snapshot') named = record.snapshot.executed
+  else return
+  if (named.configuration > repair.configuration || state.replicas.length === 0) beginAnew(state, named)
 }
 
 function apply(pbft: Folding, record: Durable): void {
@@ -58,6 +110,15 @@ function apply(pbft: Folding, record: Durable): void {
       // The later heads of a journal repeat what the records before them have told.
       if (state.replicas.length === 0) foldHead(state, record)
       return
+    case 'repairing':
+      if (state.replicas.length > 0 && !record.isAnew) return
+      Object.assign(state, initialState([]), {
+        repair: { membership: record.membership, configuration: record.configuration, isBegun: true },
+      })
+      return foldHead(state, record.head)
+    case 'repaired':
+      state.repair = undefined
+      return
     case 'mark':
   }
 }
@@ -86,6 +147,8 @@ function isOver({ configuration, since }: PbftState, record: Durable): boolean {
     case 'decided':
     case 'snapshot':
     case 'head':
+    case 'repairing':
+    case 'repaired':
     case 'mark':
       return false
   }
@@ -159,6 +222,7 @@ function foldHead(state: PbftState, head: Head): void {
   state.log = []
   state.compacted = decided
   beginWith(state, executed)
+  if (decided === 0 && !isNewcomer(state)) state.first = state.membership
   for (const { sequence, accepted, prepared, requests } of slots) {
     const slot = slotAt(state, sequence)
     slot.accepted = accepted
@@ -185,6 +249,7 @@ export function durablePart(state: PbftState): PbftState {
     compacted,
     snapshot,
     due,
+    first,
     repair,
     voting,
   } = state
@@ -200,6 +265,7 @@ export function durablePart(state: PbftState): PbftState {
     compacted,
     snapshot,
     due,
+    first,
     repair,
     voting,
     lastExecuted: { ...state.lastExecuted },
@@ -266,6 +332,8 @@ export function assertForward(state: PbftState, record: Durable): void {
       return assert(false, 'the journal itself writes the heads of its segments')
     case 'decided':
       return assert(record.certificate.sequence === decidedOf(state) + 1, 'requests are executed in their order')
+    case 'repairing':
+    case 'repaired':
     case 'mark':
       return undefined
   }

@@ -5,6 +5,7 @@ import type { CommitCertificate, Entry, Request } from './messages.ts'
 import { acceptProposed, miss } from './ordering.ts'
 import { recordLater, writeRecords, type PbftContext } from './pbft-context.ts'
 import { answerReadsBefore } from './reads.ts'
+import { learnBound } from './repair.ts'
 import { forgetExecuted, requestOf } from './requests.ts'
 import { takeSnapshotIfDue } from './snapshots.ts'
 import { decidedOf, entryAt } from './state.ts'
@@ -37,6 +38,7 @@ function decide(pbft: PbftContext, certificate: CommitCertificate, request: Requ
   // It may have waited for room.
   acceptProposed(pbft, sequence + 1)
   if (request?.command.origin === env.self) answerReadsBefore(pbft, request.command.sequence, sequence)
+  if (request !== undefined) learnBound(pbft, certificate, request)
   if (sequence % options.checkpointInterval !== 0) return
   voteForCheckpoint(pbft, sequence)
   takeSnapshotIfDue(pbft, sequence)

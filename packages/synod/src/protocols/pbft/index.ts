@@ -16,7 +16,7 @@
 export { Audit } from './audit.ts'
 export type { Auditor, Contradiction } from './audit.ts'
 export { pbftCodec } from './codec.ts'
-export { durablePart, fold } from './durable.ts'
+export { durablePart, fold, lose } from './durable.ts'
 export { pbftInvariants, viewsStayTogether } from './invariants.ts'
 export type { PbftNode } from './invariants.ts'
 export type {

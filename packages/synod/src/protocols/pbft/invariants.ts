@@ -68,7 +68,8 @@ const durableQuorum: Invariant<PbftNode> = {
 }
 
 function holds(state: PbftState, sequence: Sequence, digest: Digest): boolean {
-  if (sequence <= Math.max(state.stable.sequence, state.compacted)) return true
+  // A replica that has lost it takes part in no view change until a later checkpoint is stable.
+  if (state.repair !== undefined || sequence <= Math.max(state.stable.sequence, state.compacted)) return true
   return state.slots[sequence]?.prepared?.digest === digest || entryAt(state, sequence)?.certificate.digest === digest
 }
 
@@ -95,7 +96,7 @@ export const viewsStayTogether: Invariant<PbftNode> = {
     return ({ id, state }, honest) => {
       if (views.get(id) === state.view) return undefined
       views.set(id, state.view)
-      const near = honest.filter((other) => other.state.view >= state.view - 1)
+      const near = honest.filter((other) => other.state.view >= state.view - 1 || other.state.repair !== undefined)
       if (state.view <= firstViewOf(state.configuration) + 1 || near.length > faultsOf(state)) return undefined
       return `${id} is in view ${state.view}, and only ${near.length} honest replicas are in view ${state.view - 1} or later`
     }

@@ -270,6 +270,9 @@ export type Durable =
   /** The snapshot is on this disk, and the decided requests up to `through` are forgotten. */
   | { readonly type: 'snapshot'; readonly snapshot: Snapshot; readonly through: Sequence }
   | Head
+  /** The head of a segment during a repair. `isAnew`: the repair begins here, and the records before count no more. */
+  | ({ readonly type: 'repairing'; readonly head: Head; readonly isAnew: boolean } & KnownVoters)
+  | { readonly type: 'repaired' }
   /** Says nothing. A journal ends with it while nothing happens. */
   | { readonly type: 'mark' }
 
@@ -290,6 +293,12 @@ export interface Head {
   readonly voting: Voting | undefined
   /** What the replica has accepted and prepared for the sequence numbers after `decided`. */
   readonly slots: readonly HeadSlot[]
+}
+
+/** The newest configuration that a damaged disk names. Its replica reaches its peers by it, and trusts no older one. */
+export interface KnownVoters {
+  readonly membership: Membership
+  readonly configuration: number
 }
 
 export interface HeadSlot {

@@ -1,7 +1,7 @@
 import type { Digest } from '../../core/index.ts'
 import { isViewChange } from './certificates.ts'
 import { stabilize } from './checkpoints.ts'
-import { isVoter } from './configuration.ts'
+import { mayVote } from './configuration.ts'
 import type { NewView, Sequence, StableCheckpoint, ViewChange } from './messages.ts'
 import { propose } from './ordering.ts'
 import { record, type PbftContext } from './pbft-context.ts'
@@ -126,7 +126,7 @@ function enterView(pbft: PbftContext, newView: NewView): void {
 /** Accepts the first proposals of the view like any pre-prepare, also after a restart. */
 export function proposeInherited(pbft: PbftContext): void {
   const { state } = pbft
-  if (state.newView === undefined || state.changing !== undefined || !isVoter(state, pbft.env.self)) return
+  if (state.newView === undefined || state.changing !== undefined || !mayVote(state, pbft.env.self)) return
   state.lastOrdered = state.stable.sequence
   for (const prePrepare of state.newView.prePrepares) {
     const { sequence, view } = prePrepare

@@ -124,9 +124,20 @@ test('pitfall I27: a vote of another cluster, another view or another number cou
   tell(world, 'c', 'b', { ...prePrepare, type: 'prepare', signature })
   const other = signedPhase(keyOf(world, 'c'), 'prepare', { ...prePrepare, sequence: 2 })
   tell(world, 'c', 'b', { ...other, sequence: 1 })
+  const later = signedPhase(keyOf(world, 'c'), 'prepare', { ...prePrepare, view: 4 })
+  tell(world, 'c', 'b', { ...later, view: 0 })
   const commit = signedPhase(keyOf(world, 'c'), 'commit', prePrepare)
-  tell(world, 'c', 'b', { ...commit, type: 'prepare' })
+  tell(world, 'c', 'b', { ...commit, type: 'prepare' }, later)
   expect(said(world, 'commit')).toEqual([])
+})
+
+test('pitfall I3: the votes of one replica count once, however often it sends them', () => {
+  const world = pbftWorld('abcd')
+  const prePrepare = accepted(world)
+  // b has not heard its own prepare yet.
+  for (const phase of ['prepare', 'commit'] as const)
+    for (let i = 0; i < 3; i++) tell(world, 'c', 'b', signedPhase(keyOf(world, 'c'), phase, prePrepare))
+  expect([said(world, 'commit'), decidedOf(world.node('b').state)]).toEqual([[], 0])
 })
 
 // Goal: one lying primary cannot stop an honest replica. The model checker found that an assertion did so. Method: d learns from commits

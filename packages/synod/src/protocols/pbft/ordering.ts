@@ -27,7 +27,7 @@ export function isInWindow({ state, options }: PbftContext, sequence: Sequence):
  */
 export function orderRequests(pbft: PbftContext): void {
   const { state } = pbft
-  if (state.changing !== undefined || !isPrimary(pbft)) return
+  if (state.changing !== undefined || !isPrimary(pbft) || state.repair !== undefined) return
   for (const [origin, { request, digest }] of Object.entries(state.waiting)) {
     if (!isInWindow(pbft, state.lastOrdered + 1)) return
     if (!isOrdered(state, origin)) order(pbft, digest, request)

@@ -16,8 +16,8 @@ import {
   type TimerName,
 } from '../../core/index.ts'
 import { onCheckpoint, onStabilized } from './checkpoints.ts'
-import { configurationOf, isNewcomer, isVoter } from './configuration.ts'
-import { fold, headOf } from './durable.ts'
+import { configurationOf, isNewcomer, isVoter, mayVote } from './configuration.ts'
+import { fold, headOf, lose } from './durable.ts'
 import { executeCommitted, onEntries, tellDecision } from './execution.ts'
 import type { Content, Durable, Message, SingleMessage } from './messages.ts'
 import { beginView, onNewView, proposeInherited } from './new-view.ts'
@@ -27,6 +27,7 @@ import { followersOf, type PbftContext, type PbftEnvironment } from './pbft-cont
 import { primaryOf, weakQuorumOf } from './quorums.ts'
 import { answerReads, onAskCommitted, onTellCommitted, read } from './reads.ts'
 import { changeProblem } from './reconfiguration.ts'
+import { beginRepair, endRepair, segmentHeadOf } from './repair.ts'
 import { isGathering, onRequest, request } from './requests.ts'
 import { fetchMore, onFetch, onFetchRequest, onStatus, onStatusTimer } from './retransmission.ts'
 import { adoptSnapshot, compact, expects, giveUp, onOffer, takeSnapshotIfDue } from './snapshots.ts'
@@ -36,6 +37,8 @@ import { askForView, onViewChange, onViewChangeTimeout } from './view-change.ts'
 import { onVouch } from './vouchers.ts'
 
 const votes: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange'])
+/** Commits and checkpoints only tell what is decided. */
+const callsForVote: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'viewChange'])
 const followers: ReadonlySet<Message['type']> = new Set([
   'request',
   'status',
@@ -79,7 +82,7 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
   }
 
   checkpoint(): Durable {
-    return headOf(this.state)
+    return segmentHeadOf(this.state)
   }
 
   mark(): Durable {
@@ -90,15 +93,14 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
     fold(this, record)
   }
 
-  /** A replica that has forgotten what it signed could contradict itself, like a liar. */
   lost(): void {
-    this.state.repair = 'impossible'
+    lose(this.state)
   }
 
   /** Reports all decisions after the snapshot again, and continues a view change that was in progress. */
   start(): void {
     const { state, env, options } = this
-    assert(state.repair === undefined, 'a replica that has lost records does not take part')
+    beginRepair(this)
     env.reconfigured(state.membership, 0)
     for (let sequence = (state.snapshot?.id.index ?? 0) + 1; sequence <= decidedOf(state); sequence++) {
       tellDecision(this, sequence)
@@ -141,7 +143,7 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
   /** Votes for the next view, as if the primary had made no progress. The view changes when f other replicas do the same. */
   resign(): void {
     this.runHandler(() => {
-      if (this.state.changing === undefined && isVoter(this.state, this.env.self)) askForView(this, this.state.view + 1)
+      if (this.state.changing === undefined && mayVote(this.state, this.env.self)) askForView(this, this.state.view + 1)
     })
   }
 
@@ -197,6 +199,7 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
     const { type } = message
     if (isNewcomer(state)) return type === 'offer' && isVoter(state, from)
     if ('view' in message && type !== 'status' && configurationOf(message.view) !== state.configuration) return false
+    if (state.repair !== undefined && callsForVote.has(type)) return false
     if (isVoter(state, from)) return isVoter(state, env.self) || !votes.has(type)
     return followers.has(type) && followersOf(state).includes(from)
   }
@@ -247,6 +250,7 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
     beginView(this)
     executeCommitted(this)
     adoptSnapshot(this)
+    endRepair(this)
     orderRequests(this)
     answerReads(this)
     if (this.state.view !== view || this.status.leader !== leader) this.env.led(this.status.leader, this.state.view)

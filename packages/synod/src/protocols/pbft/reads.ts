@@ -1,5 +1,5 @@
 import type { ReadId } from '../../core/index.ts'
-import { isVoter } from './configuration.ts'
+import { mayVote } from './configuration.ts'
 import type { AskCommitted, Sequence, TellCommitted } from './messages.ts'
 import { sendTogether, tellOthers, type PbftContext } from './pbft-context.ts'
 import { faultsOf, quorumOf, type Group } from './quorums.ts'
@@ -24,7 +24,7 @@ export function read(pbft: PbftContext, id: ReadId): boolean {
  * decides anything, a quorum of the old voters does not answer in the old one, and no read there misses it.
  */
 function mayAnswer({ state, env }: PbftContext, configuration: number): boolean {
-  return isVoter(state, env.self) && configuration === state.configuration && !isLastExecuted(state)
+  return mayVote(state, env.self) && configuration === state.configuration && !isLastExecuted(state)
 }
 
 export function onAskCommitted(pbft: PbftContext, { id, configuration }: AskCommitted, from: string): void {

@@ -52,7 +52,8 @@ test('the next configuration begins once a quorum has proved that this one is ov
   )
   for (const id of 'abcd') world.fire(id, 'status')
   world.deliverAll()
-  expect(all(world, decidedOf, 'abcd')).toEqual([9, 9, 9, 9])
+  // Null requests lead to the next checkpoint, which has the first snapshot of these voters.
+  expect(all(world, decidedOf, 'abcd')).toEqual([10, 10, 10, 10])
 })
 
 test('a read in the old configuration is not answered by replicas of the next one, which may have decided more', () => {
@@ -70,7 +71,7 @@ test('a read in the old configuration is not answered by replicas of the next on
     world.fire(id, 'status')
     world.deliverAll()
   }
-  expect(world.answered).toEqual([{ by: 'd', id: 7, index: 8 }])
+  expect(world.answered).toEqual([{ by: 'd', id: 7, index: 10 }])
 })
 
 test('a member that was added and has not caught up does not count', () => {

@@ -87,7 +87,12 @@ function make({ state, options }: Folding, change: MembershipChange, sequence: S
   const contact = change.type === 'promote' || !('contact' in change) ? {} : { contact: change.contact }
   state.membership = applyMembershipSteps(membership, [{ id, become: 'learner', joining, ...contact }])
   if (change.type === 'promote') return
-  // The next checkpoint has a snapshot, with which the newcomer begins.
+  // The newcomer begins with it.
+  demandSnapshot(state, sequence, options)
+}
+
+/** The next checkpoint has a snapshot, and comes even if clients are silent. */
+function demandSnapshot(state: PbftState, sequence: Sequence, options: Folding['options']): void {
   state.bytesSince = Math.max(state.bytesSince, options.snapshotBytes)
   state.filled = Math.max(state.filled, checkpointFrom(sequence + 1, options.checkpointInterval))
 }
@@ -143,6 +148,8 @@ export function enterNextConfiguration(pbft: Folding): void {
   state.since = since
   beginOrdering(state)
   if (stable.sequence === since.sequence) state.seals = [...state.seals, stable]
+  // A replica that is being repaired takes no snapshot of an earlier configuration.
+  demandSnapshot(state, since.sequence, pbft.options)
   considerChange(pbft, since.sequence)
 }
 

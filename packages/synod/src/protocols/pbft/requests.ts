@@ -38,6 +38,7 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   const signature = env.sign(requestStatement(options.instance, digest))
   const own: Request = { type: 'request', command, content, signature }
   state.waiting[env.self] = { request: own, digest, age: 0, ageOfOrigin: 0 }
+  state.firstSigned = Math.min(state.firstSigned, command.sequence)
   for (const pending of state.reads) pending.request ??= command.sequence
   // The primary sends its own request with the pre-prepare (§4.2).
   if (state.changing !== undefined || !isPrimary(pbft)) tellOthers(pbft, own)

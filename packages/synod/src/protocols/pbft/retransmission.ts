@@ -1,6 +1,6 @@
 import { present, type NodeId } from '../../core/index.ts'
 import { repeatCheckpointVote } from './checkpoints.ts'
-import { configurationOf, isNewcomer, isVoter } from './configuration.ts'
+import { configurationOf, isNewcomer, isVoter, mayVote } from './configuration.ts'
 import type { Entry, Fetch, FetchRequest, Sequence, Status } from './messages.ts'
 import { stopWaitingForOthers } from './new-view.ts'
 import { isOrdered, repeatVotes } from './ordering.ts'
@@ -127,7 +127,7 @@ function isBehind({ state }: PbftContext): boolean {
 function watchPrimary(pbft: PbftContext): void {
   const { state, env } = pbft
   if (state.changing !== undefined || state.awaited !== undefined || isBehind(pbft)) return
-  if (primaryOf(state, state.view) === env.self || !isVoter(state, env.self)) return
+  if (primaryOf(state, state.view) === env.self || !mayVote(state, env.self)) return
   const [oldest] = Object.values(state.waiting).toSorted((a, b) => b.age - a.age)
   const decided = decidedOf(state)
   if (oldest !== undefined && oldest.age >= 2 && !isLastExecuted(state)) {
@@ -142,7 +142,7 @@ function watchPrimary(pbft: PbftContext): void {
 function watchPace(pbft: PbftContext, decided: number): void {
   const { state, env } = pbft
   const isMeasured =
-    state.changing === undefined && isVoter(state, env.self) && !isBehind(pbft) && !isLastExecuted(state)
+    state.changing === undefined && mayVote(state, env.self) && !isBehind(pbft) && !isLastExecuted(state)
   if (!isMeasured) forgetPace(state)
   else if (isPrimarySlow(pbft, decided)) askForView(pbft, state.view + 1)
 }

@@ -54,6 +54,23 @@ test('a replica installs no snapshot beyond its stable checkpoint: it would forg
   expect(decidedOf(world.node('d').state)).toBe(2)
 })
 
+test('a view change goes on after a snapshot was installed in the middle of it', () => {
+  const world = withoutCheckpoint()
+  for (const id of ['a', 'b', 'c']) write(world, id, 2)
+  repeatCheckpointVotes(world)
+  const { snapshot, stable } = world.node('b').state
+  if (snapshot === undefined) throw new Error('b has a snapshot')
+  world.crash('a')
+  world.ask('d', (pbft) => pbft.resign())
+  const offer: Offer = { type: 'offer', snapshot }
+  tell(world, 'b', 'd', { type: 'stabilized', stable }, offer, offer)
+  expect(world.node('d').status).toMatchObject({ decided: 2, leader: undefined, term: 1 })
+  world.ask('c', (pbft) => pbft.resign())
+  propose(world, 'd', 'z')
+  world.deliverAll()
+  expect(['b', 'c', 'd'].map((id) => decidedOf(world.node(id).state))).toEqual([3, 3, 3])
+})
+
 test('a snapshot that a crash has interrupted is taken again', () => {
   const world = withoutCheckpoint()
   repeatCheckpointVotes(world)

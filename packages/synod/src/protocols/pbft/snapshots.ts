@@ -1,5 +1,5 @@
 import type { Digest, Index, NodeId, SnapshotId } from '../../core/index.ts'
-import { configurationOf, isNewcomer, isVoter } from './configuration.ts'
+import { configurationOf, isNewcomer } from './configuration.ts'
 import type { Offer, Sequence, Signed, Snapshot, Status } from './messages.ts'
 import { acceptProposed } from './ordering.ts'
 import { record, type PbftContext } from './pbft-context.ts'
@@ -61,7 +61,8 @@ export function giveUp({ state }: PbftContext, index: Index): void {
 export function offerSnapshot({ state, env }: PbftContext, { decided, view }: Status, to: NodeId): void {
   const { snapshot, compacted } = state
   if (snapshot === undefined) return
-  const isNew = decided === 0 && !isVoter(state, to)
+  // A newcomer cannot begin with the first request, nor can a replica that has lost its state.
+  const isNew = decided === 0
   // It lacks the proofs with which it could follow from one configuration to the next.
   const isOutdated = configurationOf(view) < snapshot.executed.configuration
   if (decided < compacted || isNew || isOutdated) env.sendAhead(to, { type: 'offer', snapshot })
@@ -74,6 +75,8 @@ export function offerSnapshot({ state, env }: PbftContext, { decided, view }: St
 export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): void {
   const { state, env } = pbft
   if (snapshot.id.index <= decidedOf(state)) return
+  // It would trust voters again that were removed, perhaps because they lie.
+  if (snapshot.executed.configuration < (state.repair?.configuration ?? 0)) return
   const digest = digestOfSnapshot(pbft, snapshot)
   const before = state.confirmed[digest]
   const vouchers = withVouchers(pbft, before?.vouchers ?? [], snapshot, digest)

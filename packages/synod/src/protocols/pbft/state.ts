@@ -14,6 +14,7 @@ import type {
   Durable,
   Entry,
   ExecutedState,
+  KnownVoters,
   NewView,
   NextVoters,
   Prepare,
@@ -131,11 +132,17 @@ export interface PbftState {
   filled: Sequence
   /** The newest snapshot that was due since the first record of the journal, whether or not the member has taken it. */
   due: Snapshot | undefined
-  /** The disk has lost something that this replica had signed or promised, so it must not take part any more. */
-  repair: 'impossible' | undefined
+  /** The membership before the first decision, as long as the journal begins with it. */
+  first: Membership | undefined
+  /** The disk has lost something, so the replica does not vote: see `repair.ts`. */
+  repair: Repair | undefined
 
   // Volatile
 
+  /** The number of the first request that the replica has signed since it started. */
+  firstSigned: number
+  /** During a repair: no forgotten vote is of a later view or a higher number. undefined: not known yet. */
+  bound: Voting | undefined
   /** Records whose changes are made, and which are written with the next one. */
   unwritten: Durable[]
   /** `voting` as far as it is known to be durable. */
@@ -197,6 +204,11 @@ export interface PbftState {
   claimed: Sequence
 }
 
+export interface Repair extends KnownVoters {
+  /** false: the records that are being read follow a hole, and do not count. */
+  readonly isBegun: boolean
+}
+
 /** A snapshot of this replica that has not replaced any requests yet. */
 export interface OwnSnapshot {
   readonly snapshot: Snapshot
@@ -229,7 +241,10 @@ export function initialState(replicas: readonly NodeId[]): PbftState {
     next: undefined,
     filled: 0,
     due: undefined,
+    first: undefined,
     repair: undefined,
+    firstSigned: Infinity,
+    bound: undefined,
     unwritten: [],
     promised: undefined,
     forgotten: undefined,

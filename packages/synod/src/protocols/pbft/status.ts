@@ -7,7 +7,7 @@ import {
   type SnapshotId,
   type Term,
 } from '../../core/index.ts'
-import { isMember } from './configuration.ts'
+import { isMember, isNewcomer } from './configuration.ts'
 import type { PbftContext } from './pbft-context.ts'
 import { primaryOf } from './quorums.ts'
 import { decidedOf } from './state.ts'
@@ -26,8 +26,10 @@ export class PbftStatus implements EngineStatus {
 
   /** The primary of the view that has begun here; undefined: this replica waits for a new view. */
   get leader(): NodeId | undefined {
-    const { state } = this.pbft
-    return state.changing === undefined && state.replicas.length > 0 ? primaryOf(state, state.view) : undefined
+    const { state, env } = this.pbft
+    if (state.changing !== undefined || state.replicas.length === 0) return undefined
+    const primary = primaryOf(state, state.view)
+    return primary === env.self && state.repair !== undefined ? undefined : primary
   }
 
   get leading(): boolean {
@@ -56,7 +58,8 @@ export class PbftStatus implements EngineStatus {
   /** A removed member learns it last: until the new voters work without it, others may need what it knows. */
   get membership(): Membership {
     const { state, env } = this.pbft
-    const { former, membership } = state
+    const { former, membership, repair } = state
+    if (repair !== undefined && isNewcomer(state)) return repair.membership
     return former !== undefined && !isMember(state, env.self) ? former : membership
   }
 
@@ -78,7 +81,7 @@ export class PbftStatus implements EngineStatus {
   }
 
   get unrepairable(): boolean {
-    return this.pbft.state.repair !== undefined
+    return this.repairing && this.pbft.state.replicas.length === 0
   }
 }
 

@@ -39,6 +39,14 @@ test('pitfall I10: the timer starts when a quorum asks for the view, doubles wit
   expect(timeoutOf(world, 'd')).toBe(2000)
 })
 
+test('the timeout doubles up to its bound', () => {
+  const world = pbftWorld('abcd', { viewChangeTimeoutMax: 5000 })
+  world.ask('c', ({ state }) => (state.failedViews = 40))
+  propose(world, 'c', 'x')
+  for (let i = 0; i < 2; i++) world.fire('c', 'status')
+  expect(timeoutOf(world, 'c')).toBe(5000)
+})
+
 test('the timeout begins anew once a request was executed that was waited for', () => {
   const world = pbftWorld('abcd')
   world.ask('c', ({ state }) => (state.failedViews = 3))

@@ -58,8 +58,9 @@ const cannotHold: readonly Exception[] = [
   },
   {
     claim: 'a member that has lost records serves nothing until its peers have made it whole',
-    reason: 'It has forgotten what it signed, and could contradict itself. It does not start, and is replaced.',
-    failsAt: 'a replica that has lost records does not take part',
+    reason:
+      'It takes reads as a client does: the answers of the others suffice. It only does not vote (repair.test.ts).',
+    failsAt: 'it serves no read',
   },
   {
     claim: 'a member is removed, and the others go on without it',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { present } from '../../core/index.ts'
+import { present, Unknown } from '../../core/index.ts'
 import type { PbftState } from '../../protocols/pbft/index.ts'
 import { tallyOperation } from '../tally-machine.ts'
 import { PbftCluster } from './pbft-cluster.ts'
@@ -112,6 +112,17 @@ test('one peer alone cannot tell a member that it was removed or has lost its di
   refusedBy('c')
   cluster.run(10)
   expect(cluster.node('a').halted?.code).toBe('lost-disk')
+})
+
+test('a signed command that is not decided in time is unknown, never rejected, and may be decided later', () => {
+  const cluster = new PbftCluster()
+  cluster.startAll()
+  // Its contact is published by then, so it can sign the next command.
+  expect(cluster.put('b', 1)).toBe(1)
+  cluster.isolate('b')
+  expect(cluster.put('b', 7, 60_000)).toBeInstanceOf(Unknown)
+  cluster.heal()
+  expect(cluster.run(20_000, () => cluster.machines.get('c')?.operations.includes(7) === true)).toBe(true)
 })
 
 test('what a client was not told is decided at most once, also if its member believed it lost', () => {

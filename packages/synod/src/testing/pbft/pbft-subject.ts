@@ -71,8 +71,8 @@ export function pbftJudgedBy(judge: HistoryJudge): Subject<StoreMember<Message, 
     sizes: [4, 4, 4, 5, 6, 7],
     pace,
     durable: true,
-    // A disk that has lost what was synced makes its replica a liar or silent, and the liars are f already.
-    frail: () => 0,
+    // Its replica is silent until it is repaired. Beside f liars that is safe, and nothing may be decided.
+    frail: () => 1,
     settings: drawSettings,
     operation: drawOperation,
     administration: pbftAdministration,

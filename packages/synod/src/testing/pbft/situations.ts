@@ -24,7 +24,16 @@ export const pbftSituations: readonly Situation<Node>[] = [
     'a view change goes on after a restart',
     ({ state, incarnation }) => incarnation > 1 && state.changing !== undefined,
   ),
+  { name: 'a replica that lost records votes again', watch: watchRepairs },
 ]
+
+function watchRepairs(): (node: Node) => boolean {
+  const damaged = new Set<string>()
+  return ({ id, state }) => {
+    if (state.repair !== undefined) damaged.add(id)
+    return state.repair === undefined && damaged.has(id)
+  }
+}
 
 function isVoid({ log }: PbftState): boolean {
   const last = log.at(-1)

@@ -1,0 +1,148 @@
+import { expect, test } from 'vitest'
+import type { NodeId } from '../../core/index.ts'
+import {
+  loseAll,
+  pbftWorld,
+  prePrepareOf,
+  propose,
+  requestOf,
+  said,
+  tell,
+  type PbftWorld,
+} from '../../testing/pbft/pbft-world.ts'
+import type { Snapshot } from './messages.ts'
+import { decidedOf, executedOf, initialState } from './state.ts'
+
+// Goal: a replica that has lost its records contradicts nothing that it may have signed. Method: K = 2 and L = 4; a is the
+// primary of view 0. Everything that the damaged replica sends is looked at.
+
+const options = { checkpointInterval: 2, window: 4, commitDelay: 0 }
+const votes = ['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange', 'newView', 'tellCommitted']
+
+function lose(world: PbftWorld, id: NodeId): void {
+  world.ask(id, (pbft) => {
+    pbft.state.first = initialState(world.ids).membership
+    pbft.lost()
+    pbft.start()
+  })
+}
+
+/** Delivers everything, and returns the kinds of votes that this replica has sent. */
+function votesOf(world: PbftWorld, id: NodeId): string[] {
+  const seen = new Set<string>()
+  world.deliverAll(({ from, message }) => {
+    if (from === id) for (const { type } of message.type === 'bundle' ? message.messages : [message]) seen.add(type)
+    return true
+  })
+  return votes.filter((type) => seen.has(type))
+}
+
+test('a replica that has lost records votes for nothing until a window beyond its own request is stable', () => {
+  const world = pbftWorld('abcd', options)
+  lose(world, 'd')
+  // Its first request gets number 1, so it may have voted up to 5.
+  for (let sequence = 1; sequence <= 5; sequence++) {
+    propose(world, 'd', '')
+    world.ask('b', (pbft) => pbft.read(sequence))
+    world.ask('d', (pbft) => pbft.resign())
+    world.fire('d', 'status')
+    expect(votesOf(world, 'd')).toEqual([])
+    expect(world.node('d').status).toMatchObject({ decided: sequence, repairing: true })
+  }
+  propose(world, 'd', '')
+  world.deliverAll()
+  expect(world.node('d').status.repairing).toBe(false)
+})
+
+/** d has lost its records, and is repaired. */
+function repaired(): PbftWorld {
+  const world = pbftWorld('abcd', options)
+  lose(world, 'd')
+  while (world.node('d').status.repairing) {
+    propose(world, 'd', '')
+    world.deliverAll()
+  }
+  return world
+}
+
+test('it stays out of the view of its repair, which it may have left before; and votes in the next one', () => {
+  const world = repaired()
+  propose(world, 'b', 'x')
+  expect(votesOf(world, 'd')).not.toContain('prepare')
+  world.crash('a')
+  propose(world, 'b', 'y')
+  world.ask('c', (pbft) => pbft.resign())
+  expect(votesOf(world, 'd')).toContain('commit')
+  expect(['b', 'c', 'd'].map((id) => decidedOf(world.node(id).state))).toEqual([8, 8, 8])
+})
+
+test('a request that it signed before the loss tells nothing about what it has forgotten', () => {
+  const world = pbftWorld('abcd', options)
+  propose(world, 'd', 'old')
+  world.deliverAll(({ message }) => message.type === 'request')
+  lose(world, 'd')
+  world.deliverAll()
+  for (let i = 0; i < 9; i++) {
+    propose(world, 'b', 'x')
+    world.deliverAll()
+  }
+  for (const id of world.ids) world.fire(id, 'status')
+  world.deliverAll()
+  world.fire('d', 'status')
+  world.deliverAll()
+  expect(world.node('d').status).toMatchObject({ decided: 10, repairing: true })
+})
+
+test('a primary that has lost records orders nothing, and does not say that it leads', () => {
+  const world = pbftWorld('abcd', options)
+  propose(world, 'b', 'x')
+  world.deliverAll(({ to }) => to === 'a')
+  loseAll(world)
+  lose(world, 'a')
+  propose(world, 'c', 'y')
+  expect(votesOf(world, 'a')).toEqual([])
+  expect(world.node('a').status.leading).toBe(false)
+})
+
+test('a restart does not end a repair, and does not begin one that has ended', () => {
+  const world = pbftWorld('abcd', options)
+  lose(world, 'd')
+  world.crash('d')
+  world.start('d')
+  const x = requestOf(world, 'b', 'x')
+  tell(world, 'a', 'd', x, prePrepareOf(world, 'a', 0, 1, x))
+  expect([world.node('d').status.repairing, said(world, 'prepare')]).toEqual([true, []])
+  const later = repaired()
+  later.crash('d')
+  later.start('d')
+  expect(later.node('d').status).toMatchObject({ repairing: false, decided: 6, term: 1 })
+})
+
+test('it trusts the newest voters that its disk names, also behind the hole, and no snapshot of earlier ones', () => {
+  const world = pbftWorld('abcde', options)
+  const snapshotOf = (voters: string, configuration: number): Snapshot => {
+    const executed = { ...executedOf(initialState(voters.split(''))), configuration }
+    return { id: { index: 8, term: 0, membership: executed.membership }, executed, vouchers: [] }
+  }
+  const [old, present] = [snapshotOf('abcde', 0), snapshotOf('abcd', 1)]
+  world.ask('d', (pbft) => {
+    pbft.lost()
+    pbft.restore({ type: 'snapshot', snapshot: present, through: 8 })
+    pbft.start()
+  })
+  const decidedAfter = (snapshot: Snapshot, from: string): number => {
+    for (const id of from) tell(world, id, 'd', { type: 'offer', snapshot }, { type: 'offer', snapshot })
+    return world.node('d').status.decided
+  }
+  expect([decidedAfter(old, 'ab'), decidedAfter(present, 'ae'), decidedAfter(present, 'b')]).toEqual([0, 0, 8])
+})
+
+test('a segment that begins during a repair tells of it', () => {
+  const world = pbftWorld('abcd', options)
+  lose(world, 'd')
+  const head = world.node('d').checkpoint()
+  const reader = pbftWorld('abcd', options).node('d')
+  reader.state = initialState([])
+  reader.restore(head)
+  expect(reader.status).toMatchObject({ repairing: true, unrepairable: false })
+})
