@@ -83,7 +83,5 @@ function notRelayed(state: State, { participants, faults }: BroadcastBounds): st
 }
 
 function subsetsOf(all: readonly number[]): number[][] {
-  let subsets: number[][] = [[]]
-  for (const one of all) subsets = [...subsets, ...subsets.map((subset) => subset.concat(one))]
-  return subsets
+  return Array.from({ length: 2 ** all.length }, (_, bits) => all.filter((__, i) => (bits >> i) % 2 === 1))
 }
