@@ -87,6 +87,10 @@ test('PBFT behind the server: writes and reads at each member, and without the p
     const removed = await runHere(['member', 'remove', 'm4', '--endpoints', cluster.member(1).url])
     expect(removed.stderr).toMatch(/names 1 of the members, and 3 of 4 must consent to this change/)
     const primary = await cluster.leader()
+    const inTurn = cluster.members.toSorted((a, b) => (a.id < b.id ? -1 : 1))
+    const [, next, later] = [...inTurn, ...inTurn].slice(inTurn.indexOf(cluster.member(primary)))
+    const moved = await runHere(['move-leader', later?.name ?? '', '--endpoints', endpoints])
+    expect(moved.stderr).toMatch(new RegExp(`the next one is 0*${next?.id.toString(16)}`))
     await cluster.member(primary).stop()
     const other = (primary % 4) + 1
     await cluster.ask(other, 'KV/Put', { key, value: value('without the primary') })

@@ -42,8 +42,8 @@ export async function start(options: StartOptions, attack?: Attack): Promise<num
     // Reports the reason to the parent process. It would otherwise take a removal for an ordered stop, and a lost disk
     // for a problem that a restart solves.
     if (error instanceof MemberHalted && process.connected) process.send?.(error.code)
-    if (error instanceof MemberHalted && error.code === 'lost-disk' && options.engine === 'pbft')
-      error.message = error.message.replace('remove it and add it again', replacementWithPbft)
+    if (error instanceof MemberHalted && options.engine === 'pbft')
+      error.message = error.message.replace(/remove (?:it|this one|the member) and add it again.*/, replacementWithPbft)
     throw error
   }
 }

@@ -32,7 +32,7 @@ type Handler = (call: Unary, message: Uint8Array) => void
 
 /** Finds out which user calls, and whether that user may make the call. */
 export class Access {
-  private readonly etcd: Pick<MemberContext, 'store' | 'submit' | 'replica'>
+  private readonly etcd: Pick<MemberContext, 'store' | 'submit' | 'replica' | 'isRolledBack'>
   private readonly jwt: Jwt | undefined
   private readonly sessions: SessionTokens
   private readonly byCertificate: boolean
@@ -40,7 +40,7 @@ export class Access {
   private readonly now: () => number
 
   constructor(
-    etcd: Pick<MemberContext, 'store' | 'submit' | 'replica'>,
+    etcd: Pick<MemberContext, 'store' | 'submit' | 'replica' | 'isRolledBack'>,
     { jwt, tokenTtlMs, usersByCertificate }: AuthSettings,
     now: () => number = () => Date.now(),
   ) {
@@ -107,7 +107,7 @@ export class Access {
     const isCertain = etcd.store.users.enabled
       ? right !== 'root' && this.refusalOf(call, right) === undefined
       : !needsCertainty
-    if (isCertain) return handle(call, message)
+    if (isCertain && !(asked === 'write' && etcd.isRolledBack === true)) return handle(call, message)
     const kept = message.slice()
     const judge = (): void => {
       if (call.cancelled) return

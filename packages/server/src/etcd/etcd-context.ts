@@ -92,6 +92,10 @@ export class EtcdContext implements MemberContext {
     return this.machine.store
   }
 
+  get isRolledBack(): boolean {
+    return !this.machine.hasCaughtUp && this.config.engine === 'pbft' && this.replica.status.repairing
+  }
+
   /**
    * Whether a serializable read is answered from the state of this member alone. The read waits for the leader if this member
    * has just started or deletes many keys, and if the read asks for a revision that this member lacks: a client that reads at several members has

@@ -72,7 +72,8 @@ export class MaintenanceService {
 
   private beginHash(call: Unary, revision: number, write: typeof writeHashKvResult): void {
     answerHere(this.etcd, call, () => {
-      const hash = this.etcd.store.hashKv(revision)
+      // A member that has just started may have learned only now that authentication is on.
+      const hash = this.etcd.access.refusalOf(call, 'root') ?? this.etcd.store.hashKv(revision)
       if ('type' in hash) return refuse(call, hash)
       this.stepHash(call, hash, write)
     })

@@ -6,6 +6,8 @@ import type { OpenedMember } from '../open-member.ts'
 export interface MemberContext extends Pick<OpenedMember, 'identity' | 'replica' | 'machine'> {
   readonly config: Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes' | 'autoCompaction'>
   readonly store: Store
+  /** A repair has discarded the store, and it is not current again yet. No decision may rest on it. */
+  readonly isRolledBack?: boolean
   /** Proposes a checked operation. */
   submit(operation: Operation, context: StoreContext): void
 }

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { Rejected } from 'synod'
-import type { Failure, MembershipChange, NodeId } from 'synod'
+import { isJoint, Rejected } from 'synod'
+import type { EngineStatus, Failure, MembershipChange, NodeId } from 'synod'
 import type { Unary } from 'synod/grpc'
 import { writeContact, writeNewcomer } from 'synod/member'
 import type { MembershipChanged } from 'synod/member'
+import { primaryOf } from 'synod/pbft'
 import { newcomerKeyProblem } from 'synod/runtime'
 import { parseAddress } from '../config/addresses.ts'
 import { UsageError } from '../config/exit.ts'
@@ -155,7 +156,8 @@ export class MemberService {
     if (!replica.status.leading) return refuse(call, notLeader)
     const { voters } = replica.status.committedMembership
     if (!voters.includes(target)) return refuse(call, badTransferee)
-    if (target !== identity.self && !replica.transfer(target)) return refuse(call, badTransferee)
+    if (target !== identity.self && !replica.transfer(target))
+      return refuse(call, badTransferee, config.engine === 'pbft' ? nextInTurn(replica.status) : undefined)
     const until = performance.now() + 3 * config.electionTimeout
     const look = (): void => {
       if (call.cancelled) return
@@ -167,6 +169,11 @@ export class MemberService {
     }
     look()
   }
+}
+
+function nextInTurn({ term, membership }: EngineStatus): string {
+  const next = primaryOf({ replicas: isJoint(membership) ? membership.outgoing : membership.voters }, term + 1)
+  return `with PBFT the members lead in turn, and the next one is ${next}`
 }
 
 /** Reads at least one URL, each `http://host:port`, without repetition; undefined: they are not valid. */

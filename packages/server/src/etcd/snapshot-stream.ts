@@ -62,7 +62,8 @@ export class SnapshotStream implements StreamHandler {
    */
   private beginAlone(): void {
     const { etcd, call } = this
-    if (etcd.machine.hasCaughtUp || call.metadata(serializable) === 'true') this.begin()
+    if (etcd.isRolledBack) refuse(call, noLeader, 'this member is being repaired: ask another one')
+    else if (etcd.machine.hasCaughtUp || call.metadata(serializable) === 'true') this.begin()
     else refuse(call, noLeader, 'this member was started without a quorum, and its state may lack acknowledged writes')
   }
 

@@ -135,6 +135,7 @@ export class SpaceKeeper {
     const { store } = this.etcd
     this.copiedBytes = 0
     store.reclaim(pagesPerTick)
+    if (this.etcd.isRolledBack === true) return
     if (this.memoryShortage() !== undefined && store.alarms.find(alarmTypes.noSpace, this.self) === undefined)
       this.raise()
     const over = store.alarms.list.find((one) => one.alarm === alarmTypes.noSpace && this.hasRoom(one))

@@ -20,8 +20,9 @@ test('a call without a token that waits for the leader is refused when there is 
     cluster.ask(1, 'Cluster/MemberUpdate', { ID: String(id), peerURLs: ['http://127.0.0.1:2'] }),
     cluster.ask(1, 'KV/Compact', { revision: '3' }),
     cluster.ask(1, 'Maintenance/Alarm', { action: 'ACTIVATE', alarm: 'NOSPACE' }),
+    cluster.ask(1, 'Maintenance/HashKV'),
   ])
   await Promise.all([2, 3].map(async (member) => cluster.member(member).start()))
   const refused = { error: { code: 3, message: 'etcdserver: user name is empty' } }
-  expect(await asked).toMatchObject([refused, refused, refused, refused])
+  expect(await asked).toMatchObject([refused, refused, refused, refused, refused])
 })
