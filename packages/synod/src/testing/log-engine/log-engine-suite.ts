@@ -11,7 +11,7 @@ export interface Claim {
 export interface LogEngineSuiteOptions {
   /** How many members a cluster begins with, 3 to 24. They are named a, b, c and so on. Default: 3. */
   readonly size?: number
-  /** Who takes commands and reads. `every member`: it pursues each until it is decided or answered. Default: `leader`. */
+  /** The members that take commands and reads. `every member`: it pursues each until it is decided or answered. Default: `leader`. */
   readonly takesCommands?: 'leader' | 'every member'
   /**
    * For an engine whose members change by consent: the contact that a member publishes to consent to this change.

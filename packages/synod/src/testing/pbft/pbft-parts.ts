@@ -35,7 +35,7 @@ const options: PbftOptions = {
   consentIn,
 }
 
-/** PBFT for the log-engine suite. `introduced`: the first members, whom a newcomer is told to trust. */
+/** PBFT for the log-engine suite. `introduced`: the first members, which a newcomer trusts. */
 export function pbftParts(introduced: readonly NodeId[]): LogEngineParts<PbftState, Message, Durable, PbftNode> {
   const signatures = new VirtualSignatures()
   return {
