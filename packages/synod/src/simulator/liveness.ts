@@ -59,12 +59,13 @@ export function demandProgress<Simulated extends SimulatedNode, Node>(
   const troubles = outside.map((id) => `${id} ${keepFaulty(world, id, core)}`)
   silence.end()
   const began = world.now
+  const bound = patience + (play.catchUpTime?.(core) ?? 0)
   // Whether the core has settled is checked after events. This one makes sure that there is one.
   world.schedule.after(0, () => undefined)
-  if (demand.advance(patience, () => play.settled(core))) return { core, took: world.now - began }
+  if (demand.advance(bound, () => play.settled(core))) return { core, took: world.now - began }
   const waits = core.map((id) => `${id} ${play.waitsFor(id)}`)
   demand.violation(
-    `the core ${core.join(', ')} did not get on within ${patience} ms, with all links among them up` +
+    `the core ${core.join(', ')} did not get on within ${bound} ms, with all links among them up` +
       `${outside.length === 0 ? '' : ` (outside: ${troubles.join('; ')})`}: ${waits.join('; ')}`,
   )
   return undefined

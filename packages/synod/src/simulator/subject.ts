@@ -106,6 +106,8 @@ export interface SubjectRun<Simulated extends SimulatedNode, Node> {
   takesPart(id: NodeId): boolean
   /** Whether a node may be missing without an error: the plan itself has taken it away, for longer than the run lasts. */
   mayBeMissing(id: NodeId): boolean
+  /** What the core gets beyond the plan's patience, as a node of it must fetch what it lacks. Default: nothing. */
+  catchUpTime?(core: readonly NodeId[]): Milliseconds
   /** Whether the core has made progress and its nodes agree. Called again and again; may submit operations of its own. */
   settled(core: readonly NodeId[]): boolean
   /** Describes in a line what a node waits for. */

@@ -11,6 +11,7 @@ import {
   type Invariant,
   type LogEngine,
   type Membership,
+  type Milliseconds,
   type NodeId,
   type Ports,
   type RandomState,
@@ -69,6 +70,8 @@ export interface ObservedEngine<Message, Durable, Node> {
 const keys = ['a', 'b', 'c', 'd', 'e']
 /** The scale of election timeouts and the like. */
 export const pace = 1000
+/** Above the mean of the slowest network that a seed draws. */
+const roundTrip = pace / 20
 /** How many learners may wait for a promotion, if an administrator adds some. */
 const learnersMax = 3
 
@@ -371,6 +374,17 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const first = this.plan.seed % honest.length
     const damaged = candidates.filter((id) => this.stage.world.node(id).member?.status.repairing === true)
     return [...honest.slice(first), ...honest.slice(0, first)].slice(0, size).concat(lying, damaged).toSorted()
+  }
+
+  /**
+   * Where members may lie, a laggard verifies one piece of the log before it asks for the next. The smallest piece is one
+   * decision, and takes a round trip. So no fixed time is enough for every log.
+   */
+  catchUpTime(core: readonly NodeId[]): Milliseconds {
+    if (this.tested.distrust === undefined) return 0
+    const honest = core.filter((id) => !this.liars.has(id))
+    const decided = honest.map((id) => this.stage.world.node(id).member?.status.decided ?? 0)
+    return (Math.max(...decided) - Math.min(...decided)) * roundTrip
   }
 
   takesPart(id: NodeId): boolean {

@@ -11,6 +11,7 @@ import {
   type PbftWorld,
 } from '../../testing/pbft/pbft-world.ts'
 import type { Checkpoint } from './messages.ts'
+import type { PbftOptions } from './options.ts'
 import { decidedOf } from './state.ts'
 import { checkpointStatement, stateDigest } from './statements.ts'
 
@@ -45,8 +46,8 @@ test('pitfall I28: equal states have equal digests, in whichever order their tab
 })
 
 /** All but d have decided x, y and z. */
-function aheadOfD(): PbftWorld {
-  const world = pbftWorld('abcd')
+function aheadOfD(options: Partial<PbftOptions> = {}): PbftWorld {
+  const world = pbftWorld('abcd', options)
   for (const text of ['x', 'y', 'z']) {
     propose(world, 'a', text)
     world.deliverAll(({ to }) => to !== 'd')
@@ -78,6 +79,15 @@ test('pitfall I29: decided requests from a liar are refused, and the next replic
     return world.underWay.flatMap(({ to, message }) => (message.type === 'fetch' ? [to] : []))
   }
   expect(new Set([...askedBy(), ...askedBy(), ...askedBy()]).size).toBe(3)
+  world.deliverAll()
+  expect(decidedOf(world.node('d').state)).toBe(3)
+})
+
+test('a laggard fetches piece after piece, without waiting for the next status of the others', () => {
+  const world = aheadOfD({ maxMessageBytes: 1 })
+  for (const id of ['a', 'b', 'c'])
+    tell(world, id, 'd', { type: 'status', view: 0, changing: false, decided: 3, stable: 0 })
+  world.fire('d', 'status')
   world.deliverAll()
   expect(decidedOf(world.node('d').state)).toBe(3)
 })

@@ -12,7 +12,7 @@ import { isLastExecuted } from './reconfiguration.ts'
 import { mayHandOn } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
 import { offerSnapshot } from './snapshots.ts'
-import { decidedOf, entryAt } from './state.ts'
+import { decidedOf, entryAt, type PbftState } from './state.ts'
 import { askForView, startTimer } from './view-change.ts'
 import { repeatVouchers } from './vouchers.ts'
 
@@ -40,7 +40,7 @@ export function onStatusTimer(pbft: PbftContext): void {
     for (let next = decided + 1; next <= Math.min(decided + repeated, state.lastOrdered); next++)
       repeatVotes(pbft, next)
   // A liar could send one decision in each interval.
-  if (isStuck || (Number.isFinite(state.claimed) && decided < state.claimed)) {
+  if (isStuck || hasLagged(state)) {
     fetchRequests(pbft)
     fetchDecided(pbft)
     state.fetches++
@@ -117,6 +117,11 @@ function fetchDecided(pbft: PbftContext): void {
 function isBehind({ state }: PbftContext): boolean {
   const ahead = Object.values(state.claims).filter((decided) => decided > decidedOf(state))
   return ahead.length >= weakQuorumOf(state)
+}
+
+/** Whether this replica lacks something that f + 1 had decided at the last status. */
+function hasLagged(state: PbftState): boolean {
+  return Number.isFinite(state.claimed) && decidedOf(state) < state.claimed
 }
 
 /**
@@ -211,8 +216,8 @@ export function onFetchRequest({ state, env }: PbftContext, { sequence, digest }
   if (request !== undefined && mayHandOn(state, from, request.command.bytes.length)) env.sendAhead(from, request)
 }
 
-/** Asks the same replica again while this one still lags. */
+/** Asks the same replica again while this one still lags. Its claim of this interval may not have arrived yet. */
 export function fetchMore({ state, env }: PbftContext, from: NodeId): void {
   const after = decidedOf(state)
-  if ((state.claims[from] ?? 0) > after) env.sendAhead(from, { type: 'fetch', after })
+  if ((state.claims[from] ?? 0) > after || hasLagged(state)) env.sendAhead(from, { type: 'fetch', after })
 }

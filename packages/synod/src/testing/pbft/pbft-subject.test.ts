@@ -41,3 +41,9 @@ test('a member may be added before the first members have met', () => {
 thorough('no progress is demanded of a learner that is removed after the faults', () => {
   expect(simulate(pbftSubject, drawPlan(pbftSubject, 1_311_000_189)).violation).toBe(undefined)
 })
+
+thorough('a damaged member fetches a log of 700 decisions, one in a message, within the fixed bound', () => {
+  const { violation, progress } = simulate(pbftSubject, drawPlan(pbftSubject, 1_450_300_421))
+  expect(violation).toBe(undefined)
+  expect(progress?.took).toBeLessThan(40_000)
+})
