@@ -13,7 +13,7 @@ type Bar = { readonly rate: number } | 'latency' | 'memory'
 /** V8 compiles a server's code by how often it ran. */
 const warmUpSeconds = 3
 
-const events = { does: 'events', connections: 1, keys: 1, changed: 1 } as const
+const events = { does: 'events', connections: 1, keys: 1, changed: 1, putsInFlight: 32 } as const
 
 const bars: readonly { readonly row: WatchRow; readonly bar: Bar }[] = [
   // first, since servers keep the memory of watches that are over
@@ -31,10 +31,13 @@ const bars: readonly { readonly row: WatchRow; readonly bar: Bar }[] = [
       watchers: 10_000,
       keys: 10_000,
       changed: 100,
+      // one for each key that changes
+      putsInFlight: 100,
     },
     bar: { rate: 3 },
   },
-  { row: { does: 'keep-alives', name: 'keep-alives c64', connections: 64 }, bar: { rate: 2 } },
+  { row: { does: 'keep-alives', name: 'keep-alives c64 m1', connections: 64, leases: 1 }, bar: { rate: 2 } },
+  { row: { does: 'keep-alives', name: 'keep-alives c64 m10', connections: 64, leases: 10 }, bar: { rate: 2 } },
   { row: { ...events, name: 'events of 1000 puts a second', watchers: 1, rate: 1000 }, bar: 'latency' },
 ]
 

@@ -5,11 +5,12 @@ import type { WatchPlan, WatchResult, WatchRow } from './plan.ts'
 
 type Measured = Omit<WatchResult, 'cpuUs'>
 type Events = Extract<WatchRow, { does: 'events' }>
+type Renewals = Extract<WatchRow, { does: 'keep-alives' }>
 
-const putsInFlight = 32
-/** So many revisions may wait for their events before another put is sent: more would measure how history is read. */
-const revisionsBehind = 64
 const valueBytes = 256
+const eventsField = 11
+/** Left out for a lease that is lost. */
+const ttlField = 3
 
 const keyOf = (number: number): string => `watched${String(number).padStart(6, '0')}`
 
@@ -57,15 +58,21 @@ class EventClients {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const [sentBefore, deliveredBefore] = [this.sentAt.length, this.delivered]
     this.latencies = []
-    const { watchers, keys, changed, rate } = this.row
+    const { watchers, keys, changed, rate, putsInFlight } = this.row
     const eventsOfPut = watchers / keys
+    // More revisions that wait for their events would measure how history is read.
+    const revisionsBehind = 2 * putsInFlight
+    const request = (number: number): Uint8Array =>
+      putRequest(keyOf(number % changed), String(number).padEnd(valueBytes))
+    // The clients share the processors with the servers. Only a latency needs the number of a put in its value.
+    const prepared = rate === undefined ? Array.from({ length: changed }, (_, number) => request(number)) : []
     const began = performance.now()
     const end = began + seconds * 1000
     const put = async (): Promise<void> => {
       const number = this.sentAt.push(performance.now()) - 1
       this.inFlight++
       this.expected += eventsOfPut
-      await this.writer.unary(paths.put, putRequest(keyOf(number % changed), String(number).padEnd(valueBytes)))
+      await this.writer.unary(paths.put, prepared[number % changed] ?? request(number))
       this.inFlight--
       this.next()
     }
@@ -90,20 +97,20 @@ class EventClients {
 
   private hear(message: Uint8Array): void {
     if (this.row.rate === undefined) {
-      this.delivered += countEvents(message)
+      this.delivered += countFields(message, eventsField)
       this.next()
       return
     }
     const now = performance.now()
-    for (const event of new Message(message).messages(11)) {
+    for (const event of new Message(message).messages(eventsField)) {
       this.latencies.push(now - (this.sentAt[Number(event.message(2).text(5))] ?? 0))
       this.delivered++
     }
   }
 }
 
-/** Counts the events of a response without decoding them. */
-export function countEvents(message: Uint8Array): number {
+/** How often a response has the field with this number. Decodes nothing. */
+export function countFields(message: Uint8Array, number: number): number {
   let at = 0
   const varint = (): number => {
     let value = 0
@@ -113,52 +120,66 @@ export function countEvents(message: Uint8Array): number {
       if (byte < 128) return value
     }
   }
-  let events = 0
+  let count = 0
   while (at < message.length) {
     const tag = varint()
     const value = varint()
     if ((tag & 7) === 2) at += value
-    if (tag >>> 3 === 11) events++
+    if (tag >>> 3 === number) count++
   }
-  return events
+  return count
 }
 
-/** Clients that renew a lease each. */
+/** Clients that renew their leases on one stream each, as etcd's client does. */
 class RenewingClients {
-  private readonly channels: readonly GrpcChannel[]
+  private readonly clients: readonly { readonly channel: GrpcChannel; readonly leases: readonly bigint[] }[]
 
-  constructor(connections: number, port: number) {
-    this.channels = Array.from({ length: connections }, () => connect('127.0.0.1', port))
+  constructor({ connections, leases }: Renewals, port: number) {
+    this.clients = Array.from({ length: connections }, (_, client) => ({
+      channel: connect('127.0.0.1', port),
+      leases: Array.from({ length: leases }, (_lease, i) => BigInt(1000 * leases + client * leases + i)),
+    }))
   }
 
   async open(): Promise<void> {
-    await Promise.all(this.channels.map((one, i) => one.unary(paths.leaseGrant, leaseGrantRequest(BigInt(i + 1), 600))))
+    const grants = this.clients.flatMap(({ channel, leases }) =>
+      leases.map((id) => channel.unary(paths.leaseGrant, leaseGrantRequest(id, 600))),
+    )
+    await Promise.all(grants)
   }
 
   async run(seconds: number): Promise<Measured> {
     const began = performance.now()
     const latencies: number[] = []
-    await Promise.all(this.channels.map((one, i) => renew(one, BigInt(i + 1), began + seconds * 1000, latencies)))
+    await Promise.all(
+      this.clients.map(({ channel, leases }) => renew(channel, leases, began + seconds * 1000, latencies)),
+    )
     return { count: latencies.length, seconds: (performance.now() - began) / 1000, p99Ms: p99Of(latencies) }
   }
 }
 
-async function renew(channel: GrpcChannel, lease: bigint, end: number, latencies: number[]): Promise<void> {
+/** Renews each lease again as soon as its last renewal is answered. Answers come in the order of the requests. */
+async function renew(channel: GrpcChannel, leases: readonly bigint[], end: number, latencies: number[]): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
-  let sentAt = performance.now()
+  const underWay = leases.map((id) => ({ request: leaseIdRequest(id), sentAt: performance.now() }))
   const stream = channel.stream(paths.leaseKeepAlive, {
     message: (message) => {
-      if (new Message(message).int(3) === 0) return reject(new Error('a lease was lost'))
+      const renewal = underWay.shift()
+      if (renewal === undefined || countFields(message, ttlField) === 0) return reject(new Error('a lease was lost'))
       const now = performance.now()
-      latencies.push(now - sentAt)
-      sentAt = now
-      if (now < end) return stream.send(leaseIdRequest(lease))
-      resolve()
-      stream.cancel()
+      latencies.push(now - renewal.sentAt)
+      if (now < end) {
+        renewal.sentAt = now
+        underWay.push(renewal)
+        stream.send(renewal.request)
+      } else if (underWay.length === 0) {
+        resolve()
+        stream.cancel()
+      }
     },
     ended: (error) => reject(new Error(`a stream of renewals has ended: ${error?.message}`)),
   })
-  stream.send(leaseIdRequest(lease))
+  for (const { request } of underWay) stream.send(request)
   return promise
 }
 
@@ -173,7 +194,7 @@ async function ready(): Promise<void> {
 }
 
 async function main({ row, port, seconds, warmUpSeconds }: WatchPlan): Promise<void> {
-  const clients = row.does === 'events' ? new EventClients(row, port) : new RenewingClients(row.connections, port)
+  const clients = row.does === 'events' ? new EventClients(row, port) : new RenewingClients(row, port)
   await clients.open()
   await ready()
   await clients.run(warmUpSeconds)

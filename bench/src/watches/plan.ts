@@ -9,11 +9,12 @@ export type WatchRow =
       readonly watchers: number
       readonly keys: number
       readonly changed: number
+      readonly putsInFlight: number
       /** Puts a second. Without it there are as many as the watchers can follow. */
       readonly rate?: number
     }
-  /** Each connection renews a lease of its own, again and again. */
-  | { readonly name: string; readonly does: 'keep-alives'; readonly connections: number }
+  /** Each connection renews so many leases of its own, again and again. */
+  | { readonly name: string; readonly does: 'keep-alives'; readonly connections: number; readonly leases: number }
 
 /** What the process of the clients gets, as JSON. */
 export interface WatchPlan {
