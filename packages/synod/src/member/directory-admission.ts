@@ -90,7 +90,8 @@ export class DirectoryAdmission implements Admission {
       if (peers.confirmed && !hasJournal) return done(corrupt('the directory has lost its journal'))
       this.isAdmitted = peers.confirmed
       this.knownDisks.restore(peers)
-      done(undefined)
+      // A crash may have come between a rename and its sync. A loss of power would then take back what was read here.
+      this.parts.ports.disk.syncDirectory((error) => done(error === undefined ? undefined : haltOf(error)))
     })
   }
 

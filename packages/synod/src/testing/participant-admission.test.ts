@@ -73,6 +73,29 @@ test('a power cut at any operation of the first start leaves a directory from wh
   expect(nodes.map((id) => world.node(id).member?.protocol.state.chosen !== undefined)).toEqual([true, true, true])
 })
 
+test('a start relies on no name that a loss of power can take back', () => {
+  let kills = 0
+  for (let isKilled = true; isKilled; kills++) {
+    world = newWorld()
+    let operations = 0
+    isKilled = false
+    world.onDisk = ({ id }) => {
+      if (id !== 'a' || isKilled || operations++ < kills || phases()[0] === 'running') return
+      isKilled = true
+      world.kill('a')
+    }
+    for (const id of nodes) world.start(id)
+    world.run(1000)
+    if (!isKilled) break
+    const done: string[] = []
+    world.onDisk = ({ id }, operation) => void (id === 'a' && done.push(operation))
+    world.start('a')
+    world.run(1000, () => phases()[0] !== 'opening')
+    expect(done, `kill ${kills}`).toContain('sync-directory')
+  }
+  expect(kills).toBeGreaterThan(10)
+})
+
 test.each([
   ['identity', 'the directory has a journal but no file "identity"'],
   ['peers', 'the directory has no file "peers"'],
