@@ -35,6 +35,7 @@ export class MaintenanceService {
     const { sizeBytes, revision, alarms } = etcd.store
     const shortage = etcd.space.memoryShortage()
     const memory = shortage === undefined ? [] : [`memory: ${shortage}`]
+    const repair = standing.repairing ? ['being repaired from its peers: it has no vote, so stop no other member'] : []
     const out = etcd.out.reset()
     writeStatusResult(out, {
       version: etcdVersion,
@@ -43,7 +44,12 @@ export class MaintenanceService {
       raftIndex: decided,
       raftTerm: term,
       raftAppliedIndex: etcd.applied(),
-      errors: [...(etcd.leader.isPresent ? [] : [noLeader.message]), ...alarms.list.map(alarmText), ...memory],
+      errors: [
+        ...(etcd.leader.isPresent ? [] : [noLeader.message]),
+        ...alarms.list.map(alarmText),
+        ...memory,
+        ...repair,
+      ],
       dbSizeInUse: sizeBytes,
       isLearner: etcd.isLearner,
       storageVersion: etcdClusterVersion,

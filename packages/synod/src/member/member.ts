@@ -113,6 +113,7 @@ export class Member<Message, Durable, Context>
   private readonly refusalsOfPeers: Testimonies
   private readonly awaitingSnapshot = new MessagesAwaitingSnapshot<Message>()
   readonly logCompaction: LogCompaction<Message, Durable>
+  private wasRepairing = false
   private flushScheduled = false
   private stopped: (() => void) | undefined
 
@@ -379,8 +380,7 @@ export class Member<Message, Durable, Context>
     this.deliverRefusals()
     if (this.phase === 'running' || this.phase === 'stopping') {
       this.changes.flush()
-      // Where members may lie, a repair takes a number of decisions, and an idle cluster makes none.
-      if (this.engine.distrust !== undefined && this.status.repairing) this.proposals.proposeNothing()
+      this.followRepair()
       this.proposals.flush()
       this.reads.flush()
       this.carryOutEffects()
@@ -394,6 +394,14 @@ export class Member<Message, Durable, Context>
     const { stopped } = this
     const waiting = this.proposals.outstanding + this.reads.outstanding + this.changes.outstanding
     if (stopped !== undefined && waiting === 0 && !this.longCommand.underWay) this.finishStopping()
+  }
+
+  private followRepair(): void {
+    const { repairing } = this.status
+    if (this.wasRepairing && !repairing) this.ports.log.info('its peers have repaired this member')
+    this.wasRepairing = repairing
+    // Where members may lie, a repair takes a number of decisions, and an idle cluster makes none.
+    if (this.engine.distrust !== undefined && repairing) this.proposals.proposeNothing()
   }
 
   private deliverRefusals(): void {

@@ -271,6 +271,8 @@ function replayJournal<Message, Durable>({ engine, ports }: Opening<Message, Dur
       engine.lost('records')
     }
   }
+  if (found.items.some(({ type }) => type !== 'checkpoint' && type !== 'records') && !engine.status.repairing)
+    ports.log.info('this member needs nothing of the corrupt part')
   if (found.torn > 0) ports.log.info('cut what a crash tore at the end of the journal', { bytes: found.torn })
 }
 
