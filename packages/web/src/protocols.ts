@@ -1,4 +1,4 @@
-import { ArtefactUnreadable } from 'synod/simulator'
+import { ArtefactUnreadable, type Plan } from 'synod/simulator'
 import type { Record } from './recording/recorder.ts'
 
 interface Known {
@@ -37,9 +37,14 @@ export const protocols: ReadonlyMap<string, Known> = new Map([
 ])
 
 /** Throws `ArtefactUnreadable` for a protocol that the page does not show. */
-export async function recordOf(protocol: string): Promise<Record> {
+export async function recordOf(plan: Plan): Promise<Record> {
+  const { protocol } = plan
   const known = protocols.get(protocol)
-  if (known !== undefined) return (await known.load()).record
+  if (known !== undefined) {
+    const { record } = await known.load()
+    await (await import('./recording/recorder.ts')).loadClientsOf(plan)
+    return record
+  }
   const names = [...protocols.keys()].join(', ')
   throw new ArtefactUnreadable(`a run of ${protocol}, which this page does not show: it has ${names}`)
 }

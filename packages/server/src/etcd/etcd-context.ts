@@ -1,7 +1,7 @@
 import { membersOf, Writer } from 'synod'
 import type { Membership } from 'synod'
 import { readContact } from 'synod/member'
-import { encodeOperation, refuseRequest } from 'synod/store'
+import { encodeOperation, refuseRequest, Lessor, WatchedLessor } from 'synod/store'
 import type { Operation, PutRequest, RangeRequest, Store, StoreContext, StoreError, TxnRequest } from 'synod/store'
 import type { Member } from '../proto/member-messages.ts'
 import { ProtoWriter } from '@synod/client/messages'
@@ -13,9 +13,8 @@ import type { Asking } from './access.ts'
 import { AutoCompactor } from './auto-compactor.ts'
 import type { Status } from './failures.ts'
 import { LeaderPresence } from './leader-presence.ts'
-import { Lessor } from './lessor.ts'
+import { lessorPorts } from './lessor-ports.ts'
 import type { MemberContext } from './member-context.ts'
-import { WatchedLessor } from './watched-lessor.ts'
 import { MemberWatches } from './member-watches.ts'
 import { SpaceKeeper } from './space-keeper.ts'
 
@@ -79,8 +78,9 @@ export class EtcdContext implements MemberContext {
     this.space = new SpaceKeeper(this)
     this.compactor = new AutoCompactor(this)
     this.leader = new LeaderPresence(this)
+    const ports = lessorPorts(now)
     this.lessor =
-      config.engine === 'pbft' ? new WatchedLessor(this, 10 * config.electionTimeout, now) : new Lessor(this, now)
+      config.engine === 'pbft' ? new WatchedLessor(this, ports, 10 * config.electionTimeout) : new Lessor(this, ports)
     this.watches = new MemberWatches(opened.machine.store)
     this.access = new Access(this, config.auth)
     this.passwords = new Passwords(config.auth.bcryptCost)

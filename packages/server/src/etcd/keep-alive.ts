@@ -1,12 +1,11 @@
 import type { Failure } from 'synod'
 import type { Streaming, StreamHandler } from 'synod/grpc'
-import { keyBytes, refuseCaller, refuseRequest, refuseRoot } from 'synod/store'
+import { keyBytes, lostLease, refuseCaller, refuseRequest, refuseRoot } from 'synod/store'
 import type { Caller, Store, StoreContext, StoreError } from 'synod/store'
 import { noBytes, writeKeepAlive, ProtoReader, readLeaseId } from '@synod/client/messages'
 import { failCall, leaveOpen, refuse, timedOut } from './failures.ts'
 import type { EtcdContext } from './etcd-context.ts'
 import { askForTime } from './lease-time.ts'
-import { lostLease } from './lessor.ts'
 
 /** How many leases may wait on one stream; beyond it the client has to wait. */
 const waitingMax = 1000
@@ -38,7 +37,8 @@ export class KeepAlive implements StreamHandler, StoreContext {
   message(message: Uint8Array): void {
     this.waiting.push(readLeaseId(new ProtoReader(message)))
     if (this.waiting.length >= waitingMax) this.call.pause()
-    this.next()
+    // The other requests of this read from the socket join the round, and their answers leave in one write.
+    if (this.waiting.length === 1) queueMicrotask(() => this.next())
   }
 
   halfClosed(): void {

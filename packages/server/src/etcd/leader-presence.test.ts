@@ -47,3 +47,10 @@ test('a member that knows its leader writes nothing', async () => {
   expect(await afterTick()).toEqual(served)
   expect(node.replica.index).toBe(0)
 })
+
+test('a member says that it is being repaired, and has a leader at the moment at which that ends', async () => {
+  Object.assign(node.replica, { leader: node.replica.self, repairing: true })
+  expect(await afterTick()).toMatchObject({ errors: [expect.stringContaining('being repaired')], ready: false })
+  Object.assign(node.replica, { leader: undefined, repairing: false })
+  expect(node.etcd.leader.isPresent).toBe(true)
+})

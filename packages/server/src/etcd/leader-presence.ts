@@ -1,7 +1,7 @@
+import { Probe } from 'synod/store'
 import { startInterval } from 'synod/runtime'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { MemberContext } from './member-context.ts'
-import { Probe } from './probe.ts'
 
 type Context = Pick<MemberContext, 'replica' | 'submit'> & {
   readonly config: Pick<ServerConfig, 'engine' | 'electionTimeout'>
@@ -43,6 +43,8 @@ export class LeaderPresence {
 
   tick(): void {
     this.ticksSinceProbe++
-    if (this.etcd.replica.status.leader === undefined) this.probe.send(() => (this.ticksSinceProbe = 0))
+    const { leader, repairing } = this.etcd.replica.status
+    // A repair ends with asking for the next view.
+    if (leader === undefined || repairing) this.probe.send(() => (this.ticksSinceProbe = 0))
   }
 }

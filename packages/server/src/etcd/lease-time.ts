@@ -1,5 +1,5 @@
+import { lostLease } from 'synod/store'
 import type { EtcdContext } from './etcd-context.ts'
-import { lostLease } from './lessor.ts'
 
 /** When a question that may be lost with its leader is repeated. */
 const askAgainMs = 500

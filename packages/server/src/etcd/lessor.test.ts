@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { putOf } from 'synod/store'
+import { putOf, type Lessor } from 'synod/store'
 import { EtcdContext } from './etcd-context.ts'
-import type { Lessor } from './lessor.ts'
 import { firstMemberIdentity } from '../member-identity.ts'
 import { configFor, ImmediateReplica, noLeader } from '../testing/one-node.ts'
 
@@ -216,9 +215,9 @@ test('an end that could not be proposed is proposed again', async () => {
 
 test('many leases end in several ticks, so that writes find room between them', async () => {
   await tickAt(0)
-  for (let id = 1n; id <= 1200n; id++) await grant(id, 5)
+  for (let id = 1n; id <= 2400n; id++) await grant(id, 5)
   await tickAt(5000)
-  expect(living()).toHaveLength(700)
+  expect(living()).toHaveLength(1400)
   await tickAt(5500)
   await tickAt(6000)
   expect(living()).toEqual([])

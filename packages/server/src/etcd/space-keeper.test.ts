@@ -95,6 +95,30 @@ test('writes are refused before the keys fill the heap of Node.js, with the caus
   expect(await put(0, 'another')).toBe('ok')
 })
 
+test.each([
+  ['long keys', (i: number) => putOf(new Uint8Array(4096).fill(i + 1), new Uint8Array(0)), 4096],
+  ['keys with a lease', (i: number) => putOf(new Uint8Array(100).fill(i + 1), new Uint8Array(0), { lease: 7n }), 190],
+])('%s count for the heap, until they are gone', (_, putNumber, bytesEach) => {
+  const { store } = node.etcd
+  store.apply({ type: 'leaseGrant', id: 7n, ttlSeconds: 60 })
+  const before = store.heapBytes
+  for (let i = 0; i < 10; i++) store.apply(putNumber(i))
+  store.apply({ type: 'leaseRegrant', id: 7n })
+  expect(store.heapBytes - before).toBeGreaterThan(10 * bytesEach)
+  store.apply({ type: 'deleteRange', key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), prevKv: false })
+  store.apply(putOf(Uint8Array.of(1), new Uint8Array(0)))
+  store.apply({ type: 'compact', revision: store.revision, physical: false })
+  while (store.reclaim(Infinity));
+  expect(store.heapBytes - before).toBeLessThan(100)
+})
+
+test('writes are refused before the keys of a lease outgrow a set of V8', async () => {
+  Object.assign(node.config, { storeHeapBytes: Infinity })
+  node.etcd.store.leases.keyCount = 6_000_000
+  expect(await put(1)).toEqual(noSpace)
+  expect(node.etcd.space.memoryShortage()).toMatch(/^the store has 6000000 keys with a lease, and may have 6000000/)
+})
+
 test('a member with less memory speaks for itself when others let the writes through', async () => {
   Object.assign(node.config, { storeHeapBytes: 600 })
   const { store } = node.etcd

@@ -1,5 +1,5 @@
 import type { Logger } from 'synod'
-import { alarmTypes, checkQuota, copiedBy, errors, keysMax, takesSpace } from 'synod/store'
+import { alarmTypes, checkQuota, copiedBy, countsOf, errors, takesSpace } from 'synod/store'
 import type { Alarm, LeaseGrantOperation, PutRequest, StoreContext, TxnRequest } from 'synod/store'
 import { size } from '../config/size.ts'
 import { tooManyRequests } from './failures.ts'
@@ -102,8 +102,10 @@ export class SpaceKeeper {
         'delete keys and compact, revoke leases, or start the members with more, as in NODE_OPTIONS=--max-old-space-size=8192'
       )
     }
-    if (store.keys.size < share * keysMax) return undefined
-    return `the store has ${store.keys.size} keys, and may have ${keysMax}, deleted ones included: delete keys and compact`
+    for (const [what, count, most] of countsOf(store)) {
+      if (count >= share * most) return `the store has ${count} ${what}, and may have ${most}: delete some, and compact`
+    }
+    return undefined
   }
 
   /** etcd's refusal, with the reason if this member knows it. */

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import type { Operation } from 'synod/store'
+import { WatchedLessor, type Operation } from 'synod/store'
 import { firstMemberIdentity } from '../member-identity.ts'
 import { configFor, ImmediateReplica, noLeader } from '../testing/one-node.ts'
 import { EtcdContext } from './etcd-context.ts'
-import { WatchedLessor } from './watched-lessor.ts'
+import { lessorPorts } from './lessor-ports.ts'
 
 // Goal: a leader that lies cannot keep a lease from ending, and neither an outage nor a new leader ends one early.
 // Method: one member that follows, in a log in which the leader says nothing; the clock is the test's.
@@ -21,7 +21,11 @@ beforeEach(() => {
   const opened = { identity, replica, machine: replica.machine, applied: () => replica.index }
   etcd = new EtcdContext(opened, config, () => now)
   now = 0
-  lessor = new WatchedLessor(etcd, 1000, () => now)
+  lessor = new WatchedLessor(
+    etcd,
+    lessorPorts(() => now),
+    1000,
+  )
   replica.machine.observe(lessor)
   replica.leader = 'liar'
 })
@@ -57,7 +61,7 @@ test('a lease that the leader does not end is ended by another member', async ()
 })
 
 test('leases that are overdue together are ended in parts, so that clients are heard too', async () => {
-  for (let id = 1n; id <= 700n; id++) etcd.submit({ type: 'leaseGrant', id, ttlSeconds: 5 }, ignored)
+  for (let id = 1n; id <= 1200n; id++) etcd.submit({ type: 'leaseGrant', id, ttlSeconds: 5 }, ignored)
   await tickAt(0)
   await tickAt(6000)
   expect(living()).toBe(200)

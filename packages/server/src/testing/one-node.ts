@@ -10,7 +10,7 @@ import { openConsole } from '../console/console.ts'
 import { resolveConfig } from '../config/server-config.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { EtcdContext } from '../etcd/etcd-context.ts'
-import type { Lessor } from '../etcd/lessor.ts'
+import type { Lessor } from 'synod/store'
 import type { HttpLimits } from '../http/http-port.ts'
 import { Web } from '../http/web.ts'
 import { etcdRoutes } from '../etcd/routes.ts'
@@ -32,6 +32,7 @@ export class ImmediateReplica implements Replica<StoreContext> {
   leader: string | undefined
   isRemoved = false
   term = 2
+  repairing = false
   index = 0
   membership: Membership
   private operations: Uint8Array[] = []
@@ -85,7 +86,7 @@ export class ImmediateReplica implements Replica<StoreContext> {
       committedMembership: this.membership,
       removedPeers: [],
       snapshot: undefined,
-      repairing: false,
+      repairing: this.repairing,
       unrepairable: false,
     }
   }

@@ -109,6 +109,12 @@ test('operations, keys, leases, alarms, roles and sessions are bounded', () => {
   expect(apply(budgeted(), txn([put('k'.repeat(16_385))]))).toEqual([errors.keyTooLong])
 })
 
+test('the keys of all leases are bounded', () => {
+  const machine = budgeted({ leasedKeys: 3 })
+  apply(machine, { type: 'leaseGrant', id: 7n, ttlSeconds: 1 })
+  expect(accepted(apply(machine, ...times(10, (i) => put(`k${i}`, 1, 7n))))).toBe(3)
+})
+
 test('the rights of a user are checked on a bounded number of keys of leases', () => {
   const machine = withKeys(10_000, 7n)
   apply(

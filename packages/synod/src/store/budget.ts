@@ -1,3 +1,4 @@
+import { entriesMax } from './capacity.ts'
 import { checkLeaseGrant, checkTxn, spaceOf } from './checks.ts'
 import { errors } from './errors.ts'
 import type { StoreError } from './errors.ts'
@@ -17,7 +18,10 @@ const littleWork = 200
  * things, and so would one member that reads its log again after a change.
  */
 export const budgetLimits: Readonly<
-  Record<'storeBytes' | 'keyBytes' | 'operations' | 'leases' | 'alarms' | 'usersBytes' | 'sessionLength', number>
+  Record<
+    'storeBytes' | 'keyBytes' | 'operations' | 'leases' | 'leasedKeys' | 'alarms' | 'usersBytes' | 'sessionLength',
+    number
+  >
 > = {
   /** Of the changes that can be read. */
   storeBytes: 2048 * mebibyte,
@@ -26,6 +30,7 @@ export const budgetLimits: Readonly<
   /** Of one command. An honest member packs half as many at most. */
   operations: 10_000,
   leases: 1_000_000,
+  leasedKeys: entriesMax,
   alarms: 256,
   /** Of all users, roles and permissions. */
   usersBytes: 4 * mebibyte,
@@ -80,6 +85,7 @@ export class Budget {
       case 'put':
       case 'txn':
         if (longestKey(operation) > limits.keyBytes) return errors.keyTooLong
+        if (store.leases.keyCount >= limits.leasedKeys && spaceOf(operation) > 0) return errors.noSpace
         return this.hasRoomFor(store, spaceOf(operation) + copiedBy(store, operation)) ? undefined : errors.noSpace
       case 'leaseGrant':
         return store.leases.count < limits.leases ? checkLeaseGrant(operation.ttlSeconds) : errors.noSpace

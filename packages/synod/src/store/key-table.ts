@@ -43,6 +43,12 @@ export class KeyTable {
   private readonly long = new Map<KeyId, KeyText>()
   /** How many keys are in it. */
   size = 0
+  /** The lengths of the keys that are kept as strings, together. */
+  longBytes = 0
+
+  get longCount(): number {
+    return this.long.size
+  }
 
   private chunkOf(key: KeyId): Chunk {
     return present(this.chunks[key >>> chunkBits], 'a key has a record')
@@ -61,6 +67,7 @@ export class KeyTable {
     chunk.words[2 * at + 3] = key.length
     if (key.length > inlineMax) this.long.set(id, keyText(key))
     else for (let i = 0, to = 8 * (at + headUnits); i < key.length; i++) chunk.bytes[to + i] = key[i] ?? 0
+    if (key.length > inlineMax) this.longBytes += key.length
     this.size++
     return id
   }
@@ -89,7 +96,7 @@ export class KeyTable {
     const chunk = this.chunkOf(key)
     const at = key & inChunk
     const units = unitsFor(this.length(key))
-    this.long.delete(key)
+    if (this.long.delete(key)) this.longBytes -= this.length(key)
     chunk.numbers[at] = this.removed[units] ?? 0
     // No key is empty, so no key has this record.
     chunk.words[2 * at + 3] = 0

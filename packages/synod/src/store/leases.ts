@@ -18,11 +18,15 @@ export class Lease {
   /** The number of its ending; undefined: the lease is active. */
   endedAt: number | undefined
   readonly attached: Set<KeyId>
+  /** The lengths of these keys together. */
+  keyBytes: number
   private readonly table: KeyTable
 
-  constructor(table: KeyTable, id: bigint, ttlSeconds: number, grantedAt: number, attached: Set<KeyId> = new Set()) {
+  /** It takes over the keys of `former`. */
+  constructor(table: KeyTable, id: bigint, ttlSeconds: number, grantedAt: number, former?: Lease) {
     this.table = table
-    this.attached = attached
+    this.attached = former?.attached ?? new Set()
+    this.keyBytes = former?.keyBytes ?? 0
     this.id = id
     this.ttlSeconds = ttlSeconds
     this.grantedAt = grantedAt
@@ -54,6 +58,9 @@ export class Leases {
   clock = 0
   /** Only the leader of this term, or of a later one, may let leases expire. */
   term = 0
+  /** How many keys the active leases have, and their lengths together. */
+  keyCount = 0
+  keyBytes = 0
 
   constructor(table: KeyTable) {
     this.table = table
@@ -86,14 +93,16 @@ export class Leases {
     const lease = this.active.get(id)
     if (lease === undefined) return errors.leaseNotFound
     this.remove(lease)
-    return this.restore(id, lease.ttlSeconds, ++this.clock, lease.attached)
+    return this.restore(id, lease.ttlSeconds, ++this.clock, lease)
   }
 
   /** Adds a lease from a snapshot; they come in the order of their grants. */
-  restore(id: bigint, ttlSeconds: number, grantedAt: number, attached?: Set<KeyId>): Lease {
+  restore(id: bigint, ttlSeconds: number, grantedAt: number, former?: Lease): Lease {
     assert(!this.active.has(id), 'an id names one living lease')
-    const lease = new Lease(this.table, id, ttlSeconds, grantedAt, attached)
+    const lease = new Lease(this.table, id, ttlSeconds, grantedAt, former)
     this.active.set(id, lease)
+    this.keyCount += lease.attached.size
+    this.keyBytes += lease.keyBytes
     this.granted.push(lease)
     return lease
   }
@@ -103,6 +112,8 @@ export class Leases {
     const before = new Map(this.active)
     this.active.clear()
     this.granted = []
+    this.keyCount = 0
+    this.keyBytes = 0
     return before
   }
 
@@ -114,6 +125,8 @@ export class Leases {
 
   private remove(lease: Lease): void {
     this.active.delete(lease.id)
+    this.keyCount -= lease.attached.size
+    this.keyBytes -= lease.keyBytes
     lease.endedAt = ++this.clock
     if (this.granted.length > 2 * this.active.size + 64) {
       this.granted = this.granted.filter((candidate) => candidate.endedAt === undefined)
@@ -123,8 +136,18 @@ export class Leases {
   /** The newest change of the key has another lease or none, or deleted the key. */
   move(key: KeyId, from: bigint, to: bigint): void {
     if (from === to) return
-    if (from !== 0n) this.active.get(from)?.attached.delete(key)
-    if (to !== 0n) this.active.get(to)?.attached.add(key)
+    const [left, joined] = [this.active.get(from), this.active.get(to)]
+    if (left?.attached.delete(key) === true) this.countKey(left, key, -1)
+    if (joined === undefined || joined.attached.has(key)) return
+    joined.attached.add(key)
+    this.countKey(joined, key, 1)
+  }
+
+  private countKey(lease: Lease, key: KeyId, by: 1 | -1): void {
+    const bytes = by * this.table.length(key)
+    lease.keyBytes += bytes
+    this.keyBytes += bytes
+    this.keyCount += by
   }
 
   /** The leases that are active now, in the order of their grants, whatever happens to them meanwhile. */

@@ -1,14 +1,36 @@
-import { randomBytes } from 'node:crypto'
-import type { Lease, StoreObserver } from 'synod/store'
-import type { MemberContext } from './member-context.ts'
+import type { EngineStatus, Milliseconds } from '../core/index.ts'
+import type { Lease } from './leases.ts'
+import type { Operation } from './operation-types.ts'
+import type { StoreContext } from './replicated-store.ts'
+import type { Store, StoreObserver } from './store.ts'
+
+/** The member whose leases a lessor keeps. */
+export interface LessorMember {
+  /** The present one: a snapshot may replace it. */
+  readonly store: Store
+  readonly replica: {
+    readonly status: Pick<EngineStatus, 'leader' | 'leading' | 'term' | 'decided'>
+    read(context: StoreContext): void
+  }
+  submit(operation: Operation, context: StoreContext): void
+}
+
+/** What a lessor needs of its platform. */
+export interface LessorPorts {
+  /** Monotonic. */
+  now(): Milliseconds
+  /** The returned function ends the calls. */
+  every(interval: Milliseconds, run: () => void): () => void
+  /** Calls `run` soon, outside of what goes on now. */
+  later(run: () => void): void
+  /** A number of 64 bits with a sign, which no member has used before. */
+  newQuestion(): bigint
+}
 
 /** How often it checks for expired leases. */
 const tickMs = 500
-/**
- * How many leases end in one tick at most: 1000 in a second, as in etcd, so that clients' writes get through between
- * them.
- */
-export const endsPerTick = 500
+/** How many leases end in one tick at most, so that clients' writes get through between them. */
+export const endsPerTick = 1000
 
 /** The remaining time of a lease that does not exist, in etcd's API. */
 export const lostLease = -1
@@ -16,7 +38,8 @@ export const lostLease = -1
 interface Countdown {
   readonly id: bigint
   readonly grantedAt: number
-  readonly endsAt: number
+  readonly ttlSeconds: number
+  endsAt: number
 }
 
 /**
@@ -26,9 +49,9 @@ interface Countdown {
  * lease.
  */
 export class Lessor implements StoreObserver {
-  private readonly etcd: MemberContext
-  private readonly now: () => number
-  private timer: NodeJS.Timeout | undefined
+  protected readonly member: LessorMember
+  private readonly ports: LessorPorts
+  private stopTicking: (() => void) | undefined
   /** The term in which this member leads and keeps the time; undefined: it does not. PBFT's first view is 0. */
   private term: number | undefined
   private readonly countdowns = new Map<bigint, Countdown>()
@@ -37,25 +60,24 @@ export class Lessor implements StoreObserver {
   /** This member's questions to the leader, with the callbacks for the answers. */
   private readonly questions = new Map<bigint, (seconds: number) => void>()
 
-  constructor(etcd: MemberContext, now: () => number = () => performance.now()) {
-    this.etcd = etcd
-    this.now = now
+  constructor(member: LessorMember, ports: LessorPorts) {
+    this.member = member
+    this.ports = ports
   }
 
   start(): void {
-    this.timer = setInterval(() => this.tick(), tickMs)
-    this.timer.unref()
+    this.stopTicking = this.ports.every(tickMs, () => this.tick())
   }
 
   stop(): void {
-    clearInterval(this.timer)
+    this.stopTicking?.()
   }
 
   tick(): void {
     if (!this.leads()) return
     // No lease ends while this alarm is active.
-    if (this.etcd.store.alarms.corrupt) return
-    const now = this.now()
+    if (this.member.store.alarms.corrupt) return
+    const now = this.ports.now()
     let ends = 0
     for (const countdown of this.countdowns.values()) {
       if (countdown.endsAt > now || this.ending.has(countdown.id)) continue
@@ -66,7 +88,7 @@ export class Lessor implements StoreObserver {
 
   /** Whether this member leads. A new leader begins to keep the time here. */
   private leads(): boolean {
-    const { leading, term } = this.etcd.replica.status
+    const { leading, term } = this.member.replica.status
     if (!leading) this.term = undefined
     else if (term !== this.term) this.takeOver(term)
     return leading
@@ -76,9 +98,9 @@ export class Lessor implements StoreObserver {
     this.term = term
     this.countdowns.clear()
     this.ending.clear()
-    const now = this.now()
-    for (const lease of this.etcd.store.leases.values()) this.begin(lease, now)
-    this.etcd.submit(
+    const now = this.ports.now()
+    for (const lease of this.member.store.leases.values()) this.begin(lease, now)
+    this.member.submit(
       { type: 'leaseLead', term },
       {
         applied: () => {},
@@ -93,7 +115,7 @@ export class Lessor implements StoreObserver {
 
   /** Called by the store: a lease that is granted while this member leads begins to run. */
   granted(lease: Lease): void {
-    if (this.term !== undefined) this.begin(lease, this.now())
+    if (this.term !== undefined) this.begin(lease, this.ports.now())
   }
 
   ended({ id }: Lease): void {
@@ -109,9 +131,10 @@ export class Lessor implements StoreObserver {
 
   /** In whole seconds, if this member keeps the time; undefined: another one does, or none yet. */
   remaining(id: bigint): number | undefined {
-    const countdown = this.term === undefined || !this.etcd.replica.status.leading ? undefined : this.countdowns.get(id)
+    const countdown =
+      this.term === undefined || !this.member.replica.status.leading ? undefined : this.countdowns.get(id)
     if (countdown === undefined) return undefined
-    return Math.max(0, Math.floor((countdown.endsAt - this.now()) / 1000))
+    return Math.max(0, Math.floor((countdown.endsAt - this.ports.now()) / 1000))
   }
 
   /**
@@ -119,13 +142,12 @@ export class Lessor implements StoreObserver {
    * has expired. In the second case its end is proposed or about to be, and no time may be promised any more.
    */
   renew(id: bigint): number | undefined {
-    const lease = this.etcd.store.leases.get(id)
     const countdown = this.leads() ? this.countdowns.get(id) : undefined
-    if (lease === undefined || countdown === undefined) return undefined
-    const now = this.now()
+    if (countdown === undefined) return undefined
+    const now = this.ports.now()
     if (countdown.endsAt <= now) return undefined
-    this.begin(lease, now)
-    return lease.ttlSeconds
+    countdown.endsAt = now + countdown.ttlSeconds * 1000
+    return countdown.ttlSeconds
   }
 
   /** The same for a client of this member. */
@@ -138,10 +160,10 @@ export class Lessor implements StoreObserver {
    * first.
    */
   leases(): Lease[] {
-    const counts = this.term !== undefined && this.etcd.replica.status.leading
+    const counts = this.term !== undefined && this.member.replica.status.leading
     const endOf = ({ id, ttlSeconds }: Lease): number =>
       counts ? (this.countdowns.get(id)?.endsAt ?? Number.MAX_VALUE) : ttlSeconds
-    return [...this.etcd.store.leases.values()].toSorted((a, b) => endOf(a) - endOf(b) || a.grantedAt - b.grantedAt)
+    return [...this.member.store.leases.values()].toSorted((a, b) => endOf(a) - endOf(b) || a.grantedAt - b.grantedAt)
   }
 
   /**
@@ -150,10 +172,10 @@ export class Lessor implements StoreObserver {
    * The returned function removes the question.
    */
   ask(type: 'leaseAsk' | 'leaseRenew', id: bigint, told: (seconds: number) => void): () => void {
-    const question = BigInt.asIntN(64, randomBytes(8).readBigUInt64BE())
+    const question = this.ports.newQuestion()
     this.questions.set(question, told)
     const ignore = (): void => {}
-    this.etcd.submit({ type, id, question }, { applied: ignore, readable: ignore, failed: ignore })
+    this.member.submit({ type, id, question }, { applied: ignore, readable: ignore, failed: ignore })
     return () => void this.questions.delete(question)
   }
 
@@ -171,15 +193,15 @@ export class Lessor implements StoreObserver {
   }
 
   private answerLater(question: bigint, answer: () => number | undefined): void {
-    const { leading, term } = this.etcd.replica.status
-    if (!leading || this.etcd.store.leases.term !== term) return
-    setImmediate(() => this.tell(question, answer()))
+    const { leading, term } = this.member.replica.status
+    if (!leading || this.member.store.leases.term !== term) return
+    this.ports.later(() => this.tell(question, answer()))
   }
 
   private tell(question: bigint, seconds: number | undefined): void {
     if (seconds === undefined) return
     const ignore = (): void => {}
-    this.etcd.submit({ type: 'leaseTell', question, seconds }, { applied: ignore, readable: ignore, failed: ignore })
+    this.member.submit({ type: 'leaseTell', question, seconds }, { applied: ignore, readable: ignore, failed: ignore })
   }
 
   told(question: bigint, seconds: number): void {
@@ -187,13 +209,13 @@ export class Lessor implements StoreObserver {
   }
 
   private begin({ id, grantedAt, ttlSeconds }: Lease, now: number): void {
-    this.countdowns.set(id, { id, grantedAt, endsAt: now + ttlSeconds * 1000 })
+    this.countdowns.set(id, { id, grantedAt, ttlSeconds, endsAt: now + ttlSeconds * 1000 })
   }
 
   private end({ id, grantedAt }: Countdown): void {
-    const { term } = this.etcd.replica.status
+    const { term } = this.member.replica.status
     this.ending.add(id)
     const done = (): void => void this.ending.delete(id)
-    this.etcd.submit({ type: 'leaseExpire', id, grantedAt, term }, { applied: done, readable: done, failed: done })
+    this.member.submit({ type: 'leaseExpire', id, grantedAt, term }, { applied: done, readable: done, failed: done })
   }
 }

@@ -1,12 +1,12 @@
-import type { MemberContext } from './member-context.ts'
+import type { LessorMember } from './lessor.ts'
 
 /** An empty write, to learn whether the cluster decides. A read would not do: with PBFT it needs no primary. */
 export class Probe {
-  private readonly etcd: Pick<MemberContext, 'submit'>
+  private readonly member: Pick<LessorMember, 'submit'>
   private isUnderWay = false
 
-  constructor(etcd: Pick<MemberContext, 'submit'>) {
-    this.etcd = etcd
+  constructor(member: Pick<LessorMember, 'submit'>) {
+    this.member = member
   }
 
   /** Does nothing while the last one is under way. */
@@ -18,6 +18,6 @@ export class Probe {
       done()
       decided()
     }
-    this.etcd.submit({ type: 'nothing' }, { applied, readable: done, failed: done })
+    this.member.submit({ type: 'nothing' }, { applied, readable: done, failed: done })
   }
 }

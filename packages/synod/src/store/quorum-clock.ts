@@ -1,4 +1,4 @@
-import type { MemberContext } from './member-context.ts'
+import type { LessorMember } from './lessor.ts'
 import { Probe } from './probe.ts'
 
 /** How long the clock runs after a decision, at least: three ticks, for a write and its answer. */
@@ -11,7 +11,7 @@ const leewayMinMs = 1500
  * The clock does not start leases anew after a pause. So a slow primary can slow it down, but cannot set it back.
  */
 export class QuorumClock {
-  private readonly etcd: MemberContext
+  private readonly member: LessorMember
   private readonly realTime: () => number
   private decided = 0
   /** The real time at which this member last noticed a decision, and the time of this clock then. */
@@ -22,10 +22,10 @@ export class QuorumClock {
   /** An idle cluster decides nothing either. */
   private readonly probe: Probe
 
-  constructor(etcd: MemberContext, realTime: () => number) {
-    this.etcd = etcd
+  constructor(member: LessorMember, realTime: () => number) {
+    this.member = member
     this.realTime = realTime
-    this.probe = new Probe(etcd)
+    this.probe = new Probe(member)
     this.confirmedAt = realTime()
   }
 
@@ -34,8 +34,8 @@ export class QuorumClock {
   }
 
   tick(): void {
-    const { decided } = this.etcd.replica.status
-    if (decided !== this.decided || this.etcd.store.leases.count === 0) this.confirm(decided)
+    const { decided } = this.member.replica.status
+    if (decided !== this.decided || this.member.store.leases.count === 0) this.confirm(decided)
     else if (this.realTime() - this.confirmedAt >= this.leewayMs / 4) this.probe.send()
   }
 
@@ -44,7 +44,7 @@ export class QuorumClock {
     this.counted = this.now()
     this.confirmedAt = this.realTime()
     let shortest = Infinity
-    for (const { ttlSeconds } of this.etcd.store.leases.values()) shortest = Math.min(shortest, ttlSeconds)
+    for (const { ttlSeconds } of this.member.store.leases.values()) shortest = Math.min(shortest, ttlSeconds)
     // Long leases need few probes.
     this.leewayMs = shortest === Infinity ? leewayMinMs : Math.max(leewayMinMs, (shortest * 1000) / 4)
   }

@@ -186,9 +186,9 @@ export class StoreSink implements SnapshotSink {
     const grantedAt = input.u53()
     if (id === 0n || leases.get(id) !== undefined) refuse(`the lease ${id} twice, or none`)
     if (grantedAt <= leases.lastGrantedAt || grantedAt > leases.clock) refuse(`the lease ${id} out of order`)
-    const attached = this.leasesBefore?.get(id)?.attached
-    leases.restore(id, ttlSeconds, grantedAt, attached)
-    this.detached -= attached?.size ?? 0
+    const former = this.leasesBefore?.get(id)
+    leases.restore(id, ttlSeconds, grantedAt, former)
+    this.detached -= former?.attached.size ?? 0
     this.counts.leases++
   }
 

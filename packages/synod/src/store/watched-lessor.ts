@@ -1,7 +1,7 @@
-import type { Lease, OperationResult } from 'synod/store'
-import { endsPerTick, Lessor, lostLease } from './lessor.ts'
-import type { MemberContext } from './member-context.ts'
+import type { Lease } from './leases.ts'
+import { endsPerTick, Lessor, lostLease, type LessorMember, type LessorPorts } from './lessor.ts'
 import { QuorumClock } from './quorum-clock.ts'
+import type { OperationResult } from './store.ts'
 
 interface Watched {
   readonly lease: Lease
@@ -15,7 +15,6 @@ interface Watched {
  * An expiration names its grant, so it has no effect after a renewal that its member did not know of.
  */
 export class WatchedLessor extends Lessor {
-  private readonly context: MemberContext
   private readonly clock: QuorumClock
   /** How long after its time a lease counts as forgotten. */
   private readonly patienceMs: number
@@ -23,10 +22,9 @@ export class WatchedLessor extends Lessor {
   /** The view whose leader this member watches; undefined: it waits for a new view. */
   private view: number | undefined
 
-  constructor(etcd: MemberContext, patienceMs: number, now: () => number = () => performance.now()) {
-    const clock = new QuorumClock(etcd, now)
-    super(etcd, () => clock.now())
-    this.context = etcd
+  constructor(member: LessorMember, ports: LessorPorts, patienceMs: number) {
+    const clock = new QuorumClock(member, () => ports.now())
+    super(member, { ...ports, now: () => clock.now() })
     this.patienceMs = patienceMs
     this.clock = clock
   }
@@ -35,7 +33,7 @@ export class WatchedLessor extends Lessor {
     this.clock.tick()
     super.tick()
     this.followView()
-    for (const lease of this.context.store.leases.values()) if (!this.watched.has(lease.id)) this.watch(lease)
+    for (const lease of this.member.store.leases.values()) if (!this.watched.has(lease.id)) this.watch(lease)
     if (this.view === undefined) return
     const now = this.clock.now()
     // The leader of a later view gives the lease new time: the end must not count then. Against a liar that has claimed
@@ -47,7 +45,7 @@ export class WatchedLessor extends Lessor {
       if (left-- === 0) return
       // Proposed again if it is lost.
       this.watched.set(id, { lease, overdueAt: now + this.patienceMs })
-      this.context.submit({ type: 'leaseExpire', id, grantedAt: lease.grantedAt, term }, ignored)
+      this.member.submit({ type: 'leaseExpire', id, grantedAt: lease.grantedAt, term }, ignored)
     }
   }
 
@@ -56,11 +54,11 @@ export class WatchedLessor extends Lessor {
    * without end: they cannot replace an honest leader.
    */
   private followView(): void {
-    const { leader, term } = this.context.replica.status
+    const { leader, term } = this.member.replica.status
     const view = leader === undefined ? undefined : term
     if (view === this.view) return
     this.view = view
-    for (const lease of this.context.store.leases.values()) this.watch(lease)
+    for (const lease of this.member.store.leases.values()) this.watch(lease)
   }
 
   /** The others must see each renewal. */
@@ -90,13 +88,13 @@ export class WatchedLessor extends Lessor {
     const applied = (result: OperationResult): void => {
       if (isAwaited) told(result.type === 'leaseGrant' ? result.ttlSeconds : lostLease)
     }
-    this.context.submit({ type: 'leaseRegrant', id }, { ...ignored, applied })
+    this.member.submit({ type: 'leaseRegrant', id }, { ...ignored, applied })
     return () => void (isAwaited = false)
   }
 
   /** A liar has claimed the leases for a term that does not exist. No leader answers then, and none is needed. */
   private get isUsurped(): boolean {
-    return this.context.store.leases.term > this.context.replica.status.term
+    return this.member.store.leases.term > this.member.replica.status.term
   }
 
   override asked(id: bigint, question: bigint): void {

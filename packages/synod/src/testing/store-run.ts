@@ -28,7 +28,7 @@ import type { HistoryJudge } from './log-engine/judge-history.ts'
 import { removedStopped } from './raft/situations.ts'
 import { StoreClients } from './log-engine/store-client.ts'
 import type { MemberEnvironment } from './recording.ts'
-import { WatchesAndLocks } from './log-engine/watches-and-locks.ts'
+import type { WatchesAndLocks } from './log-engine/watches-and-locks.ts'
 
 export type StoreMember<Message, Durable> = Member<Message, Durable, StoreContext>
 
@@ -149,7 +149,7 @@ export interface StoreSettings {
    * the log, as in a cluster that `synod start` begins.
    */
   readonly disksNamed?: boolean
-  /** Some clients watch keys, and others hold a lock in turn. Default: none do. */
+  /** Some clients watch keys, and others keep leases and hold a lock in turn. Default: none do. */
   readonly watchesAndLocks?: boolean
 }
 
@@ -199,6 +199,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     plan: Plan,
     stage: RunContext<StoreMember<Message, Durable>>,
     judgeHistory: HistoryJudge,
+    Besides: typeof WatchesAndLocks | undefined,
   ) {
     this.tested = tested
     this.liars = new Set(tested.distrust?.liars)
@@ -214,7 +215,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.judgeHistory = judgeHistory
     this.clients = new StoreClients(stage.now)
     if (this.settings.watchesAndLocks === true) {
-      this.besides = new WatchesAndLocks(plan, stage, this.clients, (...request) => this.submit(...request))
+      const Clients = present(Besides, 'the subject has clients that watch and lock')
+      this.besides = new Clients(plan, stage, this.clients, tested.distrust?.liars)
     }
     const { nodes } = stage.world
     const isStopped = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
@@ -235,7 +237,6 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         if (broken !== undefined) this.stage.violation('stores agree', broken)
       },
     }
-    machine.observe(agreement, this.besides?.watching.began(id, machine))
     const options = this.settings.member
     const member: StoreMember<Message, Durable> = new Member({
       ports,
@@ -253,6 +254,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         diskId: this.namedDisk(id) ?? diskId,
       },
     })
+    machine.observe(agreement, ...(this.besides?.began(id, member, machine) ?? []))
     return member
   }
 
@@ -429,6 +431,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     // Where members may lie, the primary outside is replaced.
     if (outsiders.length > 0 && this.tested.distrust === undefined) return true
     if (members.some((member) => member?.status.repairing === true)) return false
+    if (core.some((id) => this.besides?.hasLeases(id) === true)) return false
     return answered.length === core.length && new Set(members.map((member) => member?.applied)).size === 1
   }
 
@@ -453,7 +456,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const { term, leader, leading, decided, lastIndex, repairing } = member.status
     const role = leading ? 'leads' : `follows ${leader ?? 'nobody'}`
     const state = `${role} in term ${term}, decided ${decided} of ${lastIndex}, applied ${member.applied}`
-    const asks = this.observed.get(id)?.asks ?? ''
+    const asks = `${this.observed.get(id)?.asks ?? ''}${this.besides?.hasLeases(id) === true ? ', has leases' : ''}`
     const { membership } = member.status
     const electorate = this.plan.errands.length === 0 ? '' : `, of ${membershipInWords(membership)}`
     return `${state}${electorate}${asks}${repairing ? ', is being repaired' : ''}${this.probes.get(id) === 'ok' ? '' : ', its write is unanswered'}`
@@ -461,7 +464,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
   judge(): void {
     this.judgeStores()
-    this.besides?.judge(this.machines)
+    this.besides?.judge()
     const broken = this.changes.verdict(this.decided.newest)
     if (broken !== undefined) this.stage.violation('changes are answered truly', broken)
     this.judgeHistory(this.clients.recorder.history(), this.stage)

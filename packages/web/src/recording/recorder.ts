@@ -1,6 +1,6 @@
 import { present } from 'synod'
 import type { Plan, SimulatedNode, Subject } from 'synod/simulator'
-import type { HistoryJudge } from 'synod/testing'
+import type { HistoryJudge, WatchesAndLocks } from 'synod/testing'
 import type { Lens, Look } from './lens.ts'
 import { Recording, type Recorded } from './recording.ts'
 
@@ -16,15 +16,23 @@ export function recorder<Simulated extends SimulatedNode, Node extends Viewed, V
   return (plan) => new Recording(subject, own, plan)
 }
 
+let Besides: typeof WatchesAndLocks | undefined
+
+/** Few runs have clients that watch and lock, so their code comes with the first such plan. */
+export async function loadClientsOf({ settings }: Plan): Promise<void> {
+  if (typeof settings === 'object' && settings !== null && 'watchesAndLocks' in settings)
+    Besides = (await import('./watches-and-locks.ts')).WatchesAndLocks
+}
+
 /** The same for the replicated store. The checker of its clients' history comes when a run ends. */
 export function storeRecorder<Simulated extends SimulatedNode, Node extends Viewed, Viewed, Shown extends Look>(
-  judgedBy: (judge: HistoryJudge) => Subject<Simulated, Node>,
+  judgedBy: (judge: HistoryJudge, Besides?: typeof WatchesAndLocks) => Subject<Simulated, Node>,
   lens: Lens<Viewed, Shown>,
 ): Record {
   const own: Lens<Node, Shown> = lens
   return (plan) => {
     let judge: HistoryJudge | undefined
-    const subject = judgedBy((...seen) => present(judge, 'the checker is loaded before the end')(...seen))
+    const subject = judgedBy((...seen) => present(judge, 'the checker is loaded before the end')(...seen), Besides)
     return new Recording(subject, own, plan, async () => {
       judge = (await import('./judge-history.ts')).judgeHistory
     })

@@ -16,7 +16,7 @@ export interface Begun {
 }
 
 export async function beginPlan(plan: Plan): Promise<Begun> {
-  const begin = await recordOf(plan.protocol)
+  const begin = await recordOf(plan)
   return { record: begin(plan), begin }
 }
 

@@ -7,7 +7,10 @@ export interface LockedWorld {
   readonly random: RandomState
   after(delay: Milliseconds, run: () => void): void
   /** Sends an operation of a client to a running member. There is an answer within the patience of a client. */
-  ask(client: string, operation: StoreOperation, answer: (how: Answer, said: string) => void): void
+  ask(client: string, operation: StoreOperation, lease: bigint, answer: (how: Answer, said: string) => void): void
+  leaseOf(client: string): bigint | undefined
+  /** The end of a lease has deleted this key. */
+  expired(key: string, revision: number): void
   /** Clients have no further requests. */
   isOver(): boolean
   violation(message: string): void
@@ -15,13 +18,10 @@ export interface LockedWorld {
 
 const lock = 'lock'
 const fenced = 'fenced'
-/** The longest pause of a holder, which is longer than most leases last. */
+/** The longest pause of a holder, which is longer than a lease lasts. */
 const pauseMax = 4000
 
-const ifCreatedAt = (
-  revision: number,
-  success: Extract<StoreOperation, { type: 'put' | 'delete' }>,
-): StoreOperation => ({
+const ifCreatedAt = (revision: number, success: Extract<StoreOperation, { type: 'put' }>): StoreOperation => ({
   type: 'txn',
   compare: [{ key: lock, target: 'create', is: '=', operand: revision }],
   success: [success],
@@ -30,17 +30,16 @@ const ifCreatedAt = (
 
 /**
  * Clients that take a lock in turn, and write under its fence: on the condition that its key was created by the revision that
- * they know. Leases end at any time, without a word to their holders, who may stand still and write much later.
+ * they know. The key ends with its holder's lease. The holder may stand still meanwhile, and write much later.
  */
 export class LockHolders {
   private readonly world: LockedWorld
   /** The revision that created the lock's key, as the members applied it; 0: there is none. */
   private createdAt = 0
 
-  constructor(count: number, world: LockedWorld) {
+  constructor(clients: readonly string[], world: LockedWorld) {
     this.world = world
-    for (let i = 1; i <= count; i++) this.later(() => this.acquire(`holder ${i}`))
-    this.later(() => this.endLease())
+    for (const client of clients) this.later(() => this.acquire(client))
   }
 
   private later(run: () => void): void {
@@ -51,7 +50,9 @@ export class LockHolders {
   }
 
   private acquire(client: string): void {
-    this.world.ask(client, ifCreatedAt(0, { type: 'put', key: lock, value: client }), (how, said) => {
+    const lease = this.world.leaseOf(client)
+    if (lease === undefined) return this.later(() => this.acquire(client))
+    this.world.ask(client, ifCreatedAt(0, { type: 'put', key: lock, value: client }), lease, (how, said) => {
       const result = resultOf(how, said)
       if (result?.succeeded === true) this.later(() => this.write(client, result.revision))
       else this.later(() => this.acquire(client))
@@ -59,21 +60,17 @@ export class LockHolders {
   }
 
   private write(client: string, fence: number): void {
-    this.world.ask(client, ifCreatedAt(fence, { type: 'put', key: fenced, value: String(fence) }), (how, said) => {
+    this.world.ask(client, ifCreatedAt(fence, { type: 'put', key: fenced, value: String(fence) }), 0n, (how, said) => {
       const result = resultOf(how, said)
       const isLost = result?.succeeded === false
       this.later(() => (isLost ? this.acquire(client) : this.write(client, fence)))
     })
   }
 
-  /** What the leader decides when the time of a lease is over. */
-  private endLease(): void {
-    this.world.ask('the end of a lease', { type: 'delete', key: lock }, () => this.later(() => this.endLease()))
-  }
-
   /** A revision was applied, for the first time anywhere. */
   changed(revision: number, changes: readonly Change[]): void {
     for (const change of changes) {
+      if (change.key === lock && change.type === 'delete') this.world.expired(lock, revision)
       if (change.key === lock) this.createdAt = change.type === 'put' ? revision : 0
       else if (change.key === fenced && change.type === 'put' && change.value !== String(this.createdAt)) {
         const holder = this.createdAt === 0 ? 'no client holds the lock' : `it was created at ${this.createdAt}`

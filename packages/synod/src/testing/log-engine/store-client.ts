@@ -53,12 +53,14 @@ export class StoreClients {
     this.now = now
   }
 
+  /** `lease`: the puts of the operation attach their keys to it. */
   submit(
     door: StoreAccess,
     machine: ReplicatedStore,
     client: string,
     operation: StoreOperation,
     answer: (how: Answer, said: string) => void,
+    lease: bigint = 0n,
   ): void {
     this.recorder.invoke(client, this.now(), operation)
     const settle = (how: Answer, said: string, record: () => void): void => {
@@ -70,26 +72,36 @@ export class StoreClients {
     }
     const ok = (result: StoreResult): void =>
       settle('ok', JSON.stringify(result), () => this.recorder.ok(client, this.now(), result))
+    const rejected = (said: string, reason: string): void =>
+      settle('rejected', said, () => this.recorder.rejected(client, this.now(), reason))
     const context: StoreContext = {
-      applied: (result) => ok(resultOf(result)),
+      applied: (result) =>
+        result === errors.leaseNotFound ? rejected(errors.leaseNotFound.message, 'lost-lease') : ok(resultOf(result)),
       readable: () => {
         assert(operation.type === 'get', 'only a get is read')
         ok(rangeIn(machine.store, operation))
       },
       failed: (error: Failure) =>
         error instanceof Rejected
-          ? settle('rejected', error.message, () => this.recorder.rejected(client, this.now(), error.detail.code))
+          ? rejected(error.message, error.detail.code)
           : settle('unknown', error.message, () => this.recorder.unknown(client, this.now(), error.detail.code)),
     }
     this.waiting.set(client, context)
     if (operation.type === 'get') door.read(context)
-    else door.submit(encoded(operation), context)
+    else door.submit(encoded(operation, lease), context)
   }
 
   /** The client has stopped waiting. */
   abandoned(client: string): void {
     if (!this.waiting.delete(client)) return
     this.recorder.unknown(client, this.now(), 'no answer')
+  }
+
+  /** The model of the history has no leases. To it, the end of one is a deletion at the instant of its first application. */
+  expired(key: string, revision: number): void {
+    const client = 'the end of a lease'
+    this.recorder.invoke(client, this.now(), { type: 'delete', key })
+    this.recorder.ok(client, this.now(), { type: 'delete', deleted: 1, revision })
   }
 
   /** A member applied a revision. Returns what is wrong with it. */
@@ -114,17 +126,17 @@ export function changeOf(kv: KeyValue): Change {
 const out = new Writer()
 
 /** Valid until the next call: the member copies it. */
-function encoded(operation: StoreOperation): Uint8Array {
+function encoded(operation: StoreOperation, lease: bigint): Uint8Array {
   out.reset()
-  encodeOperation(out, operationOf(operation))
+  encodeOperation(out, operationOf(operation, lease))
   return out.control.subarray(0, out.length)
 }
 
-function operationOf(operation: StoreOperation): Operation {
+function operationOf(operation: StoreOperation, lease: bigint): Operation {
   if (operation.type === 'compact') return { type: 'compact', revision: operation.revision, physical: false }
   if (operation.type === 'observe' || operation.type === 'within')
     throw new TypeError(`${operation.type} is no client's operation`)
-  const request = requestOf(operation)
+  const request = requestOf(operation, lease)
   if (request === undefined || request.type === 'range') throw new TypeError('a read is not replicated')
   if (request.type === 'txn') {
     const refused = checkTxn(request)
@@ -141,12 +153,12 @@ function rangeRequest({ key, end, ...options }: Extract<StoreRequest, { type: 'g
   return rangeOf(encodeUtf8(key), { rangeEnd, limit, revision, serializable })
 }
 
-function requestOf(operation: StoreRequest): RequestOp {
+function requestOf(operation: StoreRequest, lease: bigint): RequestOp {
   switch (operation.type) {
     case 'get':
       return rangeRequest(operation)
     case 'put':
-      return putOf(encodeUtf8(operation.key), encodeUtf8(operation.value))
+      return putOf(encodeUtf8(operation.key), encodeUtf8(operation.value), { lease })
     case 'delete': {
       const rangeEnd = operation.end === undefined ? none : encodeUtf8(operation.end)
       return { type: 'deleteRange', key: encodeUtf8(operation.key), rangeEnd, prevKv: false }
@@ -155,8 +167,8 @@ function requestOf(operation: StoreRequest): RequestOp {
       return {
         type: 'txn',
         compare: operation.compare.map(compareOf),
-        success: operation.success.map(requestOf),
-        failure: operation.failure.map(requestOf),
+        success: operation.success.map((one) => requestOf(one, lease)),
+        failure: operation.failure.map((one) => requestOf(one, lease)),
       }
   }
 }

@@ -2,23 +2,24 @@ import { expect, test } from 'vitest'
 import { drawPlan, simulate, type Plan } from '../../simulator/index.ts'
 import { multiPaxosSubject } from '../multi-paxos/multi-paxos-subject.ts'
 import { thorough } from '../../../../../scripts/thorough.ts'
+import { pbftSubject } from '../pbft/pbft-subject.ts'
 import { raftSubject } from '../raft/raft-subject.ts'
 
-// Goal: the simulated clients that watch and lock find the bugs that they are there for, and none in sound runs.
+// Goal: the simulated clients that watch, renew and lock find the bugs that they are there for, and none in sound runs.
 // Method: runs with all kinds of faults, in which they take part. The mutants of watches are tried with this test too.
 
 function withThem(plan: Plan): Plan {
   return { ...plan, settings: { ...(plan.settings as object), watchesAndLocks: true } }
 }
 
-for (const subject of [raftSubject, multiPaxosSubject] as unknown as (typeof raftSubject)[]) {
+for (const subject of [raftSubject, multiPaxosSubject, pbftSubject] as unknown as (typeof raftSubject)[]) {
   const expectSound = (seed: number, duration: number): void => {
     const outcome = simulate(subject, withThem(drawPlan(subject, seed, { duration })))
     expect(outcome.violation, `seed ${seed}`).toBeUndefined()
   }
 
-  test(`${subject.name}: watches miss nothing, and one holder passes the fence`, () => {
-    expectSound(4, 10_000)
+  test(`${subject.name}: watches miss nothing, no lease ends early, and one holder passes the fence`, () => {
+    expectSound(4, 20_000)
   })
 
   test(`${subject.name}: responses that arrive at one time keep their order`, () => {
@@ -27,6 +28,6 @@ for (const subject of [raftSubject, multiPaxosSubject] as unknown as (typeof raf
   })
 
   thorough(`${subject.name}: the same in more and longer runs`, () => {
-    for (let seed = 1; seed <= 20; seed++) expectSound(seed, 30_000)
+    for (let seed = 1; seed <= (subject.name === 'pbft' ? 3 : 20); seed++) expectSound(seed, 30_000)
   })
 }

@@ -1,14 +1,16 @@
-import { choose, present, type Milliseconds, type NodeId } from '../../core/index.ts'
-import type { Change } from '../../history/index.ts'
-import { Draws, type Plan, type SimulatedNode, type SubjectRun } from '../../simulator/index.ts'
-import type { ReplicatedStore } from '../../store/index.ts'
+import { choose, present, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
+import type { Change, StoreOperation } from '../../history/index.ts'
+import { Draws, type Answer, type Plan } from '../../simulator/index.ts'
+import type { ReplicatedStore, StoreObserver } from '../../store/index.ts'
+import { LeaseHolders, type Promised } from './lease-holders.ts'
 import { LockHolders } from './lock-holders.ts'
+import { SimulatedLessor, type LeasingMember } from './simulated-lessor.ts'
 import type { StoreClients } from './store-client.ts'
 import { WatchingClients } from './watching-clients.ts'
 
 /** What the clients of this kind watch; undefined: all keys. */
 const watched = [undefined, undefined, 'a', 'fenced']
-const holders = 3
+const holders = ['holder 1', 'holder 2', 'holder 3']
 /** A client gives up on an answer after this time. */
 const patience = 5000
 
@@ -24,53 +26,60 @@ interface Surroundings {
   violation(invariant: string, message: string): void
 }
 
-/** Clients that watch the store of a simulated cluster, and clients that hold a lock in turn. */
-export class WatchesAndLocks {
-  readonly watching: WatchingClients
+interface Life {
+  readonly member: LeasingMember
+  readonly machine: ReplicatedStore
+  readonly leases: SimulatedLessor
+}
 
-  constructor(
-    plan: Plan,
-    stage: Surroundings,
-    clients: StoreClients,
-    submit: SubjectRun<SimulatedNode, unknown>['submit'],
-  ) {
+/** Clients that watch the store of a simulated cluster, and clients that keep leases and hold a lock in turn. */
+export class WatchesAndLocks {
+  private readonly watching: WatchingClients
+  private readonly leases: LeaseHolders
+  private readonly stage: Surroundings
+  private readonly liars: readonly NodeId[] | undefined
+  private readonly random: RandomState
+  private readonly lives = new Map<NodeId, Life>()
+  private questions = 0n
+
+  /** `liars`: undefined if no member may lie. Clients keep away from them. */
+  constructor(plan: Plan, stage: Surroundings, clients: StoreClients, liars: readonly NodeId[] | undefined) {
     const { world, now } = stage
+    this.stage = stage
+    this.liars = liars
     const revisions = new Map<number, readonly Change[]>()
     const draws = new Draws(plan.seed)
-    const up = (): readonly NodeId[] => [...world.nodes.keys()].filter((id) => world.isUp(id))
     const after = (delay: Milliseconds, run: () => void): void => world.schedule.after(delay, run)
     this.watching = new WatchingClients(watched, {
       random: draws.for('watching clients'),
       now,
       after,
-      up,
+      up: () => this.up(),
       revisions,
       violation: (message) => stage.violation('watches miss nothing and repeat nothing', message),
     })
-    const random = draws.for('lock holders')
+    this.random = draws.for('lock holders')
+    const common = { random: this.random, now, after, isOver: () => now() >= plan.duration }
+    this.leases = new LeaseHolders(holders, {
+      ...common,
+      violation: (message) => stage.violation('no lease ends early', message),
+      grant: (id, ttl, promised: Promised) => this.ask(({ leases }, told) => leases.grant(id, ttl, told), promised),
+      renew: (id, promised: Promised) => this.ask(({ leases }, told) => leases.renew(id, told), promised),
+    })
     const locks = new LockHolders(holders, {
-      random,
-      after,
-      isOver: () => now() >= plan.duration,
+      ...common,
+      leaseOf: (client) => this.leases.leaseOf(client),
+      expired: (key, revision) => clients.expired(key, revision),
       violation: (message) => stage.violation('one holder of a lock passes the fence', message),
-      ask: (client, operation, answer) => {
-        const running = up()
-        const id = running[choose(random, Math.max(1, running.length))]
-        if (id === undefined) return answer('rejected', '')
-        let isAnswered = false
-        const once: typeof answer = (how, said) => {
-          if (!isAnswered) answer(how, said)
-          isAnswered = true
-        }
-        world.act(id, () => {
-          if (!isAnswered) submit(id, client, operation, (how, said = '') => once(how, said))
-        })
-        after(patience, () => {
-          if (isAnswered) return
-          clients.abandoned(client)
-          once('unknown', '')
-        })
-      },
+      ask: (client, operation: StoreOperation, lease, answer) =>
+        this.ask<readonly [Answer, string]>(
+          ({ member, machine }, told) =>
+            clients.submit(member, machine, client, operation, (...outcome) => told(outcome), lease),
+          (outcome) => {
+            if (outcome === undefined) clients.abandoned(client)
+            answer(...(outcome ?? ['unknown', '']))
+          },
+        ),
     })
     clients.onRevision = (revision, changes) => {
       revisions.set(revision, changes)
@@ -78,9 +87,59 @@ export class WatchesAndLocks {
     }
   }
 
+  private up(): readonly NodeId[] {
+    const { world } = this.stage
+    return [...world.nodes.keys()].filter((id) => world.isUp(id) && this.liars?.includes(id) !== true)
+  }
+
+  /** Asks any member that runs. `answer` is called once; with undefined if the client gives up. */
+  private ask<Told>(
+    request: (life: Life, told: (what: Told | undefined) => void) => void,
+    answer: (what: Told | undefined) => void,
+  ): void {
+    const { world } = this.stage
+    const running = this.up()
+    const id = running[choose(this.random, Math.max(1, running.length))]
+    if (id === undefined) return answer(undefined)
+    let isAnswered = false
+    const once = (what: Told | undefined): void => {
+      if (!isAnswered) answer(what)
+      isAnswered = true
+    }
+    world.act(id, () => {
+      if (!isAnswered) request(present(this.lives.get(id), 'a member that runs has begun'), once)
+    })
+    world.schedule.after(patience, () => once(undefined))
+  }
+
+  /**
+   * A member begins another life. Returns what must observe its store. Its lessor has the clock of the world: a clock that
+   * runs fast does end leases early.
+   */
+  began(id: NodeId, member: LeasingMember, machine: ReplicatedStore): readonly StoreObserver[] {
+    const { world, now } = this.stage
+    const leases = new SimulatedLessor(member, machine, this.liars !== undefined, {
+      now,
+      newQuestion: () => ++this.questions,
+      after: (delay, run) =>
+        world.schedule.after(delay, () => {
+          if (this.lives.get(id)?.member === member) world.act(id, run)
+        }),
+    })
+    this.lives.set(id, { member, machine, leases })
+    if (this.liars?.includes(id) === true) return [leases.lessor]
+    return [this.watching.began(id, machine), leases.lessor, { ended: (lease) => this.leases.ended(lease.id) }]
+  }
+
+  /** After the faults no client renews a lease, so all leases must end. */
+  hasLeases(id: NodeId): boolean {
+    return (this.lives.get(id)?.machine.store.leases.count ?? 0) > 0
+  }
+
   /** Each client hears of everything that the member with the newest store has applied. */
-  judge(machines: ReadonlyMap<NodeId, ReplicatedStore>): void {
-    const [newest] = [...machines.values()].toSorted((a, b) => b.store.revision - a.store.revision)
+  judge(): void {
+    const honest = [...this.lives].flatMap(([id, { machine }]) => (this.liars?.includes(id) === true ? [] : [machine]))
+    const [newest] = honest.toSorted((a, b) => b.store.revision - a.store.revision)
     this.watching.judge(present(newest, 'a run has members'))
   }
 }

@@ -10,6 +10,7 @@ import {
 import type { Subject } from '../../simulator/index.ts'
 import { engineAdministration } from '../log-engine/admin-operations.ts'
 import { judgeHistory, type HistoryJudge } from '../log-engine/judge-history.ts'
+import { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import {
   memberSettings,
   drawOperation,
@@ -40,10 +41,13 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
 export const multiPaxosSubject: Subject<
   StoreMember<Message, Durable>,
   ObservedMultiPaxos
-> = /* @__PURE__ */ multiPaxosJudgedBy(judgeHistory)
+> = /* @__PURE__ */ multiPaxosJudgedBy(judgeHistory, WatchesAndLocks)
 
-/** The same as `multiPaxosSubject`, with another judge of what the clients saw. */
-export function multiPaxosJudgedBy(judge: HistoryJudge): Subject<StoreMember<Message, Durable>, ObservedMultiPaxos> {
+/** The same as `multiPaxosSubject`, with another judge of what the clients saw. A plan with `watchesAndLocks` needs `Besides`. */
+export function multiPaxosJudgedBy(
+  judge: HistoryJudge,
+  Besides?: typeof WatchesAndLocks,
+): Subject<StoreMember<Message, Durable>, ObservedMultiPaxos> {
   return {
     name: 'multi-paxos',
     sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
@@ -54,7 +58,7 @@ export function multiPaxosJudgedBy(judge: HistoryJudge): Subject<StoreMember<Mes
     settings: drawSettings,
     operation: drawOperation,
     administration: engineAdministration,
-    play: (plan, stage) => new StoreRun(testedMultiPaxos, plan, stage, judge),
+    play: (plan, stage) => new StoreRun(testedMultiPaxos, plan, stage, judge, Besides),
   }
 }
 

@@ -3,6 +3,7 @@ import { writeConsent } from '../../member/index.ts'
 import { quorumOf, type Durable, type Message, type PbftState } from '../../protocols/pbft/index.ts'
 import type { Administration, AdminOperation, Answer, Plan, RunContext } from '../../simulator/index.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
+import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import { pace, StoreRun, type StoreMember, type TestedEngine } from '../store-run.ts'
 import type { ObservedPbft } from './observed-pbft.ts'
 
@@ -52,9 +53,10 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     plan: Plan,
     context: RunContext<StoreMember<Message, Durable>>,
     judge: HistoryJudge,
+    Besides: typeof WatchesAndLocks | undefined,
     replicas: ReadonlyMap<NodeId, ObservedPbft>,
   ) {
-    super(tested, plan, context, judge)
+    super(tested, plan, context, judge, Besides)
     this.replicas = replicas
     this.liarsHere = tested.distrust?.liars ?? []
     this.context = context

@@ -1,5 +1,5 @@
 import { choose, type NodeId, type RandomState } from '../../core/index.ts'
-import { consentIn, mayReplaceContact, type MemberOptions } from '../../member/index.ts'
+import { consentIn, mayReplaceContact } from '../../member/index.ts'
 import {
   defaultPbftOptions,
   pbftCodec,
@@ -13,16 +13,24 @@ import {
 import { virtualDigests, VirtualSignatures, type Plan, type Subject } from '../../simulator/index.ts'
 import { Budget } from '../../store/index.ts'
 import { judgeHistory, type HistoryJudge } from '../log-engine/judge-history.ts'
-import { drawOperation, memberSettings, pace, StoreRun, type StoreMember, type TestedEngine } from '../store-run.ts'
+import { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
+import {
+  drawOperation,
+  memberSettings,
+  pace,
+  StoreRun,
+  type StoreMember,
+  type StoreSettings,
+  type TestedEngine,
+} from '../store-run.ts'
 import { attacks, liarsMax, type Attack } from './attacks.ts'
 import { ConsentRun, newestOf, pbftAdministration } from './member-changes.ts'
 import { ObservedPbft } from './observed-pbft.ts'
 import { pbftSituations } from './situations.ts'
 
 /** Settings that a seed draws for PBFT and its members, written into the plan. */
-export interface PbftSettings {
+export interface PbftSettings extends StoreSettings {
   readonly pbft: Partial<PbftOptions>
-  readonly member: Partial<MemberOptions>
   /** The liars, and their attacks. More than f of them can break the guarantees. */
   readonly liars: Readonly<Record<NodeId, Attack>>
 }
@@ -62,10 +70,14 @@ function testedPbft(plan: Plan, replicas: Map<NodeId, ObservedPbft>): TestedEngi
 /** The replicated store of production over PBFT, with liars among its members: `synod simulate pbft`. */
 export const pbftSubject: Subject<StoreMember<Message, Durable>, ObservedPbft> = /* @__PURE__ */ pbftJudgedBy(
   judgeHistory,
+  WatchesAndLocks,
 )
 
-/** The same as `pbftSubject`, with another judge of what the clients saw. */
-export function pbftJudgedBy(judge: HistoryJudge): Subject<StoreMember<Message, Durable>, ObservedPbft> {
+/** The same as `pbftSubject`, with another judge of what the clients saw. A plan with `watchesAndLocks` needs `Besides`. */
+export function pbftJudgedBy(
+  judge: HistoryJudge,
+  Besides?: typeof WatchesAndLocks,
+): Subject<StoreMember<Message, Durable>, ObservedPbft> {
   return {
     name: 'pbft',
     sizes: [4, 4, 4, 5, 6, 7],
@@ -80,8 +92,8 @@ export function pbftJudgedBy(judge: HistoryJudge): Subject<StoreMember<Message, 
       const replicas = new Map<NodeId, ObservedPbft>()
       const tested = testedPbft(plan, replicas)
       return plan.errands.length === 0
-        ? new StoreRun(tested, plan, stage, judge)
-        : new ConsentRun(tested, plan, stage, judge, replicas)
+        ? new StoreRun(tested, plan, stage, judge, Besides)
+        : new ConsentRun(tested, plan, stage, judge, Besides, replicas)
     },
   }
 }
@@ -116,5 +128,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettin
       chunkBytes: among([256, 1024, 65_536]),
     }),
     liars: Object.fromEntries(liars),
+    // Drawn last, so that a seed draws the same for the rest as it did without it.
+    ...(choose(stream, 10) === 0 && { watchesAndLocks: true }),
   }
 }

@@ -6,7 +6,9 @@ import { raftSubject } from './raft-subject.ts'
 // Goal: losses that no fault of a disk explains are reported, and only those. Method: quiet runs of three nodes, in
 // which a disk is changed behind the plan's back while its node is down.
 
-const quiet = drawPlan(raftSubject, 7, { nodes: 3, duration: 6000, without: 'all', load: 5 })
+const drawn = drawPlan(raftSubject, 7, { nodes: 3, duration: 6000, without: 'all', load: 5 })
+/** With more clients, a snapshot would make up for the damage. */
+const quiet = { ...drawn, settings: { ...drawn.settings, watchesAndLocks: false } }
 const crash = { type: 'crash', at: 3000, for: 500, node: 'b' } as const
 
 function run(faults: Plan['faults'], damage: (disk: VirtualDisk) => void): Outcome {

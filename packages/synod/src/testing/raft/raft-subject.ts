@@ -10,6 +10,7 @@ import {
 import type { Subject } from '../../simulator/index.ts'
 import { engineAdministration } from '../log-engine/admin-operations.ts'
 import { judgeHistory, type HistoryJudge } from '../log-engine/judge-history.ts'
+import { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import {
   drawOperation,
   memberSettings,
@@ -38,10 +39,14 @@ const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
 /** The replicated store of production over Raft, with production's own classes from the journal to the store. */
 export const raftSubject: Subject<StoreMember<Message, Durable>, ObservedRaft> = /* @__PURE__ */ raftJudgedBy(
   judgeHistory,
+  WatchesAndLocks,
 )
 
-/** The same as `raftSubject`, with another judge of what the clients saw. */
-export function raftJudgedBy(judge: HistoryJudge): Subject<StoreMember<Message, Durable>, ObservedRaft> {
+/** The same as `raftSubject`, with another judge of what the clients saw. A plan with `watchesAndLocks` needs `Besides`. */
+export function raftJudgedBy(
+  judge: HistoryJudge,
+  Besides?: typeof WatchesAndLocks,
+): Subject<StoreMember<Message, Durable>, ObservedRaft> {
   return {
     name: 'raft',
     sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
@@ -52,7 +57,7 @@ export function raftJudgedBy(judge: HistoryJudge): Subject<StoreMember<Message, 
     settings: drawSettings,
     operation: drawOperation,
     administration: engineAdministration,
-    play: (plan, stage) => new StoreRun(testedRaft, plan, stage, judge),
+    play: (plan, stage) => new StoreRun(testedRaft, plan, stage, judge, Besides),
   }
 }
 

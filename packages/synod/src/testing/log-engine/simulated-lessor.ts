@@ -1,0 +1,81 @@
+import { Writer, type Milliseconds } from '../../core/index.ts'
+import {
+  encodeOperation,
+  Lessor,
+  lostLease,
+  WatchedLessor,
+  type LessorMember,
+  type LessorPorts,
+  type ReplicatedStore,
+  type StoreContext,
+} from '../../store/index.ts'
+import type { Promised } from './lease-holders.ts'
+
+/** One life of a simulated member. */
+export interface LeasingMember {
+  readonly status: LessorMember['replica']['status']
+  submit(operation: Uint8Array, context: StoreContext): void
+  read(context: StoreContext): void
+}
+
+interface SimulatedPorts extends Pick<LessorPorts, 'now' | 'newQuestion'> {
+  /** Calls the member after a delay, unless this life is over. */
+  readonly after: (delay: Milliseconds, run: () => void) => void
+}
+
+/** When the other members end a lease that a lying leader has not ended. */
+const overdue = 2000
+
+const ignore = (): void => {}
+
+/** The lessor of production in one life of a simulated member, with the two calls that clients make of it. */
+export class SimulatedLessor {
+  readonly lessor: Lessor
+  private readonly member: LessorMember
+
+  constructor(life: LeasingMember, machine: ReplicatedStore, mayLie: boolean, { after, ...rest }: SimulatedPorts) {
+    this.member = {
+      replica: life,
+      get store() {
+        return machine.store
+      },
+      submit: (operation, context) => {
+        const out = new Writer()
+        encodeOperation(out, operation)
+        life.submit(out.control.subarray(0, out.length), context)
+      },
+    }
+    const every = (interval: Milliseconds, run: () => void): (() => void) => {
+      after(interval, () => {
+        every(interval, run)
+        run()
+      })
+      return ignore
+    }
+    const ports: LessorPorts = { ...rest, every, later: (run) => after(0, run) }
+    this.lessor = mayLie ? new WatchedLessor(this.member, ports, overdue) : new Lessor(this.member, ports)
+    this.lessor.start()
+  }
+
+  grant(id: bigint, ttlSeconds: number, promised: Promised): void {
+    this.member.submit(
+      { type: 'leaseGrant', id, ttlSeconds },
+      {
+        applied: (result) => promised(result.type === 'leaseGrant' ? result.ttlSeconds : undefined),
+        readable: ignore,
+        failed: () => promised(undefined),
+      },
+    )
+  }
+
+  /** As a stream of keep-alives does it, but the question to the leader is not repeated. */
+  renew(id: bigint, promised: Promised): void {
+    const { lessor, member } = this
+    const readable = (): void => {
+      const seconds = member.store.leases.get(id) === undefined ? lostLease : lessor.renewHere(id)
+      if (seconds === undefined) lessor.ask('leaseRenew', id, promised)
+      else promised(seconds)
+    }
+    member.replica.read({ readable, applied: ignore, failed: () => promised(undefined) })
+  }
+}
