@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { putOf, type Lessor } from 'synod/store'
 import { EtcdContext } from './etcd-context.ts'
 import { firstMemberIdentity } from '../member-identity.ts'
@@ -138,7 +138,30 @@ test('a member that has just come to lead counts before it renews', async () => 
   await grant(1n, 5)
   now = 6000
   replica.term = 7
+  await tickAt(6000)
   expect(lessor.renew(1n)).toBe(5)
+})
+
+test('pitfall G5: a new leader promises no time while an end of its predecessor can take effect', async () => {
+  await tickAt(0)
+  await grant(1n, 5)
+  const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
+  const grantedAt = etcd.store.leases.lastGrantedAt
+  etcd.submit({ type: 'leaseExpire', id: 1n, grantedAt, term: replica.term }, ignored)
+  replica.term = 7
+  expect([lessor.renew(1n), lessor.remaining(1n)]).toEqual([undefined, undefined])
+  await turns()
+  expect(living()).toEqual([])
+})
+
+test('a leader that hears late that its taking over has failed does not count anew', async () => {
+  await grant(1n, 5)
+  const submit = vi.spyOn(etcd, 'submit')
+  await tickAt(0)
+  now = 5000
+  lessor.tick()
+  submit.mock.calls[0]?.[1].failed(noLeader)
+  expect(lessor.renew(1n)).toBeUndefined()
 })
 
 test('pitfall own: a member that comes to lead does not answer what its log asks of leaders before it', async () => {

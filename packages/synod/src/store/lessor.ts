@@ -45,8 +45,8 @@ interface Countdown {
 /**
  * Lets leases expire. Only the leader keeps the time, by its own clock, and only a decided operation ends a lease. A
  * new leader gives every lease its full time again, since it does not know how much of it the old leader had counted.
- * That it has taken over is itself decided. So an earlier leader that does not know of it yet can no longer end a
- * lease.
+ * That it has taken over is itself decided. From then on an earlier leader can no longer end a lease, and only then
+ * does the new one promise time.
  */
 export class Lessor implements StoreObserver {
   protected readonly member: LessorMember
@@ -86,12 +86,17 @@ export class Lessor implements StoreObserver {
     }
   }
 
-  /** Whether this member leads. A new leader begins to keep the time here. */
+  /** Whether this member may renew and end leases. A new leader begins to keep the time here. */
   private leads(): boolean {
     const { leading, term } = this.member.replica.status
     if (!leading) this.term = undefined
     else if (term !== this.term) this.takeOver(term)
-    return leading
+    return this.hasTakenOver
+  }
+
+  /** Until that is applied, an earlier leader's end of a lease may still take effect. */
+  private get hasTakenOver(): boolean {
+    return this.member.replica.status.leading && this.member.store.leases.term === this.term
   }
 
   private takeOver(term: number): void {
@@ -105,9 +110,9 @@ export class Lessor implements StoreObserver {
       {
         applied: () => {},
         readable: () => {},
-        // The next tick tries again.
+        // The next tick tries again, unless it has worked after all: ends of this term may be under way then.
         failed: () => {
-          if (this.term === term) this.term = undefined
+          if (this.term === term && !this.hasTakenOver) this.term = undefined
         },
       },
     )
@@ -131,8 +136,7 @@ export class Lessor implements StoreObserver {
 
   /** In whole seconds, if this member keeps the time; undefined: another one does, or none yet. */
   remaining(id: bigint): number | undefined {
-    const countdown =
-      this.term === undefined || !this.member.replica.status.leading ? undefined : this.countdowns.get(id)
+    const countdown = this.hasTakenOver ? this.countdowns.get(id) : undefined
     if (countdown === undefined) return undefined
     return Math.max(0, Math.floor((countdown.endsAt - this.ports.now()) / 1000))
   }
@@ -160,7 +164,7 @@ export class Lessor implements StoreObserver {
    * first.
    */
   leases(): Lease[] {
-    const counts = this.term !== undefined && this.member.replica.status.leading
+    const counts = this.hasTakenOver
     const endOf = ({ id, ttlSeconds }: Lease): number =>
       counts ? (this.countdowns.get(id)?.endsAt ?? Number.MAX_VALUE) : ttlSeconds
     return [...this.member.store.leases.values()].toSorted((a, b) => endOf(a) - endOf(b) || a.grantedAt - b.grantedAt)

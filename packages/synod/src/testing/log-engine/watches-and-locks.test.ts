@@ -31,3 +31,8 @@ for (const subject of [raftSubject, multiPaxosSubject, pbftSubject] as unknown a
     for (let seed = 1; seed <= (subject.name === 'pbft' ? 3 : 20); seed++) expectSound(seed, 30_000)
   })
 }
+
+test('a new leader does not renew a lease that its predecessor is about to end', () => {
+  const plan = withThem(drawPlan(raftSubject, 2342))
+  expect(simulate(raftSubject, { ...plan, duration: 23_000, patience: 0 }).violation).toBeUndefined()
+})

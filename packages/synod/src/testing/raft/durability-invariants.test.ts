@@ -6,9 +6,7 @@ import { raftSubject } from './raft-subject.ts'
 // Goal: losses that no fault of a disk explains are reported, and only those. Method: quiet runs of three nodes, in
 // which a disk is changed behind the plan's back while its node is down.
 
-const drawn = drawPlan(raftSubject, 7, { nodes: 3, duration: 6000, without: 'all', load: 5 })
-/** With more clients, a snapshot would make up for the damage. */
-const quiet = { ...drawn, settings: { ...drawn.settings, watchesAndLocks: false } }
+const quiet = drawPlan(raftSubject, 7, { nodes: 3, duration: 6000, without: 'all', load: 5 })
 const crash = { type: 'crash', at: 3000, for: 500, node: 'b' } as const
 
 function run(faults: Plan['faults'], damage: (disk: VirtualDisk) => void): Outcome {
@@ -28,7 +26,7 @@ const journal = 'journal-0000000001'
 function middleOf(disk: VirtualDisk): number {
   const text = Buffer.from(disk.files.get(journal)?.bytes ?? []).toString('latin1')
   const records = [...text.matchAll(/SYNR/g)].map(({ index }) => index)
-  return present(records[(records.length >> 1) + 2], 'b has written records') + 60
+  return present(records[records.length >> 1], 'b has written records') + 60
 }
 
 /** As by a journal that reads what it should not: no fault has met the disk. */
