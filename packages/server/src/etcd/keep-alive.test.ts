@@ -34,6 +34,8 @@ test('pitfall G5: a leader that is not confirmed promises no time', async () => 
   const node = await startedNode()
   const { client, stream } = await opened(node.port)
   await client.call('Lease/LeaseGrant', { ID: '1', TTL: 60 })
+  stream.send({ ID: '1' })
+  expect(await stream.next()).toMatchObject({ TTL: '60' })
   node.replica.failure = new Unknown('no majority answers', { code: 'timeout' })
   stream.send({ ID: '1' })
   expect(await stream.next()).toEqual(new Ended(14, 'etcdserver: request timed out'))

@@ -38,6 +38,17 @@ test.each([
   expect(node.life).toBe(lives)
 })
 
+test('no sync fails while the last write lies in a wrong place, since that would end the process too', () => {
+  const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
+  world.start('a')
+  const { disk } = world.node('a')
+  new FaultInjector(world, 1000).schedule({ type: 'failingSync', at: 10, for: 200, node: 'a' })
+  world.run(50)
+  expect(disk.faults.failsSync?.('journal-0000000001')).toBe(true)
+  disk.unwitnessed = { name: 'journal-0000000001', saved: false }
+  expect(disk.faults.failsSync?.('journal-0000000001')).toBe(false)
+})
+
 // Goal: a run reports a fault as having taken effect only if it did. Method: all faults that bring a node down, at a
 // node that does not go down in time, and at one that does so later.
 test.each([

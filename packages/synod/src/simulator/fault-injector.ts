@@ -128,7 +128,8 @@ export class FaultInjector<Simulated extends SimulatedNode> {
         return this.hold({ ...fault, writes: 1, of: isData }, (held) => (disk.faults.misdirects = held))
       case 'failingSync':
         return this.hold(fault, ({ length }) => {
-          disk.faults.failsSync = length > 0 ? isData : undefined
+          // A failed sync ends the process, so it waits for a witness as a crash does: see `down`.
+          disk.faults.failsSync = length > 0 ? (name) => isData(name) && disk.unwitnessed === undefined : undefined
           if (length === 0) this.startAgain(node)
         })
       case 'noDescriptors':

@@ -177,8 +177,11 @@ export class VirtualDisk implements Disk {
     }
     // A write over a bad block reveals nothing about earlier ones.
     else if (!healed) {
-      if (this.unwitnessed?.saved === true && kindOf(name) === kindOf(this.unwitnessed.name))
+      if (this.unwitnessed?.saved === true && kindOf(name) === kindOf(this.unwitnessed.name)) {
         this.unwitnessed = undefined
+        // The witness reaches the disk early. If a loss of power took it, no member could know of the write before it.
+        inode.synced = patched(inode.synced, place, copy)
+      }
       inode.recent.push(written)
       if (inode.recent.length > recentWrites) inode.recent.shift()
     }

@@ -81,3 +81,14 @@ test('a member may stop because its disk refuses a block that an earlier write s
   }
   expect(run([crash], refuse).violation?.invariant).not.toBe('no halt without a cause')
 })
+
+test('no fault takes a synced write together with all proof of it, which no member could notice', () => {
+  const plan = drawPlan(raftSubject, 29, { nodes: 3, without: 'all', duration: 6000, load: 0.1 })
+  const faults = [
+    { type: 'misdirectedWrite', at: 500, for: 3000, node: 'b' },
+    { type: 'powerCut', at: 1016, for: 1500, node: 'b', operations: 3 },
+  ] as const
+  const { violation, silent } = simulate(raftSubject, { ...plan, faults })
+  expect(violation).toBeUndefined()
+  expect(silent).toEqual([])
+})
