@@ -81,8 +81,8 @@ export interface StatusAnswer {
   readonly version: string
 }
 
-export function putRequest(key: string, value: string): Uint8Array {
-  return new MessageWriter().bytes(1, key).bytes(2, value).done()
+export function putRequest(key: string, value: string, lease: bigint = 0n): Uint8Array {
+  return new MessageWriter().bytes(1, key).bytes(2, value).int(3, lease).done()
 }
 
 export function rangeRequest(options: RangeOptions): Uint8Array {

@@ -39,6 +39,7 @@ const bars: readonly { readonly row: WatchRow; readonly bar: Bar }[] = [
   { row: { does: 'keep-alives', name: 'keep-alives c64 m1', connections: 64, leases: 1 }, bar: { rate: 2 } },
   { row: { does: 'keep-alives', name: 'keep-alives c64 m10', connections: 64, leases: 10 }, bar: { rate: 2 } },
   { row: { ...events, name: 'events of 1000 puts a second', watchers: 1, rate: 1000 }, bar: 'latency' },
+  { row: { does: 'expiry', name: 'puts while 20000 leases end', leases: 20_000 }, bar: 'latency' },
 ]
 
 export const watchRows: readonly WatchRow[] = bars.map(({ row }) => row)
@@ -80,7 +81,7 @@ async function watched(cluster: LoadedCluster, row: WatchRow, seconds: number): 
     row,
     port: leader.place.clientPort,
     seconds,
-    warmUpSeconds: row.name.startsWith('idle') ? 0 : warmUpSeconds,
+    warmUpSeconds: row.name.startsWith('idle') || row.does === 'expiry' ? 0 : warmUpSeconds,
   }
   const clients = fork(join(import.meta.dirname, 'clients.ts'), [JSON.stringify(plan)], {
     execArgv: ['-C', '@synod/source'],

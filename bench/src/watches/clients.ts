@@ -1,9 +1,9 @@
 import { connect, type GrpcChannel } from 'synod/grpc'
 import { leaseGrantRequest, leaseIdRequest, paths, putRequest } from '../etcd-api.ts'
 import { Message, MessageWriter } from '../protobuf.ts'
-import type { WatchPlan, WatchResult, WatchRow } from './plan.ts'
+import { ExpiringLeases } from './expiring-leases.ts'
+import { p99Of, type Measured, type WatchPlan, type WatchResult, type WatchRow } from './plan.ts'
 
-type Measured = Omit<WatchResult, 'cpuUs'>
 type Events = Extract<WatchRow, { does: 'events' }>
 type Renewals = Extract<WatchRow, { does: 'keep-alives' }>
 
@@ -183,18 +183,19 @@ async function renew(channel: GrpcChannel, leases: readonly bigint[], end: numbe
   return promise
 }
 
-function p99Of(latencies: readonly number[]): number {
-  return latencies.toSorted((a, b) => a - b)[Math.floor(0.99 * latencies.length)] ?? 0
-}
-
 /** Tells the parent that everything is open, or is warm, and waits until it has read the members' memory and processor time. */
 async function ready(): Promise<void> {
   process.send?.('ready')
   await new Promise((resolve) => process.once('message', resolve))
 }
 
+function clientsOf(row: WatchRow, port: number): EventClients | RenewingClients | ExpiringLeases {
+  if (row.does === 'events') return new EventClients(row, port)
+  return row.does === 'expiry' ? new ExpiringLeases(row.leases, port) : new RenewingClients(row, port)
+}
+
 async function main({ row, port, seconds, warmUpSeconds }: WatchPlan): Promise<void> {
-  const clients = row.does === 'events' ? new EventClients(row, port) : new RenewingClients(row, port)
+  const clients = clientsOf(row, port)
   await clients.open()
   await ready()
   await clients.run(warmUpSeconds)

@@ -15,6 +15,8 @@ export type WatchRow =
     }
   /** Each connection renews so many leases of its own, again and again. */
   | { readonly name: string; readonly does: 'keep-alives'; readonly connections: number; readonly leases: number }
+  /** So many leases with a key each end together, while a client puts 100 times a second. */
+  | { readonly name: string; readonly does: 'expiry'; readonly leases: number }
 
 /** What the process of the clients gets, as JSON. */
 export interface WatchPlan {
@@ -30,4 +32,10 @@ export interface WatchResult {
   readonly seconds: number
   readonly p99Ms: number
   readonly cpuUs: number
+}
+
+export type Measured = Omit<WatchResult, 'cpuUs'>
+
+export function p99Of(latencies: readonly number[]): number {
+  return latencies.toSorted((a, b) => a - b)[Math.floor(0.99 * latencies.length)] ?? 0
 }
