@@ -41,6 +41,20 @@ async function enable(): Promise<{ root: string; alice: string }> {
   return { root: await logIn('root'), alice: await logIn('alice') }
 }
 
+test('roles, the names of logins and alarms cannot fill the heap', async () => {
+  const added = []
+  for (const letter of 'abcde') added.push(await client.call('Auth/RoleAdd', { name: letter.repeat(1_000_000) }))
+  expect(added.map((answer) => Object(answer).error?.code)).toEqual([undefined, undefined, undefined, undefined, 8])
+  const name = 'n'.repeat(600)
+  await client.call('Auth/UserAdd', { name, password: 'p' })
+  const { root } = await enable()
+  expect(await client.call('Auth/Authenticate', { name, password: 'p' })).toMatchObject({ error: { code: 3 } })
+  for (let member = 1n; member <= 256n; member++)
+    node.etcd.store.apply({ type: 'alarm', on: true, alarm: 1, member, quotaBytes: 0 })
+  const alarm = { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: '999' }
+  expect(await client.call('Maintenance/Alarm', alarm, { token: root })).toMatchObject({ error: { code: 8 } })
+})
+
 test('every method needs a user, but for logging in and asking whether the server is there', async () => {
   await enable()
   const open: string[] = []
@@ -177,6 +191,8 @@ test('a user renews only leases whose keys it may write, and gets the answers be
   await client.call('Auth/RoleGrantPermission', { name: 'alice', perm: writes }, { token: root })
   await leaseWith('1', 'w', root)
   await leaseWith('2', 'a', root)
+  node.lessor.tick()
+  await expect.poll(() => node.lessor.remaining(1n)).toBeDefined()
   const renewed = vi.spyOn(node.lessor, 'renewHere')
   const stream = client.stream('Lease/LeaseKeepAlive', { token: alice })
   for (const ID of ['1', '1', '2', '1']) stream.send({ ID })

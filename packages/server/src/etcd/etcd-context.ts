@@ -1,7 +1,7 @@
 import { membersOf, Writer } from 'synod'
 import type { Membership } from 'synod'
 import { readContact } from 'synod/member'
-import { encodeOperation, refuseRequest, Lessor, WatchedLessor } from 'synod/store'
+import { Budget, encodeOperation, refuseRequest, Lessor, WatchedLessor } from 'synod/store'
 import type { Operation, PutRequest, RangeRequest, Store, StoreContext, StoreError, TxnRequest } from 'synod/store'
 import type { Member } from '../proto/member-messages.ts'
 import { ProtoWriter } from '@synod/client/messages'
@@ -117,6 +117,8 @@ export class EtcdContext implements MemberContext {
 
   /** Proposes a checked operation. */
   submit(operation: Operation, context: StoreContext): void {
+    const refused = refuseRecord(this.store, operation)
+    if (refused !== undefined) return void setImmediate(() => context.applied(refused))
     const out = this.operation
     out.reset()
     encodeOperation(out, operation)
@@ -165,4 +167,14 @@ export class EtcdContext implements MemberContext {
       return { id: BigInt(`0x${node}`), name, peerUrls, clientUrls, isLearner }
     })
   }
+}
+
+/**
+ * Users, logins and alarms lie on V8's heap, and the quota does not count them. So with every engine the proposer keeps to the
+ * limits that members of PBFT enforce when they apply.
+ */
+function refuseRecord(store: Store, operation: Operation): StoreError | undefined {
+  const asked = operation.type === 'caller' ? operation.operation : operation
+  const isRecord = asked.type === 'users' || asked.type === 'session' || asked.type === 'alarm'
+  return isRecord ? new Budget().refuse(store, asked) : undefined
 }

@@ -78,9 +78,9 @@ test('writes are refused before the keys fill the heap of Node.js, with the caus
   while ((await put(0, `key ${keys}`)) === 'ok') expect(++keys).toBeLessThan(100)
   expect(store.sizeBytes).toBeLessThan(quotaBackendBytes / 2)
   expect(store.heapBytes).toBeLessThan(storeHeapBytes + 20)
-  const cause = /^the store takes 600 B of the heap of Node\.js here, and may take 600 B: delete keys and compact/
+  const cause = /^the store takes 6\d\d B of the heap of Node\.js here, and may take 600 B: delete keys and compact/
   expect(space.memoryShortage()).toMatch(cause)
-  expect(node.complaints.join()).toContain('NOSPACE: all members refuse writes: the store takes 600 B')
+  expect(node.complaints.join()).toContain('NOSPACE: all members refuse writes: the store takes 6')
   expect(await alarms()).toEqual([`NOSPACE of ${self()}`])
   expect(await client.call('Maintenance/Status', {})).toMatchObject({
     errors: [`memberID:${self()} alarm:NOSPACE `, expect.stringMatching(/^memory: the store takes/)],
@@ -110,6 +110,14 @@ test.each([
   store.apply({ type: 'compact', revision: store.revision, physical: false })
   while (store.reclaim(Infinity));
   expect(store.heapBytes - before).toBeLessThan(100)
+})
+
+test('the bounds of the index count for the heap, since they are keys', async () => {
+  Object.assign(node.config, { storeHeapBytes: 2000 })
+  const { store, space } = node.etcd
+  for (let i = 1; i <= 64; i++) store.apply(putOf(new Uint8Array(1024).fill(i), new Uint8Array(0)))
+  expect(space.memoryShortage()).toMatch(/of the heap of Node\.js/)
+  await tick()
 })
 
 test('writes are refused before the keys of a lease outgrow a set of V8', async () => {

@@ -25,6 +25,8 @@ const freeShare = 1 / 16
  * bound how far such puts, all under way at once, exceed the quota.
  */
 const copiedBytesPerTick = 64 * 1024 * 1024
+/** The index has the first key of each leaf as a string. All the data may be keys, so at most this share of it is on the heap. */
+const indexShare = 1 / 32
 
 /**
  * Keeps the store within the quota, and within the memory of this process. A member that refuses a write for lack of
@@ -96,14 +98,16 @@ export class SpaceKeeper {
    */
   memoryShortage(share = 1): string | undefined {
     const { store, config } = this.etcd
-    if (store.heapBytes >= share * config.storeHeapBytes) {
+    const heapBytes = store.heapBytes + Math.floor(store.sizeBytes * indexShare)
+    if (heapBytes >= share * config.storeHeapBytes) {
       return (
-        `the store takes ${size(store.heapBytes)} of the heap of Node.js here, and may take ${size(config.storeHeapBytes)}: ` +
+        `the store takes ${size(heapBytes)} of the heap of Node.js here, and may take ${size(config.storeHeapBytes)}: ` +
         'delete keys and compact, revoke leases, or start the members with more, as in NODE_OPTIONS=--max-old-space-size=8192'
       )
     }
     for (const [what, count, most] of countsOf(store)) {
-      if (count >= share * most) return `the store has ${count} ${what}, and may have ${most}: delete some, and compact`
+      if (count >= share * most)
+        return `the store has ${count} ${what}, and may have ${most}: delete keys and compact, or revoke leases`
     }
     return undefined
   }
