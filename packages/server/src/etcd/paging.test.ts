@@ -1,6 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { putOf } from 'synod/store'
+import { thorough } from '../../../../scripts/thorough.ts'
 import { EtcdClient } from '../testing/etcd-client.ts'
 import { RealNode } from '../testing/real-node.ts'
+import { startedNode } from '../testing/started-node.ts'
 
 // Goal: a client that reads keys in pages gets their number, and misses none (etcd#13056, #11990, kine#271). Method:
 // 2,000 keys, read in pages at one revision while others are added and deleted.
@@ -40,4 +43,13 @@ test('count under a limit: the whole interval is counted, no key comes twice or 
     await client.call('KV/DeleteRange', { key: base64(name(1900)), rangeEnd: base64(name(1950)) })
   }
   expect(seen).toEqual(Array.from({ length: 2000 }, (_, i) => name(i)))
+})
+
+thorough('a page of one key among a million has their number', async () => {
+  const node = await startedNode()
+  for (let i = 1_000_000; i < 2_000_000; i++) node.etcd.store.apply(putOf(Buffer.from(`key${i}`), new Uint8Array(0)))
+  const client = new EtcdClient(node.port)
+  onTestFinished(() => client.close())
+  const page = await client.call('KV/Range', { key: base64('key'), rangeEnd: base64('kez'), limit: '1' })
+  expect(page).toMatchObject({ count: '1000000', more: true, kvs: [{ key: base64('key1000000') }] })
 })

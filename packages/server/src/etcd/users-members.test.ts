@@ -1,4 +1,6 @@
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { thorough } from '../../../../scripts/thorough.ts'
 import { RealCluster } from '../testing/real-cluster.ts'
 import type { Json } from '../testing/transcript.ts'
 
@@ -44,6 +46,16 @@ test('what one member was told of users counts at all others from then on', asyn
     expect(await ask(member, 'KV/Range', { key: base64('k') }, alice)).toMatchObject({ error: { code: 7 } })
   }
 
+  // It is good at a member that was added since, and after a change that concerns another user.
+  const added = await cluster.plan()
+  expect(await ask(1, 'Cluster/MemberAdd', { peerURLs: [added.peerUrl], isLearner: true }, root)).toMatchObject(done)
+  await cluster.join(added)
+  expect(await ask(2, 'Auth/UserAdd', { name: 'bob', password: 'bob' }, root)).toMatchObject(done)
+  expect(await ask(3, 'Auth/UserGet', { name: 'alice' }, alice)).toMatchObject({ roles: ['alice'] })
+  const serializable = { key: base64('k'), serializable: true }
+  await cluster.until(async () => 'kvs' in Object(await ask(4, 'KV/Range', serializable, root)))
+  expect(await ask(4, 'KV/Range', serializable, alice)).toMatchObject({ error: { code: 7 } })
+
   // A token outlives the members that knew it, and no change of its user's password.
   for (const member of [1, 2, 3]) await cluster.member(member).stop()
   await Promise.all([1, 2, 3].map(async (member) => cluster.member(member).start()))
@@ -55,3 +67,18 @@ test('what one member was told of users counts at all others from then on', asyn
   expect(await ask(1, 'Auth/AuthDisable', {}, root)).toMatchObject(done)
   expect(await ask(3, 'KV/Range', { key: base64('k') })).toMatchObject(done)
 })
+
+thorough(
+  'a token that was not used for its time is refused as invalid by every member, so its client logs in again',
+  async () => {
+    const own = await new RealCluster({ bcryptCost: 4, authTokenTtl: 2 }).start(3)
+    onTestFinished(async () => own.stop())
+    await own.ask(1, 'Auth/UserAdd', { name: 'root', password: 'root' })
+    await own.ask(1, 'Auth/UserGrantRole', { user: 'root', role: 'root' })
+    expect(await own.ask(1, 'Auth/AuthEnable')).toMatchObject(done)
+    const { token } = Object(await own.ask(1, 'Auth/Authenticate', { name: 'root', password: 'root' }))
+    await sleep(4000)
+    for (const { client } of own.members)
+      expect(await client.call('KV/Range', { key: base64('k') }, { token })).toMatchObject({ error: { code: 16 } })
+  },
+)

@@ -6,6 +6,7 @@ import { Ended, EtcdClient } from '../testing/etcd-client.ts'
 import type { EtcdStream } from '../testing/etcd-client.ts'
 import type { OneNode } from '../testing/one-node.ts'
 import { RealCluster } from '../testing/real-cluster.ts'
+import { RealNode } from '../testing/real-node.ts'
 import { startedNode } from '../testing/started-node.ts'
 import type { Json } from '../testing/transcript.ts'
 import { WatchStream } from './watch-stream.ts'
@@ -147,7 +148,8 @@ test('watches are created in the order of the requests, and each before its even
 test('pitfall G6: progress is never early, and comes while others write', async () => {
   const node = await startedNode()
   const { client, stream } = opened(node)
-  for (let i = 0; i < 20; i++) stream.send(create(`${i % 4}`, { startRevision: i % 3 }))
+  // Keys from 8 on are quiet. Some watches begin in the past, and some at a revision that is still to come.
+  for (let i = 0; i < 50; i++) stream.send(create(`${i % 12}`, { startRevision: [0, 1, 2, 0, 40][i % 5] }))
   let isWriting = true
   const writing = (async () => {
     for (let i = 0; i < 300; i++) await client.call('KV/Put', put(`${i % 8}`))
@@ -168,6 +170,34 @@ test('pitfall G6: progress is never early, and comes while others write', async 
   }
   await writing
   expect(answers).toBeGreaterThan(1)
+
+  const fresh = client.stream('Watch/Watch')
+  fresh.send(create('quiet'))
+  fresh.send({ progressRequest: {} })
+  expect(await fresh.next()).toMatchObject({ created: true })
+  expect(await fresh.next()).toMatchObject({ watchId: '-1', header: { revision: '301' } })
+})
+
+test('a client that comes back after a restart and a compaction is told which of its watches are too old', async () => {
+  const node = await new RealNode().start()
+  onTestFinished(async () => node.stop())
+  const before = new EtcdClient(node.port)
+  for (let i = 0; i < 20; i++) await before.call('KV/Put', put('a'))
+  before.close()
+  await node.restart()
+  const client = new EtcdClient(node.port)
+  onTestFinished(() => client.close())
+  await client.call('KV/Compact', { revision: 10 })
+  const stream = client.stream('Watch/Watch')
+  stream.send(create('a', { startRevision: 5 }))
+  expect(await stream.next()).toMatchObject({ created: true })
+  expect(await stream.next()).toMatchObject({ canceled: true, compactRevision: '10' })
+  for (const startRevision of [10, 11]) {
+    stream.send(create('a', { startRevision }))
+    expect(await stream.next()).toMatchObject({ created: true })
+    expect(Object(await stream.next()).events).toHaveLength(22 - startRevision)
+  }
+  stream.cancel()
 })
 
 test('pitfall G6: what a member applies after its start is no news', async () => {

@@ -17,10 +17,9 @@ const usage = `Asks this server what a real etcd was asked, and compares the ans
 
 Each scenario has a cluster of its own: real members, on disks and ports of this machine, with the flags of the scenario.
 A line passes if the answer is etcd's, or the one that packages/server/src/testing/deviations.ts gives a reason for. A line
-is "not yet" where a method is answered with 12 or a route does not exist; and, whatever is answered instead of what was
-recorded, where a line before it in its scenario was for that reason without effect. The commands of cli need etcdctl (apt-get install etcd-client).
+is "not yet" where a method is answered with 12 or a route does not exist. The commands of cli need etcdctl (apt-get install etcd-client).
 
-Exit codes: 0 nothing failed, 1 something did, 2 the command is wrong.
+Exit codes: 0 all lines passed, 1 one did not, 2 the command is wrong.
 `
 
 /** How many scenarios run in parallel: most of their time is spent waiting. */
@@ -137,7 +136,7 @@ function report(played: readonly Played[], files: readonly string[]): boolean {
       all.filter((one) => one.file === file && one.verdict.outcome === outcome).length
     printLine(`${file}: ${count('passed')} passed, ${count('failed')} failed, ${count('not yet')} not yet`)
   }
-  return all.every(({ verdict }) => verdict.outcome !== 'failed')
+  return all.every(({ verdict }) => verdict.outcome === 'passed')
 }
 
 async function main(): Promise<number> {

@@ -66,7 +66,9 @@ async function run(
 }
 
 /** `missing`: the server lacks what the command asks for. */
-type CommandOutcome = { readonly missing: true } | { readonly differences: readonly string[] }
+type CommandOutcome =
+  | { readonly missing: true }
+  | { readonly differences: readonly string[]; readonly isBySynod?: true }
 
 export async function checkCommand(
   url: string,
@@ -83,7 +85,7 @@ export async function checkCommand(
   if (/code = Unimplemented|unknown (service|method)/.test(ended.stderr)) return { missing: true }
   // Versions of etcdctl have different flags and commands: a group of commands explains itself instead of an unknown one.
   if (/unknown flag: --/.test(ended.stderr) || stdout.startsWith('NAME:\n'))
-    return { differences: await differencesOfSynod(url, args, line) }
+    return { differences: await differencesOfSynod(url, args, line), isBySynod: true }
   const says = saysElsewhere(line)
   const differences = [
     ...(line.background === true || ended.code === line.code

@@ -49,9 +49,9 @@ test('what is incidental may differ, and is said', async () => {
 /** The server has this method, and refuses this request by 12. */
 const refused: Line = { op: 'KV/RangeStream', request: { key: 'YQ==', sortOrder: 'DESCEND' } }
 
-test('a method that is there, and is answered by 12 all the same, has failed', async () => {
+test('a method that is answered by 12 has not passed', async () => {
   const [only] = await outcomes([{ ...refused, response: { header: '$any' } }])
-  expect(only).toBe('failed: KV/RangeStream is answered as if it were not there')
+  expect(only).toBe('not yet: KV/RangeStream')
 })
 
 test('12 where 12 is expected has passed', async () => {

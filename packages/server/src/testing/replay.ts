@@ -25,17 +25,6 @@ type Result =
 
 const passed: Result = { outcome: 'passed' }
 
-/** Everything that may be missing today: any other missing feature is a regression. */
-const absent = /^etcdctl /
-
-/** Missing features that would have changed nothing. After any other one, later answers may differ because of it. */
-const harmless: readonly RegExp[] = [
-  /^(Watch|Maintenance)\//,
-  /\/(Leader|Observe|UserGet|UserList|RoleGet|RoleList|AuthStatus|LeaseTimeToLive|LeaseLeases)$/,
-  /^GET /,
-  /^etcdctl (watch|get|endpoint|snapshot|auth status|lease keep-alive|(lease|user|role) (get|list|timetolive))/,
-]
-
 /** Requests that may be repeated until the answer is the recorded one. */
 const reads: ReadonlySet<string> = new Set(['KV/Range', 'Lease/LeaseTimeToLive', 'Lease/LeaseLeases'])
 
@@ -79,8 +68,6 @@ export class Replay {
   /** The revision before the last commands that write, which those in the background heard of. */
   private before = 0
   private isWriting = false
-  /** A line with a missing feature that would have changed something. */
-  private missed: string | undefined
   /** Calls that wait for what lines before theirs do. */
   private readonly sentBefore = new Map<Line, Promise<Result>>()
   /** A call waits, or was given up, of which the server may not have heard when the next request comes. */
@@ -126,10 +113,8 @@ export class Replay {
   }
 
   private async play(line: Line): Promise<Result> {
-    const result = lost(await this.result(line))
-    if (result.outcome === 'not yet' && !isHarmless(line, result.feature)) this.missed ??= result.feature
+    const result = await this.result(line)
     if (result.outcome !== 'failed') return result
-    if (this.missed !== undefined) return { outcome: 'not yet', feature: `what comes after ${this.missed}` }
     if (line.level === 'incidental') return { outcome: 'passed', unlike: `incidental: ${result.why}` }
     return result
   }
@@ -294,6 +279,8 @@ export class Replay {
     this.isWriting = isWrite
     const outcome = await checkCommand(this.home.clientUrl(1), this.inThePast(line), this.bindings, this.together)
     if ('missing' in outcome) return { outcome: 'not yet', feature: commandOf(line) }
+    if (outcome.isBySynod === true && outcome.differences.length === 0)
+      return { outcome: 'passed', unlike: 'the installed etcdctl is too old for it, so `synod` was run in its place' }
     return judge(undefined, outcome.differences)
   }
 }
@@ -321,18 +308,9 @@ function commandOf({ args = [] }: Line): string {
   return `etcdctl ${words.slice(0, group ? 2 : 1).join(' ')}`
 }
 
-function lost(result: Result): Result {
-  if (result.outcome !== 'not yet' || absent.test(result.feature)) return result
-  return { outcome: 'failed', why: `${result.feature} is answered as if it were not there` }
-}
-
 function nameOf({ op, fact, args, request, note }: Line): string {
   const about = args === undefined ? JSON.stringify(request ?? '').slice(0, 120) : args.join(' ')
   return `${op ?? fact} ${about}${note === undefined ? '' : ` (${note})`}`
-}
-
-function isHarmless({ op = '' }: Line, feature: string): boolean {
-  return harmless.some((pattern) => pattern.test(op) || pattern.test(feature))
 }
 
 /** The answer of a server that does not know a method. */
