@@ -162,7 +162,8 @@ test('a picture tells a defect from another font', async () => {
     await style.evaluate((element) => (element as unknown as { remove(): void }).remove())
     return changed.length > 0
   }
-  expect(await isChangedBy('html { font-family: serif } #page { translate: 1px 1px }')).toBe(false)
+  // A font of about the same width: a much narrower one, which `serif` may be, breaks the lines elsewhere.
+  expect(await isChangedBy('html { font-family: "DejaVu Serif", serif } #page { translate: 1px 1px }')).toBe(false)
   expect(await isChangedBy(':root { --gives: #b3261e }')).toBe(true)
   expect(await isChangedBy('.story { visibility: hidden }')).toBe(true)
   expect(await isChangedBy('.ring { translate: 15px }')).toBe(true)

@@ -93,7 +93,7 @@ describe('a campaign', () => {
     ])
     expect(stderr).toMatch(/^raft: seeds 7 to 8, on \d+ threads?\n$/)
     expect(stdout).toMatch(/^raft, seeds 7 to 8: 2 runs in /)
-    expect(stdout).toMatch(/^liveness: 2 runs with a core, which got on within \d+ ms \(median\)/m)
+    expect(stdout).toMatch(/^liveness: 2 runs with a core, which got on within [\d,]+ ms \(median\)/m)
     expect(stdout).toMatch(/^loss +2 +0 +2$/m)
     expect(stdout).toContain('Configured, and never took effect: loss\n')
     expect(stdout).toMatch(/^a hole was found in a log +never$/m)
