@@ -302,15 +302,19 @@ export const electedByQuorum: Invariant<RaftNode> = {
   name: 'elected by a quorum',
   watch: () => {
     const votes = new Map<string, NodeId[]>()
-    const last = new Map<NodeId, { readonly term: Term; readonly vote: NodeId }>()
+    const last = new Map<NodeId, { readonly term: Term; readonly vote: NodeId | undefined }>()
     const elected = new Map<NodeId, Term>()
-    return ({ id, state, durable: { currentTerm: term, votedFor: vote } }) => {
+    const count = (id: NodeId, term: Term, vote: NodeId): void => {
+      const ballot = `${term} ${vote}`
+      const cast = votes.get(ballot) ?? []
+      if (!cast.includes(id)) votes.set(ballot, [...cast, id])
+    }
+    return ({ id, state, durable: { currentTerm: term, votedFor: vote }, durableVotes = [] }) => {
       const before = last.get(id)
-      if (vote !== undefined && (before?.term !== term || before.vote !== vote)) {
+      if (before?.term !== term || before.vote !== vote) {
         last.set(id, { term, vote })
-        const ballot = `${term} ${vote}`
-        const cast = votes.get(ballot) ?? []
-        if (!cast.includes(id)) votes.set(ballot, [...cast, id])
+        if (vote !== undefined) count(id, term, vote)
+        for (const earlier of durableVotes) count(id, earlier.term, earlier.vote)
       }
       if (state.role !== 'leader' || elected.get(id) === state.currentTerm) return undefined
       elected.set(id, state.currentTerm)

@@ -29,6 +29,8 @@ export interface RaftNode {
   readonly durable: WatchedState
   /** How often the member was started. Volatile parts of the state may go back when this rises. */
   readonly incarnation: number
+  /** Every vote that has become durable, in order. One sync may save several, and `durable` shows only the last. */
+  readonly durableVotes?: readonly { readonly term: Term; readonly vote: NodeId }[]
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../core/index.ts'
+import type { NodeId, Term } from '../../core/index.ts'
 import {
   durablePart,
   initialState,
@@ -24,6 +24,7 @@ export class ObservedRaft implements RaftNode, ObservedEngine<Message, Durable, 
   readonly id: NodeId
   state: RaftState = initialState()
   incarnation = 0
+  readonly durableVotes: { readonly term: Term; readonly vote: NodeId }[] = []
   private disk: RaftState = initialState()
   private records = new SyncedRecords<Durable>()
   /** How often the disk has changed, now and at the last check. */
@@ -75,7 +76,12 @@ export class ObservedRaft implements RaftNode, ObservedEngine<Message, Durable, 
   }
 
   private foldDurable(): void {
-    this.folds += this.records.fold((record) => restore(this.disk, record))
+    this.folds += this.records.fold((record) => {
+      restore(this.disk, record)
+      const { currentTerm: term, votedFor: vote } = this.disk
+      const last = this.durableVotes.at(-1)
+      if (vote !== undefined && (last?.term !== term || last.vote !== vote)) this.durableVotes.push({ term, vote })
+    })
   }
 
   /** Makes the engine of another life. Until it starts, the disk stays as it was. */
