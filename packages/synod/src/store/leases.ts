@@ -1,7 +1,7 @@
 import { assert } from '../core/index.ts'
 import { errors } from './errors.ts'
 import type { StoreError } from './errors.ts'
-import type { KeyTable } from './key-table.ts'
+import { KeyTable } from './key-table.ts'
 import type { KeyText } from './key-text.ts'
 import type { KeyId } from './key.ts'
 
@@ -23,7 +23,7 @@ export class Lease {
   private readonly table: KeyTable
 
   /** It takes over the keys of `former`. */
-  constructor(table: KeyTable, id: bigint, ttlSeconds: number, grantedAt: number, former?: Lease) {
+  constructor(id: bigint, ttlSeconds: number, grantedAt: number, table: KeyTable = new KeyTable(), former?: Lease) {
     this.table = table
     this.attached = former?.attached ?? new Set()
     this.keyBytes = former?.keyBytes ?? 0
@@ -62,7 +62,7 @@ export class Leases {
   keyCount = 0
   keyBytes = 0
 
-  constructor(table: KeyTable) {
+  constructor(table: KeyTable = new KeyTable()) {
     this.table = table
   }
 
@@ -99,7 +99,7 @@ export class Leases {
   /** Adds a lease from a snapshot; they come in the order of their grants. */
   restore(id: bigint, ttlSeconds: number, grantedAt: number, former?: Lease): Lease {
     assert(!this.active.has(id), 'an id names one living lease')
-    const lease = new Lease(this.table, id, ttlSeconds, grantedAt, former)
+    const lease = new Lease(id, ttlSeconds, grantedAt, this.table, former)
     this.active.set(id, lease)
     this.keyCount += lease.attached.size
     this.keyBytes += lease.keyBytes
