@@ -239,19 +239,21 @@ export class ServerConnection
     return true
   }
 
+  /** Whether few enough answers are unsent, of this turn and earlier ones, that a further request may run. */
+  private get hasRoom(): boolean {
+    return this.output.turnBytes + this.sender.answerBytes < this.shared.limits.unsentBytesMax
+  }
+
   /** Takes a whole request; its message is `bytes[from + 5, to)`. */
   private take(call: Call, bytes: Buffer, from: number, to: number): void {
-    if (this.output.turnBytes + this.sender.answerBytes >= this.shared.limits.unsentBytesMax) {
-      this.park(call, bytes, from, to)
-    } else {
-      this.run(call, bytes.subarray(from + messagePrefixLength, to))
-    }
+    if (this.hasRoom) this.run(call, bytes.subarray(from + messagePrefixLength, to))
+    else this.park(call, bytes, from, to)
   }
 
   /** Takes a whole request that is no call of gRPC. */
   private takePage(call: Call): void {
-    if (this.output.turnBytes + this.sender.answerBytes >= this.shared.limits.unsentBytesMax) this.putAside(call)
-    else this.runPage(call)
+    if (this.hasRoom) this.runPage(call)
+    else this.putAside(call)
   }
 
   private runPage(call: Call): void {
@@ -296,7 +298,7 @@ export class ServerConnection
 
   private unpark(): void {
     while (this.deferred.length > 0) {
-      if (this.output.turnBytes + this.sender.answerBytes >= this.shared.limits.unsentBytesMax) return
+      if (!this.hasRoom) return
       const call = this.deferred.shift()
       if (call === undefined || call.isOver || call.isAnswered) continue
       call.isParked = false
@@ -309,6 +311,12 @@ export class ServerConnection
     for (let call = this.writableStreams.pop(); call !== undefined; call = this.writableStreams.pop())
       call.tellWritable()
     if (this.deferred.length > 0) this.unpark()
+  }
+
+  protected override flush(): void {
+    super.flush()
+    // If the socket took the whole turn, no event of it follows that would run the requests that were put aside.
+    if (this.deferred.length > 0 && this.hasRoom) this.wake()
   }
 
   answer(call: Call, message: Uint8Array): void {

@@ -3,7 +3,7 @@ import net from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { FrameType, Setting } from './frames.ts'
 import type { Unary } from './index.ts'
-import { frame, hello, number, request, setting } from './raw-client.ts'
+import { frame, hello, isAnswer, number, request, setting, split } from './raw-client.ts'
 import { atEnd, closeAll, dial, pause, start } from './sample-servers.ts'
 import { eventually } from './stream-samples.ts'
 import { thorough } from '../../../../scripts/thorough.ts'
@@ -31,6 +31,14 @@ test('while 4 MiB of answers wait for a window, no further request is looked at;
   wire.socket.write(open)
   await expect.poll(() => received).toBeGreaterThanOrEqual(50 * 1024 * 1024)
   expect(answered()).toBe(50)
+})
+
+test('requests that were put aside are answered, though the socket never fills and the client sends no more', async () => {
+  const { port, server } = await start({ unsentBytesMax: 200 })
+  const wire = dial(port)
+  wire.socket.write(Buffer.concat([hello, ...Array.from({ length: 50 }, (_, i) => request(2 * i + 1))]))
+  await expect.poll(() => isAnswer(99)(split(wire.bytes))).toBe(true)
+  expect(server.counters.limitHits.unsent_answers).toBe(1)
 })
 
 test('answers that were given already, and are never read, end the connection', async () => {
