@@ -141,7 +141,7 @@ test('changes of one transaction are compacted together', () => {
   })
   compact(store, 3)
   while (store.reclaim(1));
-  expect(store.keys.values().map(({ text }) => text)).toEqual(['a'])
+  expect([...store.keys.keys()]).toEqual(['a'])
   expect(store.range({ ...everything, revision: 3 })).toMatchObject({
     count: 1,
     kvs: [{ version: 2, createRevision: 2, modRevision: 3 }],

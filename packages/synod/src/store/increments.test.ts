@@ -67,9 +67,7 @@ test('a snapshot with its increments is the whole state, at every revision that 
       expect(Buffer.concat(piecesOf(restored.snapshot()))).toEqual(Buffer.concat(piecesOf(machine.snapshot())))
       while (restored.store.reclaim(9));
       while (machine.store.reclaim(9));
-      expect(restored.store.keys.values().map(({ text }) => text)).toEqual(
-        machine.store.keys.values().map(({ text }) => text),
-      )
+      expect([...restored.store.keys.keys()]).toEqual([...machine.store.keys.keys()])
     }),
     { numRuns: 300 },
   )

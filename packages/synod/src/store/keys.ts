@@ -15,7 +15,7 @@ export interface Key {
 }
 
 /** All keys that a store knows, for programs that look into it. The store itself works with their ids. */
-export class Keys {
+export class Keys implements ReadonlyMap<KeyText, Key> {
   private readonly table: KeyTable
   private readonly tree: KeyTree
 
@@ -38,11 +38,31 @@ export class Keys {
     return key === 0 ? undefined : this.describe(key)
   }
 
-  /** In their order. */
-  values(): Key[] {
-    const keys: Key[] = []
-    this.tree.scan('', undefined, (key) => keys.push(this.describe(key)) > 0)
-    return keys
+  keys(): MapIterator<KeyText> {
+    return this.all().keys()
+  }
+
+  values(): MapIterator<Key> {
+    return this.all().values()
+  }
+
+  entries(): MapIterator<[KeyText, Key]> {
+    return this.all().entries()
+  }
+
+  [Symbol.iterator](): MapIterator<[KeyText, Key]> {
+    return this.entries()
+  }
+
+  forEach(visit: (key: Key, text: KeyText, keys: ReadonlyMap<KeyText, Key>) => void, self?: unknown): void {
+    for (const [text, key] of this) visit.call(self, key, text, this)
+  }
+
+  /** In their order, as they are now. */
+  private all(): Map<KeyText, Key> {
+    const all = new Map<KeyText, Key>()
+    this.tree.scan('', undefined, (key) => all.set(this.table.text(key), this.describe(key)).size > 0)
+    return all
   }
 
   private describe(key: KeyId): Key {

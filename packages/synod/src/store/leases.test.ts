@@ -20,10 +20,7 @@ const grant = (store: Store, id: bigint): OperationResult => store.apply({ type:
 const revoke = (store: Store, id: bigint): OperationResult => store.apply({ type: 'leaseRevoke', id })
 
 function keysOf(store: Store): string[] {
-  return store.keys
-    .values()
-    .filter((key) => key.exists)
-    .map((key) => key.text)
+  return [...store.keys.values()].filter((key) => key.exists).map((key) => key.text)
 }
 
 /** As a member comes back: from its snapshot. */
