@@ -1,7 +1,8 @@
 import type { Halt, Logger } from 'synod'
 import { serve } from 'synod/grpc'
 import type { GrpcServer } from 'synod/grpc'
-import type { ServerConfig } from './config/server-config.ts'
+import { withDefaults } from './config/given-config.ts'
+import type { GivenConfig } from './config/given-config.ts'
 import { openConsole } from './console/console.ts'
 import { connectionQuotas } from './connection-quotas.ts'
 import { usersFeature } from './etcd/auth-service.ts'
@@ -43,7 +44,8 @@ export interface RunningServer {
 }
 
 /** Starts one member: data directory, peers, clients, in this order. Throws a `CommandError` that names the flag. */
-export async function startServer(config: ServerConfig, log: Logger): Promise<RunningServer> {
+export async function startServer(given: GivenConfig, log: Logger): Promise<RunningServer> {
+  const config = withDefaults(given)
   const halted = Promise.withResolvers<Halt>()
   const credentials = openCredentials(config, log)
   const opened = await openMember(config, credentials.peers, log, halted.resolve).catch((error: unknown) => {

@@ -191,7 +191,7 @@ function resolveSigning(options: StartOptions, cluster: ClusterIdentity): Signin
 }
 
 /** As etcd's files have it, a number is in nanoseconds. */
-function progressInterval(text: string = '10m'): number {
+export function progressInterval(text: string = '10m'): number {
   const flag = `--watch-progress-notify-interval ${text}`
   try {
     const interval = /^\d+$/.test(text) ? Number(text) / 1e6 : parseTime(text)

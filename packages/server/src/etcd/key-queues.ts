@@ -151,7 +151,7 @@ export class QueuePlace {
     if (this.before() === undefined) return this.grant(lost, then)
     const { call } = this.call
     if (call.cancelled) return this.withdraw()
-    call.onCancel(() => this.withdraw())
+    call.onCancel?.(() => this.withdraw())
     const { watches } = this.queues.etcd
     if (watches.isStopped) return this.stop()
     watches.waiting.add(this)

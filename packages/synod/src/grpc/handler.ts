@@ -15,8 +15,11 @@ export interface Unary {
   readonly deadline: number | undefined
   /** The client has cancelled the call or disconnected, or the deadline has passed. */
   readonly cancelled: boolean
-  /** Calls `listener` once, when the call becomes cancelled. A handler that waits for long stops then. */
-  onCancel(listener: () => void): void
+  /**
+   * Calls `listener` once, when the call becomes cancelled. A handler that waits for long stops then. Every call of a
+   * server has it; one that is built by hand need not.
+   */
+  onCancel?(listener: () => void): void
   /** Copies the message before it returns. */
   respond(message: Uint8Array): void
   /**

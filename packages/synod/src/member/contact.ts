@@ -22,7 +22,7 @@ export interface Contact {
    */
   readonly disk: string | undefined
   /** What the member can read that earlier releases cannot: others may send or write it only if all members can. */
-  readonly features: readonly string[]
+  readonly features?: readonly string[]
 }
 
 const version = 1
@@ -33,7 +33,7 @@ export const contactLengthMax = 4096
 type Fields = Record<string, unknown>
 
 /** An undefined or empty text gives the empty contact: nothing is known of the member. Throws `Malformed`. */
-export function readContact(text: string | undefined): Contact {
+export function readContact(text: string | undefined): Required<Contact> {
   const fields = parse(text)
   return {
     name: textIn(fields, 'name') ?? '',

@@ -11,7 +11,7 @@ export interface PeerTraffic {
   /** Seconds from a probe to its acknowledgement by the peer's process. */
   readonly roundTrip: Histogram
   /** The last one of these, in seconds; undefined: there was none yet. */
-  readonly lastRoundTrip: number | undefined
+  readonly lastRoundTrip?: number | undefined
   /** This member is connected to the peer. */
   readonly connected: boolean
 }
