@@ -131,8 +131,13 @@ export interface Links {
    * own contact is among them: it is what the member says of itself in greetings.
    */
   reconfigure(contacts: Readonly<Record<NodeId, string>>): void
-  /** Ignores what this peer sends on the connections that it has opened. The peer has to open new ones, with a new handshake. */
-  requireHandshake(peer: NodeId): void
+  /**
+   * Ignores what this peer sends on the connections that it has opened. The peer has to open new ones, with a new
+   * handshake. Only links that have `estrange` may leave it out.
+   */
+  requireHandshake?(peer: NodeId): void
+  /** @deprecated Use `requireHandshake`. */
+  estrange?(peer: NodeId): void
 }
 
 /** The state machine. A `Context` stands for one client's operation at the member that took it, and is answered once. */

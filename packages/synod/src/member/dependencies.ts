@@ -1,16 +1,17 @@
-import type {
-  Codec,
-  Digests,
-  DiskError,
-  Halt,
-  Index,
-  LogEngine,
-  MembershipChange,
-  NodeId,
-  Ports,
-  SnapshotId,
-  StateMachine,
-  EngineStatus,
+import {
+  assert,
+  type Codec,
+  type Digests,
+  type DiskError,
+  type EngineStatus,
+  type Halt,
+  type Index,
+  type LogEngine,
+  type MembershipChange,
+  type NodeId,
+  type Ports,
+  type SnapshotId,
+  type StateMachine,
 } from '../core/index.ts'
 import type { Journal } from '../journal/index.ts'
 import type { KnownDisks, KnownDisksDependencies } from './known-disks.ts'
@@ -119,9 +120,17 @@ export function peerSetDependencies<Message, Durable, Context>(
   member: MemberInternals<Message, Durable, Context>,
 ): PeerSetDependencies {
   const { self } = member.options
+  const { links } = member.ports
   return {
     self,
-    links: member.ports.links,
+    links: {
+      reconfigure: (contacts) => links.reconfigure(contacts),
+      requireHandshake: (peer) => {
+        if (links.requireHandshake !== undefined) return links.requireHandshake(peer)
+        assert(links.estrange !== undefined, 'links can require a handshake')
+        links.estrange(peer)
+      },
+    },
     get diskId() {
       return member.diskId
     },

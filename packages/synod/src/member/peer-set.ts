@@ -13,7 +13,7 @@ export interface PeerSetDependencies {
   readonly self: NodeId
   readonly diskId: string | undefined
   readonly status: EngineStatus
-  readonly links: Links
+  readonly links: Required<Pick<Links, 'reconfigure' | 'requireHandshake'>>
   now(): Milliseconds
   /** Schedules a call of `dropRemovedPeers` after the timeout of a removed peer. */
   scheduleDrop(): void

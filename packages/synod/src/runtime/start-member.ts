@@ -115,6 +115,7 @@ async function startLocked(options: StartMemberOptions, lock: DirectoryLock): Pr
       send: (to, channel, parts) => transport.send(to, channel, parts),
       reconfigure: (contacts) => transport.reconfigure(contacts),
       requireHandshake: (peer) => transport.requireHandshake(peer),
+      estrange: (peer) => transport.requireHandshake(peer),
     },
   })
   const refuseFirstRelease = (): string | undefined => options.refuseFirstRelease?.()

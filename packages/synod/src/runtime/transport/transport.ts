@@ -297,6 +297,11 @@ export class Transport implements Links {
     this.duplicateProcesses.tick()
     if (++this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
   }
+
+  /** @deprecated Use `requireHandshake`. */
+  estrange(peer: NodeId): void {
+    this.requireHandshake(peer)
+  }
 }
 
 function socketKey({ remoteAddress, remotePort }: Socket): string {
