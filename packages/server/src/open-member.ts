@@ -61,7 +61,7 @@ export interface MemberMeters {
 /** A member on this computer's disk and network, with its state machine. */
 export interface OpenedMember {
   readonly identity: Pick<MemberIdentity, 'cluster' | 'self' | 'hasOtherSettings'>
-  readonly replica: Replica<StoreContext>
+  readonly replica: Omit<Replica<StoreContext>, 'standing' | 'departing'>
   readonly machine: ReplicatedStore
   /** The index up to which the store has applied the log. */
   readonly applied: () => number

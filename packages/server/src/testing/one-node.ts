@@ -24,7 +24,7 @@ export const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {},
  * A replica without disk and peers: it applies operations in the next turn. It replaces a cluster in tests of the
  * server's API, and can be made to fail.
  */
-export class ImmediateReplica implements Replica<StoreContext> {
+export class ImmediateReplica implements Omit<Replica<StoreContext>, 'standing' | 'departing'> {
   readonly machine = new ReplicatedStore()
   readonly self: string
   /** The answer to every operation, instead of applying it. */

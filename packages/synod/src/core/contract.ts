@@ -179,6 +179,8 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    * them until it is decided or answered; and it says itself when a snapshot is due (`TakesSnapshots`).
    */
   readonly distrust?: Distrust
+  /** @deprecated Use `status`. */
+  readonly standing?: Standing
 }
 
 /** What a member may know of its engine, whichever protocol it runs. */
@@ -314,4 +316,12 @@ export interface Mines {
  */
 export interface TakesSnapshots {
   takeSnapshot(snapshot: SnapshotId): void
+}
+
+/** @deprecated Use `EngineStatus`. */
+export interface Standing extends Omit<EngineStatus, 'removedPeers' | 'unrepairable'> {
+  /** @deprecated Use `removedPeers` of `EngineStatus`. */
+  readonly parting: readonly NodeId[]
+  /** @deprecated Use `unrepairable` of `EngineStatus`. */
+  readonly stranded: boolean
 }

@@ -32,12 +32,13 @@ export type {
   Reorganizes,
   SnapshotId,
   EngineStatus,
-  /** @deprecated Use `EngineStatus`. */
-  EngineStatus as Standing,
+  Standing,
   Term,
   TimerName,
 } from './contract.ts'
 export { isNodeId } from './contract.ts'
+export { standingOf, withStatus } from './deprecated.ts'
+export type { GivenEngine } from './deprecated.ts'
 export { exp, ln, lnErfc } from './portable-math.ts'
 export { Rejected, SynodError, Unknown } from './errors.ts'
 export type { Failure, RejectedDetail, UnknownDetail } from './errors.ts'

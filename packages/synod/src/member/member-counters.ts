@@ -13,4 +13,9 @@ export class MemberCounters {
     if (leader !== undefined && leader !== this.leader) this.leaderChanges++
     this.leader = leader
   }
+
+  /** @deprecated Use `leaderChanged`. */
+  led(status: Pick<EngineStatus, 'leader'>): void {
+    this.leaderChanged(status)
+  }
 }

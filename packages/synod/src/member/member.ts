@@ -7,6 +7,8 @@ import {
   openFrame,
   Rejected,
   sealFrame,
+  standingOf,
+  withStatus,
   Writer,
   type Codec,
   type DiskError,
@@ -22,6 +24,7 @@ import {
   type Ports,
   type Refusal,
   type SnapshotId,
+  type Standing,
   type StateMachine,
   type Term,
 } from '../core/index.ts'
@@ -79,7 +82,7 @@ export class Member<Message, Durable, Context>
 {
   readonly ports: Ports
   readonly options: MemberOptions
-  readonly engine: LogEngine<unknown, Message, Durable>
+  readonly engine: LogEngine<unknown, Message, Durable> & Pick<Replica<Context>, 'standing'>
   readonly machine: StateMachine<Context>
   readonly journal: Journal<Durable>
   readonly snapshots: Snapshots
@@ -136,7 +139,8 @@ export class Member<Message, Durable, Context>
     })
     this.deferredMessages = new DeferredMessages(deferredMessagesDependencies(this))
     this.effects = new Effects(effectsDependencies(this))
-    this.engine = parts.engine(this.effects)
+    // The deprecated `standing` is declared for programs of an earlier release, whose engines all have it.
+    this.engine = withStatus(parts.engine(this.effects)) as typeof this.engine
     this.refusalsOfPeers = new Testimonies(this.engine)
     this.syncWatch = new SyncWatch(this.engine, this.timers, ports, options.electionTimeout)
     this.snapshots = new Snapshots(ports.disk, checksum, options.snapshots, snapshotsDependencies(this, parts.digests))
@@ -252,11 +256,6 @@ export class Member<Message, Durable, Context>
 
   get status(): EngineStatus {
     return this.engine.status
-  }
-
-  /** @deprecated Use `status`. */
-  get standing(): EngineStatus {
-    return this.status
   }
 
   get isRemoved(): boolean {
@@ -568,5 +567,25 @@ export class Member<Message, Durable, Context>
     const done = this.stopped
     this.stopped = undefined
     done?.()
+  }
+
+  /** @deprecated Use `status`. */
+  get standing(): Standing {
+    return standingOf(this.status)
+  }
+
+  /** @deprecated Use `isRemoved`. */
+  get departing(): boolean {
+    return this.isRemoved
+  }
+
+  /** @deprecated Use `counters`. */
+  get tally(): MemberCounters {
+    return this.counters
+  }
+
+  /** @deprecated Use `hasSpace`. */
+  hasRoom(): boolean {
+    return this.hasSpace()
   }
 }

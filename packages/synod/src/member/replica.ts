@@ -2,10 +2,11 @@ import type {
   Codec,
   Digests,
   EngineStatus,
-  LogEngine,
+  GivenEngine,
   MembershipChange,
   NodeId,
   Ports,
+  Standing,
   StateMachine,
   TakesSnapshots,
 } from '../core/index.ts'
@@ -16,7 +17,7 @@ import type { MemberDescription } from './self-description.ts'
 
 export interface MemberParts<Message, Durable, Context> {
   readonly ports: Ports
-  readonly engine: (env: EngineEnvironment<Message, Durable> & TakesSnapshots) => LogEngine<unknown, Message, Durable>
+  readonly engine: (env: EngineEnvironment<Message, Durable> & TakesSnapshots) => GivenEngine<unknown, Message, Durable>
   readonly codec: Codec<Message, Durable>
   readonly machine: StateMachine<Context>
   readonly options: MemberOptions
@@ -45,6 +46,10 @@ export interface Replica<Context> {
    * them.
    */
   publish(description: MemberDescription): void
+  /** @deprecated Use `status`. */
+  readonly standing: Standing
+  /** @deprecated Use `isRemoved`. */
+  readonly departing: boolean
 }
 
 /** `opening`: the member reads its disk. `joining`: its disk is new, and not all other first members have welcomed it. */

@@ -1,6 +1,7 @@
 import {
   assert,
   present,
+  standingOf,
   type ChangeRefused,
   type Command,
   type EngineStatus,
@@ -11,6 +12,7 @@ import {
   type NodeId,
   type ReadId,
   type SnapshotId,
+  type Standing,
   type TimerName,
 } from '../../core/index.ts'
 import { onAccept } from './accepting.ts'
@@ -228,5 +230,10 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     if (state.role === 'leader') trackMembers(this)
     if (state.activeMembership.membership !== before.membership)
       this.env.reconfigured(state.activeMembership.membership, state.activeMembership.index)
+  }
+
+  /** @deprecated Use `status`. */
+  get standing(): Standing {
+    return standingOf(this.status)
   }
 }

@@ -1,16 +1,18 @@
 import {
   assert,
   present,
+  standingOf,
+  type ChangeRefused,
   type Command,
+  type EngineStatus,
   type Index,
   type LogEngine,
-  type ChangeRefused,
   type Membership,
   type MembershipChange,
   type NodeId,
   type ReadId,
   type SnapshotId,
-  type EngineStatus,
+  type Standing,
   type TimerName,
 } from '../../core/index.ts'
 import { checkpointOf, connectLogToSnapshot, loseRecords, loseSnapshot, restore } from './durable.ts'
@@ -235,5 +237,10 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     if (state.currentTerm !== currentTerm || state.leader !== leader) this.env.led(state.leader, state.currentTerm)
     const placed = placedMembership(state)
     if (placed.membership !== before.membership) this.env.reconfigured(placed.membership, placed.index)
+  }
+
+  /** @deprecated Use `status`. */
+  get standing(): Standing {
+    return standingOf(this.status)
   }
 }

@@ -5,8 +5,10 @@ import {
   random,
   seeded,
   simpleMembership,
+  withStatus,
   type ChangeRefused,
   type Command,
+  type GivenEngine,
   type Index,
   type Invariant,
   type LogEngine,
@@ -36,7 +38,7 @@ export interface EngineNode<State> {
 export interface LogEngineParts<State, Message, Durable, Node> {
   readonly name: string
   /** Must have an election timeout of `electionTimeout`, and a limit of a few commands for a message. */
-  create(env: EngineEnvironment<Message, Durable> & TakesSnapshots): LogEngine<State, Message, Durable>
+  create(env: EngineEnvironment<Message, Durable> & TakesSnapshots): GivenEngine<State, Message, Durable>
   readonly invariants: readonly Invariant<Node>[]
   /** Adds what the engine's invariants need beyond that. */
   look(node: EngineNode<State>): Node
@@ -167,7 +169,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   }
 
   private install(id: NodeId, membership: Membership): void {
-    const create = (): LogEngine<State, Message, Durable> => this.parts.create(this.environment(id))
+    const create = (): LogEngine<State, Message, Durable> => withStatus(this.parts.create(this.environment(id)))
     const engine = create()
     const bootstrap = engine.bootstrap(membership)
     const shadow = create()
@@ -307,8 +309,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     assert(!member.up, `${id} is down`)
     member.up = true
     member.incarnation++
-    member.engine = this.parts.create(this.environment(id))
-    member.shadow = this.parts.create(this.environment(id))
+    member.engine = withStatus(this.parts.create(this.environment(id)))
+    member.shadow = withStatus(this.parts.create(this.environment(id)))
     for (const engine of [member.engine, member.shadow]) {
       for (const [position, record] of member.journal.entries()) {
         if (member.unreadable.has(position)) engine.lost('records')
