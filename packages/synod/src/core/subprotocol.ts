@@ -17,6 +17,11 @@ export class Subprotocol<State> {
   protected get state(): State {
     return this.currentState()
   }
+
+  /** @deprecated Use `state`. */
+  protected get own(): State {
+    return this.currentState()
+  }
 }
 
 /** The environment of the subprotocol of that name. Its timers reach the outer protocol as `name:timer`: see `subprotocolTimer`. */

@@ -115,6 +115,16 @@ export class VirtualLink {
     this.lastArrival = Math.max(this.lastArrival, at)
     return this.lastArrival
   }
+
+  /** @deprecated Use `impair`. */
+  impose(trouble: LinkImpairment): void {
+    this.impair(trouble)
+  }
+
+  /** @deprecated Use `restore`. */
+  lift(trouble: LinkImpairment): void {
+    this.restore(trouble)
+  }
 }
 
 function combined(impairments: ReadonlySet<LinkImpairment>): LinkImpairment {

@@ -329,6 +329,7 @@ export class World<Simulated extends SimulatedNode> {
         send: (to, _channel, parts) => node.lives(life) && this.send(node, to, parts),
         reconfigure: (contacts) => this.reconfigure(node, contacts),
         requireHandshake: (peer) => this.requireHandshake(node, peer),
+        estrange: (peer) => this.requireHandshake(node, peer),
       },
       halt: (reason: Halt) => {
         if (node.life === life) node.halted ??= reason
@@ -410,6 +411,11 @@ export class World<Simulated extends SimulatedNode> {
         }),
       )
     })
+  }
+
+  /** @deprecated Use `deliver`. */
+  visit(event: NodeEvent<Simulated>): void {
+    this.deliver(event)
   }
 }
 
