@@ -126,7 +126,7 @@ export const startSettings: readonly Setting[] = [
   {
     flag: '--journal-segment-bytes',
     argument: 'bytes',
-    fallback: 64 * mebibyte,
+    fallback: 16 * mebibyte,
     parse: whole(mebibyte, gibibyte),
     description: 'the size of a file of the journal, which a member writes and reads whole when it starts',
   },

@@ -123,10 +123,22 @@ describe('a journal', () => {
     made.mockClear()
     write(bench, journal, last + 1, last + 150)
     expect(made).not.toHaveBeenCalled()
-    // a backlog is let go of again
-    write(bench, journal, last + 151, last + 1500)
-    journal.cut(last + 1500)
-    bench.run()
+  })
+
+  it('keeps as many files as lay between the last two cuts, and lets a backlog go again', () => {
+    const bench = new Bench()
+    bench.formatted()
+    const { journal } = bench.opened()
+    const round = (from: number, to: number): void => {
+      write(bench, journal, from, to)
+      journal.cut(to)
+      bench.run()
+    }
+    round(1, 1500)
+    const made = vi.spyOn(bench.disk, 'allocate')
+    round(1501, 2900)
+    expect(made).not.toHaveBeenCalled()
+    round(2901, 3000)
     expect(bench.disk.files.size).toBe(8)
   })
 

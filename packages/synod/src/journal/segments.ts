@@ -5,12 +5,11 @@ const pattern = /^journal-\d{10}$/
 const temporaryName = 'journal-aside'
 /**
  * The files of released segments are kept for use as next ones. Writing over them needs no new space and no zeros, and
- * neither they nor a removal hold up the disk. At least `keptFilesMin` are kept, and more while there are at most
- * `filesMax` files in all. That is what a journal takes between two snapshots, so that it uses the same files again and
- * again.
+ * neither they nor a removal hold up the disk. At least so many are kept, and more while there are at most `filesMax`
+ * files in all.
  */
 const keptFilesMin = 2
-const filesMax = 8
+const filesMaxAtFirst = 8
 
 export function segmentFileName(id: number): string {
   return `journal-${String(id).padStart(10, '0')}`
@@ -50,6 +49,8 @@ export class Segments {
   private fileName = segmentFileName(0)
   /** Released segments, oldest first, still under their names. */
   private reusable: string[] = []
+  /** What the journal takes between two snapshots, so that it uses the same files again and again. */
+  private filesMax = filesMaxAtFirst
   private maintaining = false
   private low = false
 
@@ -96,6 +97,11 @@ export class Segments {
     const known = this.inUse.filter((segment) => segment.index !== checkpointLost)
     for (const segment of known) if (position - segment.start <= bytes) return segment.index
     return known.at(-1)?.index ?? 0
+  }
+
+  /** The greatest index to which a log may be compacted so that the journal still has `bytes`; 0: it has fewer. */
+  indexBefore(bytes: number, position: number): number {
+    return this.inUse.findLast(({ index, start }) => index !== checkpointLost && position - start >= bytes)?.index ?? 0
   }
 
   create(id: number, head: Uint8Array, done: (error: DiskError | undefined) => void): void {
@@ -151,7 +157,11 @@ export class Segments {
 
   cut(index: number): void {
     const first = this.inUse.findLastIndex((segment) => segment.index <= index)
-    if (first > 0) this.reusable.push(...this.inUse.splice(0, first).map((segment) => segmentFileName(segment.id)))
+    if (first > 0) {
+      // The next snapshot may come a third later than this one did.
+      this.filesMax = Math.max(filesMaxAtFirst, Math.ceil((4 / 3) * this.inUse.length) + 1)
+      this.reusable.push(...this.inUse.splice(0, first).map((segment) => segmentFileName(segment.id)))
+    }
     this.maintain()
   }
 
@@ -165,7 +175,7 @@ export class Segments {
       const oldest = this.reusable[0]
       if (oldest === undefined || this.neededBytes > this.segmentBytes) this.allocate(name, undefined, done)
       else this.reuse(oldest, name, done)
-    } else if (this.reusable.length > keptFilesMin && this.files > filesMax) {
+    } else if (this.reusable.length > keptFilesMin && this.files > this.filesMax) {
       const oldest = present(this.reusable[0], 'there is an old segment')
       this.maintaining = true
       this.disk.remove(oldest, (error) => this.named(error, () => this.removed(oldest)))

@@ -1,4 +1,4 @@
-import { encodeUtf8, type Checksum, type Index, type LogEngine, type SnapshotId } from '../core/index.ts'
+import { encodeUtf8, membersOf, type Checksum, type Index, type LogEngine, type SnapshotId } from '../core/index.ts'
 import type { Journal } from '../journal/index.ts'
 import type { MemberOptions } from './options.ts'
 import { snapshotName } from './snapshot-files.ts'
@@ -15,6 +15,9 @@ export interface LogCompactionDependencies<Message, Durable> {
   /** Runs once all that is persisted so far is durable. */
   onceDurable(action: () => void): void
 }
+
+/** Every member keeps this share of `keepBytes`: the next leader needs it for peers that were a moment behind. */
+const recentShare = 1 / 16
 
 /** Bounds the size of log and journal: decides when to take a snapshot, and what to delete once it is durable. */
 export class LogCompaction<Message, Durable> {
@@ -85,16 +88,34 @@ export class LogCompaction<Message, Durable> {
    * still need.
    */
   snapshotTaken(snapshot: SnapshotId): void {
-    const { engine, snapshots, journal, options } = this.dependencies
+    const { engine, snapshots } = this.dependencies
     const { snapshot: newest, compacted } = engine.status
     if (newest !== undefined && newest.index >= snapshot.index) return
-    const { keepEntries, keepBytes } = options.snapshots
-    const small = journal.segments.indexWithin(keepBytes, journal.position)
-    const through = Math.min(Math.max(snapshot.index - keepEntries, small), snapshot.index, snapshots.servedIndex)
+    const through = Math.min(this.keptAfter(snapshot), snapshot.index, snapshots.servedIndex)
     engine.compact(snapshot, Math.max(through, compacted))
     if (engine.distrust !== undefined) return this.deleteIfSuperseded()
     // An engine may have no use for it, and still rely on the one before.
     this.deleteSuperseded(engine.status.snapshot ?? snapshot)
+  }
+
+  /** The index after which the log is kept. Entries take memory, so a member keeps few that all peers have already. */
+  private keptAfter(snapshot: SnapshotId): Index {
+    const { journal, options } = this.dependencies
+    const { keepEntries, keepBytes } = options.snapshots
+    const oldest = Math.max(snapshot.index - keepEntries, journal.segments.indexWithin(keepBytes, journal.position))
+    const recent = journal.segments.indexBefore(recentShare * keepBytes, journal.position)
+    return Math.max(oldest, Math.min(recent, this.reachedByAll()))
+  }
+
+  /** A follower does not know how far its peers are, and serves them only if it is elected. */
+  private reachedByAll(): Index {
+    const { engine, options } = this.dependencies
+    const { status } = engine
+    // Where members may lie, a laggard asks any of them.
+    if (engine.distrust !== undefined) return 0
+    if (!status.leading) return Infinity
+    const peers = membersOf(status.membership).filter((id) => id !== options.self)
+    return Math.min(...peers.map((id) => status.reached?.(id) ?? 0))
   }
 
   private deleteIfSuperseded(): void {

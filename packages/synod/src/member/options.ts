@@ -45,7 +45,7 @@ const mebibyte = 1024 * 1024
 export const defaultMemberOptions: Omit<MemberOptions, 'self' | 'cluster' | 'membership' | 'diskId'> = {
   introducers: {},
   electionTimeout: 1000,
-  segmentBytes: 64 * mebibyte,
+  segmentBytes: 16 * mebibyte,
   proposals: {
     operations: 5000,
     bytes: 64 * mebibyte,

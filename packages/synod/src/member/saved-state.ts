@@ -44,6 +44,15 @@ export class SavedStates {
     return newest.bytes <= 2 * increments.wholeBytes || now < this.noRoomUntil ? newest : undefined
   }
 
+  /**
+   * How many bytes of journal the next snapshot is worth. An increment costs no more than that journal, so only the number
+   * of files speaks for waiting.
+   */
+  intervalBytes(now: Milliseconds): number {
+    const wholeBytes = this.increments?.wholeBytes ?? Infinity
+    return now < this.wholeUntil ? wholeBytes / 2 : wholeBytes / (filesMax / 2)
+  }
+
   /** The disk has no space for a whole one: for a while, increments do, so that the journal can still be cut. */
   noRoomForWhole(now: Milliseconds): void {
     this.noRoomUntil = now + noRoomFor

@@ -93,10 +93,10 @@ const takingFile = 'snapshot-aside'
 export const fetchingFile = 'snapshot-incoming'
 const pauseAfterFailure: Milliseconds = 10_000
 const window = 4
-/** An increment costs no more than the journal since the last one, so it comes earlier than a whole snapshot. */
-const incrementShare = 1 / 4
+/** However small the state is, a snapshot waits for this share of the limit. */
+const leastShare = 1 / 16
 /** A snapshot is synced in parts, which are this share of the limit: one sync of all would hold up those of the journal. */
-const syncShare = 1 / 16
+const syncShare = 1 / 64
 
 /**
  * Snapshots as files. They are taken while writes go on, and sent to members that lag. Such a member fetches the file
@@ -172,15 +172,10 @@ export class Snapshots {
     return entries >= share * this.limits.entries || (bytes >= share * this.bytesMax(now) && entries > 0)
   }
 
-  /**
-   * The log stays in memory until a snapshot covers it, and a restart applies it again. So a whole snapshot of a small
-   * state comes as early as an increment.
-   */
+  /** The log stays in memory until a snapshot covers it, and a restart applies it again. So it follows the size of the state. */
   private bytesMax(now: Milliseconds): number {
-    const least = incrementShare * this.limits.bytes
-    if (this.saved.base(now) !== undefined) return least
-    const wholeBytes = this.saved.increments?.wholeBytes ?? Infinity
-    return Math.min(this.limits.bytes, Math.max(least, wholeBytes / 2))
+    const { bytes } = this.limits
+    return Math.min(bytes, Math.max(leastShare * bytes, this.saved.intervalBytes(now)))
   }
 
   take(snapshot: SnapshotId): void {

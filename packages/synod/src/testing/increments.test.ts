@@ -199,12 +199,28 @@ test('without space for a whole snapshot, increments go on', () => {
 })
 
 test.for([
-  { state: 10, journal: 1000 },
-  { state: 6000, journal: 3000 },
-  { state: 100_000, journal: 4000 },
-])('the first snapshot of $state bytes is due after about $journal bytes of journal', ({ state, journal }) => {
+  { state: 10, journal: 250 },
+  { state: 64_000, journal: 2000 },
+  { state: 200_000, journal: 4000 },
+])('a snapshot of $state bytes is due after about $journal bytes of journal', ({ state, journal }) => {
   const bench = new Bench()
   const snapshots = bench.start({ ...defaultMemberOptions.snapshots, bytes: 4000 })
   bench.put('key', 'v'.repeat(state))
   expect([snapshots.due(1, journal - 100, 1), snapshots.due(1, journal + 100, 1)]).toEqual([false, true])
+})
+
+test('while a peer may need whole snapshots, each waits for half its size of journal', () => {
+  const bench = new Bench()
+  bench.snapshots = bench.start({ ...defaultMemberOptions.snapshots, entries: 2, bytes: 4000 })
+  const { snapshots } = bench
+  const take = (index: number): void => {
+    snapshots.take(at(index))
+    bench.run()
+  }
+  bench.put('key', 'v'.repeat(6000))
+  take(1)
+  take(2)
+  snapshots.serve('b', { type: 'fetch', index: 2, term: 1, offset: 0 })
+  take(2)
+  expect([snapshots.due(1, 2900, 1), snapshots.due(1, 3100, 1)]).toEqual([false, true])
 })
