@@ -11,6 +11,8 @@ const givenUp = 2 * slots
 /** With more, a restore would spend a tenth of its time on the keys that full buckets give up. */
 const keysPerBucket = 3.5
 const turns = givenUp + 1
+/** Until all are moved, the cache takes half as much memory again. */
+const bucketsPerMove = 8
 
 /**
  * Finds most keys by their hash, in two accesses to memory where the tree needs dozens. A full bucket gives up an id for
@@ -56,7 +58,7 @@ export class KeyCache {
     for (let at = from; at < from + givenUp; at += 2) if (words[at] === id) words[at] = 0
   }
 
-  /** Moving all ids at once would hold up the store: each new one moves a bucket. */
+  /** Moving all ids at once would hold up the store: each new one moves a few buckets. */
   private grow(): void {
     const { before } = this
     if (before === undefined) {
@@ -66,6 +68,10 @@ export class KeyCache {
       this.words = new Uint32Array(2 * this.words.length)
       return
     }
+    for (let i = 0; i < bucketsPerMove && this.before !== undefined; i++) this.moveBucket(before)
+  }
+
+  private moveBucket(before: Uint32Array): void {
     const from = this.moved * wordsPerBucket
     const lost = before[from + givenUp] ?? 0
     this.words[from + givenUp] = lost

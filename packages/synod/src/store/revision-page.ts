@@ -4,19 +4,16 @@ import type { KeyValue } from './requests.ts'
 import type { Change, KeyId, Place } from './key.ts'
 import { ValueSlabs } from './value-slabs.ts'
 
-/** The numbers of one change, side by side. The lease is a whole number of 64 bits. */
+/** The numbers that every change has, side by side. */
 const columns = {
   modRevision: 0,
   createRevision: 1,
   version: 2,
   next: 3,
-  lease: 4,
-  older: 5,
-  jump: 6,
 } as const
-const width = 9
+const width = 6
 /** Whole numbers of 32 bits, in the last columns; the key's id is 0 after the change was reclaimed. */
-const words = { offset: 14, length: 15, key: 16, position: 17 } as const
+const words = { offset: 8, length: 9, key: 10, position: 11 } as const
 const wordWidth = 2 * width
 
 export const changesPerPage = 1024
@@ -41,9 +38,12 @@ export class Page {
   live = 0
   private readonly table: KeyTable
   private rows: Float64Array
-  /** More views of the same bytes. */
-  private leases: BigInt64Array
+  /** Another view of the same bytes. */
   private words: Uint32Array
+  /** For each row, once a change of the page has a lease. */
+  private leases: BigInt64Array | undefined
+  /** `older` and `jump` for each row, once a change of the page is not the first of its key. */
+  private links: Float64Array | undefined
   private readonly values: ValueSlabs
   /** After the page shrank: the distance of each row's change from `first`. */
   private distances: Uint16Array | undefined
@@ -54,7 +54,6 @@ export class Page {
     this.first = first
     this.end = first
     this.rows = new Float64Array((before === undefined ? changesAtFirst : changesPerPage) * width)
-    this.leases = new BigInt64Array(this.rows.buffer)
     this.words = new Uint32Array(this.rows.buffer)
     this.values = new ValueSlabs(before?.values.used)
   }
@@ -71,9 +70,15 @@ export class Page {
     rows[row] = change.modRevision
     rows[row + columns.createRevision] = change.createRevision
     rows[row + columns.version] = change.version
-    if (change.lease !== 0n) this.leases[row + columns.lease] = change.lease
-    rows[row + columns.older] = links.older
-    rows[row + columns.jump] = links.jump
+    if (change.lease !== 0n) {
+      this.leases ??= new BigInt64Array(rows.length / width)
+      this.leases[this.count] = change.lease
+    }
+    if (links.older !== 0) {
+      this.links ??= new Float64Array((2 * rows.length) / width)
+      this.links[2 * this.count] = links.older
+      this.links[2 * this.count + 1] = links.jump
+    }
     const word = 2 * row
     numbers[word + words.offset] = this.values.add(value)
     numbers[word + words.length] = value.length
@@ -85,11 +90,10 @@ export class Page {
   }
 
   private resize(changes: number): void {
-    const rows = new Float64Array(changes * width)
-    rows.set(this.rows.length > rows.length ? this.rows.subarray(0, rows.length) : this.rows)
-    this.rows = rows
-    this.leases = new BigInt64Array(rows.buffer)
-    this.words = new Uint32Array(rows.buffer)
+    this.rows = new Float64Array(resized(this.rows, changes * width))
+    this.words = new Uint32Array(this.rows.buffer)
+    this.leases &&= new BigInt64Array(resized(this.leases, changes))
+    this.links &&= new Float64Array(resized(this.links, 2 * changes))
   }
 
   /** The next change of the same key belongs to this revision. */
@@ -126,11 +130,11 @@ export class Page {
 
   /** The change of the same key before this one, which may have been reclaimed; 0: there was none. */
   older(place: Place): Place {
-    return this.number(place, columns.older)
+    return this.links?.[2 * this.indexOf(place)] ?? 0
   }
 
   jump(place: Place): Place {
-    return this.number(place, columns.jump)
+    return this.links?.[2 * this.indexOf(place) + 1] ?? 0
   }
 
   position(place: Place): number {
@@ -138,7 +142,7 @@ export class Page {
   }
 
   lease(place: Place): bigint {
-    return this.leases[this.rowOf(place) + columns.lease] ?? 0n
+    return this.leases?.[this.indexOf(place)] ?? 0n
   }
 
   /** A view. Its bytes are never overwritten. */
@@ -253,6 +257,8 @@ export class Page {
     for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1)) {
       distances[kept] = this.placeAt(index) - this.first
       this.rows.copyWithin(kept * width, index * width, (index + 1) * width)
+      this.leases?.copyWithin(kept, index, index + 1)
+      this.links?.copyWithin(2 * kept, 2 * index, 2 * index + 2)
       kept++
     }
     assert(kept === this.live, 'a page has as many changes as it counts')
@@ -273,3 +279,10 @@ export class Page {
 }
 
 const noBytes = new Uint8Array(0)
+
+/** New memory for so many numbers, which begins with these. */
+function resized(numbers: Float64Array | BigInt64Array, length: number): ArrayBuffer {
+  const bytes = new Uint8Array(8 * length)
+  bytes.set(new Uint8Array(numbers.buffer, 0, Math.min(bytes.length, numbers.byteLength)))
+  return bytes.buffer
+}
