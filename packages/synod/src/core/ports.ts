@@ -182,8 +182,11 @@ export interface Increments {
 }
 
 export interface SnapshotSource {
-  /** The next piece, at most about 256 KiB; undefined at the end. */
-  next(): Uint8Array | undefined
+  /**
+   * The next piece, at most about 256 KiB, and perhaps empty; undefined at the end. `isBorrowed`: the caller is done
+   * with it before its next call, so the source may use the memory again.
+   */
+  next(isBorrowed?: boolean): Uint8Array | undefined
   /** Frees what was kept for the remaining pieces. Called exactly once, also after the last piece. */
   close(): void
 }

@@ -209,7 +209,7 @@ export class Snapshots {
     const taking = this.taking
     if (taking === undefined) return
     for (let i = 0; i < this.limits.piecesPerTurn; i++) {
-      const piece = taking.source.next()
+      const piece = taking.source.next(true)
       if (piece !== undefined) taking.digest?.add(piece)
       const failure = piece === undefined ? taking.writer.end() : taking.writer.piece(piece)
       if (failure !== undefined) return this.abandon(failure)

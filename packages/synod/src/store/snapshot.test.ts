@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { AssertionFailed, Malformed, type SnapshotSource, type Writer } from '../core/index.ts'
 import { ReplicatedStore, Store, type Operation, putOf } from './index.ts'
+import { snapshotOf } from './snapshot-pieces.ts'
 import { StoreSink } from './snapshot-sink.ts'
 import { StoreSnapshot } from './snapshot.ts'
 
@@ -187,4 +188,29 @@ test('a snapshot of another format is refused with both numbers', () => {
   expect(() => restore(Buffer.from('not a snapshot of any store, but long enough to be one'))).toThrow(
     'does not begin like one',
   )
+})
+
+test('a snapshot skips obsolete changes in steps, and its pieces do not depend on them', () => {
+  const store = new Store(crc32)
+  for (let i = 0; i < 100_000; i++) store.apply(put('key', ''))
+  store.apply(compact(store.revision))
+  const lengths = (): number[] => snapshotOf(store).map(({ length }) => length)
+  const before = lengths()
+  while (store.reclaim(9));
+  expect(before.filter((length) => length === 0)).toHaveLength(3)
+  expect(before.filter((length) => length > 0)).toEqual(lengths())
+})
+
+test('borrowed pieces have the same bytes, in the same memory', () => {
+  const store = new Store(crc32)
+  for (let i = 0; i < 2000; i++) store.apply(put(`key${i}`, new Uint8Array(1000).fill(i)))
+  const source = new StoreSnapshot(store)
+  const [copies, buffers] = [[] as Uint8Array[], new Set<ArrayBufferLike>()]
+  for (let piece = source.next(true); piece !== undefined; piece = source.next(true)) {
+    copies.push(piece.slice())
+    buffers.add(piece.buffer)
+  }
+  source.close()
+  expect(Buffer.concat(copies).equals(drain(new StoreSnapshot(store)))).toBe(true)
+  expect([copies.length, buffers.size]).toEqual([10, 2])
 })

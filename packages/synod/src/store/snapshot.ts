@@ -33,6 +33,8 @@ export const partHeadBytes = 5
 export const partKinds = { users: 0, alarm: 1, lease: 2, revision: 3, end: 4 } as const
 
 const pieceBytes = 256 * 1024
+/** Skipped changes count, too. */
+const partsPerCall = 32_768
 
 /**
  * The state of one instant, in parts, while writes go on: revisions never change and the log only grows at its end, so
@@ -59,6 +61,8 @@ export class StoreSnapshot implements SnapshotSource {
   private summed = 0
   private state: 'head' | 'parts' | 'rest' | 'done' = 'head'
 
+  private readonly writePresentChange = (out: Writer): void => writeChange(out, this.revisions)
+
   /** `after`: for an increment, the newest revision of the state before. */
   constructor(store: Store, after = 0) {
     this.checksum = store.checksum
@@ -71,15 +75,16 @@ export class StoreSnapshot implements SnapshotSource {
     this.head = snapshotHead(store)
   }
 
-  next(): Uint8Array | undefined {
+  next(isBorrowed = false): Uint8Array | undefined {
     if (this.state === 'head') {
       this.state = 'parts'
       this.sum = this.checksum(this.head)
       return this.head
     }
-    if (this.state === 'parts') this.fill()
+    if (this.state === 'parts' && !this.fill()) return new Uint8Array(0)
     if (this.state === 'done') return undefined
-    return this.piece()
+    // Memory of its own for each piece would make V8 collect its whole heap again and again.
+    return isBorrowed ? this.piece() : this.piece()?.slice()
   }
 
   close(): void {
@@ -87,23 +92,24 @@ export class StoreSnapshot implements SnapshotSource {
     this.revisions.close()
   }
 
-  /** Writes until a part is complete, or nothing is left. A large value takes several parts. */
-  private fill(): void {
+  /** Writes until a piece is complete, or nothing is left. false: it has skipped so much that other work must come first. */
+  private fill(): boolean {
     const { out } = this
     const left = out.length - this.yielded
-    if (left >= pieceBytes) return
+    if (left >= pieceBytes) return true
     // What is left of the last part goes to the front: otherwise the buffer would grow to the size of the store.
     out.control.copyWithin(0, this.yielded, out.length)
     out.reset(left)
     this.yielded = 0
     this.summed = left
-    while (this.out.length - this.yielded < pieceBytes) {
+    for (let parts = 0; out.length - this.yielded < pieceBytes && parts < partsPerCall; parts++) {
       if (this.part()) continue
       this.end()
       this.state = 'rest'
-      return
+      return true
     }
     this.sumUp()
+    return out.length - this.yielded >= pieceBytes
   }
 
   private sumUp(): void {
@@ -117,7 +123,7 @@ export class StoreSnapshot implements SnapshotSource {
       this.state = 'done'
       return undefined
     }
-    const piece = this.out.control.slice(this.yielded, end)
+    const piece = this.out.control.subarray(this.yielded, end)
     this.yielded = end
     return piece
   }
@@ -154,12 +160,11 @@ export class StoreSnapshot implements SnapshotSource {
 
   private revisionPart(): boolean {
     const { revisions } = this
+    if (!revisions.next()) return false
     // Skips changes that are obsolete and not reclaimed here: another member may have reclaimed them.
-    do {
-      if (!revisions.next()) return false
-    } while (this.isNeedless(revisions))
+    if (this.isNeedless(revisions)) return true
     this.counts.revisions++
-    this.write(partKinds.revision, (out) => writeChange(out, revisions))
+    this.write(partKinds.revision, this.writePresentChange)
     return true
   }
 
