@@ -7,6 +7,7 @@ import type { ServerConfig } from '../config/server-config.ts'
 import type { StartOptions } from '../config/start-settings.ts'
 import { exitCodes, UsageError } from '../config/exit.ts'
 import { size } from '../config/size.ts'
+import { collectLessOften } from './collector.ts'
 import { createLogger } from './logging.ts'
 import { ServiceManager } from './service-manager.ts'
 import { quoted } from './shell.ts'
@@ -64,6 +65,7 @@ async function run(options: StartOptions, attack: Attack | undefined): Promise<n
   let started: RunningServer | undefined
   // Without certificates, SIGHUP means that the terminal is closed.
   if (usesTls) process.on('SIGHUP', () => started?.reloadCertificates())
+  collectLessOften()
   const server = await startServer(config, log)
   started = server
   const stop = stopRequests(usesTls ? stopSignals.filter((signal) => signal !== 'SIGHUP') : stopSignals)
