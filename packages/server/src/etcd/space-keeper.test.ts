@@ -163,8 +163,12 @@ test('what is left of a compaction is reclaimed though no command comes any more
   expect(await put(1)).toEqual(noSpace)
   await compact()
   expect(store.sizeBytes).toBeGreaterThan(quotaBackendBytes)
-  for (let i = 0; i < 3; i++) await tick()
+  const before = store.log.count
+  node.etcd.space.tick()
+  expect(before - store.log.count).toBeLessThanOrEqual(2048)
+  for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
   expect(store.sizeBytes).toBeLessThan(1000)
+  await tick()
   expect(await alarms()).toEqual([])
 })
 

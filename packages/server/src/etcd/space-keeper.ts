@@ -11,10 +11,10 @@ type Write = PutRequest | TxnRequest | LeaseGrantOperation
 /** How often it checks whether there is space again. */
 const tickMs = 500
 /**
- * The memory of a compaction is freed in small steps after each command. If all writes are refused there are few
- * commands, so it goes on here, so many pages of at most 1,024 revisions at a time.
+ * The memory of a compaction is freed in small steps after each command. There may be few commands, so it goes on here,
+ * so many pages of at most 1,024 revisions a turn.
  */
-const pagesPerTick = 64
+const pagesPerTurn = 2
 /**
  * The alarm is cleared when this share of the quota is free, and not a single byte: otherwise every other put would
  * raise it again.
@@ -42,6 +42,8 @@ export class SpaceKeeper {
   private readonly etcd: MemberContext
   private readonly self: bigint
   private timer: NodeJS.Timeout | undefined
+  /** In which reclaiming goes on. */
+  private nextTurn: NodeJS.Immediate | undefined
   private log: Logger | undefined
   /** An alarm is being raised or cleared. */
   private proposing = false
@@ -63,6 +65,8 @@ export class SpaceKeeper {
 
   stop(): void {
     clearInterval(this.timer)
+    clearImmediate(this.nextTurn)
+    this.nextTurn = undefined
   }
 
   /**
@@ -140,12 +144,19 @@ export class SpaceKeeper {
   tick(): void {
     const { store } = this.etcd
     this.copiedBytes = 0
-    store.reclaim(pagesPerTick)
+    if (this.nextTurn === undefined) this.reclaim()
     if (this.etcd.isRolledBack === true) return
     if (this.memoryShortage() !== undefined && store.alarms.find(alarmTypes.noSpace, this.self) === undefined)
       this.raise()
     const over = store.alarms.list.find((one) => one.alarm === alarmTypes.noSpace && this.hasRoom(one))
     if (over !== undefined) this.propose(over, false)
+  }
+
+  /** While the log has readers nothing is reclaimed: then a later tick goes on. */
+  private reclaim(): void {
+    const { store } = this.etcd
+    const goesOn = store.reclaim(pagesPerTurn) && !store.log.pinned
+    this.nextTurn = goesOn ? setImmediate(() => this.reclaim()) : undefined
   }
 
   /** An alarm of this member is judged by its present quota, which may be larger since a restart. */
