@@ -1,5 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Streaming } from 'synod/grpc'
+import { putOf } from 'synod/store'
 import { readWatchResponse, writeWatchCreate, noBytes, ProtoReader, ProtoWriter } from '@synod/client/messages'
 import type { WatchCreate, WatchResponse } from '@synod/client/messages'
 import { Ended, EtcdClient } from '../testing/etcd-client.ts'
@@ -282,4 +283,57 @@ test('every member tells the same events, and a watch goes on at another one', {
   }
   await writing
   expect(heard).toEqual(Array.from({ length: writes }, (_, i) => `${i}`))
+})
+
+describe('a revision of many steps', () => {
+  const keys = Array.from({ length: 10_000 }, (_, i) => `${10_000 + i}`)
+
+  /** A watch is behind by one deletion of all keys. */
+  async function behind(
+    options: Partial<WatchCreate>,
+    bytesMax?: number,
+  ): Promise<{ node: OneNode; call: SlowCall; stream: WatchStream }> {
+    const node = await startedNode()
+    const { etcd } = node
+    for (const key of keys) etcd.store.apply(putOf(Buffer.from(key), new Uint8Array(300)))
+    etcd.store.apply({ type: 'deleteRange', key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), prevKv: false })
+    Object.assign(etcd, { out: new ProtoWriter(bytesMax) })
+    const call = new SlowCall()
+    const stream = new WatchStream(etcd, call)
+    onTestFinished(() => stream.cancelled())
+    watchAll(stream, { startRevision: etcd.store.revision, prevKv: true, ...options })
+    return { node, call, stream }
+  }
+  const heard = ({ sent }: SlowCall): string[] =>
+    sent.flatMap(({ events }) => events.map(({ kv }) => Buffer.from(kv.key).toString()))
+
+  test.each([
+    { fragment: false, flags: [false] },
+    { fragment: true, flags: [true, false] },
+  ])('waits as bytes, and comes in one response or its fragments: $fragment', async ({ fragment, flags }) => {
+    const { node, call } = await behind({ fragment })
+    const { watches } = node.etcd.watches
+    while (watches.work()) expect(watches.pendingEvents).toBeLessThan(5000)
+    expect(call.sent.slice(1).map((response) => response.fragment)).toEqual(flags)
+    expect([heard(call), watches.eventsTotal]).toEqual([keys, keys.length])
+  })
+
+  test('is told once to a client that stops reading in the middle', async () => {
+    const { node, call, stream } = await behind({})
+    node.etcd.watches.watches.work()
+    stream.isCongested = true
+    await turns()
+    stream.writable()
+    await turns()
+    expect(heard(call)).toEqual(keys)
+  })
+
+  test('ends the watch with a reason if it is too long for an answer', async () => {
+    const { node, call } = await behind({}, 2_000_000)
+    await turns()
+    expect(call.sent.slice(1)).toMatchObject([
+      { canceled: true, cancelReason: expect.stringContaining('larger than max'), events: [] },
+    ])
+    expect([node.etcd.watches.watches.count, node.etcd.store.log.pinned]).toEqual([0, false])
+  })
 })

@@ -2,20 +2,13 @@ import type { Failure } from 'synod'
 import type { Streaming, StreamHandler } from 'synod/grpc'
 import { startInterval } from 'synod/runtime'
 import { keyBytes, refuseReading } from 'synod/store'
-import type { Caller, KeyValue, StoreError } from 'synod/store'
+import type { Caller, StoreError } from 'synod/store'
 import type { Watch, WatchEvent, WatchReader } from 'synod/watches'
-import {
-  readWatchRequest,
-  watchFilters,
-  writeWatchAnswer,
-  writeWatchEvent,
-  ProtoReader,
-  ProtoWriter,
-  TooLong,
-} from '@synod/client/messages'
+import { readWatchRequest, watchFilters, writeWatchAnswer, ProtoReader, TooLong } from '@synod/client/messages'
 import type { WatchAnswer, WatchCreate } from '@synod/client/messages'
 import type { EtcdContext } from './etcd-context.ts'
 import { failCall, refuse, serverStopped } from './failures.ts'
+import { encodedInParts, encodedTogether, joined } from './watch-encoding.ts'
 
 /** Of all clients of a member. */
 const watchesMax = 100_000
@@ -24,7 +17,6 @@ const fragmentAllowance = 512 * 1024
 
 const noId = -1n
 const firstKey = Uint8Array.of(0)
-const events = new ProtoWriter()
 
 /** A watch that a client asked for. */
 class ClientWatch implements WatchReader {
@@ -52,9 +44,13 @@ class ClientWatch implements WatchReader {
     return !this.stream.isCongested
   }
 
-  take(newEvents: readonly WatchEvent[], through: number): void {
+  take(newEvents: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void {
     this.isBusy = true
-    this.stream.sendEvents(this, newEvents, through)
+    this.stream.sendEvents(this, newEvents, through, packed)
+  }
+
+  pack(newEvents: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
+    return this.stream.pack(this, newEvents, packed)
   }
 
   compacted(oldest: number): void {
@@ -235,22 +231,38 @@ export class WatchStream implements StreamHandler {
     this.send(answer, this.etcd.store.revision)
   }
 
-  sendEvents(one: ClientWatch, newEvents: readonly WatchEvent[], through: number): void {
+  sendEvents(one: ClientWatch, newEvents: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void {
     const { id, prevKv, fragment } = one
     try {
-      if (!fragment) return this.send({ watchId: id }, through, encodedTogether(newEvents, prevKv))
-      const most = this.etcd.config.maxRequestBytes + fragmentAllowance
-      for (let from = 0; from < newEvents.length;) {
-        const to = endOfFragment(newEvents, prevKv, from, most)
-        const part = encodedTogether(newEvents.slice(from, to), prevKv)
-        this.send({ watchId: id, fragment: to < newEvents.length }, through, part)
-        from = to
-      }
+      if (!fragment && packed.length === 0)
+        return this.send({ watchId: id }, through, encodedTogether(newEvents, prevKv))
+      const { limits } = this
+      const parts = [...packed, ...encodedInParts(newEvents, prevKv, packed, limits)]
+      for (const { bytes, isLast } of joined(parts, fragment ? limits.most : Infinity))
+        this.send({ watchId: id, fragment: !isLast }, through, bytes)
     } catch (error) {
-      if (!(error instanceof TooLong)) throw error
-      this.remove(one)
-      this.answer({ watchId: id, canceled: true, cancelReason: error.message })
+      this.cancelTooLong(one, error)
     }
+  }
+
+  pack(one: ClientWatch, newEvents: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
+    try {
+      return encodedInParts(newEvents, one.prevKv, packed, this.limits)
+    } catch (error) {
+      this.cancelTooLong(one, error)
+      return []
+    }
+  }
+
+  /** Of a fragment, and of all fragments of a response. */
+  private get limits(): { readonly most: number; readonly bytesMax: number } {
+    return { most: this.etcd.config.maxRequestBytes + fragmentAllowance, bytesMax: this.etcd.out.bytesMax }
+  }
+
+  private cancelTooLong(one: ClientWatch, error: unknown): void {
+    if (!(error instanceof TooLong)) throw error
+    this.remove(one)
+    this.answer({ watchId: one.id, canceled: true, cancelReason: error.message })
   }
 
   private send(answer: WatchAnswer, revision: number, encodedEvents?: Uint8Array): void {
@@ -277,49 +289,4 @@ const codeNames: Readonly<Record<number, string>> = {
 /** As Go writes an error of gRPC: clients look for it in the reason. */
 function reasonOf({ code, message }: StoreError): string {
   return `rpc error: code = ${codeNames[code] ?? 'Unknown'} desc = ${message}`
-}
-
-/** At least one event, and as many as stay below `most` bytes. */
-function endOfFragment(newEvents: readonly WatchEvent[], prevKv: boolean, from: number, most: number): number {
-  let bytes = 0
-  let to = from
-  for (const event of newEvents.slice(from)) {
-    bytes += encoded(event, prevKv).length
-    if (to > from && bytes >= most) break
-    to++
-  }
-  return to
-}
-
-/** The events that were told last: many watches of a key are told of the same ones. */
-let lastTold: { readonly of: readonly WatchEvent[]; readonly prevKv: boolean; readonly bytes: Uint8Array } = {
-  of: [],
-  prevKv: false,
-  bytes: firstKey,
-}
-
-/** In one piece, which all streams send. */
-function encodedTogether(newEvents: readonly WatchEvent[], prevKv: boolean): Uint8Array {
-  const [first] = newEvents
-  if (first !== undefined && newEvents.length === 1) return encoded(first, prevKv)
-  const { of } = lastTold
-  const isSame =
-    lastTold.prevKv === prevKv && of.length === newEvents.length && of.every((event, i) => event === newEvents[i])
-  if (isSame) return lastTold.bytes
-  const each = newEvents.map((event) => encoded(event, prevKv))
-  events.reset()
-  for (const bytes of each.toReversed()) events.raw(bytes)
-  lastTold = { of: newEvents, prevKv, bytes: events.finish().slice() }
-  return lastTold.bytes
-}
-
-/** Once, however many watches are told of the event. */
-function encoded(event: WatchEvent, withPrevious: boolean): Uint8Array {
-  if (!withPrevious) return (event.encoded ??= written(event.kv, undefined))
-  return (event.encodedWithPrevious ??= written(event.kv, event.previous))
-}
-
-function written(kv: KeyValue, previous: KeyValue | undefined): Uint8Array {
-  writeWatchEvent(events.reset(), kv, previous)
-  return events.finish().slice()
 }

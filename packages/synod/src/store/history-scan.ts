@@ -6,7 +6,7 @@ import { WatchEvent } from './watch-event.ts'
 import type { Watch } from './watch.ts'
 
 /** A scan ends with the revision in which it has looked at so many changes, which is also the length of a step, */
-const changesPerStep = 4096
+const changesPerStep = 2048
 /** or in which the watches together have so many events, */
 const eventsPerScan = 50_000
 /** or one watch may have so many revisions, or so many bytes of keys and values. */
@@ -37,7 +37,8 @@ export class HistoryScan {
 
   /** Returns the last revision that was read; undefined: the scan is in the middle of one. */
   step(index: IntervalIndex<Watch>): number | undefined {
-    for (let left = 2 * changesPerStep; left > 0; left--) {
+    const eventsMax = this.sum.events + 2 * eventsPerScan
+    for (let left = 2 * changesPerStep; left > 0 && this.sum.events < eventsMax; left--) {
       if (!this.reader.next()) return this.through
       const now = this.reader.page.modRevision(this.reader.place)
       if (now !== this.revision && this.isEnough) return now - 1

@@ -17,8 +17,16 @@ export interface WatchRequest {
 export interface WatchReader {
   /** Whether it takes events now. If not, the watch waits for `resume`, and reads the history then. */
   readonly isReady: boolean
-  /** In order, none twice, and all of a revision at once. With these the watch has heard of everything up to `through`. */
-  take(events: readonly WatchEvent[], through: number): void
+  /**
+   * In order, none twice, and all of a revision at once. With these the watch has heard of everything up to `through`.
+   * `packed`: what `pack` made of the events before these.
+   */
+  take(events: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void
+  /**
+   * Turns some events of a large revision into bytes, which follow those in `packed`: a million events do not fit into
+   * V8's heap. This tells nothing yet, and the bytes may be dropped.
+   */
+  pack?(events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[]
   /** The next revision of the watch is gone, and the watch is over. `oldest` is the first one that can still be watched from. */
   compacted(oldest: number): void
 }
@@ -28,6 +36,14 @@ export interface WatchReader {
  * reader takes events again.
  */
 export type WatchState = 'live' | 'behind' | 'waiting' | 'over'
+
+/** Events that a reader has turned into bytes. */
+interface Packed {
+  /** The revision of the first one. */
+  readonly from: number
+  readonly count: number
+  readonly parts: readonly Uint8Array[]
+}
 
 /** One watch. Only `Watches` changes it. */
 export class Watch {
@@ -40,6 +56,8 @@ export class Watch {
   next: number
   /** Events for its reader, until its turn comes. */
   pending: WatchEvent[] = []
+  /** The events before those, of which there is one at least. */
+  packed: Packed | undefined = undefined
 
   constructor({ key, rangeEnd, puts, deletions }: WatchRequest, next: number, reader: WatchReader) {
     this.interval = interval(key, rangeEnd)
@@ -49,9 +67,22 @@ export class Watch {
     this.next = next
   }
 
+  /** Packs the pending events but the last, by which the watch is seen to have some. */
+  pack(): void {
+    const { reader, pending, packed } = this
+    const [first] = pending
+    if (reader.pack === undefined || first === undefined || pending.length === 1) return
+    const { from, count, parts } = packed ?? { from: first.kv.modRevision, count: 0, parts: [] }
+    const added = reader.pack(pending.slice(0, -1), parts)
+    if (this.state === 'over') return
+    this.packed = { from, count: count + pending.length - 1, parts: [...parts, ...added] }
+    this.pending = pending.slice(-1)
+  }
+
   /** Takes back what was not handed over. */
   rewind(): void {
-    this.next = this.pending[0]?.kv.modRevision ?? this.next
+    this.next = this.packed?.from ?? this.pending[0]?.kv.modRevision ?? this.next
     this.pending = []
+    this.packed = undefined
   }
 }

@@ -32,6 +32,8 @@ const pendingBytesMax = 1024 * 1024
 /** Readers that are told in one step. */
 const readersPerStep = 1000
 
+const noParts: readonly Uint8Array[] = []
+
 /** All watches of one member. */
 export class Watches implements StoreObserver {
   private store: Store
@@ -198,10 +200,11 @@ export class Watches implements StoreObserver {
         continue
       }
       this.untell(watch)
-      const { pending } = watch
+      const { pending, packed } = watch
       watch.pending = []
-      this.eventsTotal += pending.length
-      watch.reader.take(pending, watch.state === 'live' ? this.revision : watch.next - 1)
+      watch.packed = undefined
+      this.eventsTotal += pending.length + (packed?.count ?? 0)
+      watch.reader.take(pending, watch.state === 'live' ? this.revision : watch.next - 1, packed?.parts ?? noParts)
     }
     this.toldBytes = 0
   }
@@ -230,7 +233,10 @@ export class Watches implements StoreObserver {
 
   private readHistory(scan: HistoryScan): void {
     const through = scan.step(this.index)
-    if (through === undefined) return
+    if (through === undefined) {
+      for (const watch of scan.watches) watch.pack()
+      return
+    }
     this.endScan()
     for (const watch of scan.watches) {
       if (watch.next > through && through < this.revision) continue
