@@ -1,8 +1,8 @@
 import type { Failure } from 'synod'
 import type { Streaming, StreamHandler } from 'synod/grpc'
-import { keyBytes, lostLease, refuseCaller, refuseRequest, refuseRoot } from 'synod/store'
-import type { Caller, Store, StoreContext, StoreError } from 'synod/store'
-import { noBytes, writeKeepAlive, ProtoReader, readLeaseId } from '@synod/client/messages'
+import { lostLease, refuseLeaseChange } from 'synod/store'
+import type { StoreContext, StoreError } from 'synod/store'
+import { writeKeepAlive, ProtoReader, readLeaseId } from '@synod/client/messages'
 import { failCall, leaveOpen, refuse, timedOut } from './failures.ts'
 import type { EtcdContext } from './etcd-context.ts'
 import { askForTime } from './lease-time.ts'
@@ -90,7 +90,7 @@ export class KeepAlive implements StreamHandler, StoreContext {
   private cutAtRefusal(): StoreError | undefined {
     const { etcd, call, round } = this
     for (const id of new Set(round)) {
-      const refused = etcd.access.refusal(call, (store, caller) => refuseRenewal(store, caller, id))
+      const refused = etcd.access.refusal(call, (store, caller) => refuseLeaseChange(store, caller, id))
       if (refused === undefined) continue
       const place = round.indexOf(id)
       if (place === 0) return refused
@@ -123,18 +123,4 @@ export class KeepAlive implements StreamHandler, StoreContext {
   failed(failure: Failure): void {
     failCall(this.call, failure, 'read')
   }
-}
-
-/** A renewal keeps keys from being deleted, so it needs the right to write all of them, as a revocation does. */
-function refuseRenewal(store: Store, caller: Caller | undefined, id: bigint): StoreError | undefined {
-  if (refuseRoot(store, caller) === undefined) return undefined
-  let refused = refuseCaller(store, caller)
-  for (const { text } of store.leases.get(id)?.sortedKeys() ?? [])
-    refused ??= refuseRequest(store, caller, {
-      type: 'deleteRange',
-      key: keyBytes(text),
-      rangeEnd: noBytes,
-      prevKv: false,
-    })
-  return refused
 }

@@ -54,7 +54,7 @@ export type {
   NothingOperation,
   Operation,
 } from './operation-types.ts'
-export { refuseCaller, refuseLeaseKeys, refuseReading, refuseRequest, refuseRoot } from './rights.ts'
+export { refuseCaller, refuseLeaseChange, refuseLeaseKeys, refuseReading, refuseRequest, refuseRoot } from './rights.ts'
 export type { Guarded } from './rights.ts'
 export { permissionTypes, rootName, Users } from './users.ts'
 export type { Permission, Role, Session, User } from './user-records.ts'

@@ -25,6 +25,17 @@ export class KeyRanges {
     return start < found.end && end !== undefined && end <= found.end
   }
 
+  /** Whether every key of the other set is in this one. */
+  hasAll(other: KeyRanges): boolean {
+    return other.intervals.every((one) => this.has(one))
+  }
+
+  /** The interval with this key; undefined: it is not in the set. */
+  around(key: KeyText): Interval | undefined {
+    const found = this.lastFrom(key)
+    return found?.end === undefined || key < found.end ? found : undefined
+  }
+
   /** The last interval that begins at the key or before it. */
   private lastFrom(key: KeyText): Interval | undefined {
     let from = 0

@@ -1,9 +1,13 @@
 import { assert } from '../core/index.ts'
 import { errors } from './errors.ts'
 import type { StoreError } from './errors.ts'
+import { KeyRanges } from './key-ranges.ts'
 import { KeyTable } from './key-table.ts'
-import type { KeyText } from './key-text.ts'
+import type { Interval, KeyText } from './key-text.ts'
 import type { KeyId } from './key.ts'
+
+/** To look at so few keys is quick, and a million small leases should remember nothing. */
+const fewKeys = 16
 
 /** A lease as it was granted, and the keys that end with it. Only the leader knows how long it still runs. */
 export class Lease {
@@ -20,6 +24,8 @@ export class Lease {
   readonly attached: Set<KeyId>
   /** The lengths of these keys together. */
   keyBytes: number
+  /** Intervals that are known to have all of these keys. It is no part of the state. */
+  private cover: KeyRanges | undefined
   private readonly table: KeyTable
 
   /** It takes over the keys of `former`. */
@@ -27,6 +33,7 @@ export class Lease {
     this.table = table
     this.attached = former?.attached ?? new Set()
     this.keyBytes = former?.keyBytes ?? 0
+    this.cover = former?.cover
     this.id = id
     this.ttlSeconds = ttlSeconds
     this.grantedAt = grantedAt
@@ -35,6 +42,24 @@ export class Lease {
 
   get keys(): ReadonlySet<{ readonly text: KeyText }> {
     return new Set(this.sortedKeys())
+  }
+
+  attach(key: KeyId): void {
+    this.attached.add(key)
+    if (this.cover !== undefined && this.cover.around(this.table.text(key)) === undefined) this.cover = undefined
+  }
+
+  /** Whether all its keys are in the set. Each put of a user asks this, so the keys are seldom looked at. */
+  isWithin(ranges: KeyRanges): boolean {
+    if (this.cover !== undefined && ranges.hasAll(this.cover)) return true
+    const used = new Set<Interval>()
+    for (const key of this.attached) {
+      const found = ranges.around(this.table.text(key))
+      if (found === undefined) return false
+      used.add(found)
+    }
+    if (this.attached.size > fewKeys) this.cover = new KeyRanges([...used])
+    return true
   }
 
   /** In key order. */
@@ -139,7 +164,7 @@ export class Leases {
     const [left, joined] = [this.active.get(from), this.active.get(to)]
     if (left?.attached.delete(key) === true) this.countKey(left, key, -1)
     if (joined === undefined || joined.attached.has(key)) return
-    joined.attached.add(key)
+    joined.attach(key)
     this.countKey(joined, key, 1)
   }
 

@@ -1,7 +1,7 @@
 import { errors } from './errors.ts'
 import type { StoreError } from './errors.ts'
-import { interval, keyBytes } from './key-text.ts'
-import type { Lease, Leases } from './leases.ts'
+import { interval } from './key-text.ts'
+import type { Leases } from './leases.ts'
 import type { Operation } from './operation-types.ts'
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from './requests.ts'
 import type { User } from './user-records.ts'
@@ -33,7 +33,7 @@ export function refuseOperation(store: Guarded, operation: Operation): StoreErro
     case 'leaseGrant':
       return refuse(store, caller, () => undefined)
     case 'leaseRevoke':
-      return refuse(store, caller, (user) => refuseLease(store, user, asked.id, 'write'))
+      return refuseLeaseChange(store, caller, asked.id)
     case 'users':
       return refuseRoot(store, caller)
     // Members compact and raise alarms by themselves.
@@ -73,6 +73,11 @@ export function refuseReading(
 /** Why a caller may not hear which keys a lease has. */
 export function refuseLeaseKeys(store: Guarded, caller: Caller | undefined, id: bigint): StoreError | undefined {
   return refuse(store, caller, (user) => refuseLease(store, user, id, 'read'))
+}
+
+/** Why a caller may not revoke or renew a lease: both decide when its keys are deleted. */
+export function refuseLeaseChange(store: Guarded, caller: Caller | undefined, id: bigint): StoreError | undefined {
+  return refuse(store, caller, (user) => refuseLease(store, user, id, 'write'))
 }
 
 /** Why a caller may not do what only the role root may. */
@@ -154,10 +159,6 @@ function refuseKeys(
 
 /** The right is needed on all keys of the lease. */
 function refuseLease(store: Guarded, user: User, id: bigint, right: Right): StoreError | undefined {
-  const lease: Lease | undefined = id === 0n ? undefined : store.leases.get(id)
-  for (const { text } of lease?.sortedKeys() ?? []) {
-    const refused = refuseKeys(store, user, right, keyBytes(text), noBytes)
-    if (refused !== undefined) return refused
-  }
-  return undefined
+  const lease = id === 0n ? undefined : store.leases.get(id)
+  return lease === undefined || lease.isWithin(store.users.rightsOf(user)[right]) ? undefined : errors.permissionDenied
 }

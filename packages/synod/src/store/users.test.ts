@@ -1,11 +1,11 @@
 import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { Malformed, Reader, Writer } from '../core/index.ts'
 import { KeyRanges } from './key-ranges.ts'
 import { interval } from './key-text.ts'
 import { decodeOperation, encodeOperation, putOf, rangeOf, Store } from './index.ts'
-import { permissionTypes, refuseReading, refuseRequest } from './index.ts'
+import { permissionTypes, refuseLeaseKeys, refuseReading, refuseRequest } from './index.ts'
 import type { Caller, Operation, UsersChange } from './index.ts'
 import { restored, snapshotOf } from './snapshot-pieces.ts'
 
@@ -218,4 +218,19 @@ test('each operation on users is read as it was written', () => {
   // @ts-expect-error No caller asks in the name of another.
   encodeOperation(out, { ...caller, operation: caller })
   expect(() => decodeOperation(new Reader(out.control.slice(0, out.length)))).toThrow(Malformed)
+})
+
+test('a user fills a lease without a look at all its keys, and loses it with the first key of another', () => {
+  const store = guarded()
+  ask(store, 'alice', { type: 'leaseGrant', id: 1n, ttlSeconds: 9 })
+  const looks = vi.spyOn(store.table, 'text')
+  for (let i = 0; i < 500; i++) expect(ask(store, 'alice', put(`${i % 2 === 0 ? 'b' : 'w'}${i}`, 1n))).toBe('ok')
+  expect(looks.mock.calls.length).toBeLessThan(1000)
+  expect(refuseLeaseKeys(store, as(store, 'alice'), 1n)).toMatchObject({ code: 7 })
+  ask(store, 'root', put('c', 1n))
+  expect(ask(store, 'alice', put('b', 1n))).toBe(denied)
+  ask(store, 'root', remove('c'))
+  expect(ask(store, 'alice', put('b', 1n))).toBe('ok')
+  ask(store, 'root', change({ type: 'userRoleRemove', name: 'alice', role: 'alice' }))
+  expect(ask(store, 'alice', { type: 'leaseRevoke', id: 1n })).toBe(denied)
 })

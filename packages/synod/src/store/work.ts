@@ -26,7 +26,8 @@ export function workOf(store: Store, operation: Operation, most: number): number
 }
 
 function workOfAsked(store: Store, operation: CallerOperation['operation']): number {
-  // The store deletes the keys of any other range in steps, and each of them once.
+  // The store deletes in steps, and each key once. With prev_kv the keys count all the same: members of every release
+  // must refuse alike.
   if (operation.type === 'deleteRange') return operation.prevKv ? keysIn(store, operation) : 0
   if (operation.type === 'put' || operation.type === 'txn') return workOfOp(store, operation)
   if (operation.type === 'compact') return pass
@@ -80,17 +81,17 @@ function ofLargerBranch({ success, failure }: TxnRequest, amount: (op: RequestOp
 
 /** See `rights.ts`: a user other than root has a list of permissions, and needs them on each key of a lease. */
 function workOfRights(store: Store, { user: name, operation }: CallerOperation, most: number): number {
-  const { users, leases, table } = store
+  const { users, leases } = store
   const user = users.enabled ? users.users.get(name) : undefined
   if (user === undefined) return 0
   if (users.isRoot(user)) return user.roles.length
   let work = bytesOfRights(users, user) / bytesCompared
   for (const id of leasesIn(operation)) {
-    const keys = leases.get(id)?.attached
-    work += keys?.size ?? 0
+    const lease = leases.get(id)
+    work += lease?.attached.size ?? 0
     if (work > most) break
     // The whole lease: members may have its keys in different orders.
-    for (const key of keys ?? []) work += table.length(key) / bytesCompared
+    work += (lease?.keyBytes ?? 0) / bytesCompared
   }
   return work
 }
