@@ -1,12 +1,13 @@
 import { assert } from 'synod'
 import type { Failure } from 'synod'
 import type { Unary } from 'synod/grpc'
+import { errors } from 'synod/store'
 import type { OperationResult, StoreContext, StoreError } from 'synod/store'
 import { writeAlarms } from '../proto/alarm-messages.ts'
 import { writeDeleteRangeResult, writePutResult, writeTxnResult, TooLong } from '@synod/client/messages'
 import { writeLeaseGrantResult } from '../proto/other-messages.ts'
 import type { EtcdContext } from './etcd-context.ts'
-import { failCall, failTooLong, refuse } from './failures.ts'
+import { failCall, failTooLong, leaveOpen, refuse } from './failures.ts'
 
 /**
  * Handles an error from writing an answer. A client that asks for more than can be sent is refused: the member, in
@@ -17,12 +18,12 @@ function failUnsendable(call: Unary, asked: 'read' | 'write', error: unknown): v
   failTooLong(call, error.message, asked)
 }
 
-/** Answers a read at once. */
-export function answerNow(call: Unary, answer: () => void): void {
+/** Answers at once: a read, or a write that was applied. */
+export function answerNow(call: Unary, answer: () => void, asked: 'read' | 'write' = 'read'): void {
   try {
     answer()
   } catch (error) {
-    failUnsendable(call, 'read', error)
+    failUnsendable(call, asked, error)
   }
 }
 
@@ -37,15 +38,20 @@ export function answerHere(etcd: EtcdContext, call: Unary, read: () => void): vo
 
 /** A write that waits to be decided and applied. It keeps only its call. */
 export class WriteCall implements StoreContext {
-  private readonly etcd: EtcdContext
-  private readonly call: Unary
+  protected readonly etcd: EtcdContext
+  protected readonly call: Unary
 
   constructor(etcd: EtcdContext, call: Unary) {
     this.etcd = etcd
     this.call = call
   }
 
+  get pairsMax(): number {
+    return this.etcd.pairsMax
+  }
+
   applied(result: OperationResult): void {
+    if (result === errors.appliedWithoutAnswer) return leaveOpen(this.call, result)
     if (result.type === 'error') return refuse(this.call, result)
     try {
       this.answer(result)

@@ -23,6 +23,11 @@ export const etcdVersion = '3.6.14'
 /** The version of the cluster and of the storage: the third number is 0, as in etcd. */
 export const etcdClusterVersion = '3.6.0'
 
+/** A pair takes about 500 bytes of the heap, and an answer may take half as much as the store. */
+const heapBytesPerPair = 1024
+/** More than one part of a long range has. */
+const pairsInAnyHeap = 4096
+
 /** The settings of the member that the context needs. */
 export type EtcdContextConfig = Pick<
   ServerConfig,
@@ -54,6 +59,8 @@ export class EtcdContext implements MemberContext {
   readonly passwords: Passwords
   /** undefined: there are no peers. */
   readonly peers: OpenedMember['peers'] | undefined
+  /** How many key-value pairs an answer may have that is not read in parts. */
+  readonly pairsMax: number
   /** One buffer for all answers: the transport copies what it gets. */
   readonly out: ProtoWriter = new ProtoWriter()
   private readonly operation = new Writer()
@@ -71,6 +78,7 @@ export class EtcdContext implements MemberContext {
     this.machine = opened.machine
     this.applied = opened.applied
     this.peers = opened.peers
+    this.pairsMax = Math.max(pairsInAnyHeap, Math.floor(config.storeHeapBytes / heapBytesPerPair))
     const out = new ProtoWriter()
     out.reset().bigint(2, BigInt(`0x${opened.identity.self}`))
     out.bigint(1, BigInt(`0x${opened.identity.cluster}`))

@@ -1,7 +1,7 @@
 import { Writer } from 'synod'
 import type { Unary } from 'synod/grpc'
 import { checkDeleteRange, checkPut, checkRange, checkTxn, encodePut, isReadOnly, isSerializable } from 'synod/store'
-import { checkComparisons } from 'synod/store'
+import { checkComparisons, isPlainRange } from 'synod/store'
 import type { RangeRequest, TxnRequest } from 'synod/store'
 import {
   readCompaction,
@@ -15,11 +15,11 @@ import {
 } from '@synod/client/messages'
 import { askedRevisionOf } from './asked-revision.ts'
 import { answerNow, ReadCall, WriteCall } from './calls.ts'
+import { DeletionCall } from './deletion-call.ts'
 import type { EtcdContext } from './etcd-context.ts'
 import { notForLearners, refuse, requestTooLarge } from './failures.ts'
 import type { Status } from './failures.ts'
-import { keysPerPart, LongRange } from './long-range.ts'
-import { unsupported } from './range-stream.ts'
+import { begunRange, keysPerPart, LongRange } from './long-range.ts'
 
 /**
  * etcdserverpb.KV. Every error that a client can make is found here, before the request is proposed: every member must
@@ -49,7 +49,12 @@ export class KvService {
     const request = readDeleteRange(new ProtoReader(message))
     const refused = checkDeleteRange(request) ?? this.tooLarge(message)
     if (refused !== undefined) return refuse(call, refused)
-    this.etcd.submitFor(call, request, new WriteCall(this.etcd, call))
+    const { etcd } = this
+    etcd.submitFor(
+      call,
+      request,
+      request.prevKv ? new DeletionCall(etcd, call, request.rangeEnd) : new WriteCall(etcd, call),
+    )
   }
 
   txn(call: Unary, message: Uint8Array): void {
@@ -85,13 +90,13 @@ export class KvService {
 
   private answerRange(call: Unary, request: RangeRequest): void {
     const { etcd } = this
-    const mayBeLong = request.rangeEnd.length > 0 && !request.countOnly && unsupported(request) === undefined
+    const mayBeLong = request.rangeEnd.length > 0 && !request.countOnly && isPlainRange(request)
     const isCut = mayBeLong && !(request.limit > 0 && request.limit <= keysPerPart)
     const first = isCut ? { ...request, limit: keysPerPart } : request
-    const result = etcd.forbidden(call, request) ?? etcd.store.range(first)
+    const result = etcd.forbidden(call, request) ?? etcd.store.range(first, etcd.pairsMax)
     if (result.type === 'error') return refuse(call, result)
     if (isCut && result.more) {
-      new LongRange(etcd, call, request, result).begin()
+      new LongRange(etcd, call, begunRange(request, result)).begin()
       return
     }
     const out = etcd.out.reset()
@@ -113,7 +118,7 @@ export class KvService {
 
   private answerTxn(call: Unary, request: TxnRequest): void {
     const { etcd } = this
-    const result = etcd.forbidden(call, request) ?? etcd.store.read(request)
+    const result = etcd.forbidden(call, request) ?? etcd.store.read(request, etcd.pairsMax)
     if (result.type === 'error') return refuse(call, result)
     const out = etcd.out.reset()
     writeTxnResult(out, result)

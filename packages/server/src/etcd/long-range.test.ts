@@ -87,3 +87,31 @@ test('the gateway refuses one that is too long for JSON, and the member goes on'
   expect([answer.status, JSON.parse(answer.text)]).toEqual([429, expect.objectContaining({ code: 8 })])
   expect(store.log.pinned).toBe(false)
 })
+
+test('a range that names a target and no order is sorted as a whole', async () => {
+  node.etcd.store.apply(putOf(Buffer.from(nameOf(0)), Buffer.from('later')))
+  const { kvs } = Object(await client.call('KV/Range', { ...everything, sortTarget: 'MOD' })) as Answer
+  expect([kvs.length, kvs.at(-1)?.key]).toEqual([total, base64(nameOf(0))])
+})
+
+test('a long deletion returns all that it deleted, in parts', async () => {
+  const { store } = node.etcd
+  const { kvs } = Object(await client.call('KV/Range', everything)) as Answer
+  const answer = await client.call('KV/DeleteRange', { ...everything, prevKv: true })
+  expect(answer).toMatchObject({ header: { revision: String(store.revision) }, deleted: String(total), prevKvs: kvs })
+  expect(store.log.pinned).toBe(false)
+})
+
+test('a write whose answer is too long is not said to be rejected', async () => {
+  const { etcd } = node
+  Object.assign(etcd, { out: new ProtoWriter(40_000), pairsMax: 10 })
+  const success = [{ requestDeleteRange: { key: base64(nameOf(0)), rangeEnd: base64(nameOf(11)), prevKv: true } }]
+  for (const [path, request] of [
+    ['txn', { success }],
+    ['deleterange', { ...everything, prevKv: true }],
+  ] as const) {
+    const answer = await askHttp(node.port, 'POST', `/v3/kv/${path}`, JSON.stringify(request))
+    expect([JSON.parse(answer.text).code, answer.headers['synod-outcome']]).toEqual([13, 'unknown'])
+  }
+  expect([etcd.store.tree.count, etcd.store.log.pinned]).toEqual([0, false])
+})

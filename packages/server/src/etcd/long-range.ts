@@ -1,7 +1,9 @@
+import { present } from 'synod'
 import type { Unary } from 'synod/grpc'
 import { RangeReader } from 'synod/store'
-import type { KeyValue, RangeRequest, RangeResult } from 'synod/store'
-import { TooLong, writeRangeResult } from '@synod/client/messages'
+import type { DeleteRangeResult, KeyValue, RangeRequest, RangeResult } from 'synod/store'
+import { TooLong, writeDeleteRangeResult, writeRangeResult } from '@synod/client/messages'
+import type { ProtoWriter } from '@synod/client/messages'
 import { answerNow } from './calls.ts'
 import type { EtcdContext } from './etcd-context.ts'
 
@@ -9,36 +11,78 @@ import type { EtcdContext } from './etcd-context.ts'
 export const keysPerPart = 1000
 const bytesPerPart = 1024 * 1024
 
+/** An answer of which the first pairs are known, and the others are still to be read. */
+interface Begun {
+  readonly asked: 'read' | 'write'
+  readonly request: Pick<RangeRequest, 'rangeEnd' | 'keysOnly'>
+  /** The revision of the pairs, and that of the header. */
+  readonly readAt: number
+  readonly revision: number
+  readonly first: readonly KeyValue[]
+  /** How many pairs the answer has. */
+  readonly pairs: number
+  writePairs(out: ProtoWriter, kvs: readonly KeyValue[]): void
+  /** The fields that are no pairs. */
+  writeRest(out: ProtoWriter): void
+}
+
+/** `first`: the first keys, of which there are more. */
+export function begunRange(request: RangeRequest, { kvs: first, count, revision }: RangeResult): Begun {
+  const pairs = request.limit > 0 ? Math.min(request.limit, count) : count
+  return {
+    asked: 'read',
+    request,
+    readAt: request.revision > 0 ? request.revision : revision,
+    revision,
+    first,
+    pairs,
+    writePairs: (out, kvs) => writeRangeResult(out, { kvs, count: 0, more: false }),
+    writeRest: (out) => writeRangeResult(out, { kvs: [], count, more: count > pairs }),
+  }
+}
+
+/** What a deletion has just deleted is its range at the revision before. */
+export function begunDeletion(rangeEnd: Uint8Array, { prevKvs: first, deleted, revision }: DeleteRangeResult): Begun {
+  return {
+    asked: 'write',
+    request: { rangeEnd, keysOnly: false },
+    readAt: revision - 1,
+    revision,
+    first,
+    pairs: deleted,
+    writePairs: (out, prevKvs) => writeDeleteRangeResult(out, { prevKvs, deleted: 0 }),
+    writeRest: (out) => writeDeleteRangeResult(out, { prevKvs: [], deleted }),
+  }
+}
+
 /**
- * The answer to a range of many keys. It is read and encoded in parts, one a turn, so that other calls are answered
+ * An answer with the many keys of a range. It is read and encoded in parts, one a turn, so that other calls are answered
  * between them. All of it is the state of one revision.
  */
 export class LongRange {
   private readonly etcd: EtcdContext
   private readonly call: Unary
+  private readonly answer: Begun
   private readonly reader: RangeReader
   private readonly parts: Uint8Array[] = []
   private bytes = 0
-  private readonly result: Omit<RangeResult, 'kvs'>
   /** How many keys are still to be read. */
   private left: number
 
-  /** `first`: the first keys, of which there are more. */
-  constructor(etcd: EtcdContext, call: Unary, request: RangeRequest, first: RangeResult) {
+  constructor(etcd: EtcdContext, call: Unary, answer: Begun) {
     this.etcd = etcd
     this.call = call
-    const most = request.limit > 0 ? request.limit : Infinity
-    this.result = { ...first, more: first.count > most }
-    this.left = Math.min(first.count, most) - first.kvs.length
-    this.add(first.kvs)
-    const revision = request.revision > 0 ? request.revision : first.revision
-    this.reader = new RangeReader(etcd.store, request, revision, first.kvs.at(-1)?.key ?? request.key)
+    this.answer = answer
+    const { request, readAt, first, pairs } = answer
+    this.left = pairs - first.length
+    this.add(first)
+    this.reader = new RangeReader(etcd.store, request, readAt, present(first.at(-1), 'an answer was begun').key)
   }
 
   begin(): void {
     setImmediate(() => {
       let goesOn = false
-      answerNow(this.call, () => (goesOn = this.step()))
+      answerNow(this.call, () => (goesOn = this.step()), this.answer.asked)
       if (goesOn) this.begin()
       else this.reader.close()
     })
@@ -54,15 +98,15 @@ export class LongRange {
     if (this.left > 0 && !reader.done) return true
     const { out } = this.etcd
     out.reset()
-    writeRangeResult(out, { ...this.result, kvs: [] })
-    this.etcd.writeHeader(this.result.revision)
+    this.answer.writeRest(out)
+    this.etcd.writeHeader(this.answer.revision)
     call.respond(Buffer.concat([this.counted(out.finish()), ...this.parts]))
     return false
   }
 
   private add(kvs: readonly KeyValue[]): void {
     const out = this.etcd.out.reset()
-    writeRangeResult(out, { kvs, count: 0, more: false })
+    this.answer.writePairs(out, kvs)
     this.parts.push(this.counted(out.finish()).slice())
   }
 

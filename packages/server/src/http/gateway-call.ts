@@ -1,14 +1,22 @@
 import { Code } from 'synod/grpc'
 import type { MethodCounts, Unary } from 'synod/grpc'
 import { TooLong } from '@synod/client/messages'
+import { memoryHere, storeHeapMax } from '../config/memory.ts'
 import { answer, answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import type { Method } from '../proto/interface.ts'
 import { readAsJson } from './proto-to-json.ts'
 import { statusOf } from './status.ts'
 
+const mebibyte = 1024 * 1024
+/** As objects and then as text, a message of small keys takes up to so many times its length of V8's heap. */
+const heapPerByte = 24
+
 /** The greatest length of a message, or of all messages of one call, that is converted to JSON. */
-export const answerBytesMax: number = 32 * 1024 * 1024
+export const answerBytesMax: number = Math.min(
+  32 * mebibyte,
+  Math.max(2 * mebibyte, Math.floor(storeHeapMax(memoryHere()) / heapPerByte)),
+)
 
 /** The prefix of headers that are metadata of the call. */
 const metadataPrefix = 'grpc-metadata-'

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { Writer } from '../core/index.ts'
 import { Budget, budgetLimits, compareResults, compareTargets, encodeOperation, errors } from './index.ts'
 import { Operations, putOf, rangeOf, ReplicatedStore } from './index.ts'
@@ -84,8 +84,10 @@ test('a command reads the past a bounded number of times', () => {
 test("a member reads no range for another member's client", () => {
   const { store } = withKeys(10)
   const read = txn([rangeOf(all.key, all), put('k')])
-  expect(store.begin(read, Infinity, false)).toMatchObject({ responses: [{ type: 'put' }] })
-  expect(store.begin(read, Infinity, true)).toMatchObject({ responses: [{ count: 11 }, { type: 'put' }] })
+  const scan = vi.spyOn(store.tree, 'scanExisting')
+  store.begin(read, Infinity, 0)
+  expect(scan).not.toHaveBeenCalled()
+  expect(store.begin(read, Infinity)).toMatchObject({ responses: [{ count: 11 }, { type: 'put' }] })
 })
 
 test('the checks of a proposer are made again', () => {

@@ -1,31 +1,26 @@
 import { interval } from './key-text.ts'
-import type { KeyTable } from './key-table.ts'
-import type { KeyTree } from './key-tree.ts'
-import { compareBytes } from './range.ts'
+import { compareBytes } from './range-selection.ts'
+import { placeOf, scanPlaces } from './range.ts'
+import type { Ranged } from './range.ts'
 import type { Compare } from './requests.ts'
 import { compareResults, compareTargets } from './requests.ts'
 import type { RevisionLog } from './revisions.ts'
-import type { KeyId, Place } from './key.ts'
+import type { Place } from './key.ts'
 
-/** What a comparison needs from the store. */
-export interface Compared {
-  find(key: Uint8Array): KeyId
-  readonly table: KeyTable
-  readonly tree: KeyTree
-  readonly log: RevisionLog
-}
-
-/** Whether the comparison holds. Over a range it must hold for every key; a range without keys counts as one absent key. */
-export function holds(store: Compared, compare: Compare): boolean {
+/**
+ * Whether the comparison holds, now or at the revision `past`. Over a range it must hold for every key; a range without
+ * keys counts as one absent key.
+ */
+export function holds(store: Ranged, compare: Compare, past: number | undefined): boolean {
   if (compare.rangeEnd.length === 0) {
-    return holdsFor(compare, store.log, store.table.current(store.find(compare.key)))
+    const key = store.find(compare.key)
+    return holdsFor(compare, store.log, key === 0 ? 0 : placeOf(store, key, past))
   }
-  const { start, end } = interval(compare.key, compare.rangeEnd)
   let empty = true
   let all = true
-  store.tree.scanExisting(start, end, (key) => {
+  scanPlaces(store, interval(compare.key, compare.rangeEnd), past, (place) => {
     empty = false
-    all = holdsFor(compare, store.log, store.table.newest(key))
+    all = holdsFor(compare, store.log, place)
     return all
   })
   return empty ? holdsFor(compare, store.log, 0) : all

@@ -38,6 +38,8 @@ export type ErrorName =
   | 'leaseNotFound'
   | 'noSpace'
   | 'tooManyKeys'
+  | 'tooManyPairs'
+  | 'appliedWithoutAnswer'
   | 'overBudget'
   | 'keyTooLong'
   | 'tooManyUsers'
@@ -85,6 +87,16 @@ export const errors: Readonly<Record<ErrorName, StoreError>> = {
   tooManyKeys: error(
     resourceExhausted,
     'synod: the ranges of this transaction take more than 1000000 keys: ask for fewer, by a limit or in several requests',
+  ),
+  /** This one and the next are those of one member: they depend on its heap. */
+  tooManyPairs: error(
+    resourceExhausted,
+    'synod: the answer has more keys than this member can hold at once: ask page by page, with a limit',
+  ),
+  /** No refusal: the transaction has had its effect. */
+  appliedWithoutAnswer: error(
+    internal,
+    'synod: the transaction was applied, but its answer has more keys than this member can hold at once',
   ),
   /** This one and the next three come from a `Budget`. */
   overBudget: error(

@@ -1,23 +1,37 @@
 import type { KeyTable } from './key-table.ts'
+import { interval } from './key-text.ts'
 import type { KeyText } from './key-text.ts'
-import type { KeyTree } from './key-tree.ts'
 import type { KeyId } from './key.ts'
+import type { Ranged } from './range.ts'
+import type { DeleteRangeRequest } from './requests.ts'
 
 /** The keys that one operation deletes, in their order, in parts. */
 export interface Doomed {
   /**
-   * The next ones, at most so many, which must be deleted before the next call. None: there are no others. undefined:
+   * The next ones, at most so many, which must be deleted before the next call. Fewer: there are no others. undefined:
    * call it again to know them.
    */
   next(most: number): readonly KeyId[] | undefined
 }
 
-/** The existing keys of an interval. */
-export function keysBetween(tree: KeyTree, start: KeyText, end: KeyText | undefined): Doomed {
+/** How many keys the request deletes, at most. */
+export function countDoomed({ tree }: Ranged, { key, rangeEnd }: DeleteRangeRequest): number {
+  if (rangeEnd.length === 0) return 1
+  const { start, end } = interval(key, rangeEnd)
+  return tree.countBetween(start, end)
+}
+
+/** The existing keys that the request names. */
+export function keysNamed(store: Ranged, request: DeleteRangeRequest): Doomed {
   return {
     next(most) {
+      if (request.rangeEnd.length === 0) {
+        const key = store.find(request.key)
+        return store.table.current(key) === 0 ? [] : [key]
+      }
+      const { start, end } = interval(request.key, request.rangeEnd)
       const keys: KeyId[] = []
-      tree.scanExisting(start, end, (key) => keys.push(key) < most)
+      store.tree.scanExisting(start, end, (key) => keys.push(key) < most)
       return keys
     },
   }

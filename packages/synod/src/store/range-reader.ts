@@ -22,11 +22,11 @@ export class RangeReader {
   done = false
 
   /** The revision can still be read. `after`: the last key that the caller has already. */
-  constructor(store: Store, request: RangeRequest, revision: number, after: Uint8Array) {
+  constructor(store: Store, request: Pick<RangeRequest, 'rangeEnd' | 'keysOnly'>, revision: number, after: Uint8Array) {
     this.store = store
     this.revision = revision
     this.withValues = !request.keysOnly
-    this.end = interval(request.key, request.rangeEnd).end
+    this.end = interval(after, request.rangeEnd).end
     this.from = interval(after, noBytes).end ?? ''
     this.pin = store.log.read(revision)
   }

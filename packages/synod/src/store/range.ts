@@ -5,7 +5,7 @@ import type { Interval } from './key-text.ts'
 import type { KeyTable } from './key-table.ts'
 import type { KeyTree } from './key-tree.ts'
 import type { RangeRequest, RangeResult } from './requests.ts'
-import { sortOrders, sortTargets } from './requests.ts'
+import { isSorted, Selection } from './range-selection.ts'
 import type { RevisionLog } from './revisions.ts'
 import type { KeyId, Place } from './key.ts'
 
@@ -24,8 +24,16 @@ export function checkRevision(asked: number, current: number, compacted: number)
   return asked > 0 && asked < compacted ? errors.compacted : undefined
 }
 
-/** `current` is the newest revision; for a transaction under way, its own. The request must have been checked. */
-export function evaluateRange(store: Ranged, request: RangeRequest, current: number): RangeResult | StoreError {
+/**
+ * `current` is the newest revision; for a transaction under way, its own. The request must have been checked. It is
+ * refused if its answer had more than `pairsMax` pairs.
+ */
+export function evaluateRange(
+  store: Ranged,
+  request: RangeRequest,
+  current: number,
+  pairsMax: number,
+): RangeResult | StoreError {
   const error = checkRevision(request.revision, current, store.compacted)
   if (error !== undefined) return error
   const past = request.revision > 0 && request.revision < current ? request.revision : undefined
@@ -34,17 +42,47 @@ export function evaluateRange(store: Ranged, request: RangeRequest, current: num
   if (request.countOnly) {
     return { type: 'range', revision: current, kvs: [], more: false, count: count(store, asked, past) }
   }
-  const limit = request.limit > 0 ? request.limit : Infinity
-  // One more key than the limit shows whether there are more. With a selection or another order, all keys are needed.
-  const most = isSorted(request) || isBounded(request) ? Infinity : limit + 1
-  const { found, whole } = collect(store, asked, past, most)
-  const total = whole ? found.length : count(store, asked, past)
-  const kept = isBounded(request) ? found.filter((place) => within(request, store.log, place)) : found
-  const inOrder = isSorted(request) ? sorted(kept, store.log, request) : kept
-  const more = inOrder.length > limit
-  if (more) inOrder.length = limit
-  const kvs = inOrder.map((place) => store.log.pageOf(place).keyValue(place, !request.keysOnly))
-  return { type: 'range', revision: current, kvs, more, count: total }
+  const limit = limitOf(request)
+  const { places, matching, seen } = select(store, request, asked, past, pairsMax)
+  if (Math.min(matching, limit) > pairsMax) return errors.tooManyPairs
+  const kvs = places().map((place) => store.log.pageOf(place).keyValue(place, !request.keysOnly))
+  return { type: 'range', revision: current, kvs, more: matching > limit, count: seen ?? count(store, asked, past) }
+}
+
+/** `matching`: how many were found within the bounds. `seen`: how many keys the range has, if all were looked at. */
+function select(
+  store: Ranged,
+  request: RangeRequest,
+  asked: Interval,
+  past: number | undefined,
+  pairsMax: number,
+): { places: () => Place[]; matching: number; seen: number | undefined } {
+  const limit = limitOf(request)
+  const selection = isSorted(request) ? new Selection(store.log, request, limit) : undefined
+  const bounded = isBounded(request)
+  // One more key shows that there are more. In another order, any key may be among the first.
+  const most = limit > pairsMax ? pairsMax : selection === undefined ? limit : Infinity
+  const first: Place[] = []
+  let matching = 0
+  let seen = 0
+  scanPlaces(store, asked, past, (place) => {
+    seen++
+    if (bounded && !within(request, store.log, place)) return true
+    if (++matching > most) return false
+    if (selection === undefined) first.push(place)
+    else selection.offer(place)
+    return true
+  })
+  return { places: () => selection?.places() ?? first, matching, seen: matching > most ? undefined : seen }
+}
+
+function limitOf({ limit }: RangeRequest): number {
+  return limit > 0 ? limit : Infinity
+}
+
+/** Whether the answer is all keys from the first on, in their order: it can be read in parts. */
+export function isPlainRange(request: RangeRequest): boolean {
+  return !isSorted(request) && !isBounded(request)
 }
 
 /** How many keys have to be read to answer this range: those that it returns, or more for a selection or another order. */
@@ -53,7 +91,7 @@ export function keysFor(store: Ranged, request: RangeRequest, current: number): 
   if (request.countOnly) return 0
   const past = request.revision > 0 && request.revision < current ? request.revision : undefined
   const all = count(store, interval(request.key, request.rangeEnd), past)
-  return request.limit > 0 && !isSorted(request) && !isBounded(request) ? Math.min(request.limit, all) : all
+  return request.limit > 0 && isPlainRange(request) ? Math.min(request.limit, all) : all
 }
 
 function single(store: Ranged, request: RangeRequest, current: number, past: number | undefined): RangeResult {
@@ -66,7 +104,7 @@ function single(store: Ranged, request: RangeRequest, current: number, past: num
 }
 
 /** The key's change in the state that is asked for; 0 if the key does not exist in it. */
-function placeOf(store: Ranged, key: KeyId, past: number | undefined): Place {
+export function placeOf(store: Ranged, key: KeyId, past: number | undefined): Place {
   return past === undefined ? store.table.current(key) : store.log.at(key, past)
 }
 
@@ -87,25 +125,25 @@ function count(store: Ranged, asked: Interval, past: number | undefined): number
     if (table.compare(key, asked.start) < 0 || (asked.end !== undefined && table.compare(key, asked.end) >= 0)) return
     then += Number(store.log.at(key, past) !== 0) - Number(table.exists(key))
   })
-  return all ? then : collect(store, asked, past, Infinity).found.length
+  if (all) return then
+  let found = 0
+  scanPlaces(store, asked, past, () => ++found > 0)
+  return found
 }
 
-/** The first `most` keys of the interval. `whole`: there are no others. */
-function collect(
+/** Visits the changes of the interval's keys in the state that is asked for, until `visit` returns false. */
+export function scanPlaces(
   store: Ranged,
   asked: Interval,
   past: number | undefined,
-  most: number,
-): { found: Place[]; whole: boolean } {
-  const found: Place[] = []
-  const visit = (key: KeyId): boolean => {
+  visit: (place: Place) => boolean,
+): void {
+  const look = (key: KeyId): boolean => {
     const place = placeOf(store, key, past)
-    if (place !== 0) found.push(place)
-    return found.length < most
+    return place === 0 || visit(place)
   }
-  if (past === undefined) store.tree.scanExisting(asked.start, asked.end, visit)
-  else store.tree.scan(asked.start, asked.end, visit)
-  return { found, whole: found.length < most }
+  if (past === undefined) store.tree.scanExisting(asked.start, asked.end, look)
+  else store.tree.scan(asked.start, asked.end, look)
 }
 
 function isBounded(request: RangeRequest): boolean {
@@ -126,46 +164,4 @@ function within(request: RangeRequest, log: RevisionLog, place: Place): boolean 
   if (request.minModRevision !== 0 && modRevision < request.minModRevision) return false
   if (request.maxCreateRevision !== 0 && createRevision > request.maxCreateRevision) return false
   return request.minCreateRevision === 0 || createRevision >= request.minCreateRevision
-}
-
-/** Keys are in ascending order anyway. For another target without an order, the order is ascending. */
-function isSorted(request: RangeRequest): boolean {
-  return request.sortTarget !== sortTargets.key || request.sortOrder === sortOrders.descend
-}
-
-/** `places` come in the order of their keys, which decides between equal ones. */
-function sorted(places: Place[], log: RevisionLog, request: RangeRequest): Place[] {
-  const direction = request.sortOrder === sortOrders.descend ? -1 : 1
-  switch (request.sortTarget) {
-    case sortTargets.version:
-      return sortedBy(places, (place) => log.pageOf(place).version(place), direction)
-    case sortTargets.createRevision:
-      return sortedBy(places, (place) => log.pageOf(place).createRevision(place), direction)
-    case sortTargets.modRevision:
-      return sortedBy(places, (place) => log.modRevision(place), direction)
-    case sortTargets.value:
-      return places
-        .map((place) => ({ place, value: log.pageOf(place).value(place) }))
-        .toSorted((a, b) => direction * compareBytes(a.value, b.value))
-        .map(({ place }) => place)
-    default:
-      return direction < 0 ? places.toReversed() : places
-  }
-}
-
-function sortedBy(places: readonly Place[], number: (place: Place) => number, direction: 1 | -1): Place[] {
-  return places
-    .map((place) => ({ place, number: number(place) }))
-    .toSorted((a, b) => direction * (a.number - b.number))
-    .map(({ place }) => place)
-}
-
-/** Compares bytewise; a prefix comes first. */
-export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const length = Math.min(a.length, b.length)
-  for (let i = 0; i < length; i++) {
-    const difference = (a[i] ?? 0) - (b[i] ?? 0)
-    if (difference !== 0) return difference
-  }
-  return a.length - b.length
 }

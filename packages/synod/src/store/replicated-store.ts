@@ -23,6 +23,11 @@ import type { OperationResult, StoreObserver } from './store.ts'
 /** Stands for an operation or a read, and gets its result. One of the three functions is called, once. */
 export interface StoreContext {
   /**
+   * How many key-value pairs the result may hold; without it, any number. Beyond, a deletion has only its first pairs,
+   * and a transaction has `errors.appliedWithoutAnswer`.
+   */
+  readonly pairsMax?: number
+  /**
    * The operation was decided and applied, or refused because of the state. The result has views: copy them, or encode
    * them at once.
    */
@@ -63,7 +68,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   private unfinished: Unfinished | undefined
 
   /**
-   * `keysPerStep`: how many keys one turn deletes. Members may differ in it. `budget`: for members that may lie. All
+   * `keysPerStep`: how many keys a command deletes in one turn. Members may differ in it. `budget`: for members that may lie. All
    * members of a cluster have one from their first start on, or none has.
    */
   constructor(checksum: Checksum = crc32, keysPerStep = 2000, budget?: Budget) {
@@ -95,7 +100,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     this.appliedIndex = index
     if (contexts !== undefined) this.hasCaughtUp = true
     const walk = new Operations(operations)
-    if (this.budget?.beginCommand(this.current) !== false) return this.applyFrom(walk, contexts, 0)
+    if (this.budget?.beginCommand(this.current) !== false) return this.applyFrom(walk, contexts, 0, this.stepEnd)
     this.unfinished = { walk: walk.rest(), contexts, answered: 0, waits: true }
     return true
   }
@@ -107,24 +112,37 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   }
 
   private resume({ walk, contexts, answered, waits }: Unfinished): boolean {
+    const { stepEnd } = this
     const result = waits ? undefined : this.current.proceed(this.keysPerStep)
     if (!waits && result === undefined) return true
     this.unfinished = undefined
-    if (result === undefined) return this.applyFrom(walk, contexts, answered)
+    if (result === undefined) return this.applyFrom(walk, contexts, answered, stepEnd)
     contexts?.[answered]?.applied(result)
-    return this.applyFrom(walk, contexts, answered + 1)
+    return this.applyFrom(walk, contexts, answered + 1, stepEnd)
+  }
+
+  /** The count of deleted keys at which a step ends that begins now. */
+  private get stepEnd(): number {
+    return this.current.deletedKeys + this.keysPerStep
   }
 
   /** `from`: how many operations of the command were applied before. true: one of the others is unfinished. */
-  private applyFrom(walk: Operations, contexts: readonly StoreContext[] | undefined, from: number): boolean {
+  private applyFrom(
+    walk: Operations,
+    contexts: readonly StoreContext[] | undefined,
+    from: number,
+    stepEnd: number,
+  ): boolean {
     let answered = from
     while (!walk.done && this.budget?.takesMore() !== false) {
-      const result = this.begin(walk.take(), contexts !== undefined)
+      const context = contexts?.[answered]
+      const pairsMax = context === undefined ? 0 : (context.pairsMax ?? Infinity)
+      const result = this.begin(walk.take(), stepEnd - this.current.deletedKeys, pairsMax)
       if (result === undefined) {
         this.unfinished = { walk: walk.rest(), contexts, answered, waits: false }
         return true
       }
-      contexts?.[answered]?.applied(result)
+      context?.applied(result)
       answered++
     }
     // A wrong length has hidden the operations after it.
@@ -135,9 +153,9 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     return false
   }
 
-  private begin(operation: Operation | Malformed, isAnswered: boolean): OperationResult | undefined {
+  private begin(operation: Operation | Malformed, keysLeft: number, pairsMax: number): OperationResult | undefined {
     if (operation instanceof Malformed) return malformedOperation(operation.message)
-    return this.budget?.refuse(this.current, operation) ?? this.current.begin(operation, this.keysPerStep, isAnswered)
+    return this.budget?.refuse(this.current, operation) ?? this.current.begin(operation, keysLeft, pairsMax)
   }
 
   read(context: StoreContext): void {

@@ -1,18 +1,17 @@
 import { assert, crc32, present, type Checksum } from '../core/index.ts'
 import { Alarms } from './alarms.ts'
 import type { Alarm } from './alarms.ts'
+import { AnswerRoom } from './answer-room.ts'
 import { heapBytesFor } from './capacity.ts'
 import { isReadOnly, takesSpace, txnKeysMax } from './checks.ts'
-import { holds } from './compare.ts'
 import { errors } from './errors.ts'
 import type { StoreError } from './errors.ts'
-import { interval } from './key-text.ts'
 import { KeyIndex } from './key-index.ts'
 import { KeyTable } from './key-table.ts'
 import type { KeyTree } from './key-tree.ts'
 import { Leases } from './leases.ts'
 import type { Lease } from './leases.ts'
-import { keysBetween, keysInOrder } from './long-deletion.ts'
+import { countDoomed, keysInOrder, keysNamed } from './long-deletion.ts'
 import type { Doomed } from './long-deletion.ts'
 import type { CallerOperation, UsersChange } from './operation-types.ts'
 import type { AlarmOperation, LeaseExpireOperation, Operation } from './operation-types.ts'
@@ -25,7 +24,6 @@ import type {
   PutResult,
   RangeRequest,
   RangeResult,
-  RequestOp,
   ResponseOp,
   TxnRequest,
   TxnResult,
@@ -36,6 +34,8 @@ import type { Change, KeyId, Place } from './key.ts'
 import { Reclaiming } from './reclaiming.ts'
 import { refuseOperation } from './rights.ts'
 import { StateHash } from './state-hash.ts'
+import { choosePath, keptOp, keptPath, sumOver } from './txn-path.ts'
+import type { PlainOp, TxnPath } from './txn-path.ts'
 import { Users } from './users.ts'
 
 /** The results of operations that are no requests for keys. `revision` is that of the store after the operation. */
@@ -83,20 +83,8 @@ export interface StoreCounters {
   txns: number
 }
 
-/** The branches that a transaction's comparisons have chosen, on every level, before any of its operations ran. */
-interface ChosenBranches {
-  readonly succeeded: boolean
-  readonly taken: readonly RequestOp[]
-  /** For each operation in `taken` that is a transaction. */
-  readonly nested: readonly (ChosenBranches | undefined)[]
-}
-
-/** An operation that deletes its keys in steps. */
-interface LongDeletion {
-  readonly keys: Doomed
-  /** What is left to do when all are deleted. */
-  readonly end: (deleted: number) => OperationResult
-}
+/** Work that deletes keys. It pauses whenever a step has deleted as many as it may. */
+type Steps<Result> = Generator<void, Result>
 
 const noBytes = new Uint8Array(0)
 const noChanges: readonly KeyValue[] = []
@@ -123,12 +111,16 @@ export class Store {
   revision = 1
   /** States before this revision can no longer be read; 0: all can. */
   compacted = 0
+  /** Counts the keys that were deleted here, by which steps are measured. It is no part of the state. */
+  deletedKeys = 0
   /** For the revision under way: how many changes it has, and the place of the first. */
   private changes = 0
   private firstChange: Place = 0
-  private deletion: LongDeletion | undefined
-  /** Whether a client of this member waits for the result of the operation under way. */
-  private isAnswered = true
+  /** What is left of the operation under way. */
+  private steps: Steps<OperationResult> | undefined
+  /** How many keys the present step may delete, and the value of `deletedKeys` at which it ends. */
+  private keysPerStep = Infinity
+  private stepEnd = Infinity
   private readonly reclaiming: Reclaiming = new Reclaiming(this.log, (key, place) => this.forget(key, place))
 
   constructor(checksum: Checksum = crc32) {
@@ -145,30 +137,22 @@ export class Store {
     return heapBytesFor(this)
   }
 
-  /** Answers a checked range from the state after the last whole revision. */
-  range(request: RangeRequest): RangeResult | StoreError {
+  /** Answers a checked range from the state after the last whole revision, with `pairsMax` pairs at most. */
+  range(request: RangeRequest, pairsMax: number = Infinity): RangeResult | StoreError {
     this.tally.ranges++
     const { revision } = this
-    if (!this.isBusy || request.revision > revision) return evaluateRange(this, request, revision)
+    if (!this.isBusy || request.revision > revision) return evaluateRange(this, request, revision, pairsMax)
     // Some keys may be deleted already, so the last revision is one of the past.
     const asked = request.revision > 0 ? request.revision : revision
-    const result = evaluateRange(this, { ...request, revision: asked }, revision + 1)
+    const result = evaluateRange(this, { ...request, revision: asked }, revision + 1, pairsMax)
     return result.type === 'error' ? result : { ...result, revision }
   }
 
-  /** Answers a checked read-only transaction. */
-  read(txn: TxnRequest): TxnResult | StoreError {
+  /** As `range`, for a checked read-only transaction. */
+  read(txn: TxnRequest, pairsMax: number = Infinity): TxnResult | StoreError {
     assert(isReadOnly(txn), 'a transaction that is not decided changes nothing')
-    this.isAnswered = true
-    return this.txn(txn)
-  }
-
-  private txn(txn: TxnRequest): TxnResult | StoreError {
-    this.tally.txns++
-    const path = this.choose(txn)
-    const error = this.checkPath(path)
-    if (error !== undefined) return error
-    return this.keysFor(path) > txnKeysMax ? errors.tooManyKeys : this.runPath(path)
+    const path = this.choose(txn, this.isBusy ? this.revision : undefined)
+    return path.type === 'error' ? path : this.readPath(path, new AnswerRoom(pairsMax))
   }
 
   /** Applies one decided operation. */
@@ -177,62 +161,49 @@ export class Store {
   }
 
   /**
-   * As `apply`, but a deletion of more keys than a step may have is only begun: then there is no result yet. If the
-   * operation is not answered, the result of a transaction lacks its ranges.
+   * As `apply`, but an operation that deletes more than `keysLeft` keys is only begun: then there is no result yet.
+   * `pairsMax` is that of a `StoreContext`, and changes nothing but the result; 0: nobody waits for it.
    */
-  begin(operation: Operation, keysPerStep: number, isAnswered = true): OperationResult | undefined {
-    this.isAnswered = isAnswered
+  begin(operation: Operation, keysLeft: number, pairsMax: number = Infinity): OperationResult | undefined {
     const refused = refuseOperation(this, operation) ?? this.checkAlarms(operation)
     if (refused !== undefined) return refused
-    const asked = operation.type === 'caller' ? operation.operation : operation
-    this.deletion = this.longDeletion(asked, keysPerStep)
-    return this.deletion === undefined ? this.run(asked) : undefined
+    return this.run(operation.type === 'caller' ? operation.operation : operation, keysLeft, pairsMax)
   }
 
   /** The next step of what was begun. The result comes with the last one. */
   proceed(keysPerStep: number): OperationResult | undefined {
-    const deletion = present(this.deletion, 'only what was begun proceeds')
-    const keys = deletion.keys.next(keysPerStep)
-    for (const key of keys ?? []) this.delete(key)
-    if (keys === undefined || keys.length > 0) return undefined
-    this.deletion = undefined
-    const deleted = this.changes
-    this.commitMuch()
-    return deletion.end(deleted)
+    this.keysPerStep = keysPerStep
+    this.stepEnd = this.deletedKeys + keysPerStep
+    const step = present(this.steps, 'only what was begun proceeds').next()
+    if (step.done !== true) return undefined
+    this.steps = undefined
+    return this.commit(step.value)
   }
 
-  /** A deletion was begun. Ranges are those of the revision before, and leases may lack some of their keys. */
+  /** An operation was begun. Reads are those of the revision before, but leases have some of its changes. */
   get isBusy(): boolean {
-    return this.deletion !== undefined
+    return this.steps !== undefined
   }
 
-  private longDeletion(operation: Operation, keysPerStep: number): LongDeletion | undefined {
-    if (operation.type === 'deleteRange') {
-      const { start, end } = interval(operation.key, operation.rangeEnd)
-      if (operation.prevKv || operation.rangeEnd.length === 0) return undefined
-      if (this.tree.countBetween(start, end) <= keysPerStep) return undefined
-      this.tally.deletes++
-      return {
-        keys: keysBetween(this.tree, start, end),
-        end: (deleted) => ({ type: 'deleteRange', revision: this.revision, deleted, prevKvs: [] }),
-      }
-    }
-    if (operation.type !== 'leaseRevoke' && operation.type !== 'leaseExpire') return undefined
-    const lease = this.leases.get(operation.id)
-    if (lease === undefined || lease.attached.size <= keysPerStep) return undefined
-    if (operation.type === 'leaseExpire' && !this.mayExpire(lease, operation)) return undefined
-    // Without its keys, the lease ends at once.
-    return { keys: keysInOrder(this.table, lease.attached), end: () => this.run(operation) }
+  private start(steps: Steps<OperationResult>, isLong: boolean): OperationResult | undefined {
+    this.steps = steps
+    return isLong ? undefined : this.proceed(Infinity)
   }
 
-  private run(operation: Exclude<Operation, CallerOperation>): OperationResult {
+  private run(
+    operation: Exclude<Operation, CallerOperation>,
+    keysLeft: number,
+    pairsMax: number,
+  ): OperationResult | undefined {
     switch (operation.type) {
       case 'put':
         return this.commit(this.checkPut(operation) ?? this.put(operation))
-      case 'deleteRange':
-        return this.commit(this.deleteRange(operation))
+      case 'deleteRange': {
+        const isLong = countDoomed(this, operation) > keysLeft
+        return this.start(this.deleteRange(isLong ? keptOp(operation) : operation, new AnswerRoom(pairsMax)), isLong)
+      }
       case 'txn':
-        return this.commit(this.txn(operation))
+        return this.txn(operation, keysLeft, pairsMax)
       case 'compact':
         return this.compact(operation.revision)
       case 'leaseGrant':
@@ -242,11 +213,10 @@ export class Store {
       case 'leaseRevoke': {
         const lease = this.leases.get(operation.id)
         if (lease === undefined) return errors.leaseNotFound
-        this.end(lease)
-        return { type: 'leaseRevoke', revision: this.revision }
+        return this.start(this.end(lease, 'leaseRevoke'), lease.attached.size > keysLeft)
       }
       case 'leaseExpire':
-        return this.expire(operation)
+        return this.expire(operation, keysLeft)
       case 'leaseLead':
         this.leases.term = Math.max(this.leases.term, operation.term)
         return { type: 'leaseLead', revision: this.revision }
@@ -315,28 +285,24 @@ export class Store {
     return { type: 'alarm', revision: this.revision, alarm: found }
   }
 
-  private commitMuch(): void {
-    const { changes, firstChange: first } = this
-    this.changes = 0
-    this.revision++
-    const list = (): KeyValue[] => this.changesFrom(first, changes)
-    if (this.observer?.changedMuch !== undefined) this.observer.changedMuch(this.revision, list)
-    else this.observer?.changed?.(this.revision, list())
-  }
-
   /** Ends the revision, if anything was changed. */
   private commit<Result>(result: Result): Result {
     if (this.changes > 0) {
       this.revision++
-      const { changes, firstChange: first } = this
+      const { changes, firstChange: first, observer } = this
       this.changes = 0
-      const { observer } = this
-      observer?.changed?.(
-        this.revision,
-        observer.ignoresChanges === true ? noChanges : this.changesFrom(first, changes),
-      )
+      if (changes > this.keysPerStep && observer?.changedMuch !== undefined) this.tellMuch(first, changes)
+      else
+        observer?.changed?.(
+          this.revision,
+          observer.ignoresChanges === true ? noChanges : this.changesFrom(first, changes),
+        )
     }
     return result
+  }
+
+  private tellMuch(first: Place, count: number): void {
+    this.observer?.changedMuch?.(this.revision, () => this.changesFrom(first, count))
   }
 
   private changesFrom(first: Place, count: number): KeyValue[] {
@@ -390,6 +356,7 @@ export class Store {
 
   private delete(key: KeyId): void {
     assert(this.table.exists(key), 'only what exists is deleted')
+    this.deletedKeys++
     const modRevision = this.revision + 1
     const position = this.changes
     this.change({
@@ -423,85 +390,95 @@ export class Store {
     return place
   }
 
-  private deleteRange(request: DeleteRangeRequest): DeleteRangeResult {
+  private *deleteRange(request: DeleteRangeRequest, room: AnswerRoom): Steps<DeleteRangeResult> {
     this.tally.deletes++
-    const { start, end } = interval(request.key, request.rangeEnd)
-    const doomed: KeyId[] = []
-    if (request.rangeEnd.length === 0) {
-      const key = this.find(request.key)
-      if (this.table.current(key) !== 0) doomed.push(key)
-    } else {
-      this.tree.scanExisting(start, end, (key) => doomed.push(key) > 0)
-    }
+    const before = this.changes
     const prevKvs: KeyValue[] = []
-    for (const key of doomed) {
-      if (request.prevKv) prevKvs.push(this.keyValue(this.table.newest(key)))
-      this.delete(key)
+    yield* this.deleteAll(keysNamed(this, request), (key) => {
+      if (request.prevKv && room.take(1)) prevKvs.push(this.keyValue(this.table.newest(key)))
+    })
+    return { type: 'deleteRange', revision: this.revisionSoFar, deleted: this.changes - before, prevKvs }
+  }
+
+  private *deleteAll(doomed: Doomed, before?: (key: KeyId) => void): Steps<void> {
+    for (;;) {
+      const most = this.stepEnd - this.deletedKeys
+      const keys = doomed.next(most)
+      for (const key of keys ?? []) {
+        before?.(key)
+        this.delete(key)
+      }
+      if (keys !== undefined && keys.length < most) return
+      yield
     }
-    return { type: 'deleteRange', revision: this.revisionSoFar, deleted: doomed.length, prevKvs }
   }
 
   // Transactions: first the comparisons of all levels, then the checks of everything that will run, then the
   // operations. So nothing is ever undone.
 
-  private choose(txn: TxnRequest): ChosenBranches {
-    const succeeded = txn.compare.every((compare) => holds(this, compare))
-    const taken = succeeded ? txn.success : txn.failure
-    return { succeeded, taken, nested: taken.map((op) => (op?.type === 'txn' ? this.choose(op) : undefined)) }
+  private txn(txn: TxnRequest, keysLeft: number, pairsMax: number): OperationResult | undefined {
+    const path = this.choose(txn)
+    if (path.type === 'error') return path
+    const isLong = sumOver(path, (op) => (op.type === 'deleteRange' ? countDoomed(this, op) : 0)) > keysLeft
+    return this.start(this.runPath(isLong ? keptPath(path) : path, new AnswerRoom(pairsMax)), isLong)
   }
 
-  private checkPath(path: ChosenBranches): StoreError | undefined {
-    for (const [i, op] of path.taken.entries()) {
-      const error = this.checkOp(op, path.nested[i])
+  private choose(txn: TxnRequest, past?: number): TxnPath | StoreError {
+    this.tally.txns++
+    const path = choosePath(this, txn, past)
+    return this.checkOp(path) ?? (this.keysFor(path) > txnKeysMax ? errors.tooManyKeys : path)
+  }
+
+  private checkOp(op: PlainOp | TxnPath): StoreError | undefined {
+    if (op.type === 'put') return this.checkPut(op)
+    if (op.type === 'range') return checkRevision(op.revision, this.revision, this.compacted)
+    if (op.type === 'deleteRange') return undefined
+    for (const inner of op.taken) {
+      const error = this.checkOp(inner)
       if (error !== undefined) return error
     }
     return undefined
   }
 
-  private checkOp(op: RequestOp, nested: ChosenBranches | undefined): StoreError | undefined {
-    if (op?.type === 'put') return this.checkPut(op)
-    if (op?.type === 'range') return checkRevision(op.revision, this.revision, this.compacted)
-    return nested === undefined ? undefined : this.checkPath(nested)
-  }
-
   /** A request of a few hundred bytes must not be able to stop every member that applies it. */
-  private keysFor({ taken, nested }: ChosenBranches): number {
-    let keys = 0
-    for (const [i, op] of taken.entries()) {
-      const inner = nested[i]
-      if (op?.type === 'range') keys += keysFor(this, op, this.revision)
-      else if (inner !== undefined) keys += this.keysFor(inner)
-    }
-    return keys
+  private keysFor(path: TxnPath): number {
+    return sumOver(path, (op) => (op.type === 'range' ? keysFor(this, op, this.revision) : 0))
   }
 
-  private runPath(path: ChosenBranches): TxnResult {
+  private *runPath({ succeeded, taken }: TxnPath, room: AnswerRoom): Steps<TxnResult | StoreError> {
     const responses: ResponseOp[] = []
-    for (const [i, op] of path.taken.entries()) {
-      const response = this.runOp(op, path.nested[i])
-      if (response !== undefined) responses.push(response)
+    for (const op of taken) {
+      let response: ResponseOp | StoreError
+      if (op.type === 'put') response = this.put(op)
+      else if (op.type === 'range') response = this.rangeSoFar(op, room)
+      else if (op.type === 'deleteRange') response = yield* this.deleteRange(op, room)
+      else response = yield* this.runPath(op, room)
+      // A lack of room is this member's own, so all operations run.
+      if (response.type !== 'error') responses.push(response)
     }
-    return { type: 'txn', revision: this.revisionSoFar, succeeded: path.succeeded, responses }
+    if (room.isExceeded) return errors.appliedWithoutAnswer
+    return { type: 'txn', revision: this.revisionSoFar, succeeded, responses }
   }
 
-  private runOp(op: RequestOp, nested: ChosenBranches | undefined): ResponseOp | undefined {
-    switch (op?.type) {
-      case 'put':
-        return this.put(op)
-      case 'deleteRange':
-        return this.deleteRange(op)
-      case 'range': {
-        this.tally.ranges++
-        if (!this.isAnswered) return undefined
-        const result = evaluateRange(this, op, this.revisionSoFar)
-        assert(result.type === 'range', 'a range that was checked can be read')
-        return result
-      }
-      case 'txn':
-        return nested === undefined ? undefined : this.runPath(nested)
-      case undefined:
-        return undefined
+  private rangeSoFar(request: RangeRequest, room: AnswerRoom): RangeResult | StoreError {
+    this.tally.ranges++
+    const result = room.isExceeded ? errors.tooManyPairs : evaluateRange(this, request, this.revisionSoFar, room.left)
+    assert(result.type === 'range' || result === errors.tooManyPairs, 'a range that was checked can be read')
+    room.take(result.type === 'range' ? result.kvs.length : Infinity)
+    return result
+  }
+
+  /** Unlike `runPath`, it sees nothing of a revision under way. */
+  private readPath({ succeeded, taken }: TxnPath, room: AnswerRoom): TxnResult | StoreError {
+    const responses: ResponseOp[] = []
+    for (const op of taken) {
+      assert(op.type === 'range' || op.type === 'path', 'a read has only ranges')
+      const response = op.type === 'range' ? this.range(op, room.left) : this.readPath(op, room)
+      if (response.type === 'error') return response
+      if (response.type === 'range' && !room.take(response.kvs.length)) return errors.tooManyPairs
+      responses.push(response)
     }
+    return { type: 'txn', revision: this.revision, succeeded, responses }
   }
 
   // Leases
@@ -516,19 +493,21 @@ export class Store {
     return lease.grantedAt === grantedAt && term >= this.leases.term
   }
 
-  private expire(operation: LeaseExpireOperation): OperationResult {
+  private expire(operation: LeaseExpireOperation, keysLeft: number): OperationResult | undefined {
     const lease = this.leases.get(operation.id)
-    const expired = lease !== undefined && this.mayExpire(lease, operation)
-    if (expired) this.end(lease)
-    return { type: 'leaseExpire', revision: this.revision, expired }
+    if (lease === undefined || !this.mayExpire(lease, operation))
+      return { type: 'leaseExpire', revision: this.revision, expired: false }
+    return this.start(this.end(lease, 'leaseExpire'), lease.attached.size > keysLeft)
   }
 
   /** Ends a lease with all its keys, in one revision, in the order of the keys. */
-  private end(lease: Lease): void {
-    for (const { key } of lease.sortedKeys()) this.delete(key)
+  private *end(lease: Lease, type: 'leaseRevoke' | 'leaseExpire'): Steps<OperationResult> {
+    yield* this.deleteAll(keysInOrder(this.table, lease.attached))
     this.commit(undefined)
     this.leases.end(lease)
     this.observer?.ended?.(lease)
+    const { revision } = this
+    return type === 'leaseExpire' ? { type, revision, expired: true } : { type, revision }
   }
 
   // Compaction
