@@ -23,13 +23,13 @@ interface Child {
   readonly key: Uint8Array
 }
 
-/** A bucket whose pages have their places. */
-interface PlacedBucket {
-  readonly bucket: Bucket
-  readonly root: number
-  /** The page of the first leaf. */
-  readonly leaves: number
-  readonly branches: readonly Uint8Array[]
+/** A page that has its place. */
+type Page = { readonly id: number } & ({ readonly rows: readonly Row[] } | { readonly children: readonly Child[] })
+
+/** The children of a branch page that is not full yet. */
+interface Branch {
+  readonly children: Child[]
+  bytes: number
 }
 
 const pageBytes = 4096
@@ -43,7 +43,8 @@ const noKey = new Uint8Array(0)
  */
 export class BboltWriter {
   private readonly buckets: readonly Bucket[]
-  private readonly placed: PlacedBucket[] = []
+  /** For each bucket, its name and the page at the top of its tree. */
+  private readonly roots: Row[] = []
   private next = rootPage + 1
 
   /** In the order of their names. */
@@ -58,51 +59,74 @@ export class BboltWriter {
 
   /** Yields after each page, so that other work can go on. */
   *place(): Generator<undefined, void> {
-    for (const bucket of this.buckets) {
-      const leaves = this.next
-      const children: Child[] = []
-      for (const rows of leavesOf(bucket.rows())) {
-        children.push({ id: this.next, key: rows[0]?.key ?? noKey })
-        this.next += pagesFor(leafBytes(rows))
-        yield undefined
-      }
-      const branches: Uint8Array[] = []
-      const root = this.branch(children, branches)
-      this.placed.push({ bucket, root, leaves, branches })
+    for (const { name, rows } of this.buckets) {
+      const tree = new Tree(this.next)
+      for (const _ of tree.pages(rows())) yield undefined
+      this.roots.push({ key: new TextEncoder().encode(name), value: bucketValue(tree.root) })
+      this.next = tree.next
     }
-  }
-
-  /** Builds the levels above these pages, and returns the page at the top. */
-  private branch(children: readonly Child[], branches: Uint8Array[]): number {
-    const [only, ...others] = children
-    if (only !== undefined && others.length === 0) return only.id
-    const parents: Child[] = []
-    for (const group of groupsOf(children)) {
-      const id = this.next
-      this.next += pagesFor(branchBytes(group))
-      branches.push(branchPage(id, group))
-      parents.push({ id, key: group[0]?.key ?? noKey })
-    }
-    return this.branch(parents, branches)
   }
 
   *pages(): Generator<Uint8Array, void> {
     yield metaPage(0, this.next)
     yield metaPage(1, this.next)
     yield emptyPage(2, pageKinds.freeList, 0, 1)
-    yield leafPage(
-      rootPage,
-      this.placed.map(({ bucket, root }) => ({ key: new TextEncoder().encode(bucket.name), value: bucketValue(root) })),
-      bucketRow,
-    )
-    for (const { bucket, leaves, branches } of this.placed) {
-      let id = leaves
-      for (const rows of leavesOf(bucket.rows())) {
-        yield leafPage(id, rows)
-        id += pagesFor(leafBytes(rows))
-      }
-      yield* branches
+    yield leafPage(rootPage, this.roots, bucketRow)
+    let next = rootPage + 1
+    for (const { rows } of this.buckets) {
+      const tree = new Tree(next)
+      for (const page of tree.pages(rows()))
+        yield 'rows' in page ? leafPage(page.id, page.rows) : branchPage(page.id, page.children)
+      next = tree.next
     }
+  }
+}
+
+/** Lays out the pages of one bucket. A branch follows as soon as it is full, so only one of each level is in memory. */
+class Tree {
+  /** The first page that is not taken. */
+  next: number
+  /** The page that was laid out last: in the end, the one at the top. */
+  root = 0
+  /** From the leaves upwards. */
+  private readonly branches: Branch[] = []
+
+  constructor(first: number) {
+    this.next = first
+  }
+
+  *pages(all: Iterable<Row>): Generator<Page, void> {
+    for (const rows of leavesOf(all)) {
+      const id = this.take(leafBytes(rows))
+      yield { id, rows }
+      yield* this.adopt(0, { id, key: rows[0]?.key ?? noKey })
+    }
+    // Each branch that is closed may add a level, which the loop then comes to.
+    for (const [level, branch] of this.branches.entries())
+      if (branch !== this.branches.at(-1) || branch.children.length > 1) yield* this.close(level, branch)
+  }
+
+  /** A branch has as many children as fit into a page, but two at least, or a tree of long keys would never come to one root. */
+  private *adopt(level: number, child: Child): Generator<Page, void> {
+    const branch = (this.branches[level] ??= { children: [], bytes: pageHeadBytes })
+    const size = elementBytes + child.key.length
+    if (branch.children.length > 1 && branch.bytes + size > pageBytes) yield* this.close(level, branch)
+    branch.children.push(child)
+    branch.bytes += size
+  }
+
+  private *close(level: number, branch: Branch): Generator<Page, void> {
+    const id = this.take(branch.bytes)
+    const children = branch.children.splice(0)
+    branch.bytes = pageHeadBytes
+    yield { id, children }
+    yield* this.adopt(level + 1, { id, key: children[0]?.key ?? noKey })
+  }
+
+  private take(bytes: number): number {
+    this.root = this.next
+    this.next += pagesFor(bytes)
+    return this.root
   }
 }
 
@@ -121,23 +145,6 @@ function* leavesOf(rows: Iterable<Row>): Generator<Row[]> {
     bytes += size
   }
   yield leaf
-}
-
-/** As many children as fit into a page, but two at least, or a tree of long keys would never come to one root. */
-function* groupsOf(children: readonly Child[]): Generator<Child[]> {
-  let group: Child[] = []
-  let bytes = pageHeadBytes
-  for (const child of children) {
-    const size = elementBytes + child.key.length
-    if (group.length > 1 && bytes + size > pageBytes) {
-      yield group
-      group = []
-      bytes = pageHeadBytes
-    }
-    group.push(child)
-    bytes += size
-  }
-  yield group
 }
 
 function leafBytes(rows: readonly Row[]): number {

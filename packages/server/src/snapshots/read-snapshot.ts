@@ -8,6 +8,7 @@ import { readAuthBuckets } from './auth-rows.ts'
 import { BboltFile } from './bbolt-reader.ts'
 import { bucketNames, compactionRows, readChange, readLease, readRevision } from './etcd-rows.ts'
 import type { ChangeRow } from './etcd-rows.ts'
+import { NewestChanges } from './newest-changes.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
 import { StateWriter } from './state-writer.ts'
 
@@ -77,6 +78,12 @@ async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): 
   )
 }
 
+/**
+ * What becomes of a change. `obsolete`: a compaction has left nothing that reads it. `detached`: it is the newest of a key
+ * that still exists, though its lease has ended.
+ */
+const fates = { kept: 0, obsolete: 1, detached: 2 } as const
+
 /** Reads keys, leases, users and roles. A first reading finds out what a compaction leaves of them, and which leases are missing. */
 class StateReader {
   private readonly file: BboltFile
@@ -84,10 +91,7 @@ class StateReader {
   private readonly leases = new Map<bigint, number>()
   private revision = 1
   private compacted = 0
-  /** For each key, the number of its last change up to `compacted`: the only one of those that can be read. */
-  private readonly lastCompacted = new Map<string, number>()
-  /** The numbers of changes that give a key a lease which has ended, though the key still exists. */
-  private readonly withoutLease = new Map<string, number>()
+  private changeCount = 0
 
   constructor(file: BboltFile, options: ReadOptions) {
     this.file = file
@@ -97,20 +101,18 @@ class StateReader {
   readInto(machine: ReplicatedStore): void {
     this.readLeases()
     this.readRevisions()
-    this.survey()
+    const fateOf = this.survey()
     const { revision, compacted, leases } = this
     const users = readAuthBuckets(this.file)
     if (users === undefined) throw this.damaged('a user or a role cannot be read')
     const head = { revision, compacted, leases: leases.size, users }
     const writer = new StateWriter(machine.install(), nativeChecksum, head)
     for (const [id, ttlSeconds] of leases) writer.lease(id, ttlSeconds)
-    const detached = new Set(this.withoutLease.values())
     let number = 0
-    for (const { kv, modRevision, position, isDeletion } of this.changes()) {
-      number++
-      const isReadable = modRevision > compacted || (!isDeletion && this.lastCompacted.get(textOf(kv.key)) === number)
-      if (!isReadable) continue
-      writer.change({ ...kv, modRevision, lease: detached.has(number) ? 0n : kv.lease }, position)
+    for (const { kv, modRevision, position } of this.changes()) {
+      const fate = fateOf[++number]
+      if (fate === fates.obsolete) continue
+      writer.change({ ...kv, modRevision, lease: fate === fates.detached ? 0n : kv.lease }, position)
     }
     writer.finish()
   }
@@ -135,20 +137,26 @@ class StateReader {
       const revision = readRevision(key)
       if (revision === undefined) throw this.damaged('a revision of a key cannot be read')
       this.revision = Math.max(this.revision, revision.modRevision)
+      this.changeCount++
     }
     this.revision = Math.max(this.revision, this.compacted) + bumpRevision
     if (markCompacted) this.compacted = this.revision
   }
 
-  private survey(): void {
+  /** The fates of all changes by their numbers, which count from 1. */
+  private survey(): Uint8Array {
+    const fateOf = new Uint8Array(this.changeCount + 1)
+    const newest = new NewestChanges(this.changeCount)
     let number = 0
-    for (const { kv, modRevision } of this.changes()) {
-      number++
-      const key = textOf(kv.key)
-      if (modRevision <= this.compacted) this.lastCompacted.set(key, number)
-      if (kv.lease !== 0n && !this.leases.has(kv.lease)) this.withoutLease.set(key, number)
-      else if (this.withoutLease.size > 0) this.withoutLease.delete(key)
+    for (const { kv, modRevision, isDeletion } of this.changes()) {
+      const before = newest.replace(kv.key, ++number)
+      const isCompacted = modRevision <= this.compacted
+      if (isCompacted) fateOf[before] = fates.obsolete
+      else if (fateOf[before] === fates.detached) fateOf[before] = fates.kept
+      if (isCompacted && isDeletion) fateOf[number] = fates.obsolete
+      else if (kv.lease !== 0n && !this.leases.has(kv.lease)) fateOf[number] = fates.detached
     }
+    return fateOf
   }
 
   private *changes(): Generator<ChangeRow> {

@@ -3,11 +3,12 @@ import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { present, random, seeded } from 'synod'
 import { putOf, rangeOf, Store } from 'synod/store'
 import { isPasswordHash } from '../users/passwords.ts'
-import { temporaryFolder } from '../testing/processes.ts'
+import { run, temporaryFolder } from '../testing/processes.ts'
+import { pageKinds } from './bbolt-format.ts'
 import type { Row } from './bbolt-format.ts'
 import { BboltWriter } from './bbolt-writer.ts'
 import { changeRow, revisionKey } from './etcd-rows.ts'
@@ -51,7 +52,8 @@ function etcdFile(keys: readonly Row[], meta: readonly Row[]): Uint8Array {
 /** `between` is called before each part is read. */
 function saved(store: Store, between: () => void = () => {}): Uint8Array {
   const database = new StoreDatabase(store)
-  while (!database.prepare()) between()
+  do between()
+  while (!database.prepare())
   const pages: Uint8Array[] = []
   between()
   for (let page = database.next(); page !== undefined; page = database.next()) {
@@ -133,6 +135,58 @@ describe('a store that was saved', () => {
   })
 })
 
+describe('a large store', () => {
+  test('is saved in steps, however many of its changes are obsolete', async () => {
+    const store = new Store()
+    for (let i = 0; i < 50_000; i++) store.apply(putOf(bytes('key'), bytes('value')))
+    // A reader keeps them from being reclaimed, as another snapshot does.
+    const reader = store.log.read(store.revision)
+    store.apply({ type: 'compact', revision: store.revision, physical: false })
+    const pages: { obsolete: () => boolean } = Object.getPrototypeOf(reader.page)
+    const looks = vi.spyOn(pages, 'obsolete')
+    let most = 0
+    const file = saved(store, () => {
+      most = Math.max(most, looks.mock.calls.length)
+      looks.mockClear()
+    })
+    looks.mockRestore()
+    expect(most).toBeGreaterThan(0)
+    expect(most).toBeLessThan(20_000)
+    expect(hashOf((await read(file)).machine.store)).toBe(hashOf(store))
+  })
+
+  test('is saved in steps, however many leases it has', () => {
+    const store = new Store()
+    for (let id = 1n; id <= 20_000n; id++) store.apply({ type: 'leaseGrant', id, ttlSeconds: 60 })
+    const reader = store.leases.read()
+    vi.spyOn(store.leases, 'read').mockReturnValue(reader)
+    const database = new StoreDatabase(store)
+    database.prepare()
+    expect(reader.next()).toBeDefined()
+    database.close()
+  })
+
+  test('has branches between its leaves, so that none waits in memory for the end', () => {
+    const rows = Array.from({ length: 300 }, (_, i) => ({ key: revisionKey(i, 0), value: new Uint8Array(3000) }))
+    const file = Buffer.from(etcdFile(rows, []))
+    const kinds = Array.from({ length: file.length / 4096 }, (_, page) => file.readUInt16LE(page * 4096 + 8))
+    expect(kinds.indexOf(pageKinds.branch)).toBeLessThan(150)
+  })
+
+  thorough('is restored with a heap that has no room for an object a key', async () => {
+    const count = 400_000
+    const kv = { createRevision: 2, modRevision: 2, version: 1, value: bytes('v'), lease: 9n }
+    // All are compacted, and have a lease that has ended.
+    const keys = Array.from({ length: count }, (_, i) => changeRow({ ...kv, key: bytes(`${i}`.padStart(60)) }, i))
+    using folder = temporaryFolder()
+    const path = join(folder.path, 'snapshot.db')
+    writeFileSync(path, etcdFile(keys, [{ key: bytes('finishedCompactRev'), value: revisionKey(2, 0) }]))
+    const args = ['snapshot', 'restore', path, '--skip-hash-check', '--data-dir', join(folder.path, 'data')]
+    const { stdout, stderr } = await run(args, { env: { NODE_OPTIONS: '--max-old-space-size=32' } })
+    expect(stdout + stderr).toContain(`Restored ${count} keys`)
+  })
+})
+
 // Debian's etcd-server has etcdutl, and its etcd-client an etcdctl that can do the same.
 const etcdTool = ['etcdutl', 'etcdctl'].find((name) => spawnSync(name, ['version']).status === 0)
 
@@ -198,6 +252,16 @@ describe('a file of etcd', () => {
     // Two changes of which one is missing are no history.
     const missing = [...keys, changeRow({ ...kv, modRevision: 8, version: 9 }, 0)]
     expect(await reasonFor(etcdFile(missing, meta), { skipHashCheck: true })).toMatch('does not follow')
+  })
+
+  test('keeps an ended lease in the history of a key, and takes it from the newest change only', async () => {
+    const kv = { key: bytes('k'), createRevision: 2, value: bytes('1'), lease: 9n }
+    const keys = [2, 3].map((modRevision) => changeRow({ ...kv, modRevision, version: modRevision - 1 }, 0))
+    const { store } = (await read(etcdFile(keys, []), { skipHashCheck: true })).machine
+    expect([2, 3].map((revision) => store.range({ ...rangeOf(kv.key), revision }))).toMatchObject([
+      { kvs: [{ lease: 9n }] },
+      { kvs: [{ lease: 0n }] },
+    ])
   })
 
   test('begins at a later revision, and watches of older ones are told so', async () => {

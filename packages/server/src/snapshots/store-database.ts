@@ -1,11 +1,14 @@
+import { present } from 'synod'
 import type { SnapshotSource } from 'synod'
-import type { Lease, Store } from 'synod/store'
+import type { LeaseReader, Store } from 'synod/store'
 import type { Row } from './bbolt-format.ts'
 import { authBuckets } from './auth-rows.ts'
 import { BboltWriter } from './bbolt-writer.ts'
 import { bucketNames, changeRow, compactionRows, leaseRow, revisionKey } from './etcd-rows.ts'
+import { PlaceRuns } from './place-runs.ts'
 
-/** How many pages are given their places between two turns. */
+/** How many changes or leases are looked at, and how many pages are given their places, between two turns. */
+const changesPerStep = 16_384
 const pagesPerStep = 64
 
 /**
@@ -16,38 +19,50 @@ export class StoreDatabase implements SnapshotSource {
   readonly revision: number
   private readonly store: Store
   private readonly compacted: number
-  private readonly leases: readonly Lease[]
+  private readonly ttls = new Map<bigint, number>()
+  /** Without their signs, which is the order of their bytes. */
+  private leaseIds = new BigUint64Array(0)
   private readonly writer: BboltWriter
-  private readonly places: Iterator<undefined, void>
+  /** The changes that no compaction has made obsolete. They are found once: between two of them may lie millions. */
+  private readonly readable = new PlaceRuns()
+  private readonly steps: Iterator<undefined, void>
   private readonly pages: Iterator<Uint8Array, void>
-  private readonly release: () => void
+  /** While it is open, nothing is reclaimed. */
+  private readonly log: ReturnType<Store['log']['read']>
 
   constructor(store: Store) {
     this.store = store
     this.revision = store.revision
     this.compacted = store.compacted
-    const leases: Lease[] = []
-    const reader = store.leases.read()
-    for (let lease = reader.next(); lease !== undefined; lease = reader.next()) leases.push(lease)
-    // By the bytes of their ids.
-    this.leases = leases.toSorted((a, b) => (BigInt.asUintN(64, a.id) < BigInt.asUintN(64, b.id) ? -1 : 1))
-    // Keeps what a compaction would reclaim between the two readings.
-    const pin = store.log.read(store.revision)
-    this.release = () => pin.close()
+    this.log = store.log.read(store.revision)
     this.writer = new BboltWriter([
       ...(store.users.isUntouched ? [] : authBuckets(store.users)),
       { name: bucketNames.keys, rows: () => this.changeRows() },
       { name: bucketNames.leases, rows: () => this.leaseRows() },
       { name: bucketNames.meta, rows: () => this.metaRows() },
     ])
-    this.places = this.writer.place()
+    this.steps = this.preparing(store.leases.read())
     this.pages = this.writer.pages()
   }
 
   /** A part of the work before the first byte: the size is known when it returns true. */
   prepare(): boolean {
-    for (let i = 0; i < pagesPerStep; i++) if (this.places.next().done === true) return true
-    return false
+    return this.steps.next().done === true
+  }
+
+  private *preparing(leases: LeaseReader): Generator<undefined, void> {
+    for (let lease = leases.next(); lease !== undefined; lease = leases.next()) {
+      this.ttls.set(lease.id, lease.ttlSeconds)
+      if (this.ttls.size % changesPerStep === 0) yield undefined
+    }
+    this.leaseIds = BigUint64Array.from(this.ttls.keys()).toSorted()
+    const { log } = this
+    for (let changes = 1; log.next(); changes++) {
+      if (!log.page.obsolete(log.place, this.compacted)) this.readable.add(log.place)
+      if (changes % changesPerStep === 0) yield undefined
+    }
+    let pages = 0
+    for (const _ of this.writer.place()) if (++pages % pagesPerStep === 0) yield undefined
   }
 
   get size(): number {
@@ -60,25 +75,21 @@ export class StoreDatabase implements SnapshotSource {
   }
 
   close(): void {
-    this.places.return?.()
+    this.steps.return?.()
     this.pages.return?.()
-    this.release()
+    this.log.close()
   }
 
   private *changeRows(): Generator<Row> {
-    const log = this.store.log.read(this.revision)
-    try {
-      while (log.next()) {
-        const { page, place } = log
-        if (!page.obsolete(place, this.compacted)) yield changeRow(page.keyValue(place, true), page.position(place))
-      }
-    } finally {
-      log.close()
+    for (const place of this.readable.places()) {
+      const page = this.store.log.pageOf(place)
+      yield changeRow(page.keyValue(place, true), page.position(place))
     }
   }
 
   private *leaseRows(): Generator<Row> {
-    for (const { id, ttlSeconds } of this.leases) yield leaseRow(id, ttlSeconds)
+    for (const id of new BigInt64Array(this.leaseIds.buffer))
+      yield leaseRow(id, present(this.ttls.get(id), 'the ids are those of the leases'))
   }
 
   private *metaRows(): Generator<Row> {

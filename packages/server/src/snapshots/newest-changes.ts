@@ -1,0 +1,65 @@
+import { randomInt } from 'node:crypto'
+
+/**
+ * For each key, the number of its newest change so far. A hash table in typed arrays: a `Map` holds 2²⁴ keys at most, and
+ * would fill V8's heap before.
+ */
+export class NewestChanges {
+  /** By hash, the first entry of a chain. Entries count from 1. */
+  private readonly chains: Uint32Array
+  /** By entry: the next one of its chain, its change, and where its key ends in `keys`. */
+  private readonly next: Uint32Array
+  private readonly changes: Uint32Array
+  private readonly ends: Float64Array
+  private keys = Buffer.alloc(1024)
+  private count = 0
+  /** Clients choose the keys, and must not be able to choose their hashes. */
+  private readonly seed = randomInt(2 ** 32)
+
+  constructor(keysMax: number) {
+    this.chains = new Uint32Array(keysMax + 1)
+    this.next = new Uint32Array(keysMax + 1)
+    this.changes = new Uint32Array(keysMax + 1)
+    this.ends = new Float64Array(keysMax + 1)
+  }
+
+  /** Returns the key's change before this one; 0: it had none. */
+  replace(key: Uint8Array, change: number): number {
+    const chain = this.hashOf(key) % this.chains.length
+    let entry = this.chains[chain] ?? 0
+    while (entry !== 0 && !this.has(entry, key)) entry = this.next[entry] ?? 0
+    if (entry === 0) entry = this.add(chain, key)
+    const before = this.changes[entry] ?? 0
+    this.changes[entry] = change
+    return before
+  }
+
+  private has(entry: number, key: Uint8Array): boolean {
+    return Buffer.compare(this.keys.subarray(this.ends[entry - 1], this.ends[entry]), key) === 0
+  }
+
+  private add(chain: number, key: Uint8Array): number {
+    const from = this.ends[this.count] ?? 0
+    const end = from + key.length
+    if (end > this.keys.length) {
+      const larger = Buffer.alloc(2 * end)
+      larger.set(this.keys.subarray(0, from))
+      this.keys = larger
+    }
+    this.keys.set(key, from)
+    const entry = ++this.count
+    this.ends[entry] = end
+    this.next[entry] = this.chains[chain] ?? 0
+    this.chains[chain] = entry
+    return entry
+  }
+
+  private hashOf(key: Uint8Array): number {
+    let hash = this.seed
+    for (const byte of key) {
+      hash = Math.imul(hash ^ byte, 0x9e3779b1)
+      hash ^= hash >>> 15
+    }
+    return hash >>> 0
+  }
+}

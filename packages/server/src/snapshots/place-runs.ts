@@ -1,0 +1,26 @@
+/** Ascending places in the log of revisions, outside of V8's heap. Most follow each other, and such a run takes two numbers. */
+export class PlaceRuns {
+  /** Of each run its first place, and the one after its last. */
+  private bounds = new Float64Array(64)
+  private length = 0
+
+  add(place: number): void {
+    if (this.length === 0 || this.bounds[this.length - 1] !== place) this.begin(place)
+    this.bounds[this.length - 1] = place + 1
+  }
+
+  private begin(place: number): void {
+    if (this.length === this.bounds.length) {
+      const larger = new Float64Array(2 * this.length)
+      larger.set(this.bounds)
+      this.bounds = larger
+    }
+    this.bounds[this.length] = place
+    this.length += 2
+  }
+
+  *places(): Generator<number, void> {
+    for (let at = 0; at < this.length; at += 2)
+      for (let place = this.bounds[at] ?? 0; place < (this.bounds[at + 1] ?? 0); place++) yield place
+  }
+}
