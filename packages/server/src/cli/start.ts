@@ -1,14 +1,14 @@
 import { statSync } from 'node:fs'
-import { keysThatFit } from 'synod/store'
 import type { Attack } from 'synod/testing'
 import { isLoopback } from '../config/addresses.ts'
 import { resolveConfig } from '../config/server-config.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { StartOptions } from '../config/start-settings.ts'
 import { exitCodes, UsageError } from '../config/exit.ts'
-import { size } from '../config/size.ts'
 import { collectLessOften } from './collector.ts'
+import { memoryHere } from '../config/memory.ts'
 import { createLogger } from './logging.ts'
+import { roomText } from './room.ts'
 import { ServiceManager } from './service-manager.ts'
 import { quoted } from './shell.ts'
 import { onStopSignals, stopSignals } from './stop-signals.ts'
@@ -21,12 +21,6 @@ function warnOfOpenDirectory(directory: string, log: ReturnType<typeof createLog
   const found = statSync(directory, { throwIfNoEntry: false })
   if (found?.isDirectory() !== true || (found.mode & 0o077) === 0) return
   log.warn(`--data-dir ${directory} can be looked into by others on this machine: chmod 700 ${quoted(directory)}`)
-}
-
-/** Small keys fill the heap before the quota is reached, which surprises an operator with only the quota in mind. */
-function roomText({ quotaBytes, storeHeapBytes }: ServerConfig): string {
-  const keys = new Intl.NumberFormat('en').format(keysThatFit(storeHeapBytes))
-  return `room for ${size(quotaBytes)} of data (--quota-backend-bytes), and for ${keys} small keys in ${size(storeHeapBytes)} of the heap of Node.js`
 }
 
 /** How long operations under way may take after the signal to stop. */
@@ -54,7 +48,7 @@ async function run(options: StartOptions, attack: Attack | undefined): Promise<n
   const log = createLogger(options.logLevel, options.logFormat)
   if (attack !== undefined) log.warn(`UNSAFE: this member lies (${attack})`)
   for (const warning of config.warnings) log.warn(warning)
-  log.info(roomText(config))
+  log.info(roomText(config, memoryHere()))
   warnOfOpenDirectory(config.directory, log)
   // Until the member serves, a signal ends the process at once: there is nothing to finish, and a start may hang.
   if (process.connected) {

@@ -1,5 +1,6 @@
 import type { KeyTable } from './key-table.ts'
 import type { Leases } from './leases.ts'
+import { changeOverhead } from './revisions.ts'
 import type { RevisionLog } from './revisions.ts'
 
 interface Contents {
@@ -44,7 +45,21 @@ export function heapBytesFor({ table, log, leases }: Contents): number {
   return key * table.size + change * log.count + lease * leases.count + long + leased
 }
 
-/** How many keys, with one revision each, fit into so much of V8's heap. */
-export function keysThatFit(heapBytes: number): number {
-  return Math.min(keysMax, Math.floor(heapBytes / (heapBytesOf.key + heapBytesOf.change)))
+/** The index has the first key of each leaf as a string. All the data may be keys, so at most this share of it is on the heap. */
+export const indexShare: number = 1 / 32
+
+/**
+ * How many keys fit into so much data, and how many into so much of V8's heap. Each has one revision and no lease, and
+ * `keyValueBytes` with its value.
+ */
+export function keysThatFit(
+  keyValueBytes: number,
+  dataBytes: number,
+  heapBytes: number,
+): { readonly inData: number; readonly inHeap: number } {
+  const bytes = changeOverhead + keyValueBytes
+  return {
+    inData: Math.floor(dataBytes / bytes),
+    inHeap: Math.floor(heapBytes / (heapBytesOf.key + heapBytesOf.change + bytes * indexShare)),
+  }
 }

@@ -27,7 +27,7 @@ export {
 } from './checks.ts'
 export { Budget, budgetLimits } from './budget.ts'
 export { copiedBy } from './work.ts'
-export { countsOf, keysMax, keysThatFit } from './capacity.ts'
+export { countsOf, indexShare, keysMax, keysThatFit } from './capacity.ts'
 export { alarmTypes, Alarms, isAlarmType } from './alarms.ts'
 export type { Alarm } from './alarms.ts'
 export { errors, malformedOperation } from './errors.ts'

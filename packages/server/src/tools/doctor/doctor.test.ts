@@ -68,6 +68,7 @@ describe('this machine', () => {
     ])
     expect(found(checks, 'directory')).toMatchObject({ status: 'ok', found: expect.stringContaining('not there') })
     expect(found(checks, `port ${port}`).status).toBe('ok')
+    expect(found(checks, 'memory').found).toMatch(/for [\d,]+ small keys .*: the limit is /)
     expect(() => statSync(directory)).toThrow('ENOENT')
     expect(code).toBe(checks.some(({ status }) => status === 'problem') ? 1 : 0)
   })

@@ -1,11 +1,13 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import type { Logger } from 'synod'
+import { roomText } from '../../cli/room.ts'
 import { openCredentials } from '../../tls/open.ts'
 import { resolveConfig } from '../../config/server-config.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { CommandError, messageOf } from '../../config/exit.ts'
+import { memoryHere } from '../../config/memory.ts'
 import { checkContents, checkRights, lookAt } from './directory.ts'
 import type { DataDirectory } from './directory.ts'
 import { checkSpace, checkSyncs } from './disk.ts'
@@ -49,6 +51,7 @@ export async function checkMachine(options: StartOptions): Promise<Finding[]> {
     ...(rights.status === 'problem' ? [] : await checkContents(directory, config.engine)),
     checkSyncs(directory.standing, config.heartbeatInterval),
     checkSpace(directory.standing, directory.usedBytes, config.quotaBytes),
+    ok('memory', roomText(config, memoryHere())),
     checkDescriptors(directory.owner),
   ]
   for (const address of config.clientAddresses)

@@ -1,0 +1,29 @@
+import { keysMax, keysThatFit } from 'synod/store'
+import type { Memory } from '../config/memory.ts'
+import type { ServerConfig } from '../config/server-config.ts'
+import { size } from '../config/size.ts'
+
+/** A small key with its value. */
+const smallBytes = 128
+
+/** What fits a member on this machine, and which limit it reaches first. The start and the doctor both say it. */
+export function roomText(
+  { quotaBytes, storeHeapBytes }: Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'>,
+  { machineBytes }: Memory,
+): string {
+  // A member that receives a snapshot takes three times its data.
+  const memoryBytes = Math.floor(machineBytes / 3)
+  const dataBytes = Math.min(quotaBytes, memoryBytes)
+  const { inData, inHeap } = keysThatFit(smallBytes, dataBytes, storeHeapBytes)
+  const keys = Math.min(inData, inHeap, keysMax)
+  const limit = (): string => {
+    if (keys === keysMax) return 'the number of keys that a store can have'
+    if (keys < inData) return `the heap of Node.js, of which the store may take ${size(storeHeapBytes)}`
+    if (dataBytes === memoryBytes) return `a third of the ${size(machineBytes)} of memory here`
+    return 'the quota (--quota-backend-bytes)'
+  }
+  return (
+    `room for ${size(dataBytes)} of data with its history, and for ${new Intl.NumberFormat('en').format(keys)} small keys in all ` +
+    `(${smallBytes} bytes with the value): the limit is ${limit()}`
+  )
+}
