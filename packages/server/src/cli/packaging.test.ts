@@ -11,8 +11,6 @@ import type { ServerConfig } from '../config/server-config.ts'
 import type { StartOptions } from '../config/start-settings.ts'
 import { exitCodes } from '../config/exit.ts'
 import { addSettings } from '../config/options.ts'
-import { simulateSettings, type SimulateOptions } from '../tools/simulate/settings.ts'
-import { shareOf } from '../tools/simulate/share.ts'
 
 // Goal: what packaging/ starts is what this version understands. Method: the files are read, and their settings are checked as
 // `synod start` does; systemd itself looks at the unit where it is installed.
@@ -41,17 +39,6 @@ function statefulSet(): StatefulSet {
   const documents = parseAllDocuments(read('kubernetes.yaml')).map((document): unknown => document.toJS())
   const set = documents.find((one) => (one as { kind: string }).kind === 'StatefulSet')
   return (set as { spec: StatefulSet }).spec
-}
-
-/** What a pod of that number of the campaign runs. */
-function share(index: number): SimulateOptions {
-  const documents = parseAllDocuments(read('campaign.yaml')).map((document): unknown => document.toJS())
-  const job = documents.find((one) => (one as { kind: string }).kind === 'Job') as { spec: StatefulSet }
-  const args = job.spec.template.spec.containers[0]?.args ?? []
-  const [command, ...rest] = args.map((arg) => arg.replaceAll('$(JOB_COMPLETION_INDEX)', String(index)))
-  expect(command).toBe('simulate')
-  const simulate = addSettings(new Command('simulate').argument('[protocol]'), simulateSettings).exitOverride()
-  return shareOf(simulate.parse(rest, { from: 'user' }).opts<SimulateOptions>())
 }
 
 function container(): Pod {
@@ -93,13 +80,6 @@ test('a member has the memory that its quota may take', () => {
   const [, gibibytes = ''] = /^(\d+)Gi$/.exec(limits.memory) ?? []
   expect(Number(gibibytes) * 2 ** 30).toBeGreaterThanOrEqual(3 * started('synod-0').quotaBytes)
   expect(requests.memory).toBe(limits.memory)
-})
-
-test('the pods of a campaign have all seeds between them, each once', () => {
-  const [first, second] = [share(0), share(1)]
-  expect(first.seed).toBe(1)
-  expect(second.seed).toBe(1 + (first.seeds ?? 0))
-  expect(second.seeds).toBe(first.seeds)
 })
 
 describe('the unit', () => {

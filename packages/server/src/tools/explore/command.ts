@@ -50,9 +50,10 @@ function given(options: ExploreOptions): string[] {
 
 /** Throws `UsageError` if the model cannot be explored with these options. */
 function explored(model: string, space: Space, options: ExploreOptions): Searching {
-  const { order, maxStates, seed, all = false, sleepSets = false } = options
+  const { order, maxStates, seed, walks, all = false, sleepSets = false } = options
   const limits = { ...(maxStates !== undefined && { maxStates }), ...(seed !== undefined && { seed }) }
   const stop = all ? 'never' : 'violation'
+  if (walks !== undefined && order !== 'random') throw new UsageError('--walks: only --order random walks')
   if (sleepSets) {
     if (order === 'breadth' || order === 'random')
       throw new UsageError(`--sleep-sets: they are searched depth first, not with --order ${order}`)
@@ -61,7 +62,7 @@ function explored(model: string, space: Space, options: ExploreOptions): Searchi
   }
   if (order !== 'random') return searching(space, { ...limits, order: order ?? 'breadth', stop })
   if (all) throw new UsageError('--all: walks at random (--order random) end at the first violation')
-  return walking(space, limits)
+  return walking(space, { ...limits, ...(walks !== undefined && { walks }) })
 }
 
 /** Explains the error about this flag. */

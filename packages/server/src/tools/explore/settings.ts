@@ -6,6 +6,7 @@ export interface ExploreOptions {
   readonly order?: 'breadth' | 'depth' | 'random'
   readonly maxStates?: number
   readonly seed?: number
+  readonly walks?: number
   readonly all?: boolean
   readonly sleepSets?: boolean
   readonly artefact?: string
@@ -21,10 +22,11 @@ const own: readonly Setting[] = [
     flag: '--order',
     argument: 'order',
     choices: ['breadth', 'depth', 'random'],
-    description: 'breadth finds the shortest way to a violation; random walks a thousand times (default: breadth)',
+    description: 'breadth finds the shortest way to a violation; random takes --walks (default: breadth)',
   },
   { flag: '--max-states', argument: 'count', parse: whole(1, most), description: 'stop beyond so many' },
   { flag: '--seed', argument: 'number', parse: whole(0, most), description: 'of the hash, or of the walks' },
+  { flag: '--walks', argument: 'count', parse: whole(1, most), description: 'with --order random (default: 1000)' },
   { flag: '--all', description: 'go on after a violation' },
   {
     flag: '--sleep-sets',
@@ -122,6 +124,7 @@ Examples:
   synod explore raft --terms 2 --crashes 1 --max-states 5000000
   synod explore ben-or --ones 0 --sleep-sets
   synod explore multi-paxos --elections 3
+  synod explore raft --order random --seed 3 --walks 100000
   synod explore flp --steps 1000
   synod explore dolev-strong --rounds 1              f rounds are not enough
   synod explore pbft --liars 2                       two lie: two decisions
