@@ -1,5 +1,5 @@
 import { keysMax, keysThatFit } from 'synod/store'
-import type { Memory } from '../config/memory.ts'
+import { quotaMax, type Memory } from '../config/memory.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { size } from '../config/size.ts'
 
@@ -9,17 +9,16 @@ const smallBytes = 128
 /** What fits a member on this machine, and which limit it reaches first. The start and the doctor both say it. */
 export function roomText(
   { quotaBytes, storeHeapBytes }: Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'>,
-  { machineBytes }: Memory,
+  memory: Memory,
 ): string {
-  // A member that receives a snapshot takes three times its data.
-  const memoryBytes = Math.floor(machineBytes / 3)
+  const memoryBytes = quotaMax(memory)
   const dataBytes = Math.min(quotaBytes, memoryBytes)
   const { inData, inHeap } = keysThatFit(smallBytes, dataBytes, storeHeapBytes)
   const keys = Math.min(inData, inHeap, keysMax)
   const limit = (): string => {
     if (keys === keysMax) return 'the number of keys that a store can have'
     if (keys < inData) return `the heap of Node.js, of which the store may take ${size(storeHeapBytes)}`
-    if (dataBytes === memoryBytes) return `a third of the ${size(machineBytes)} of memory here`
+    if (dataBytes === memoryBytes) return `a third of the ${size(memory.machineBytes)} of memory here`
     return 'the quota (--quota-backend-bytes)'
   }
   return (

@@ -38,7 +38,7 @@ const quotaMost = 2 * 1024 * mebibyte
  * The largest quota for which the machine has memory: the process takes up to three times as much while it receives a
  * snapshot.
  */
-function quotaMax({ machineBytes }: Memory): number {
+export function quotaMax({ machineBytes }: Memory): number {
   return Math.floor(machineBytes / 3)
 }
 

@@ -1,5 +1,5 @@
 import type { Logger } from 'synod'
-import { alarmTypes, checkQuota, copiedBy, countsOf, errors, takesSpace } from 'synod/store'
+import { alarmTypes, checkQuota, copiedBy, countsOf, indexShare, errors, takesSpace } from 'synod/store'
 import type { Alarm, LeaseGrantOperation, PutRequest, StoreContext, TxnRequest } from 'synod/store'
 import { size } from '../config/size.ts'
 import { tooManyRequests } from './failures.ts'
@@ -25,8 +25,6 @@ const freeShare = 1 / 16
  * bound how far such puts, all under way at once, exceed the quota.
  */
 const copiedBytesPerTick = 64 * 1024 * 1024
-/** The index has the first key of each leaf as a string. All the data may be keys, so at most this share of it is on the heap. */
-const indexShare = 1 / 32
 
 /**
  * Keeps the store within the quota, and within the memory of this process. A member that refuses a write for lack of
