@@ -43,6 +43,8 @@ export class OutgoingConnection {
   /** Failures since the last connection that was welcomed; `reported`: the operator has been warned of them. */
   private failures = 0
   private reported = false
+  /** The last attempt did not lead to a connection, and the next one has not begun. */
+  private isBackingOff = false
   private readonly batch = new FrameBatch()
   private buffered: Uint8Array = new Uint8Array(0)
   private sent = 0
@@ -115,8 +117,17 @@ export class OutgoingConnection {
     return present(addresses[this.failures % addresses.length], 'a peer has an address')
   }
 
+  /** The peer has connected to this member, so it is there again: a pause of seconds would only delay its return. */
+  endBackoff(): void {
+    if (!this.isBackingOff) return
+    clearTimeout(this.timer)
+    this.backoff = this.context.limits.backoffMin
+    this.dial()
+  }
+
   dial(): void {
     if (this.state === 'closed') return
+    this.isBackingOff = false
     const { connectTimeout, handshakeTimeout } = this.context.limits
     const { authentication } = this.context
     const impossible = dialProblem(this.address, authentication?.tls)
@@ -321,6 +332,7 @@ export class OutgoingConnection {
     if (this.channel === 'urgent') this.traffic.connected = false
     clearTimeout(this.timer)
     this.state = 'waiting'
+    this.isBackingOff = !working
     const socket = this.socket
     this.socket = undefined
     socket?.destroy()

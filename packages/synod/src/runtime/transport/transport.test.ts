@@ -122,6 +122,16 @@ test('a peer that started again is dialed again, and the member is told', async 
   await eventually(() => expect(texts(again)).toContain('a: after'))
 })
 
+test('a peer that connects is dialed at once, however long the pause would have been', async () => {
+  const port = await freePorts(1)
+  const a = await start('a', { b: port }, { backoffMin: 3_600_000, backoffMax: 3_600_000 })
+  await pause(50)
+  expect(a.recorder.connections).toEqual([])
+  const b = await start('b', { a: a.port }, {}, port)
+  await sent(a, 'b', 'snapshot', text('piece'))
+  await eventually(() => expect([a.recorder.connections, texts(b)]).toEqual([['b'], ['a: piece']]))
+})
+
 test('a hung peer holds no more than its bound, and stalls no other', async () => {
   const hung = new RawPeer()
   const c = await start('c')

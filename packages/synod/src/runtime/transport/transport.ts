@@ -267,6 +267,8 @@ export class Transport implements Links {
       const older = this.welcomed.get(key)
       this.welcomed.set(key, incoming)
       older?.destroy()
+      const { from, channel } = incoming
+      if (from !== undefined && channel !== undefined) this.outgoing.get(from)?.[channel].endBackoff()
     },
     closed: (incoming) => {
       this.unwelcomed.delete(incoming)
