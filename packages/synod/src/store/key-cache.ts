@@ -8,8 +8,8 @@ import type { KeyId } from './key.ts'
 const wordsPerBucket = 16
 const slots = 7
 const givenUp = 2 * slots
-/** With more, a restore would spend a tenth of its time on the keys that full buckets give up. */
-const keysPerBucket = 3.5
+/** With so many, one bucket of twenty overflows, and the cache takes 16 to 32 bytes a key. */
+const keysPerBucket = 4
 const turns = givenUp + 1
 /** Until all are moved, the cache takes half as much memory again. */
 const bucketsPerMove = 8
