@@ -118,13 +118,16 @@ export const scaleRows: Readonly<Record<string, ScaleRow>> = {
   },
 }
 
-/** Loads the members until each has written a snapshot. */
-async function measureSnapshots(cluster: GrowingCluster): Promise<Values> {
+/**
+ * Loads the members until each has written a snapshot, and for five times the usual time at least: the first snapshot
+ * also has puts of earlier loads.
+ */
+async function measureSnapshots(cluster: GrowingCluster, { ms }: Effort): Promise<Values> {
   const watch = new SnapshotWatch(cluster.members)
   const written = await writtenBy(cluster)
   const { interval, puts } = await cluster.whilePutting(busy, async () => {
-    const end = Date.now() + snapshotMaxMs
-    while (!watch.allFinished && Date.now() < end) {
+    const [least, end] = [Date.now() + 5 * ms, Date.now() + snapshotMaxMs]
+    while (Date.now() < (watch.allFinished ? least : end)) {
       await sleep(20)
       watch.look()
     }
