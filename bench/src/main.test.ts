@@ -31,6 +31,7 @@ const wrong: [string[], string][] = [
   [['replicate', '--rounds', '0'], '--rounds is 0: expected a whole number above 0'],
   [['stalls', '--puts', '0'], '--puts is 0: expected a whole number above 0'],
   [['stalls', '--put', '1'], "Unknown option '--put'"],
+  [['capacity', '--keys', '1e12'], '--keys is 1000000000000: they need about'],
   [['scale', '--keys', '1000'], '--keys is 1000: expected more than 1000'],
   [['scale', '--keys', '1e12'], '--keys is 1000000000000: the members need about'],
   [['scale', '--rows', 'puts,sun'], '--rows names sun: there are memory, puts'],

@@ -33,6 +33,10 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'Synod beside etcd with a million keys: memory, restarts, snapshots, large reads, a wiped follower',
     run: async (options) => (await import('./scale/main.ts')).main(options),
   },
+  capacity: {
+    about: 'one member with 30 million small keys: memory, a restart, and how long large deletions hold it up',
+    run: async (options) => (await import('./scale/capacity.ts')).main(options),
+  },
   'raft-vs-multi-paxos': {
     about:
       'the two engines, in turn: load, crashes and laggards of processes; messages and partitions of simulated worlds',
