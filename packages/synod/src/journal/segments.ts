@@ -10,6 +10,8 @@ const temporaryName = 'journal-aside'
  */
 const keptFilesMin = 2
 const filesMaxAtFirst = 8
+/** A journal that was longer than this had a backlog, and the disk gets that space back at once. */
+const keptBytesMax = 512 * 1024 * 1024
 
 export function segmentFileName(id: number): string {
   return `journal-${String(id).padStart(10, '0')}`
@@ -159,7 +161,8 @@ export class Segments {
     const first = this.inUse.findLastIndex((segment) => segment.index <= index)
     if (first > 0) {
       // The next snapshot may come a third later than this one did.
-      this.filesMax = Math.max(filesMaxAtFirst, Math.ceil((4 / 3) * this.inUse.length) + 1)
+      const wanted = Math.ceil((4 / 3) * this.inUse.length) + 1
+      this.filesMax = Math.max(filesMaxAtFirst, Math.min(wanted, keptBytesMax / this.segmentBytes))
       this.reusable.push(...this.inUse.splice(0, first).map((segment) => segmentFileName(segment.id)))
     }
     this.maintain()

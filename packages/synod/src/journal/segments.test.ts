@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest'
+import type { Disk } from '../core/index.ts'
+import { Segments } from './segments.ts'
+
+const segmentBytes = 16 * 1024 * 1024
+const ignored = (): void => undefined
+
+test('a cut gives the space of a backlog back at once, but for half a GiB', () => {
+  const removed: string[] = []
+  const disk: Partial<Disk> = {
+    remove: (name, done) => {
+      removed.push(name)
+      done(undefined)
+    },
+    syncDirectory: (done) => done(undefined),
+  }
+  const segments = new Segments(disk as Disk, segmentBytes, { ready: ignored, room: ignored, failed: ignored })
+  const head = { seed: 0, epoch: 1, length: 4096, checkpoint: new Uint8Array(0) }
+  const heads = Array.from({ length: 200 }, (_, i) => ({ ...head, id: i + 1, index: i, start: i * segmentBytes }))
+  segments.restore(heads, [], segmentBytes)
+  segments.nextReady = true
+  segments.cut(198)
+  expect((201 - removed.length) * segmentBytes).toBe(512 * 1024 * 1024)
+})
