@@ -23,6 +23,8 @@ export class RevisionLog {
   size = 0
   /** How many changes are in it. */
   count = 0
+  /** Each revision after this one has all of its changes. */
+  wholeAfter = 0
   /** The size of the changes that were reclaimed. */
   private reclaimedSize = 0
   /** The size of all changes that a compaction has made obsolete, reclaimed or not, as it was counted last. */
@@ -164,6 +166,7 @@ export class RevisionLog {
       this.size -= size
       this.reclaimedSize += size
       this.count--
+      this.wholeAfter = Math.max(this.wholeAfter, page.modRevision(place))
       forgotten(key, place)
     })
     // The last page still grows.

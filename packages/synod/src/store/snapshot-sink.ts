@@ -157,6 +157,8 @@ export class StoreSink implements SnapshotSink {
     store.leases.term = input.u53()
     if (this.checksum(input.control.subarray(0, input.at)) !== input.u32())
       refuse('its head does not have its checksum')
+    // A snapshot does not say whether the compacted revision had deletions.
+    store.log.wholeAfter = store.compacted
     if (store.revision < 1 || store.compacted > store.revision)
       refuse(`compacted at ${store.compacted} of ${store.revision}`)
     if (store.revision < revision || store.compacted < compacted)

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { putOf, ReplicatedStore } from './index.ts'
 import type { KeyValue, Operation, Store } from './index.ts'
+import { restored, snapshotOf } from './snapshot-pieces.ts'
 import { Watches } from './watches.ts'
 import type { Watch, WatchEvent, WatchReader, WatchRequest } from './watches.ts'
 
@@ -11,7 +12,7 @@ import type { Watch, WatchEvent, WatchReader, WatchRequest } from './watches.ts'
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const put = (key: string, value = ''): Extract<Operation, { type: 'put' }> => putOf(bytes(key), bytes(value))
-const remove = (key: string, end = ''): Operation => ({
+const remove = (key: string, end = ''): Extract<Operation, { type: 'deleteRange' }> => ({
   type: 'deleteRange',
   key: bytes(key),
   rangeEnd: bytes(end),
@@ -355,4 +356,23 @@ test.each<[string, (world: World) => void]>([
   world.work()
   expectComplete(world)
   expect([first.oldest, world.store.log.pinned]).toEqual([undefined, false])
+})
+
+test.for([
+  { state: 'not reclaimed', pages: 0, isRestored: false, events: 3001 },
+  { state: 'reclaimed in part', pages: 4, isRestored: false, events: 0 },
+  { state: 'reclaimed', pages: 99, isRestored: false, events: 0 },
+  { state: 'read from a snapshot', pages: 0, isRestored: true, events: 0 },
+])('a compacted revision that is $state is told whole, or not at all', ({ pages, isRestored, events }) => {
+  const { store } = new ReplicatedStore()
+  for (let i = 0; i < 3000; i++) store.apply(put(`a${i}`))
+  store.apply({ type: 'txn', compare: [], success: [remove('a', 'b'), put('b')], failure: [] })
+  const { revision } = store
+  store.apply(compact(revision))
+  store.reclaim(pages)
+  const watches = new Watches(isRestored ? restored(snapshotOf(store)) : store, () => {})
+  const reader = new Reader()
+  watches.add({ key: bytes('a'), rangeEnd: bytes('c'), from: revision, puts: true, deletions: true }, reader)
+  while (watches.work());
+  expect([reader.heard.length, reader.oldest]).toEqual([events, events > 0 ? undefined : revision + 1])
 })

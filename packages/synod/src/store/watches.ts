@@ -260,16 +260,12 @@ export class Watches implements StoreObserver {
   }
 
   /**
-   * The oldest revision that can be watched from, for a watch at `from`. The compacted one is still there, unless all that it did was
-   * to delete keys: those changes are reclaimed with it.
+   * The oldest revision that can be watched from, for a watch at `from`. The compacted one is still there, but its
+   * deletions are reclaimed with it: once one of them may be gone, a watch would get only a part.
    */
   private oldest(from: number): number {
     const { compacted, log } = this.store
-    if (from !== compacted || compacted <= 1) return compacted
-    const reader = log.read(from, from - 1)
-    const isThere = reader.next()
-    reader.close()
-    return isThere ? compacted : compacted + 1
+    return from === compacted && compacted > 1 && log.wholeAfter >= compacted ? compacted + 1 : compacted
   }
 }
 
