@@ -289,6 +289,7 @@ describe('a disk', () => {
     cluster.start(leader)
     expect(cluster.run(10_000, () => cluster.member(victim)?.status.repairing === false)).toBe(true)
     expect(cluster.agree()).toBe(true)
+    expect(cluster.logs).toContain(`${victim} info its peers have repaired this member`)
     // Now it votes like every other one.
     cluster.kill(leader)
     expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
@@ -298,6 +299,7 @@ describe('a disk', () => {
     cluster.start(victim)
     cluster.run(2_000)
     expect(cluster.present(victim).status.repairing).toBe(false)
+    expect(cluster.logs).toContain(`${victim} info this member needs nothing of the corrupt part`)
   })
 
   it('whose snapshot is damaged: the member is repaired by its peers', () => {
