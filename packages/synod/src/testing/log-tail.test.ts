@@ -32,7 +32,7 @@ test('a leader keeps what a follower lacks, which then needs no snapshot', () =>
   const { lastIndex } = cluster.present(away).status
   cluster.kill(away)
   putEach(cluster, 301, 1200)
-  const [leader] = [...cluster.nodes.keys()].filter((id) => id !== away && cluster.present(id).status.leading)
+  const leader = [...cluster.nodes.keys()].find((id) => id !== away && cluster.present(id).status.leading)
   const { compacted, snapshot } = cluster.present(leader ?? away).status
   expect(snapshot?.index).toBeGreaterThan(1000)
   expect(compacted).toBeLessThanOrEqual(lastIndex)
