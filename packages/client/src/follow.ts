@@ -156,7 +156,7 @@ class MemberWatch {
     this.heardAt = performance.now()
     const { header, events, created, canceled, compactRevision, cancelReason } = response
     if (compactRevision > 0) throw new Compacted(this.nextRevision, compactRevision)
-    if (canceled) return this.refused(cancelReason === '' ? 'the watch was canceled' : cancelReason, Code.cancelled)
+    if (canceled) return this.refused(reasonIn(cancelReason), Code.cancelled)
     if (created) {
       if (this.nextRevision === 0) this.nextRevision = header.revision + 1
       return
@@ -182,6 +182,11 @@ class MemberWatch {
       if (error.code === Code.deadlineExceeded) channel.close()
     }
   }
+}
+
+/** A server gives the reason for some cancellations as Go prints a status of gRPC. */
+function reasonIn(cancelReason: string): string {
+  return cancelReason.replace(/^rpc error: code = \w+ desc = /, '') || 'the watch was canceled'
 }
 
 const elsewhere: ReadonlySet<number> = new Set([

@@ -166,6 +166,11 @@ function addWatchCommand(program: Command, done: Done, behindDashes: readonly st
       environment: false,
     },
     { flag: '--prev-kv', description: 'print what each change replaced too', environment: false },
+    {
+      flag: '--progress-notify',
+      description: 'print the revision whenever the member says that nothing has changed up to it',
+      environment: false,
+    },
     hex,
   ])
     .argument('<key>')

@@ -63,3 +63,23 @@ test('a revision that was compacted is refused with the oldest that is not', asy
     stderr: 'synod: revision 2 was compacted: the oldest that can be watched is 3 (--rev 3)\n',
   })
 })
+
+test('--progress-notify prints the revision up to which nothing has changed', async () => {
+  const node = await new OneNode({ watchProgressNotifyInterval: '100ms' }).start()
+  onTestFinished(async () => node.stop())
+  await putAt([node], 'put', 'other', 'a')
+  const running = watching('k', '--progress-notify', '--endpoints', node.url)
+  await running.said(/\n/)
+  expect(running.stdout).toMatch(/^(progress notify: 2\n)+$/)
+})
+
+test('a watch without the right is refused in the words of other commands', async () => {
+  const node = await start()
+  for (const name of ['root', 'guest']) await putAt([node], 'user', 'add', `${name}:secret`)
+  await putAt([node], 'user', 'grant-role', 'root', 'root')
+  await putAt([node], 'auth', 'enable')
+  expect(await runHere(['watch', 'k', '--user', 'guest:secret', '--endpoints', node.url])).toMatchObject({
+    code: 1,
+    stderr: 'synod: etcdserver: permission denied\n',
+  })
+})

@@ -13,6 +13,7 @@ import { keyValueJson, printed, printJson, printLine } from './output.ts'
 export interface WatchOptions extends RangeOptions {
   readonly rev?: number
   readonly prevKv?: boolean
+  readonly progressNotify?: boolean
 }
 
 /**
@@ -31,7 +32,8 @@ export async function watch(
     prevKv: options.prevKv === true,
   }
   return withClient(options, async (client) => {
-    for await (const { events } of follow(client, followed, parseTime(options.commandTimeout))) {
+    for await (const { events, revision } of follow(client, followed, parseTime(options.commandTimeout))) {
+      if (events.length === 0 && options.progressNotify === true) printProgress(revision, options)
       for (const event of events) {
         print(event, options)
         if (command.length === 0) continue
@@ -82,6 +84,11 @@ function quotedBytes(bytes: Uint8Array): string {
       : JSON.stringify(String.fromCharCode(byte)).slice(1, -1),
   )
   return `"${escaped.join('')}"`
+}
+
+function printProgress(revision: number, { json }: WatchOptions): void {
+  if (json === true) printJson({ type: 'progress', revision })
+  else printLine(`progress notify: ${revision}`)
 }
 
 function print({ isDeletion, kv, prevKv }: WatchedEvent, options: WatchOptions): void {
