@@ -79,7 +79,7 @@ Exit codes:
   2  the command line, the environment or the input is wrong
   3  no answer: the write may have been applied, or may still be
   4  get: the key does not exist
-  130  simulate, lock, elect: interrupted
+  130  interrupted; lock and elect only while they still wait
 lock ends with the exit code of its command.
 
 Options can be given as SYNOD_<OPTION> in the environment (each command's help

@@ -53,7 +53,7 @@ function explored(model: string, space: Space, options: ExploreOptions): Searchi
   const { order, maxStates, seed, walks, all = false, sleepSets = false } = options
   const limits = { ...(maxStates !== undefined && { maxStates }), ...(seed !== undefined && { seed }) }
   const stop = all ? 'never' : 'violation'
-  if (walks !== undefined && order !== 'random') throw new UsageError('--walks: only --order random walks')
+  if (walks !== undefined && order !== 'random') throw new UsageError('--walks is for random walks: add --order random')
   if (sleepSets) {
     if (order === 'breadth' || order === 'random')
       throw new UsageError(`--sleep-sets: they are searched depth first, not with --order ${order}`)

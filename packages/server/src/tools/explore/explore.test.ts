@@ -213,7 +213,7 @@ describe('what cannot be meant ends with 2', () => {
     ],
     [['raft', '--servers', 'many'], 'Expected a whole number'],
     [['raft', '--servrs', '3'], '--servers'],
-    [['raft', '--walks', '5'], '--walks: only --order random'],
+    [['raft', '--walks', '5'], '--walks is for random walks: add --order random'],
     [['raft', '--order', 'random', '--all'], '--all: walks at random'],
     [['raft', '--sleep-sets', '--order', 'breadth'], 'they are searched depth first, not with --order breadth'],
     [['raft', '--sleep-sets', '--symmetry', '1'], 'it is not known which events of raft commute'],
