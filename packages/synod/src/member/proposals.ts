@@ -207,12 +207,21 @@ export class Proposals<Context> {
     }
   }
 
-  /** Whether another command may be proposed before the last ones are decided. */
+  /**
+   * Whether another command may be proposed before the last ones are decided. Each costs every member a sync and two
+   * messages, so a batch that can still grow waits until it is as large as the command before it.
+   */
   private hasRoom(term: Term): boolean {
     if (!this.dependencies.forwards) return this.pending.size === 0
     let count = 0
-    for (const pending of this.pending.values()) if (pending.term === term) count++
-    return count < this.limits.undecided
+    let operationsOfLast = 0
+    for (const pending of this.pending.values()) {
+      if (pending.term !== term) continue
+      count++
+      operationsOfLast = pending.contexts.length
+    }
+    const isGrowing = this.queue.length === 1 && (this.queue[0]?.contexts.length ?? 0) < operationsOfLast
+    return count < this.limits.undecided && !isGrowing
   }
 
   /** Proposes a command without operations, unless others are under way: its decision shows how far the log goes. */

@@ -21,6 +21,23 @@ describe('a member', () => {
     for (const id of nodes) expect(cluster.read(id)).toEqual(numbers(1, 30))
   })
 
+  it('proposes a second command once it is as large as the first, or the first is decided', () => {
+    cluster.startAll()
+    cluster.run(500)
+    for (const id of nodes) cluster.node(id).disk.faults.syncTime = 50
+    const leader = cluster.present(cluster.leader() ?? 'a')
+    const { lastIndex } = leader.status
+    const context = { applied: () => undefined, failed: () => undefined, readable: () => undefined }
+    const entriesAfter = (values: number[], time: number): number => {
+      for (const value of values) leader.submit(tallyOperation(value), context)
+      leader.flush()
+      cluster.run(time)
+      return leader.status.lastIndex - lastIndex
+    }
+    expect([entriesAfter([1, 2, 3], 2), entriesAfter([4, 5], 2), entriesAfter([6], 2)]).toEqual([1, 1, 2])
+    expect([entriesAfter([7], 2), entriesAfter([], 500)]).toEqual([2, 3])
+  })
+
   it('answers what was under way when its leader died, exactly once, without waiting for a time-out', () => {
     cluster.startAll()
     const leader = cluster.leader() ?? 'a'
