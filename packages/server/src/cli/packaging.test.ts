@@ -96,7 +96,9 @@ describe('the unit', () => {
     onTestFinished(() => rmSync(folder, { recursive: true }))
     const file = join(folder, 'synod.service')
     // The user and the program are those of an installation.
-    const installed = unit.replace('/usr/bin/synod', process.execPath).replace(/^(User|Group)=synod$/gm, '$1=root')
+    const installed = unit
+      .replace('=/usr/bin/synod', `=${process.execPath}`)
+      .replace(/^(User|Group)=synod$/gm, '$1=root')
     writeFileSync(file, installed)
     const { stderr, status } = spawnSync('systemd-analyze', ['verify', file], { encoding: 'utf8' })
     expect(stderr.split('\n').filter((line) => line.includes('synod.service'))).toEqual([])
