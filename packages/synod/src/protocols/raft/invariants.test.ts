@@ -143,6 +143,14 @@ describe('is found broken', () => {
     expect(electedBy({ ...abc, outgoing: ['d', 'e'] }, 'a', 'b', 'd', 'e')).toBeUndefined()
   })
 
+  test('elected by a quorum: a vote counts that became durable in one sync with the vote of the next term', () => {
+    const candidate = node('a', leader, { currentTerm: 2, votedFor: 'a' })
+    const voter = node('b', {}, { currentTerm: 3, votedFor: 'c' })
+    expect(found('elected by a quorum', [voter], [candidate])).toContain('a leads term 2 by a,')
+    const durableVotes = [{ term: 2, vote: 'a' }]
+    expect(found('elected by a quorum', [{ ...voter, durableVotes }], [candidate])).toBeUndefined()
+  })
+
   test('only voters campaign', () => {
     const [follower, candidate] = [[node('d', {})], [node('d', { role: 'candidate' })]]
     expect(found('only voters campaign', follower, candidate)).toContain('d becomes candidate, and is no voter')

@@ -92,8 +92,3 @@ test('no fault takes a synced write together with all proof of it, which no memb
   expect(violation).toBeUndefined()
   expect(silent).toEqual([])
 })
-
-test('a vote counts that became durable in one sync with the vote of the next term', () => {
-  const plan = { ...drawPlan(raftSubject, 1_641_206_334), patience: 0 }
-  expect(simulate(raftSubject, plan).violation).toBeUndefined()
-})

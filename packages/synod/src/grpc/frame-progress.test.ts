@@ -1,0 +1,10 @@
+import { expect, test } from 'vitest'
+import { FrameProgress } from './frame-progress.ts'
+
+test('a first frame is unfinished since its connection began, and any other since it was first seen', () => {
+  const progress = new FrameProgress(5000)
+  expect([progress.unfinishedFor(5100, true), progress.unfinishedFor(5300, true)]).toEqual([100, 300])
+  progress.begun++
+  expect([progress.unfinishedFor(5400, true), progress.unfinishedFor(5600, true)]).toEqual([0, 200])
+  expect(progress.unfinishedFor(5700, false)).toBe(0)
+})
