@@ -4,7 +4,7 @@ export class AnswerRoom {
   /** The result is not whole, so nothing more is read for it. */
   isExceeded: boolean
 
-  /** 0: nobody waits for the result. */
+  /** 0: no client of this member waits for the result. */
   constructor(pairsMax: number) {
     this.left = pairsMax
     this.isExceeded = pairsMax === 0

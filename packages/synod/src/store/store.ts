@@ -162,7 +162,7 @@ export class Store {
 
   /**
    * As `apply`, but an operation that deletes more than `keysLeft` keys is only begun: then there is no result yet.
-   * `pairsMax` is that of a `StoreContext`, and changes nothing but the result; 0: nobody waits for it.
+   * `pairsMax` is that of a `StoreContext`, and changes nothing but the result; 0: no client waits for it.
    */
   begin(operation: Operation, keysLeft: number, pairsMax: number = Infinity): OperationResult | undefined {
     const refused = refuseOperation(this, operation) ?? this.checkAlarms(operation)
