@@ -101,6 +101,8 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   /** All sound members, if they can decide something with every set of voters that may come into force by itself. */
   override core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const { replicas, next, membership, lastExecuted } = newestOf(this.replicas.values())
+    // The first members have not met yet.
+    if (replicas.length === 0) return undefined
     const ready = membership.joining.filter((id) => (lastExecuted[id] ?? 0) > 0)
     const members = membersOf(membership)
     const core = candidates.filter((id) => members.includes(id) && this.takesPart(id))

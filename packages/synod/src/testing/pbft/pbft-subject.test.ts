@@ -38,6 +38,13 @@ test('a member may be added before the first members have met', () => {
   expect(simulate(pbftSubject, early).violation).toBe(undefined)
 })
 
+test('no progress is demanded of first members that have not met', () => {
+  const plan = drawPlan(pbftSubject, 1_660_180_028)
+  const faults = [{ type: 'fullDisk', at: 0, for: 1900, node: 'd', spare: 0 }] as const
+  const run = simulate(pbftSubject, { ...plan, faults, errands: plan.errands.slice(0, 1), operations: [] })
+  expect([run.violation, run.progress]).toEqual([undefined, undefined])
+})
+
 thorough('no progress is demanded of a learner that is removed after the faults', () => {
   expect(simulate(pbftSubject, drawPlan(pbftSubject, 1_311_000_189)).violation).toBe(undefined)
 })
