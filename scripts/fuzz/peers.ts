@@ -152,6 +152,7 @@ const pbftHead: Head = {
   decided: 4,
   executed,
   voting: { view: 3, through: 8 },
+  first: executed.membership,
   slots: [{ sequence: 5, accepted: undefined, prepared: viewChange.prepared[0], requests: [] }],
 }
 const pbftRecords: readonly PbftDurable[] = [

@@ -457,6 +457,9 @@ function readExecuted(input: Reader): ExecutedState {
   }
 }
 
+/** The optional parts at the end of a head. */
+const headParts = { voting: 1, first: 2 } as const
+
 function writeHead(head: Head, out: Writer): void {
   out.nodes(head.replicas)
   out.u53(head.view)
@@ -469,7 +472,9 @@ function writeHead(head: Head, out: Writer): void {
   writeOptional(head.snapshot, out, writeSnapshot)
   out.u53(head.decided)
   writeExecuted(head.executed, out)
-  writeOptional(head.voting, out, writeVoting)
+  out.u8((head.voting === undefined ? 0 : headParts.voting) | (head.first === undefined ? 0 : headParts.first))
+  if (head.voting !== undefined) writeVoting(head.voting, out)
+  if (head.first !== undefined) writeMembership(head.first, out)
   writeList(head.slots, out, writeHeadSlot)
 }
 
@@ -486,8 +491,17 @@ function readHead(input: Reader): Head {
     snapshot: readOptional(input, readSnapshot),
     decided: input.u53(),
     executed: readExecuted(input),
-    voting: readOptional(input, readVoting),
+    ...readHeadParts(input),
     slots: readList(input, headSlotBytes, readHeadSlot),
+  }
+}
+
+function readHeadParts(input: Reader): Pick<Head, 'voting' | 'first'> {
+  const given = input.u8()
+  if (given > (headParts.voting | headParts.first)) throw new Malformed(`a head with the unknown parts ${given}`)
+  return {
+    voting: (given & headParts.voting) === 0 ? undefined : readVoting(input),
+    first: (given & headParts.first) === 0 ? undefined : readMembership(input),
   }
 }
 

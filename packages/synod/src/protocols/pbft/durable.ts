@@ -54,14 +54,16 @@ function beginsRepair(record: Durable): boolean {
   return record.type === 'repairing' && record.isAnew
 }
 
-/** A record behind the hole may name newer voters. */
+/** A record behind the hole may name newer voters. The hole may have taken the first membership, which a head repeats. */
 function skip(state: PbftState, repair: Repair, record: Durable): void {
   let named: KnownVoters
   if (record.type === 'repairing') named = record
   else if (record.type === 'head') named = record.executed
   else if (record.type === 'snapshot') named = record.snapshot.executed
   else return
-  if (named.configuration > repair.configuration || state.replicas.length === 0) beginAnew(state, named)
+  const head = record.type === 'repairing' ? record.head : record
+  if (head.type === 'head') state.first ??= head.first
+  beginAnew(state, named.configuration > repair.configuration || state.replicas.length === 0 ? named : repair)
 }
 
 function apply(pbft: Folding, record: Durable): void {
@@ -222,7 +224,7 @@ function foldHead(state: PbftState, head: Head): void {
   state.log = []
   state.compacted = decided
   beginWith(state, executed)
-  if (decided === 0 && !isNewcomer(state)) state.first = state.membership
+  state.first = decided === 0 && !isNewcomer(state) ? state.membership : head.first
   for (const { sequence, accepted, prepared, requests } of slots) {
     const slot = slotAt(state, sequence)
     slot.accepted = accepted
@@ -286,7 +288,8 @@ export function headOf(state: PbftState): Head {
   })
   const executed = executedOf(state)
   const own = { replicas, view, changing, newView, stable, seals, checkpoint, snapshot }
-  return { type: 'head', ...own, decided, executed, voting, slots }
+  const first = state.configuration === 0 ? state.first : undefined
+  return { type: 'head', ...own, decided, executed, voting, first, slots }
 }
 
 /** A running replica never contradicts its earlier messages. */

@@ -291,6 +291,8 @@ export interface Head {
   readonly decided: Sequence
   readonly executed: ExecutedState
   readonly voting: Voting | undefined
+  /** The membership before the first decision, while its voters are in force. A repair may need it. */
+  readonly first: Membership | undefined
   /** What the replica has accepted and prepared for the sequence numbers after `decided`. */
   readonly slots: readonly HeadSlot[]
 }

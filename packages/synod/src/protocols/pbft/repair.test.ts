@@ -137,6 +137,25 @@ test('it trusts the newest voters that its disk names, also behind the hole, and
   expect([decidedAfter(old, 'ab'), decidedAfter(present, 'ae'), decidedAfter(present, 'b')]).toEqual([0, 0, 8])
 })
 
+test('a head behind the hole tells it the first membership, so it begins with the first request', () => {
+  const world = pbftWorld('abcd', options)
+  world.node('d').state.first = initialState(world.ids).membership
+  propose(world, 'b', 'x')
+  world.deliverAll()
+  const head = world.node('d').checkpoint()
+  world.ask('d', (pbft) => {
+    pbft.state.first = undefined
+    pbft.lost()
+    pbft.restore(head)
+    pbft.start()
+  })
+  for (const id of world.ids) world.fire(id, 'status')
+  world.deliverAll()
+  world.fire('d', 'status')
+  world.deliverAll()
+  expect(world.node('d').status).toMatchObject({ decided: 1, repairing: true })
+})
+
 test('a segment that begins during a repair tells of it', () => {
   const world = pbftWorld('abcd', options)
   lose(world, 'd')

@@ -132,7 +132,7 @@ export interface PbftState {
   filled: Sequence
   /** The newest snapshot that was due since the first record of the journal, whether or not the member has taken it. */
   due: Snapshot | undefined
-  /** The membership before the first decision, as long as the journal begins with it. */
+  /** The membership before the first decision. With it, a repair can begin at the first request. */
   first: Membership | undefined
   /** The disk has lost something, so the replica does not vote: see `repair.ts`. */
   repair: Repair | undefined

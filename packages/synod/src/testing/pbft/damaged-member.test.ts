@@ -42,6 +42,22 @@ test.each([
   expect(cluster.read(victim)).toHaveLength(puts + 1)
 })
 
+test('a member that has lost the beginning of its journal is repaired before any snapshot', () => {
+  const cluster = new PbftCluster(undefined, {}, { snapshotInterval: 100_000 })
+  cluster.startAll()
+  const { disk } = cluster.node('d')
+  let puts = 0
+  while (!disk.files.has('journal-0000000004')) cluster.put('a', ++puts)
+  cluster.run(500)
+  for (let at = 0; disk.spoil('journal-0000000001', at);) at += 4096
+  cluster.kill('d')
+  cluster.start('d')
+  expect(cluster.run(1000, () => cluster.member('d')?.status.repairing === true)).toBe(true)
+  expect(cluster.run(20_000, () => cluster.member('d')?.status.repairing === false)).toBe(true)
+  expect(cluster.present('a').status.snapshot).toBe(undefined)
+  expect(cluster.read('d')).toHaveLength(puts)
+})
+
 test('a member is repaired in an idle cluster whose voters have changed since its last snapshot', () => {
   const cluster = new PbftCluster(['a', 'b', 'c', 'd', 'e'], {}, { snapshotInterval: 100_000 })
   cluster.startAll()
