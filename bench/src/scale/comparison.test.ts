@@ -12,8 +12,8 @@ function compared(kept: number): Comparison {
   const results: [string, Values[]][] = [
     ['etcd puts 1000', [{ puts: 100 }]],
     ['synod puts 1000', [{ puts: 300 }, { puts: 500 }]],
-    ['etcd puts 4000', [{ puts: 90 }]],
-    ['synod puts 4000', [{ puts: 400 * kept }]],
+    ['etcd puts 4000', [{ puts: 90, putsKept: 0.9 }]],
+    ['synod puts 4000', [{ puts: 400 * kept, putsKept: kept }]],
     ['etcd memory 4000', [{ memory: 1000 }]],
     ['synod memory 4000', [{ memory: 800 }]],
   ]
@@ -28,8 +28,8 @@ test('each figure is shown over the number of keys, and its last value is judged
 |  | Synod |  | 800 | 0.8 | ≤ 0.8x etcd's: met |
 | puts a second, 256 at a time | etcd | 100 | 90 |  |  |
 |  | Synod | 400 | 200 | 2.2 |  |
-| puts a second, to those with 1,000 keys | etcd | 1 | 0.9 |  |  |
-|  | Synod | 1 | 0.5 | 0.56 | ≥ 0.7: **missed** |
+| puts a second, to those with 1,000 keys | etcd |  | 0.9 |  |  |
+|  | Synod |  | 0.5 | 0.56 | ≥ 0.7: **missed** |
 `,
   )
   expect(compared(0.7).table()).toContain('≥ 0.7: met')

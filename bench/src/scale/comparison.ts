@@ -12,8 +12,6 @@ interface MeasuredRow {
 
 const servers = ['etcd', 'synod'] as const
 type Server = (typeof servers)[number]
-/** So many keys fit into every cache; what a larger store still does is compared with it. */
-const fewKeys = 1000
 
 /** Both servers' figures over the number of keys. */
 export class Comparison {
@@ -52,14 +50,13 @@ export class Comparison {
           .map((size) => [size, Number(this.value(server, name, size).toPrecision(3))] as const)
           .filter(([, value]) => value > 0),
       }))
-      if (name === 'putsKept' || lines.some(({ points }) => points.length < 2)) return []
+      if (lines.some(({ points }) => points.length < 2)) return []
       return [{ title: title.replaceAll('`', ''), across: 'keys', up: '', lines }]
     })
   }
 
   /** The median of all rounds; NaN: not measured. */
   private value(server: Server, name: FigureName, size: number): number {
-    if (name === 'putsKept') return this.value(server, 'puts', size) / this.value(server, 'puts', fewKeys)
     const rounds = this.rows
       .filter(({ keys }) => keys === size)
       .flatMap((row) => this.results.get(`${server} ${row.name}`) ?? [])

@@ -9,6 +9,9 @@ import { putRow, type Row } from '../rows.ts'
 const keyBytes = 20
 export const putBytes: number = keyBytes + value.length
 
+/** So many keys fit into every cache; what a larger store still does is compared with it. */
+export const fewKeys = 1000
+
 /** What a large store may take for one step, such as a compaction or a start. */
 export const stepMaxMs = 900_000
 /** From the start of a load until it counts. */
@@ -31,9 +34,12 @@ export interface Meanwhile {
 export class GrowingCluster extends LoadedCluster {
   private keys = 0
   private loads = 0
+  /** Another cluster of the same server and size. */
+  readonly another: (name: string) => GrowingCluster
 
   constructor(name: string, command: ServerCommand, folder: string, size = 3) {
     super(name, command, folder, { size, keepsHistory: true })
+    this.another = (other) => new GrowingCluster(other, command, folder, size)
   }
 
   override async start(title: string): Promise<void> {

@@ -7,7 +7,7 @@ import { measureAll } from '../loaded-cluster.ts'
 import { conditions, firstLine } from '../machine.ts'
 import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
 import { scratchFolder } from '../scratch-folder.ts'
-import { GrowingCluster } from './growing-cluster.ts'
+import { fewKeys, GrowingCluster } from './growing-cluster.ts'
 import { Comparison } from './comparison.ts'
 import type { Values } from './figures.ts'
 import { scaleRows } from './rows.ts'
@@ -45,8 +45,6 @@ interface Chosen {
   readonly svg: string | undefined
 }
 
-/** The bars compare with a store of so many keys. */
-const fewest = 1000
 /** A member of either server takes less memory for a key, and less on the disk. */
 const bytesAKey = 1300
 
@@ -61,7 +59,7 @@ function read(args: string[]): Chosen {
     svg: { type: 'string' },
   })
   const keys = wholeNumber('--keys', values.keys)
-  if (keys <= fewest) throw new WrongOption(`--keys is ${keys}: expected more than ${fewest}`)
+  if (keys <= fewKeys) throw new WrongOption(`--keys is ${keys}: expected more than ${fewKeys}`)
   const members = wholeNumber('--members', values.members)
   if (members !== 1 && members !== 3) throw new WrongOption(`--members is ${members}: expected 1 or 3`)
   const memory = 2 * members * bytesAKey * keys
@@ -81,7 +79,7 @@ async function run({ keys: most, members, rows, seconds, rounds, svg, beside }: 
   const folder = scratchFolder()
   const version = firstLine(beside.path, ['--version'])
   console.log(`${conditions(folder)}; ${version} (${beside.from}); ${seconds} s a load; rounds: ${rounds}\n`)
-  const sizes = [fewest, ...[16, 4, 1].map((part) => Math.round(most / part)).filter((size) => size > fewest)]
+  const sizes = [fewKeys, ...[16, 4, 1].map((part) => Math.round(most / part)).filter((size) => size > fewKeys)]
   const measured = sizes.flatMap((keys, i) =>
     Object.entries(scaleRows)
       .filter(([name, { at }]) => rows.includes(name) && (at === 'all' || keys === most || (at === undefined && i > 0)))

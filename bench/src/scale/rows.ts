@@ -16,9 +16,10 @@ import type { Call } from '../generator/plan.ts'
 import { key } from '../load.ts'
 import { total } from '../loaded-cluster.ts'
 import { diskBytes, residentBytes } from '../machine.ts'
+import { median } from '../median.ts'
 import { equalLoadRow, putRow } from '../rows.ts'
 import type { Values } from './figures.ts'
-import { type GrowingCluster, isWithin, type Meanwhile, putBytes, stepMaxMs } from './growing-cluster.ts'
+import { fewKeys, type GrowingCluster, isWithin, type Meanwhile, putBytes, stepMaxMs } from './growing-cluster.ts'
 import { SnapshotWatch } from './snapshot-watch.ts'
 
 /** One measurement at a number of keys. */
@@ -55,12 +56,9 @@ export const scaleRows: Readonly<Record<string, ScaleRow>> = {
     }),
   },
   puts: {
-    about: 'puts a second, and their share of those at 1,000 keys',
+    about: 'puts a second',
     at: 'all',
-    measure: async (cluster, { ms }) => {
-      const load = await cluster.whilePutting(busy, async () => sleep(ms))
-      return { puts: (1000 * during(load).length) / ms }
-    },
+    measure: async (cluster, { ms }) => ({ puts: await putsASecond(cluster, ms) }),
   },
   bytes: {
     about: 'bytes written to disk for a byte put, by one client',
@@ -116,6 +114,36 @@ export const scaleRows: Readonly<Record<string, ScaleRow>> = {
     at: 'last',
     measure: measureSnapshots,
   },
+  kept: {
+    about: 'puts a second, to those of a second cluster with 1,000 keys, in alternation',
+    at: 'last',
+    measure: measureKept,
+  },
+}
+
+async function putsASecond(cluster: GrowingCluster, ms: number): Promise<number> {
+  const load = await cluster.whilePutting(busy, async () => sleep(ms))
+  return (1000 * during(load).length) / ms
+}
+
+const pairsOfLoads = 5
+
+/** The machine's speed drifts while a large store is filled, so the row `puts` of minutes before is no measure. */
+async function measureKept(cluster: GrowingCluster, { ms }: Effort): Promise<Values> {
+  const small = cluster.another(`${cluster.name}-small`)
+  const ratios: number[] = []
+  try {
+    await small.start(String(Date.now()))
+    await small.grow(fewKeys)
+    for (let i = 0; i < pairsOfLoads; i++) {
+      const few = await putsASecond(small, ms)
+      ratios.push((await putsASecond(cluster, ms)) / few)
+    }
+  } finally {
+    await small.stop()
+  }
+  console.error(`${cluster.name}: the pairs of loads gave ${ratios.map((ratio) => ratio.toFixed(2)).join(', ')}`)
+  return { putsKept: median(ratios) }
 }
 
 /**
