@@ -42,6 +42,21 @@ export class KeyCache {
     return ((words[from + givenUp] ?? 0) & kindOf(hash)) === 0 ? 0 : undefined
   }
 
+  /** Reads the bucket of this hash, without a branch that would wait for it. */
+  firstIn(hash: number): number {
+    const words = this.wordsFor(hash)
+    const from = bucketOf(words, hash)
+    return (words[from] ?? 0) ^ (words[from + turns] ?? 0)
+  }
+
+  /** An id with this hash, which may be another key's; 0: there is none. */
+  guess(hash: number): KeyId {
+    const words = this.wordsFor(hash)
+    const from = bucketOf(words, hash)
+    for (let at = from; at < from + givenUp; at += 2) if (words[at + 1] === hash) return words[at] ?? 0
+    return 0
+  }
+
   /**
    * Called once for each key that enters the store, and for those that only the tree has found. Returns the id that it
    * gave up for this one; 0: there was room.

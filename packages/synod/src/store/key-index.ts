@@ -15,7 +15,7 @@ import type { KeyId } from './key.ts'
 export class KeyIndex {
   readonly tree: KeyTree
   private readonly table: KeyTable
-  private readonly cache: KeyCache
+  readonly cache: KeyCache
   /** While the order is deferred: all keys, and room for more. */
   private unordered: Uint32Array | undefined
 

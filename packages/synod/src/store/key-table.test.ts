@@ -35,6 +35,19 @@ test('records come, change and go, and their memory is used again for others', (
   )
 })
 
+test('a record holds any place, beside the length of its key and whether that exists', () => {
+  fc.assert(
+    fc.property(aKey, fc.integer({ min: 1, max: 2 ** 52 - 1 }), fc.boolean(), (bytes, place, exists) => {
+      const table = new KeyTable()
+      const id = table.add(bytes)
+      table.push(id, 2 ** 52 - 1, !exists)
+      expect(table.push(id, place, exists)).toBe(1)
+      expect([table.newest(id), table.exists(id), table.length(id)]).toEqual([place, exists, bytes.length])
+      expect([table.byteAt(id, bytes.length - 1), table.byteAt(id, bytes.length)]).toEqual([bytes.at(-1), -1])
+    }),
+  )
+})
+
 test('the cache never misses a key that it does not leave to the tree, however it grows', () => {
   const table = new KeyTable()
   const cache = new KeyCache(table)

@@ -4,29 +4,30 @@ import type { KeyText } from './key-text.ts'
 import type { KeyId, Place } from './key.ts'
 
 /*
- * A record: the place of the newest change (f64), how many changes the key had (u32), its length (u31) and whether it
- * exists (the highest bit), its bytes.
+ * A record has three words, and then the key's bytes: the low 32 bits of the newest change's place; how many changes the
+ * key had; the other 20 bits of the place, whether the key exists (one bit), and its length (the lowest 11 bits).
  */
-const headUnits = 2
-const existsBit = 0x8000_0000
-/** A longer key is kept as a string. */
+const headBytes = 12
+const placeShift = 12
+const existsBit = 0x800
+const lengthBits = 0x7ff
+/** A longer key is kept as a string, and its record has all `lengthBits` set. */
 const inlineMax = 1024
 
+/** Records begin at multiples of eight bytes, a unit. */
 const chunkBits = 17
 const unitsPerChunk = 2 ** chunkBits
 const inChunk = unitsPerChunk - 1
 const unitsAtFirst = 64
 
-/** A part of the memory, as three views of the same bytes. */
+/** A part of the memory, as two views of the same bytes. */
 class Chunk {
   readonly bytes: Uint8Array
   readonly words: Uint32Array
-  readonly numbers: Float64Array
 
   constructor(units: number) {
-    this.numbers = new Float64Array(units)
-    this.words = new Uint32Array(this.numbers.buffer)
-    this.bytes = new Uint8Array(this.numbers.buffer)
+    this.words = new Uint32Array(2 * units)
+    this.bytes = new Uint8Array(this.words.buffer)
   }
 }
 
@@ -45,6 +46,8 @@ export class KeyTable {
   size = 0
   /** The lengths of the keys that are kept as strings, together. */
   longBytes = 0
+  /** Keeps V8 from leaving out what `prefetch` reads. */
+  prefetched = 0
 
   get longCount(): number {
     return this.long.size
@@ -61,12 +64,12 @@ export class KeyTable {
     const id = reused === 0 ? this.allocate(units) : reused
     const chunk = this.chunkOf(id)
     const at = id & inChunk
-    if (reused !== 0) this.removed[units] = chunk.numbers[at] ?? 0
-    chunk.numbers[at] = 0
-    chunk.words[2 * at + 2] = 0
-    chunk.words[2 * at + 3] = key.length
+    if (reused !== 0) this.removed[units] = chunk.words[2 * at] ?? 0
+    chunk.words[2 * at] = 0
+    chunk.words[2 * at + 1] = 0
+    chunk.words[2 * at + 2] = key.length > inlineMax ? lengthBits : key.length
     if (key.length > inlineMax) this.long.set(id, keyText(key))
-    else for (let i = 0, to = 8 * (at + headUnits); i < key.length; i++) chunk.bytes[to + i] = key[i] ?? 0
+    else for (let i = 0, to = 8 * at + headBytes; i < key.length; i++) chunk.bytes[to + i] = key[i] ?? 0
     if (key.length > inlineMax) this.longBytes += key.length
     this.size++
     return id
@@ -74,11 +77,12 @@ export class KeyTable {
 
   private allocate(units: number): KeyId {
     let last = this.chunks.length - 1
-    const { numbers } = present(this.chunks[last], 'a table has a last chunk')
-    if (this.used + units > numbers.length) {
-      if (numbers.length < unitsPerChunk) {
-        const larger = new Chunk(Math.min(unitsPerChunk, Math.max(2 * numbers.length, this.used + units)))
-        larger.numbers.set(numbers)
+    const { words } = present(this.chunks[last], 'a table has a last chunk')
+    const room = words.length / 2
+    if (this.used + units > room) {
+      if (room < unitsPerChunk) {
+        const larger = new Chunk(Math.min(unitsPerChunk, Math.max(2 * room, this.used + units)))
+        larger.words.set(words)
         this.chunks[last] = larger
       } else {
         this.chunks.push(new Chunk(unitsPerChunk))
@@ -95,11 +99,12 @@ export class KeyTable {
   remove(key: KeyId): void {
     const chunk = this.chunkOf(key)
     const at = key & inChunk
-    const units = unitsFor(this.length(key))
-    if (this.long.delete(key)) this.longBytes -= this.length(key)
-    chunk.numbers[at] = this.removed[units] ?? 0
+    const length = this.length(key)
+    const units = unitsFor(length)
+    if (this.long.delete(key)) this.longBytes -= length
+    chunk.words[2 * at] = this.removed[units] ?? 0
     // No key is empty, so no key has this record.
-    chunk.words[2 * at + 3] = 0
+    chunk.words[2 * at + 2] = 0
     while (this.removed.length < units) this.removed.push(0)
     this.removed[units] = key
     this.size--
@@ -107,24 +112,35 @@ export class KeyTable {
 
   /** A change has its place; `exists`: it did not delete the key. Returns how many changes there were before. */
   push(key: KeyId, place: Place, exists: boolean): number {
-    const { numbers, words } = this.chunkOf(key)
-    const at = key & inChunk
-    const changes = words[2 * at + 2] ?? 0
-    numbers[at] = place
-    words[2 * at + 2] = changes + 1
-    const length = (words[2 * at + 3] ?? 0) & ~existsBit
-    words[2 * at + 3] = exists ? length | existsBit : length
+    const { words } = this.chunkOf(key)
+    const at = 2 * (key & inChunk)
+    const changes = words[at + 1] ?? 0
+    const high = Math.floor(place / 2 ** 32)
+    words[at] = place
+    words[at + 1] = changes + 1
+    words[at + 2] = (high << placeShift) | (exists ? existsBit : 0) | ((words[at + 2] ?? 0) & lengthBits)
     return changes
+  }
+
+  /** Loads the record into the processor's caches, up to about the end of a short key: see `prefetch.ts`. */
+  prefetch(key: KeyId): void {
+    const { words } = this.chunkOf(key)
+    const at = 2 * (key & inChunk)
+    this.prefetched ^= (words[at] ?? 0) ^ (words[Math.min(at + 7, words.length - 1)] ?? 0)
   }
 
   /** The newest change; 0: there is none yet. */
   newest(key: KeyId): Place {
-    return this.chunkOf(key).numbers[key & inChunk] ?? 0
+    const { words } = this.chunkOf(key)
+    const at = 2 * (key & inChunk)
+    const high = (words[at + 2] ?? 0) >>> placeShift
+    // Without the product V8 keeps a small place an integer.
+    return high === 0 ? (words[at] ?? 0) : high * 2 ** 32 + (words[at] ?? 0)
   }
 
   /** Whether the key exists now: its newest change did not delete it. */
   exists(key: KeyId): boolean {
-    return ((this.chunkOf(key).words[2 * (key & inChunk) + 3] ?? 0) & existsBit) !== 0
+    return ((this.chunkOf(key).words[2 * (key & inChunk) + 2] ?? 0) & existsBit) !== 0
   }
 
   /** The change with the key's present value; 0: the key does not exist. */
@@ -134,14 +150,19 @@ export class KeyTable {
 
   /** In bytes. */
   length(key: KeyId): number {
-    return (this.chunkOf(key).words[2 * (key & inChunk) + 3] ?? 0) & ~existsBit
+    const length = (this.chunkOf(key).words[2 * (key & inChunk) + 2] ?? 0) & lengthBits
+    return length > inlineMax ? this.longText(key).length : length
+  }
+
+  private longText(key: KeyId): KeyText {
+    return present(this.long.get(key), 'a long key has a string')
   }
 
   /** A view, which is valid only until the store changes. */
   view(key: KeyId): Uint8Array {
     const length = this.length(key)
-    if (length > inlineMax) return keyBytes(present(this.long.get(key), 'a long key has a string'))
-    const from = 8 * ((key & inChunk) + headUnits)
+    if (length > inlineMax) return keyBytes(this.longText(key))
+    const from = 8 * (key & inChunk) + headBytes
     return this.chunkOf(key).bytes.subarray(from, from + length)
   }
 
@@ -153,20 +174,20 @@ export class KeyTable {
   byteAt(key: KeyId, index: number): number {
     const { bytes, words } = this.chunkOf(key)
     const at = key & inChunk
-    const length = (words[2 * at + 3] ?? 0) & ~existsBit
-    if (index >= length) return -1
-    if (length > inlineMax) return present(this.long.get(key), 'a long key has a string').charCodeAt(index)
-    return bytes[8 * (at + headUnits) + index] ?? 0
+    const length = (words[2 * at + 2] ?? 0) & lengthBits
+    if (length <= inlineMax) return index < length ? (bytes[8 * at + headBytes + index] ?? 0) : -1
+    const long = this.longText(key)
+    return index < long.length ? long.charCodeAt(index) : -1
   }
 
   /** Whether the id is that of this key. It may be free. */
   has(key: KeyId, wanted: Uint8Array): boolean {
     const { bytes, words } = this.chunkOf(key)
     const at = key & inChunk
-    const length = (words[2 * at + 3] ?? 0) & ~existsBit
+    const length = (words[2 * at + 2] ?? 0) & lengthBits
+    if (length > inlineMax) return this.longText(key) === keyText(wanted)
     if (length !== wanted.length) return false
-    if (length > inlineMax) return this.long.get(key) === keyText(wanted)
-    const from = 8 * (at + headUnits)
+    const from = 8 * at + headBytes
     for (let i = 0; i < length; i++) if (bytes[from + i] !== wanted[i]) return false
     return true
   }
@@ -175,12 +196,12 @@ export class KeyTable {
   compare(key: KeyId, text: KeyText): number {
     const { bytes, words } = this.chunkOf(key)
     const at = key & inChunk
-    const length = (words[2 * at + 3] ?? 0) & ~existsBit
+    const length = (words[2 * at + 2] ?? 0) & lengthBits
     if (length > inlineMax) {
-      const long = present(this.long.get(key), 'a long key has a string')
+      const long = this.longText(key)
       return long < text ? -1 : Number(long > text)
     }
-    const from = 8 * (at + headUnits)
+    const from = 8 * at + headBytes
     const common = length < text.length ? length : text.length
     for (let i = 0; i < common; i++) {
       const difference = (bytes[from + i] ?? 0) - text.charCodeAt(i)
@@ -191,5 +212,5 @@ export class KeyTable {
 }
 
 function unitsFor(length: number): number {
-  return headUnits + (length > inlineMax ? 0 : Math.ceil(length / 8))
+  return Math.ceil((headBytes + (length > inlineMax ? 0 : length)) / 8)
 }

@@ -15,6 +15,7 @@ import { malformedOperation } from './errors.ts'
 import { notifyAll } from './observers.ts'
 import { Operations } from './command.ts'
 import type { Operation } from './operation-types.ts'
+import { prefetch } from './prefetch.ts'
 import { StoreSink } from './snapshot-sink.ts'
 import { StoreSnapshot, wholeBytes } from './snapshot.ts'
 import { Store } from './store.ts'
@@ -99,7 +100,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     assert(index > this.appliedIndex && this.unfinished === undefined, 'commands are applied once, in order')
     this.appliedIndex = index
     if (contexts !== undefined) this.hasCaughtUp = true
-    const walk = new Operations(operations)
+    const walk = new Operations(operations, (ahead) => prefetch(this.current, ahead))
     if (this.budget?.beginCommand(this.current) !== false) return this.applyFrom(walk, contexts, 0, this.stepEnd)
     this.unfinished = { walk: walk.rest(), contexts, answered: 0, waits: true }
     return true

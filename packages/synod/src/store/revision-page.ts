@@ -4,17 +4,21 @@ import type { KeyValue } from './requests.ts'
 import type { Change, KeyId, Place } from './key.ts'
 import { ValueSlabs } from './value-slabs.ts'
 
-/** The numbers that every change has, side by side. */
+/** The numbers that every change has, side by side. The key's id is 0 after the change was reclaimed. */
 const columns = {
   modRevision: 0,
   createRevision: 1,
   version: 2,
   next: 3,
+  offset: 4,
+  length: 5,
+  key: 6,
+  position: 7,
 } as const
-const width = 6
-/** Whole numbers of 32 bits, in the last columns; the key's id is 0 after the change was reclaimed. */
-const words = { offset: 8, length: 9, key: 10, position: 11 } as const
-const wordWidth = 2 * width
+const width = 8
+
+/** Whole numbers take four bytes each, until one of them needs more. */
+type Numbers = Uint32Array | Float64Array
 
 export const changesPerPage = 1024
 /** The size of the first page of a log: a store with few keys takes little memory. */
@@ -37,13 +41,11 @@ export class Page {
   /** How many changes are left. */
   live = 0
   private readonly table: KeyTable
-  private rows: Float64Array
-  /** Another view of the same bytes. */
-  private words: Uint32Array
+  private rows: Numbers
   /** For each row, once a change of the page has a lease. */
   private leases: BigInt64Array | undefined
   /** `older` and `jump` for each row, once a change of the page is not the first of its key. */
-  private links: Float64Array | undefined
+  private links: Numbers | undefined
   private readonly values: ValueSlabs
   /** After the page shrank: the distance of each row's change from `first`. */
   private distances: Uint16Array | undefined
@@ -53,8 +55,7 @@ export class Page {
     this.table = table
     this.first = first
     this.end = first
-    this.rows = new Float64Array((before === undefined ? changesAtFirst : changesPerPage) * width)
-    this.words = new Uint32Array(this.rows.buffer)
+    this.rows = new Uint32Array((before === undefined ? changesAtFirst : changesPerPage) * width)
     this.values = new ValueSlabs(before?.values.used)
   }
 
@@ -65,39 +66,41 @@ export class Page {
   append(change: Change, key: KeyId, links: Links): void {
     const row = this.count * width
     if (row === this.rows.length) this.resize(Math.min(changesPerPage, 2 * this.count))
-    const { rows, words: numbers } = this
-    const { value } = change
-    rows[row] = change.modRevision
-    rows[row + columns.createRevision] = change.createRevision
-    rows[row + columns.version] = change.version
+    const { value, modRevision, createRevision, version } = change
+    const rows = (this.rows = widened(this.rows, Math.max(modRevision, createRevision, version)))
+    rows[row] = modRevision
+    rows[row + columns.createRevision] = createRevision
+    rows[row + columns.version] = version
+    rows[row + columns.offset] = this.values.add(value)
+    rows[row + columns.length] = value.length
+    rows[row + columns.key] = key
+    rows[row + columns.position] = change.position
     if (change.lease !== 0n) {
       this.leases ??= new BigInt64Array(rows.length / width)
       this.leases[this.count] = change.lease
     }
     if (links.older !== 0) {
-      this.links ??= new Float64Array((2 * rows.length) / width)
+      this.links = widened(this.links ?? new Uint32Array((2 * rows.length) / width), links.older)
       this.links[2 * this.count] = links.older
       this.links[2 * this.count + 1] = links.jump
     }
-    const word = 2 * row
-    numbers[word + words.offset] = this.values.add(value)
-    numbers[word + words.length] = value.length
-    numbers[word + words.key] = key
-    numbers[word + words.position] = change.position
     this.end++
     this.count++
     this.live++
   }
 
   private resize(changes: number): void {
-    this.rows = new Float64Array(resized(this.rows, changes * width))
-    this.words = new Uint32Array(this.rows.buffer)
-    this.leases &&= new BigInt64Array(resized(this.leases, changes))
-    this.links &&= new Float64Array(resized(this.links, 2 * changes))
+    const { leases } = this
+    this.rows = resized(this.rows, changes * width)
+    this.links &&= resized(this.links, 2 * changes)
+    if (leases === undefined) return
+    this.leases = new BigInt64Array(changes)
+    this.leases.set(leases.subarray(0, changes))
   }
 
   /** The next change of the same key belongs to this revision. */
   supersede(place: Place, modRevision: number): void {
+    this.rows = widened(this.rows, modRevision)
     this.rows[this.rowOf(place) + columns.next] = modRevision
   }
 
@@ -138,7 +141,7 @@ export class Page {
   }
 
   position(place: Place): number {
-    return this.words[2 * this.rowOf(place) + words.position] ?? 0
+    return this.number(place, columns.position)
   }
 
   lease(place: Place): bigint {
@@ -147,8 +150,8 @@ export class Page {
 
   /** A view. Its bytes are never overwritten. */
   value(place: Place): Uint8Array {
-    const word = 2 * this.rowOf(place)
-    return this.values.read(this.words[word + words.offset] ?? 0, this.words[word + words.length] ?? 0)
+    const row = this.rowOf(place)
+    return this.values.read(this.rows[row + columns.offset] ?? 0, this.rows[row + columns.length] ?? 0)
   }
 
   /** The key-value pair that a client gets. */
@@ -207,7 +210,18 @@ export class Page {
 
   /** The key of the change in that row; 0: it was reclaimed. */
   keyAt(index: number): KeyId {
-    return this.words[index * wordWidth + words.key] ?? 0
+    return this.rows[index * width + columns.key] ?? 0
+  }
+
+  /** Reads what the next change of this key needs: see `prefetch.ts`. */
+  prefetch(place: Place): number {
+    const index = this.indexOf(place)
+    return (this.rows[index * width] ?? 0) ^ (this.links?.[2 * index] ?? 0)
+  }
+
+  /** For a reader of all its changes. */
+  prefetchKeys(): void {
+    for (let index = 0; index < this.count; index++) this.table.prefetch(this.keyAt(index))
   }
 
   /** The first change from an index on that was not reclaimed; `count` if there is none. */
@@ -221,7 +235,7 @@ export class Page {
   eachObsolete(compacted: number, visit: (key: KeyId, valueLength: number) => void): void {
     for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1))
       if (this.obsoleteRow(index * width, compacted))
-        visit(this.keyAt(index), this.words[index * wordWidth + words.length] ?? 0)
+        visit(this.keyAt(index), this.rows[index * width + columns.length] ?? 0)
   }
 
   /** Removes the changes that are obsolete after a compaction, except for deletions after `keptFrom`. */
@@ -234,11 +248,10 @@ export class Page {
       const row = index * width
       if (!this.obsoleteRow(row, compacted)) continue
       if (this.rows[row + columns.version] === 0 && (this.rows[row] ?? 0) > keptFrom) continue
-      const word = index * wordWidth
       const key = this.keyAt(index)
-      const length = this.words[word + words.length] ?? 0
-      this.values.remove(this.words[word + words.offset] ?? 0, length)
-      this.words[word + words.key] = 0
+      const length = this.rows[row + columns.length] ?? 0
+      this.values.remove(this.rows[row + columns.offset] ?? 0, length)
+      this.rows[row + columns.key] = 0
       this.live--
       forgotten(key, this.placeAt(index), length)
     }
@@ -268,11 +281,11 @@ export class Page {
   }
 
   private shrinkValues(): void {
-    const all = this.words
+    const { rows } = this
     this.values.rewrite((move) => {
       for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1)) {
-        const word = index * wordWidth
-        all[word + words.offset] = move(all[word + words.offset] ?? 0, all[word + words.length] ?? 0)
+        const row = index * width
+        rows[row + columns.offset] = move(rows[row + columns.offset] ?? 0, rows[row + columns.length] ?? 0)
       }
     })
   }
@@ -280,9 +293,14 @@ export class Page {
 
 const noBytes = new Uint8Array(0)
 
+/** These numbers, in an array that can also hold `largest`. */
+function widened(numbers: Numbers, largest: number): Numbers {
+  return largest <= 0xffff_ffff || numbers instanceof Float64Array ? numbers : new Float64Array(numbers)
+}
+
 /** New memory for so many numbers, which begins with these. */
-function resized(numbers: Float64Array | BigInt64Array, length: number): ArrayBuffer {
-  const bytes = new Uint8Array(8 * length)
-  bytes.set(new Uint8Array(numbers.buffer, 0, Math.min(bytes.length, numbers.byteLength)))
-  return bytes.buffer
+function resized(numbers: Numbers, length: number): Numbers {
+  const next = numbers instanceof Float64Array ? new Float64Array(length) : new Uint32Array(length)
+  next.set(numbers.subarray(0, length))
+  return next
 }

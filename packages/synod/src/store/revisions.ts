@@ -32,14 +32,14 @@ export class RevisionLog {
   private nextPlace: Place = 1
   /** How many readers there are. */
   private pins = 0
-  /** The page that was read last. */
-  private recent: Page
+  /** The pages that were read last, by the lowest bits of their numbers: a large `Map` misses the processor's caches. */
+  private recent: (Page | undefined)[] = [undefined]
 
   constructor(table: KeyTable) {
     this.table = table
-    this.recent = new Page(table, 1)
-    this.pages = [this.recent]
-    this.byNumber.set(0, this.recent)
+    const page = new Page(table, 1)
+    this.pages = [page]
+    this.byNumber.set(0, page)
   }
 
   /** There are readers, so nothing is reclaimed. */
@@ -58,6 +58,7 @@ export class RevisionLog {
       page = new Page(this.table, this.nextPlace, page)
       this.pages.push(page)
       this.byNumber.set(numberOf(this.nextPlace), page)
+      if (this.pages.length > this.recent.length) this.recent = this.recent.concat(this.recent)
     }
     const place = this.nextPlace++
     const older = this.table.newest(key)
@@ -85,16 +86,21 @@ export class RevisionLog {
 
   /** The page with this change, which must not have been reclaimed. */
   pageOf(place: Place): Page {
-    if (this.recent.first <= place && place < this.recent.end) return this.recent
-    const page = present(this.byNumber.get(numberOf(place)), 'a change that was not reclaimed has its page')
-    this.recent = page
-    return page
+    return present(this.pageAround(place), 'a change that was not reclaimed has its page')
+  }
+
+  private pageAround(place: Place): Page | undefined {
+    const number = numberOf(place)
+    const slot = number & (this.recent.length - 1)
+    const recent = this.recent[slot]
+    if (recent !== undefined && recent.first <= place && place < recent.end) return recent
+    return (this.recent[slot] = this.byNumber.get(number))
   }
 
   /** The page with this change; undefined: there is none, or it was reclaimed. */
   private find(place: Place): Page | undefined {
-    const page = this.byNumber.get(numberOf(place))
-    return place !== 0 && page?.has(place) === true ? page : undefined
+    const page = place === 0 ? undefined : this.pageAround(place)
+    return page?.has(place) === true ? page : undefined
   }
 
   page(index: number): Page | undefined {
@@ -177,7 +183,7 @@ export class RevisionLog {
     const last = this.lastPage
     for (const page of this.pages) if (page.live === 0 && page !== last) this.byNumber.delete(numberOf(page.first))
     this.pages = this.pages.filter((page) => page.live > 0 || page === last)
-    this.recent = last
+    this.recent.fill(undefined)
   }
 
   /** The changes after one revision, up to and including another, in order. */
@@ -226,6 +232,8 @@ export class LogReader {
     for (let page = this.log.page(this.pageIndex); page !== undefined; page = this.log.page(this.pageIndex)) {
       this.index = page.nextIndex(this.index + 1)
       if (this.index < page.count) {
+        // A reader that has come to a further page is a long one.
+        if (this.place !== 0 && page !== this.page) page.prefetchKeys()
         this.page = page
         this.place = page.placeAt(this.index)
         if (page.modRevision(this.place) <= this.through) return true

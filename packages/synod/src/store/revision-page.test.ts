@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest'
+import { KeyTable } from './key-table.ts'
+import { Page } from './revision-page.ts'
+
+// Goal: numbers beyond 32 bits are kept whole, though a page begins with columns of 32 bits.
+
+const bytes = Uint8Array.of(107)
+const large = 2 ** 32 + 5
+
+function pageWith(first: number): { page: Page; append: (modRevision: number, older?: number) => void } {
+  const table = new KeyTable()
+  const key = table.add(bytes)
+  const page = new Page(table, first)
+  const append = (modRevision: number, older = 0): void => {
+    const value = Uint8Array.of(modRevision % 256)
+    const change = { bytes, key, modRevision, position: 3, createRevision: 2, version: 9, lease: 7n, value }
+    page.append(change, key, { older, jump: Math.max(0, older - 1) })
+  }
+  return { page, append }
+}
+
+test('a page keeps revisions and places on both sides of 2³², also when it grows and shrinks', () => {
+  const first = 2 ** 32 - 10
+  const { page, append } = pageWith(first)
+  for (let i = 0; i < 40; i++) append(2 ** 32 - 20 + i, first + i - 1)
+  const read = (i: number): unknown[] => {
+    const place = first + i
+    return [page.modRevision(place), page.older(place), page.jump(place), page.lease(place), page.value(place)[0]]
+  }
+  const expected = (i: number): unknown[] => [2 ** 32 - 20 + i, first + i - 1, first + i - 2, 7n, (236 + i) % 256]
+  for (let i = 0; i < 40; i++) expect(read(i)).toEqual(expected(i))
+  for (let i = 1; i < 35; i++) page.supersede(first + i, large + 100)
+  page.reclaim(large + 100, Infinity, () => undefined)
+  page.shrink()
+  expect(page.count).toBe(6)
+  for (const i of [0, 35, 39]) expect(read(i)).toEqual(expected(i))
+})
+
+test('an old change is not obsolete before the revision beyond 2³² that supersedes it', () => {
+  const { page, append } = pageWith(1)
+  append(2)
+  page.supersede(1, large)
+  expect([page.obsolete(1, large - 1), page.obsolete(1, large)]).toEqual([false, true])
+})
