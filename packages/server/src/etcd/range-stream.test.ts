@@ -81,6 +81,7 @@ test('writes and a slow client change nothing; large values make many responses'
 
 test.each([
   { options: { sortOrder: 'DESCEND' }, code: 12 },
+  { options: { sortTarget: 'MOD' }, code: 12 },
   { options: { maxModRevision: '7' }, code: 12 },
   { options: { key: '' }, code: 3 },
   { options: { revision: '100' }, code: 11 },

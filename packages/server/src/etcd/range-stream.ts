@@ -110,9 +110,8 @@ export class RangeStream implements StreamHandler {
 /** Why a range cannot be read in parts, in the order of its keys. */
 export function unsupported(request: RangeRequest): Status | undefined {
   const { sortOrder, sortTarget } = request
-  if (sortOrder === sortOrders.descend || (sortOrder === sortOrders.ascend && sortTarget !== sortTargets.key)) {
-    return sorted
-  }
+  // A target without an order means an ascending one.
+  if (sortOrder === sortOrders.descend || sortTarget !== sortTargets.key) return sorted
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request
   const bounds = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision]
   return bounds.some((bound) => bound !== 0) ? filtered : undefined
