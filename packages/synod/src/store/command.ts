@@ -51,7 +51,8 @@ export class Operations {
     this.starts = [this.next]
     this.ahead = [this.read()]
     this.taken = 0
-    while (this.nextEndsBy(limit)) {
+    // An error is dear, and `rest` would read it again after each long operation before it.
+    while (!(this.ahead.at(-1) instanceof Malformed) && this.nextEndsBy(limit)) {
       this.starts.push(this.next)
       this.ahead.push(this.read())
     }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Writer } from '../core/index.ts'
-import { appendOperation, encodeOperation, putOf, ReplicatedStore, Store, type Operation } from './index.ts'
+import { appendOperation, encodeOperation, Operations, putOf, ReplicatedStore, Store, type Operation } from './index.ts'
 import { keyBytes } from './key-text.ts'
 import { prefetchFrom } from './prefetch.ts'
 
@@ -25,6 +25,13 @@ function commandOf(operations: readonly Operation[]): Uint8Array {
   }
   return command.control.slice(0, command.length)
 }
+
+test('nothing is read ahead beyond a malformed operation', () => {
+  const counts: number[] = []
+  const command = Uint8Array.from([...commandOf([operationAt(1, 1), operationAt(2, 1)]), ...new Uint8Array(4000)])
+  new Operations(command, (ahead) => counts.push(ahead.length)).take()
+  expect(counts).toEqual([3])
+})
 
 test('long commands among many keys give the results of their single operations', () => {
   const [machine, single] = [new ReplicatedStore(undefined, 5), new Store()]
