@@ -192,7 +192,8 @@ function missing(by: string, { id, phi }: PeerPhi, members: readonly Member[]): 
   if (phi < phiOfTheDead) return []
   const member = members.find((one) => one.id === id)
   // A member says its name when it first takes part.
-  if (member?.name === '') return [`${by} hears nothing from ${hexadecimal(id)}, which was never started`]
+  if (member?.name === '')
+    return [`${by} hears nothing from ${hexadecimal(id)}, which has never told its name: was it started?`]
   const measured = phi < 100 ? phi.toFixed(1) : 'above 100'
   return [`${by} hears nothing from ${member?.name ?? hexadecimal(id)}: most probably it is down (phi ${measured})`]
 }

@@ -11,7 +11,7 @@ const gibibyte = 2 ** 30
 
 test.each([
   [2, 2, 24, /^room for 2\.0 GiB .* 8,388,608 small keys .* the quota/],
-  [8, 2, 12, /^room for 4\.0 GiB .* 16,777,216 small keys .* a third of the 12\.0 GiB of memory/],
+  [8, 2, 12, /^room for 4\.0 GiB .* 16,777,216 small keys .* a third of the 12\.0 GiB of memory .* quota of 8\.0 GiB$/],
   [8, 0.5, 24, /^room for 8\.0 GiB .* 26,843,545 small keys .* the heap of Node\.js, .* 512\.0 MiB/],
   [16, 2, 64, /^room for 16\.0 GiB .* 33,554,432 small keys .* the number of keys/],
 ])('a quota of %d GiB, %d of the heap and %d of memory', (quota, heap, machine, said) => {

@@ -18,7 +18,9 @@ export function roomText(
   const limit = (): string => {
     if (keys === keysMax) return 'the number of keys that a store can have'
     if (keys < inData) return `the heap of Node.js, of which the store may take ${size(storeHeapBytes)}`
-    if (dataBytes === memoryBytes) return `a third of the ${size(memory.machineBytes)} of memory here`
+    const third = `a third of the ${size(memory.machineBytes)} of memory here`
+    if (quotaBytes > memoryBytes) return `${third}, but writes are refused only at the quota of ${size(quotaBytes)}`
+    if (quotaBytes === memoryBytes) return third
     return 'the quota (--quota-backend-bytes)'
   }
   return (

@@ -135,7 +135,11 @@ function agreement(accounts: readonly Account[]): Finding {
       'see which member does not answer, and what the logs say of elections',
     )
   }
-  return ok('leader', `${nameOf(first)} leads, in term ${Math.max(...accounts.map(({ said }) => said.raftTerm))}`)
+  const term = Math.max(...accounts.flatMap(({ said }) => (said.leader === first ? said.raftTerm : [])))
+  if (accounts.some(({ said }) => said.header.memberId === first))
+    return ok('leader', `${nameOf(first)} leads, in term ${term}`)
+  const found = `the others follow ${nameOf(first)} in term ${term}, which does not answer`
+  return warning('leader', found, 'ask again after a write: if that member is down, the others replace it')
 }
 
 function nameOf(id: bigint): string {

@@ -304,6 +304,7 @@ describe('a cluster, by what its members say', () => {
     ['one is missing', [account(1n), account(2n), silent(3n)], 'warning quorum'],
     ['the majority is missing', [account(1n, { leader: 0n }), silent(2n), silent(3n)], 'problem quorum'],
     ['no member leads', all.map((_, i) => account(BigInt(i + 1), { leader: 0n })), 'problem leader'],
+    ['the leader does not answer', [silent(1n), account(2n), account(3n)], 'warning leader'],
     ['two are believed to lead', [account(1n), account(2n, { leader: 2n }), account(3n)], 'warning leader'],
     ['two clusters are mixed', [account(1n), account(2n, {}, 8n), account(3n)], 'problem cluster'],
     ['one lags far behind', [account(1n, { raftIndex: 9000 }), account(2n), account(3n)], 'problem lag'],
