@@ -90,7 +90,7 @@ test('PBFT behind the server: writes and reads at each member, and without the p
     const inTurn = cluster.members.toSorted((a, b) => (a.id < b.id ? -1 : 1))
     const [, next, later] = [...inTurn, ...inTurn].slice(inTurn.indexOf(cluster.member(primary)))
     const moved = await runHere(['move-leader', later?.name ?? '', '--endpoints', endpoints])
-    expect(moved.stderr).toMatch(new RegExp(`the next one is 0*${next?.id.toString(16)}`))
+    expect(moved.stderr).toMatch(new RegExp(`the next one is 0*${next?.id.toString(16)} \\(${next?.name}\\)`))
     await cluster.member(primary).stop()
     const other = (primary % 4) + 1
     await cluster.ask(other, 'KV/Put', { key, value: value('without the primary') })
@@ -144,7 +144,40 @@ thorough('a member of PBFT with a damaged journal is repaired, and votes again',
     // The hole is still there.
     await damaged.stop()
     const audited = await runHere(['audit', damaged.directory, '--signers-file', damaged.flags.signersFile ?? ''])
-    expect(audited).toMatchObject({ code: 0, stderr: '' })
+    expect(audited).toMatchObject({ code: 0, stderr: expect.stringMatching(/ has records that cannot be read/) })
+  } finally {
+    await cluster.stop()
+  }
+})
+
+// Goal: a repair reaches peers whose addresses, and even names, the damaged disk does not know. Method: the damage is in the
+// first records, and the three others move while the member is down.
+thorough('a damaged member of PBFT finds its peers at the addresses of --initial-cluster', async () => {
+  const cluster = await new RealCluster({ engine: 'pbft', snapshotCount: 128 }).start(4)
+  try {
+    await cluster.ask(1, 'KV/Put', { key, value: key })
+    for (const member of cluster.members) await member.stop()
+    const damaged = cluster.member(4)
+    const journal = join(damaged.directory, 'journal-0000000001')
+    const bytes = readFileSync(journal)
+    const at = bytes.indexOf('"name":')
+    writeFileSync(journal, bytes.fill(0xff, at, at + 8))
+    for (const member of cluster.members) await member.plan()
+    const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+    await Promise.all(
+      cluster.members.map(async (member) =>
+        member.start({
+          ...member.flags,
+          listenPeerUrls: member.peerUrl,
+          initialCluster,
+          initialClusterState: 'existing',
+        }),
+      ),
+    )
+    const check = async (): Promise<string> => (await fetch(`${damaged.url}/readyz/data_corruption`)).text()
+    expect(await check()).toContain('being repaired')
+    await cluster.until(async () => (await check()) === 'ok\n')
+    expect(await cluster.ask(4, 'KV/Range', { key })).toMatchObject({ kvs: [{ value: key }] })
   } finally {
     await cluster.stop()
   }

@@ -4,7 +4,7 @@ import type { Halt, Introduction, Logger, Membership, NodeId, Ports } from 'syno
 import { readContact, writeContact, writeNewcomer } from 'synod/member'
 import { weakQuorumOf } from 'synod/pbft'
 import { askForIntroduction, saidBy, storedIdentity } from 'synod/runtime'
-import type { PeerTls, StoredIdentity } from 'synod/runtime'
+import type { AddressBook, PeerTls, StoredIdentity } from 'synod/runtime'
 import { parseAddress } from './config/addresses.ts'
 import type { ServerConfig } from './config/server-config.ts'
 import { CommandError } from './config/exit.ts'
@@ -47,6 +47,15 @@ export function firstMemberIdentity({
   return { ...noMembership, cluster: cluster.text, self: self.node, membership }
 }
 
+/** Where `--initial-cluster` says that the members are. */
+export function addressBookOf({ cluster, signing }: ServerConfig): AddressBook {
+  const entries = cluster.members.flatMap(({ name, node, peerUrl }) => {
+    const key = signing?.publicKeys[node]
+    return (key === undefined ? [name] : [name, signerText(key)]).map((known) => [known, [peerUrl]] as const)
+  })
+  return Object.fromEntries(entries)
+}
+
 /**
  * A member that has taken part has the identity in its directory, whatever the flags say. Otherwise it is a first
  * member; or, if the cluster exists, the member that was added with its peer address, as the others report it. Throws a
@@ -65,7 +74,7 @@ export async function resolveIdentity(
     if (config.engine === 'pbft' && isNew && !hasSameMembers(cluster, config.cluster.text)) {
       throw new CommandError(
         `--data-dir ${config.directory} belongs to another cluster: with --engine pbft, --initial-cluster, its token and ` +
-          '--signers-file stay those of the first start',
+          '--signers-file stay those of the first start. If members have moved, add --initial-cluster-state=existing',
       )
     }
     return {

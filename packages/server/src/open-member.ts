@@ -1,4 +1,4 @@
-import { createPublicKey, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { present } from 'synod'
 import type { Halt, Host, Logger, Membership, NodeId, Ports, StateMachine } from 'synod'
 import {
@@ -28,14 +28,13 @@ import type { DiskCounters, Identity as PeerIdentity, PeerTls, RunningMember } f
 import { Budget } from 'synod/store'
 import type { ReplicatedStore, StoreContext } from 'synod/store'
 import type { LyingPbft } from 'synod/testing'
-import { readSigningKey } from './certificates/signing-keys.ts'
 import type { ServerConfig } from './config/server-config.ts'
 import { CommandError, exitCodes } from './config/exit.ts'
 import { checkListenAddresses } from './listening.ts'
 import { MeteredStore } from './metrics/applying.ts'
 import { PeerWatch } from './peer-watch.ts'
-import { keysOfIntroducers } from './introducer-keys.ts'
-import { explainRemoval, resolveIdentity } from './member-identity.ts'
+import { keysOf } from './member-keys.ts'
+import { addressBookOf, explainRemoval, resolveIdentity } from './member-identity.ts'
 import type { MemberIdentity } from './member-identity.ts'
 import { SlowLog } from './slow-log.ts'
 
@@ -101,7 +100,7 @@ export async function openMember(
     startMember({
       directory: config.directory,
       listen: config.peerAddress,
-      given: Object.fromEntries(config.cluster.members.map(({ name, peerUrl }) => [name, [peerUrl]])),
+      given: addressBookOf(config),
       tls,
       log,
       onHalt: (halt) => void explained(halt).then(halted),
@@ -204,18 +203,14 @@ const snapshotAllowance = 2 ** 30
 
 /** A member that may have liars among its peers: it signs what it says, and verifies what the others say. */
 function createDistrustful(
-  { signing, cluster: first, electionTimeout, heartbeatInterval, snapshotEntries, quotaBytes, attack }: ServerConfig,
-  { cluster, self, voters, introducers }: MemberIdentity,
+  config: ServerConfig,
+  identity: MemberIdentity,
   around: Pick<MemberParts<unknown, unknown, StoreContext>, 'ports' | 'machine' | 'options'>,
   Liar: typeof LyingPbft | undefined,
 ): StoreMember {
-  const keys = present(signing, 'the settings of this engine have keys')
-  const privateKey = readSigningKey(keys, self)
-  const publicKeys = {
-    ...keys.publicKeys,
-    ...keysOfIntroducers(introducers, first.members, keys.publicKeys),
-    [self]: createPublicKey(privateKey),
-  }
+  const { signing, electionTimeout, heartbeatInterval, snapshotEntries, quotaBytes, attack } = config
+  const { cluster, voters } = identity
+  const { privateKey, publicKeys } = keysOf(present(signing, 'the settings of this engine have keys'), config, identity)
   const signatures = new Ed25519Signatures(privateKey, publicKeys)
   const newcomers = new NewcomerKeys(() => member.status.membership.contacts)
   const abilities = {

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { identify } from './identity.ts'
 import { readSigningKey } from '../certificates/signing-keys.ts'
+import { keysOf } from '../member-keys.ts'
 import { resolveSigners, signersIn } from './signers.ts'
 
 // Goal: files of keys as people save them are read, and mistakes are named. Method: the keys of four members.
@@ -44,6 +45,16 @@ test.each([
   const keys = resolveSigners({ signingKeyFile: keyOf('m2'), signersFile }, cluster)
   expect(Object.keys(keys.publicKeys)).toHaveLength(4)
   expect(readSigningKey(keys, idOf('m2')).type).toBe('private')
+})
+
+test('after a move, no key of the settings counts for the member that had its address before', () => {
+  const signing = resolveSigners({ signingKeyFile: keyOf('m2'), signersFile: file('moved', lines.join('\n')) }, cluster)
+  const self = cluster.members.find(({ name }) => name === 'm2') ?? expect.unreachable()
+  const known = (of: string, id: string): string[] =>
+    Object.keys(keysOf(signing, { cluster, self }, { cluster: of, self: id, introducers: {} }).publicKeys)
+  expect(known(cluster.text, idOf('m2'))).toHaveLength(4)
+  expect(known('0123456789abcdef', idOf('m1'))).toEqual([idOf('m1')])
+  expect(() => known(cluster.text, idOf('m1'))).toThrow(/is not the key that/)
 })
 
 test('mistakes are named', () => {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { isJoint, Rejected } from 'synod'
 import type { EngineStatus, Failure, MembershipChange, NodeId } from 'synod'
 import type { Unary } from 'synod/grpc'
-import { writeContact, writeNewcomer } from 'synod/member'
+import { readContact, writeContact, writeNewcomer } from 'synod/member'
 import type { MembershipChanged } from 'synod/member'
 import { primaryOf } from 'synod/pbft'
 import { newcomerKeyProblem } from 'synod/runtime'
@@ -173,7 +173,8 @@ export class MemberService {
 
 function nextInTurn({ term, membership }: EngineStatus): string {
   const next = primaryOf({ replicas: isJoint(membership) ? membership.outgoing : membership.voters }, term + 1)
-  return `with PBFT the members lead in turn, and the next one is ${next}`
+  const { name } = readContact(membership.contacts[next])
+  return `with PBFT the members lead in turn, and the next one is ${next}${name === '' ? '' : ` (${name})`}`
 }
 
 /** Reads at least one URL, each `http://host:port`, without repetition; undefined: they are not valid. */

@@ -40,6 +40,8 @@ export async function audit(directories: readonly string[], options: AuditOption
   // A proof holds whatever else is unchecked. An acquittal does not.
   if (gap !== undefined && liars.length === 0) throw new UsageError(gap)
   if (gap !== undefined) process.stderr.write(`More members may have lied: ${gap}\n`)
+  for (const { directory } of journals.filter(({ isDamaged }) => isDamaged))
+    process.stderr.write(`More members may have lied: the journal of ${directory} has records that cannot be read\n`)
   if (options.json === true) printJson({ liars: liars.map(described) })
   else printLiars(liars)
   return liars.length === 0 ? exitCodes.ok : exitCodes.failed
@@ -92,7 +94,7 @@ function described({ name, signer, first, second, signatures }: Liar): Readonly<
   }
 }
 
-async function read(directory: string): Promise<Journal> {
+async function read(directory: string): Promise<Journal & { readonly isDamaged: boolean }> {
   const disk = new ReadOnlyDisk(directory)
   const files = new Directory(disk, nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
@@ -120,5 +122,6 @@ async function read(directory: string): Promise<Journal> {
       if (state.membership.voters.length > 0) groups.set(state.configuration, { replicas: state.replicas })
     }
   }
-  return { directory, cluster: identity.cluster, groups, records }
+  const isDamaged = scan.items.some(({ type }) => type === 'hole')
+  return { directory, cluster: identity.cluster, groups, records, isDamaged }
 }

@@ -37,8 +37,18 @@ export function lose(state: PbftState): void {
 }
 
 export function knownVotersOf(state: PbftState): KnownVoters {
-  const { membership, configuration } = (isNewcomer(state) ? state.repair : undefined) ?? state
+  const { membership, configuration } = repairAhead(state) ?? state
   return { membership, configuration }
+}
+
+/**
+ * The repair, while the membership on the damaged disk may be newer than the executed one. A replica that begins with the
+ * first request goes through addresses that its peers have left, until it executes a request that it has signed since.
+ */
+export function repairAhead(state: PbftState): Repair | undefined {
+  const { repair, bound, snapshot, configuration } = state
+  const isReplaying = bound === undefined && snapshot === undefined && configuration === repair?.configuration
+  return isNewcomer(state) || isReplaying ? repair : undefined
 }
 
 /** It waits for a snapshot, like a newcomer. While the first voters are in force, the others may have none yet. */
@@ -63,7 +73,9 @@ function skip(state: PbftState, repair: Repair, record: Durable): void {
   else return
   const head = record.type === 'repairing' ? record.head : record
   if (head.type === 'head') state.first ??= head.first
-  beginAnew(state, named.configuration > repair.configuration || state.replicas.length === 0 ? named : repair)
+  // A snapshot may be older than the head before it.
+  const isNewer = named.configuration >= repair.configuration + (head.type === 'head' ? 0 : 1)
+  beginAnew(state, isNewer || state.replicas.length === 0 ? named : repair)
 }
 
 function apply(pbft: Folding, record: Durable): void {

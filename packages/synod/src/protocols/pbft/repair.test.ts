@@ -156,6 +156,30 @@ test('a head behind the hole tells it the first membership, so it begins with th
   expect(world.node('d').status).toMatchObject({ decided: 1, repairing: true })
 })
 
+test('it reaches its peers at the newest addresses on its disk, until it has executed as much', () => {
+  const world = pbftWorld('abcd', options)
+  const { state } = world.node('d')
+  state.first = initialState(world.ids).membership
+  world.ask('b', (pbft) => pbft.distrust.publish('moved', 1))
+  world.deliverAll()
+  const head = world.node('d').checkpoint()
+  world.ask('d', (pbft) => {
+    pbft.state.membership = initialState(world.ids).membership
+    pbft.lost()
+    pbft.restore(head)
+    pbft.start()
+  })
+  const contactOfB = (): string | undefined => world.node('d').status.membership.contacts['b']
+  expect([decidedOf(state), contactOfB()]).toEqual([0, 'moved'])
+  world.ask('b', (pbft) => pbft.distrust.publish('moved again', 2))
+  propose(world, 'd', '')
+  for (let round = 0; round < 3; round++) {
+    for (const id of world.ids) world.fire(id, 'status')
+    world.deliverAll()
+  }
+  expect([world.node('d').status.repairing, contactOfB()]).toEqual([true, 'moved again'])
+})
+
 test('a segment that begins during a repair tells of it', () => {
   const world = pbftWorld('abcd', options)
   lose(world, 'd')

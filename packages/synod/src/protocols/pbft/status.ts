@@ -7,7 +7,8 @@ import {
   type SnapshotId,
   type Term,
 } from '../../core/index.ts'
-import { isMember, isNewcomer } from './configuration.ts'
+import { isMember } from './configuration.ts'
+import { repairAhead } from './durable.ts'
 import type { PbftContext } from './pbft-context.ts'
 import { primaryOf } from './quorums.ts'
 import { decidedOf } from './state.ts'
@@ -58,8 +59,9 @@ export class PbftStatus implements EngineStatus {
   /** A removed member learns it last: until the new voters work without it, others may need what it knows. */
   get membership(): Membership {
     const { state, env } = this.pbft
-    const { former, membership, repair } = state
-    if (repair !== undefined && isNewcomer(state)) return repair.membership
+    const { former, membership } = state
+    const repair = repairAhead(state)
+    if (repair !== undefined) return repair.membership
     return former !== undefined && !isMember(state, env.self) ? former : membership
   }
 

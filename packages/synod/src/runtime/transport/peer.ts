@@ -1,5 +1,5 @@
 import type { Channel, Logger, Milliseconds, NodeId } from '../../core/index.ts'
-import { addressIn, type Address } from '../../member/index.ts'
+import { addressIn, signerIn, type Address } from '../../member/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
 import type { Authentication } from './authentication.ts'
 import { contactIn } from './contact.ts'
@@ -14,7 +14,7 @@ export interface Peer {
   readonly addresses: readonly Address[]
 }
 
-/** Peer URLs by the names of members. */
+/** Peer URLs by the names of members, or by their public keys: a member that signs has that before it has a name. */
 export type AddressBook = Readonly<Record<string, readonly string[]>>
 
 /**
@@ -25,7 +25,8 @@ export type AddressBook = Readonly<Record<string, readonly string[]>>
 export function peerOf(id: NodeId, text: string, given: AddressBook = {}): Peer | undefined {
   const contact = contactIn(text)
   if (contact === undefined) return undefined
-  const alsoAt = Object.hasOwn(given, contact.name) ? (given[contact.name] ?? []) : []
+  const known = contact.name === '' ? (signerIn(text) ?? '') : contact.name
+  const alsoAt = Object.hasOwn(given, known) ? (given[known] ?? []) : []
   const urls = new Set([...contact.peerUrls, ...alsoAt])
   const addresses = [...urls].map(addressIn).filter((address) => address !== undefined)
   if (addresses.length === 0) return undefined

@@ -4,7 +4,7 @@ import { simpleMembership } from 'synod'
 import { mergeContact, writeContact, writeNewcomer } from 'synod/member'
 import { identify, memberWithKey } from './config/identity.ts'
 import { signerText } from './config/signers.ts'
-import { keysOfIntroducers } from './introducer-keys.ts'
+import { keysOfIntroducers } from './member-keys.ts'
 import { firstMemberIdentity, memberAt } from './member-identity.ts'
 
 // Goal: a liar that publishes the address of another member misleads no newcomer. Method: the contacts that f + 1 honest
