@@ -12,8 +12,10 @@ interface SavedState {
 }
 
 const noRoomFor: Milliseconds = 600_000
-/** A start opens each file. */
-const filesMax = 64
+/** An increment is due after this share of the state's size. */
+const incrementShare = 1 / 32
+/** A start opens each file. A store that only grows has fewer up to 8 GiB, so it is never written again as a whole. */
+const filesMax = 256
 /** A peer that needs a snapshot gets whole ones only, and may need the next one, too. */
 const wholeFor: Milliseconds = 30_000
 
@@ -50,7 +52,7 @@ export class SavedStates {
    */
   intervalBytes(now: Milliseconds): number {
     const wholeBytes = this.increments?.wholeBytes ?? Infinity
-    return now < this.wholeUntil ? wholeBytes / 2 : wholeBytes / (filesMax / 2)
+    return now < this.wholeUntil ? wholeBytes / 2 : wholeBytes * incrementShare
   }
 
   /** The disk has no space for a whole one: for a while, increments do, so that the journal can still be cut. */

@@ -41,8 +41,9 @@ export class SnapshotFiles {
   of(snapshot: Position): readonly string[] | undefined {
     if (this.isWhole(snapshot)) return [snapshotName(snapshot)]
     // There may be two: one from before a crash, and one that was written after it and follows another snapshot.
+    const prefix = incrementPrefix(snapshot)
     for (const name of this.names) {
-      if (!isIncrementTo(name, snapshot)) continue
+      if (!name.startsWith(prefix)) continue
       const before = this.of(positionBefore(name))
       if (before !== undefined) return [...before, name]
     }
@@ -64,13 +65,14 @@ export class SnapshotFiles {
   }
 }
 
-function isIncrementTo(name: string, { index, term }: Position): boolean {
-  return name.startsWith(`increment-${index}-${term}-`)
+/** How the names of the increments begin that lead to this state. */
+function incrementPrefix({ index, term }: Position): string {
+  return `increment-${index}-${term}-`
 }
 
 /** Whether a file of this name leads to that state. */
 export function leadsTo(name: string, state: Position): boolean {
-  return name === snapshotName(state) || isIncrementTo(name, state)
+  return name === snapshotName(state) || name.startsWith(incrementPrefix(state))
 }
 
 function positionBefore(increment: string): Position {

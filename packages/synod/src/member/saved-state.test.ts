@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest'
+import type { Increments } from '../core/index.ts'
+import { SavedStates } from './saved-state.ts'
+
+// Goal: snapshots cost what has changed. Method: the sizes of a store and of its files, without the store.
+
+const mebibyte = 2 ** 20
+
+/** How many bytes of snapshots are written for a byte put, while `total` bytes are put into a store of at most `live`. */
+function writtenFor(total: number, live: number): number {
+  const store = { wholeBytes: 0, oldest: 0, keepFrom: () => {} }
+  const saved = new SavedStates(store as unknown as Increments)
+  let [put, written] = [0, 0]
+  for (let index = 1; put < total; index++) {
+    const changed = 0.75 * Math.max(16 * mebibyte, saved.intervalBytes(1))
+    put += changed
+    store.wholeBytes = Math.min(put, live)
+    const base = saved.base(1)
+    const bytes = base === undefined ? store.wholeBytes : changed
+    written += bytes
+    const position = { index, term: 1 }
+    saved.save({ position, version: index, bytes: (base?.bytes ?? 0) + bytes, files: (base?.files ?? 0) + 1 })
+  }
+  return written / put
+}
+
+test('a store that grows to 8 GiB is written once', () => {
+  expect(writtenFor(8192 * mebibyte, Infinity)).toBe(1)
+})
+
+test('a store that is compacted to the same size again and again is written twice at most', () => {
+  const written = writtenFor(100_000 * mebibyte, 1024 * mebibyte)
+  expect(written).toBeGreaterThan(1.5)
+  expect(written).toBeLessThanOrEqual(2)
+})
