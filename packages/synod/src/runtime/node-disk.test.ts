@@ -43,6 +43,18 @@ test('what was written is read back, as many bytes as are there', async () => {
   expect(fs.statSync(join(directory, 'log')).mode & 0o777).toBe(0o600)
 })
 
+test('of many files few stay open, and always one whose writes are not synced', async () => {
+  const [opened, closed] = [vi.spyOn(fs, 'openSync'), vi.spyOn(fs, 'closeSync')]
+  disk.write('unsynced', 0, bytes('kept'))
+  for (let i = 0; i < 50; i++) {
+    disk.write(`file-${i}`, 0, bytes(String(i)))
+    expect(await outcome((done) => disk.sync(`file-${i}`, done))).toBeUndefined()
+  }
+  expect(opened.mock.calls.length - closed.mock.calls.length).toBe(32)
+  expect(closed).not.toHaveBeenCalledWith(opened.mock.results[0]?.value)
+  expect(text(await outcome((done) => disk.read('file-0', 0, 9, done)))).toBe('0')
+})
+
 test('what is read is a plain array in memory of its own', async () => {
   disk.write('log', 0, bytes('abc'))
   const first = await outcome<Uint8Array | DiskError>((done) => disk.read('log', 0, 3, done))

@@ -13,6 +13,9 @@ export type Enter = (call: () => void) => void
 /** A file has this name until it is filled with zeros. */
 const filling = '.filling-'
 
+/** A snapshot may have hundreds of files, and clients need the descriptors. */
+const openFilesMax = 32
+
 /**
  * The files of one directory, over the file system of Node.js. Writes go into the page cache at once, on this thread;
  * everything that may wait for the device runs in libuv's pool. Names that begin with a dot belong to the runtime and
@@ -168,6 +171,7 @@ export class NodeDisk implements Disk {
     const known = this.files.get(name)
     if (known !== undefined) return known
     const path = this.path(name)
+    this.closeOldest()
     try {
       const flags = create ? fs.constants.O_RDWR | fs.constants.O_CREAT : fs.constants.O_RDWR
       const file = new OpenFile(path, fs.openSync(path, flags, 0o600))
@@ -176,6 +180,12 @@ export class NodeDisk implements Disk {
     } catch (error) {
       return diskError(error, 'open', path)
     }
+  }
+
+  private closeOldest(): void {
+    // A file could not be opened again by a name that is being changed.
+    if (this.namesBusy) return
+    for (const [name, file] of this.files) if (this.files.size >= openFilesMax && file.isSettled) this.forget(name)
   }
 
   private moved(from: string, to: string): void {

@@ -34,6 +34,11 @@ export class OpenFile {
     this.length = fs.fstatSync(descriptor).size
   }
 
+  /** To close it loses nothing. The kernel may tell of a failed write only to a descriptor that was open at the time. */
+  get isSettled(): boolean {
+    return this.busy === 0 && this.unsynced === 0 && this.syncFailure === undefined
+  }
+
   /** Writes into the page cache at once. A short write is continued until everything is written, or fails. */
   write(offset: number, bytes: Uint8Array): DiskError | undefined {
     assert(!this.closing, 'a closed file is not written')
