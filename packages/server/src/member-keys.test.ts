@@ -4,7 +4,7 @@ import { simpleMembership } from 'synod'
 import { mergeContact, writeContact, writeNewcomer } from 'synod/member'
 import { identify, memberWithKey } from './config/identity.ts'
 import { signerText } from './config/signers.ts'
-import { keysOfIntroducers } from './member-keys.ts'
+import { keysOfIntroducers, wrongKey } from './member-keys.ts'
 import { firstMemberIdentity, memberAt } from './member-identity.ts'
 
 // Goal: a liar that publishes the address of another member misleads no newcomer. Method: the contacts that f + 1 honest
@@ -41,4 +41,14 @@ test('a newcomer knows itself by its key, though a liar has published its addres
   const contacts = { [liar]: writeContact({ peerUrls: [url('new')] }), [own]: writeNewcomer([url('new')], signer) }
   const membership = simpleMembership([liar, own], contacts)
   expect(memberAt({ membership }, settings(['a', 'liar', 'new'], 'first', 'new'))).toBe(own)
+})
+
+test('a member that has moved is refused on the directory of a member with another key', () => {
+  const first = firstMemberIdentity(settings(['a', 'liar'], 'first', 'a'))
+  const refusal = (name: string): string | undefined => {
+    const moved = settings(['a', 'liar', 'new'], 'first', name)
+    const signing = { ...moved.signing, keyFile: 'key', signersFile: 'signers' }
+    return wrongKey({ ...moved, signing, directory: 'data' }, first, first.membership)?.message
+  }
+  expect([refusal('a'), refusal('liar')]).toEqual([undefined, expect.stringMatching(/does not know the key/)])
 })

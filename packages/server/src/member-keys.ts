@@ -1,28 +1,52 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
-import type { NodeId } from 'synod'
+import type { Membership, NodeId } from 'synod'
 import { readContact, signerIn } from 'synod/member'
 import { readSigningKey } from './certificates/signing-keys.ts'
+import { CommandError } from './config/exit.ts'
 import { hasSameMembers, type FirstMember } from './config/identity.ts'
 import type { ServerConfig } from './config/server-config.ts'
-import { publicKey, type SigningSettings } from './config/signers.ts'
+import { publicKey, signerText, type SigningSettings } from './config/signers.ts'
 import type { MemberIdentity } from './member-identity.ts'
+
+type Known = Pick<MemberIdentity, 'cluster' | 'self' | 'introducers'>
 
 /** This member's key, and the public keys that it knows before it has read the membership, which has all others. */
 export function keysOf(
   signing: SigningSettings,
   settings: Pick<ServerConfig, 'cluster' | 'self'>,
-  { cluster, self, introducers }: Pick<MemberIdentity, 'cluster' | 'self' | 'introducers'>,
+  identity: Known,
 ): { readonly privateKey: KeyObject; readonly publicKeys: Readonly<Record<NodeId, KeyObject>> } {
+  const { cluster, self, introducers } = identity
   // The settings compute ids from addresses. After a move, such an id is that of no member, or of another one.
   const areIdsTrue = hasSameMembers(cluster, settings.cluster.text)
-  const hasMoved = !areIdsTrue && Object.keys(introducers).length === 0
-  const privateKey = readSigningKey(signing, hasMoved ? settings.self.node : self)
+  const privateKey = readSigningKey(signing, hasMoved(settings, identity) ? settings.self.node : self)
   const publicKeys = {
     ...(areIdsTrue ? signing.publicKeys : {}),
     ...keysOfIntroducers(introducers, settings.cluster.members, signing.publicKeys),
     [self]: createPublicKey(privateKey),
   }
   return { privateKey, publicKeys }
+}
+
+/** Whether this is a first member whose settings name other members or addresses than at its first start. */
+function hasMoved({ cluster }: Pick<ServerConfig, 'cluster'>, identity: Known): boolean {
+  return !hasSameMembers(identity.cluster, cluster.text) && Object.keys(identity.introducers).length === 0
+}
+
+/** After a move, only the membership tells whether a key is this member's. Its peers would ignore any other. */
+export function wrongKey(
+  settings: Pick<ServerConfig, 'cluster' | 'self' | 'signing' | 'directory'>,
+  identity: Known,
+  { contacts }: Membership,
+): CommandError | undefined {
+  const { signing, directory } = settings
+  const [key, contact] = [signing?.publicKeys[settings.self.node], contacts[identity.self]]
+  if (key === undefined || contact === undefined || !hasMoved(settings, identity)) return undefined
+  if (signerIn(contact) === signerText(key)) return undefined
+  return new CommandError(
+    `--data-dir ${directory} does not know the key of --signing-key-file as its member's: ` +
+      'give the key of its first start, and if that is refused too, its --initial-cluster',
+  )
 }
 
 /**

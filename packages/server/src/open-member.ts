@@ -33,7 +33,7 @@ import { CommandError, exitCodes } from './config/exit.ts'
 import { checkListenAddresses } from './listening.ts'
 import { MeteredStore } from './metrics/applying.ts'
 import { PeerWatch } from './peer-watch.ts'
-import { keysOf } from './member-keys.ts'
+import { keysOf, wrongKey } from './member-keys.ts'
 import { addressBookOf, explainRemoval, resolveIdentity } from './member-identity.ts'
 import type { MemberIdentity } from './member-identity.ts'
 import { SlowLog } from './slow-log.ts'
@@ -122,6 +122,8 @@ export async function openMember(
             const { cluster, self: id, diskId, protocol } = opened.identity
             const own = nameConflict(config.name, id, member.status.membership)
             if (own !== undefined) return reject(otherMembersDirectory(config, own))
+            const refused = wrongKey(config, identity, member.status.membership)
+            if (refused !== undefined) return reject(refused)
             if (identity.hasOtherSettings) log.warn(otherSettings(config, identity))
             resolve({ cluster, id, diskId, protocol })
           })
