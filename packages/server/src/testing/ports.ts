@@ -1,4 +1,5 @@
 import { createServer } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 /** Below those that the system gives to outgoing connections. */
 const ports = { first: 20_000, count: 12_000 }
@@ -43,6 +44,21 @@ export async function onFreePort(listen: (port: number) => Promise<unknown>): Pr
       return port
     } catch (error) {
       if (!(error instanceof Error && 'code' in error && error.code === 'EADDRINUSE')) throw error
+    }
+  }
+}
+
+/**
+ * Starts a server, and again if its port is in use. Tests are threads of one process: a child that another test spawns holds
+ * every socket until it runs its program, also one that was opened just to look at a port.
+ */
+export async function despiteSpawns<Server>(start: () => Promise<Server>): Promise<Server> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await start()
+    } catch (error) {
+      if (tries === 4 || !(error instanceof Error && / port \d+ on .* is in use/.test(error.message))) throw error
+      await sleep(50)
     }
   }
 }

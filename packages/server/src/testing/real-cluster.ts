@@ -12,7 +12,7 @@ import { startServer } from '../server.ts'
 import type { RunningServer } from '../server.ts'
 import { EtcdClient } from './etcd-client.ts'
 import { configFor, silent } from './one-node.ts'
-import { freePorts } from './ports.ts'
+import { despiteSpawns, freePorts } from './ports.ts'
 import type { Json } from './transcript.ts'
 
 /** Durable members as users start them, each with its own disk and ports, in this process. */
@@ -136,7 +136,7 @@ export class RealMember {
       dataDir: this.directory,
       listenClientUrls: this.url,
     })
-    const server = await startServer(config, silent)
+    const server = await despiteSpawns(async () => startServer(config, silent))
     this.server = server
     this.known = { client: new EtcdClient(Number(this.url.split(':')[2])), config }
     void this.watch(server)

@@ -7,7 +7,7 @@ import { startServer } from '../server.ts'
 import type { RunningServer } from '../server.ts'
 import { EtcdClient } from './etcd-client.ts'
 import { configFor, silent } from './one-node.ts'
-import { freePorts } from './ports.ts'
+import { despiteSpawns, freePorts } from './ports.ts'
 
 /** One durable member as a user starts it: a disk, a journal, Raft, and the etcd API on its own port. */
 export class RealNode {
@@ -61,7 +61,9 @@ export class RealNode {
   private async begin(): Promise<void> {
     const complain = (message: string, fields?: object): void =>
       void this.complaints.push(`${message} ${JSON.stringify(fields ?? {})}`)
-    this.server = await startServer(this.config, { ...silent, warn: complain, error: complain })
+    this.server = await despiteSpawns(async () =>
+      startServer(this.config, { ...silent, warn: complain, error: complain }),
+    )
     const client = new EtcdClient(this.port)
     const published = async (): Promise<boolean> =>
       JSON.stringify(await client.call('Cluster/MemberList', { linearizable: true })).includes('"clientURLs":["http')
