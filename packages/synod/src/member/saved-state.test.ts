@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import type { Increments } from '../core/index.ts'
 import { SavedStates } from './saved-state.ts'
 
 // Goal: snapshots cost what has changed. Method: the sizes of a store and of its files, without the store.
@@ -8,8 +7,8 @@ const mebibyte = 2 ** 20
 
 /** How many bytes of snapshots are written for a byte put, while `total` bytes are put into a store of at most `live`. */
 function writtenFor(total: number, live: number): number {
-  const store = { wholeBytes: 0, oldest: 0, keepFrom: () => {} }
-  const saved = new SavedStates(store as unknown as Increments)
+  const store = { version: 0, wholeBytes: 0, oldest: 0, keepFrom: () => {}, since: () => expect.unreachable() }
+  const saved = new SavedStates(store)
   let [put, written] = [0, 0]
   for (let index = 1; put < total; index++) {
     const changed = 0.75 * Math.max(16 * mebibyte, saved.intervalBytes(1))

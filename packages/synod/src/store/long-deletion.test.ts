@@ -1,17 +1,8 @@
 import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Writer } from '../core/index.ts'
-import {
-  appendOperation,
-  compareResults,
-  compareTargets,
-  encodeOperation,
-  errors,
-  putOf,
-  rangeOf,
-  ReplicatedStore,
-} from './index.ts'
+import { commandOf } from '../testing/store-command.ts'
+import { compareResults, compareTargets, errors, putOf, rangeOf, ReplicatedStore } from './index.ts'
 import type { KeyValue, Operation, OperationResult, RequestOp, StoreContext, TxnRequest } from './index.ts'
 import { Page } from './revision-page.ts'
 import { snapshotOf } from './snapshot-pieces.ts'
@@ -54,16 +45,6 @@ const commands = fc.array(fc.array(anOperation, { minLength: 1, maxLength: 8, si
   maxLength: 20,
   size: 'max',
 })
-
-function commandOf(operations: readonly Operation[]): Uint8Array {
-  const command = new Writer()
-  for (const operation of operations) {
-    const one = new Writer()
-    encodeOperation(one, operation)
-    appendOperation(command, one.control.subarray(0, one.length))
-  }
-  return command.control.subarray(0, command.length)
-}
 
 class Machine {
   readonly machine: ReplicatedStore

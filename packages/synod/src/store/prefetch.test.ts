@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { Writer } from '../core/index.ts'
-import { appendOperation, encodeOperation, Operations, putOf, ReplicatedStore, Store, type Operation } from './index.ts'
+import { commandOf } from '../testing/store-command.ts'
+import { Operations, putOf, ReplicatedStore, Store, type Operation } from './index.ts'
 import { keyBytes } from './key-text.ts'
 import { prefetchFrom } from './prefetch.ts'
 
@@ -14,16 +14,6 @@ function operationAt(i: number, revision: number): Operation {
   if (i % 501 === 500) return { type: 'compact', revision, physical: false }
   if (i % 97 === 96) return { type: 'deleteRange', key: keyOf(at), rangeEnd: keyOf(at + 20), prevKv: false }
   return putOf(keyOf(at), new Uint8Array(i % 1000 === 0 ? 20_000 : i % 200))
-}
-
-function commandOf(operations: readonly Operation[]): Uint8Array {
-  const command = new Writer()
-  for (const operation of operations) {
-    const one = new Writer()
-    encodeOperation(one, operation)
-    appendOperation(command, one.control.subarray(0, one.length))
-  }
-  return command.control.slice(0, command.length)
 }
 
 test('nothing is read ahead beyond a malformed operation', () => {
