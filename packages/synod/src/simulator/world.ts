@@ -360,7 +360,9 @@ export class World<Simulated extends SimulatedNode> {
         estrange: (peer) => this.requireHandshake(node, peer),
       },
       halt: (reason: Halt) => {
-        if (node.life === life) node.halted ??= reason
+        if (!node.lives(life)) return
+        node.halted = reason
+        log?.(node.id, 'error', `halted: ${reason.message}`, undefined)
       },
     }
   }

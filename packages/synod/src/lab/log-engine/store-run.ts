@@ -389,9 +389,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     return (Math.max(...decided) - Math.min(...decided)) * roundTrip
   }
 
+  /** A member with a bad block that it cannot know about is excluded, because it halts when it writes there. */
   takesPart(id: NodeId): boolean {
-    const { member } = this.stage.world.node(id)
-    return member?.phase === 'running' && !member.status.repairing
+    const { member, disk } = this.stage.world.node(id)
+    return member?.phase === 'running' && !member.status.repairing && !disk.hasMissedBlock
   }
 
   /**
@@ -465,8 +466,9 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   }
 
   waitsFor(id: NodeId): string {
-    const { member } = this.stage.world.node(id)
+    const { member, halted } = this.stage.world.node(id)
     if (member === undefined) return 'is not running'
+    if (halted !== undefined) return `has halted (${halted.message})`
     const { term, leader, leading, decided, lastIndex, repairing } = member.status
     const role = leading ? 'leads' : `follows ${leader ?? 'nobody'}`
     const state = `${role} in term ${term}, decided ${decided} of ${lastIndex}, applied ${member.applied}`

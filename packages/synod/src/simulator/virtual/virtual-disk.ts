@@ -319,6 +319,11 @@ export class VirtualDisk implements Disk {
     return false
   }
 
+  /** @internal Whether a block is still bad because its rewrite was misdirected. The next write to it will fail. */
+  get hasMissedBlock(): boolean {
+    return [...this.names.values()].some(({ unreadable }) => [...unreadable.values()].includes('missed'))
+  }
+
   get files(): ReadonlyMap<string, { readonly bytes: Uint8Array }> {
     return this.names
   }
