@@ -33,10 +33,12 @@ export function refuseSpace(
 export class WriteCall implements StoreContext {
   protected readonly responses: Responses
   protected readonly call: Unary
+  private readonly onResult: ((result: OperationResult) => void) | undefined
 
-  constructor(responses: Responses, call: Unary) {
+  constructor(responses: Responses, call: Unary, onResult?: (result: OperationResult) => void) {
     this.responses = responses
     this.call = call
+    this.onResult = onResult
   }
 
   get pairsMax(): number {
@@ -44,6 +46,11 @@ export class WriteCall implements StoreContext {
   }
 
   applied(result: OperationResult): void {
+    this.onResult?.(result)
+    this.respond(result)
+  }
+
+  protected respond(result: OperationResult): void {
     if (result === errors.appliedWithoutAnswer) return leaveOpen(this.call, result)
     if (result.type === 'error') return refuse(this.call, result)
     try {

@@ -89,6 +89,24 @@ test('a deletion of many keys is logged with its client, user, range, count and 
   ])
 })
 
+test('the revocation of a lease with many keys is logged as a deletion, unless it fails', async () => {
+  const { calls, lines } = await filled({})
+  for (const [id, count] of [
+    [1n, 99],
+    [0xabn, 100],
+  ] as const) {
+    await calls.call('/etcdserverpb.Lease/LeaseGrant', { id, ttl: 60 })
+    const success = keysIn('a', count).map((key) => ({ requestPut: { key, lease: id } }))
+    await calls.call('/etcdserverpb.KV/Txn', { success })
+    const revoke = () => calls.call('/etcdserverpb.Lease/LeaseRevoke', { id })
+    const first = revoke()
+    await Promise.allSettled([first, revoke()])
+    vi.advanceTimersByTime(1000)
+  }
+  const common = { message: 'deleted many keys', client, user: 'root', method: 'Lease/LeaseRevoke' }
+  expect(lines).toEqual([{ ...common, lease: 'ab', deleted: 100, revision: 5 }])
+})
+
 test("a transaction's deletions are added up, and only those of the branch that ran are logged", async () => {
   const { calls, lines } = await filled({ a: 60, b: 60, c: 100 })
   const [a, b, c] = [rangeOf('a'), rangeOf('b'), rangeOf('c')]

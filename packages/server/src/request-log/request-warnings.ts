@@ -37,7 +37,7 @@ export function withWarnings(routes: ReadonlyMap<string, Route>, etcd: Parts, lo
   return new Map([...routes].map(([path, route]) => [path, wrap(path, route)]))
 }
 
-/** Logs who deleted many keys with one request, and which ranges. */
+/** Logs who deleted many keys with one request, and which ranges or lease. */
 export function warnOfLargeDeletions({ access, deletions }: Needs<'access' | 'deletions'>, log: Logger): void {
   const warning = new RateLimitedWarning(log, 'deleted many keys')
   deletions.listener = ({ call, request, succeeded, deleted, revision }) =>

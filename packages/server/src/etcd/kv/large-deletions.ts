@@ -28,6 +28,16 @@ export class LargeDeletions {
       if (deleted >= manyKeys) this.listener?.({ call, request, succeeded, deleted, revision: result.revision })
     }
   }
+
+  /** The same for a revocation. Its result has no count, so `deleted` is the lease's number of keys now. */
+  watchRevocation(call: Unary, deleted: number, message: Uint8Array): ((result: OperationResult) => void) | undefined {
+    if (deleted < manyKeys) return undefined
+    const request = Buffer.from(message)
+    return (result) => {
+      if (result.type !== 'leaseRevoke') return
+      this.listener?.({ call, request, succeeded: true, deleted, revision: result.revision })
+    }
+  }
 }
 
 function deletedAtMost(operation: RequestOp | undefined): number {

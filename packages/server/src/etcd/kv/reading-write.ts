@@ -7,13 +7,11 @@ import { isLarge, LongResponse } from './long-response.ts'
 /** A transaction or deletion that may return many pairs. They are read after it has been applied, in steps. */
 export class ReadingWrite extends WriteCall implements LateReader {
   private readonly etcd: Needs<'member' | 'responses'>
-  private readonly onResult: ((result: OperationResult) => void) | undefined
   private long: LongResponse | undefined = undefined
 
   constructor(etcd: Needs<'member' | 'responses'>, call: Unary, onResult?: (result: OperationResult) => void) {
-    super(etcd.responses, call)
+    super(etcd.responses, call, onResult)
     this.etcd = etcd
-    this.onResult = onResult
   }
 
   get reader(): LateReader {
@@ -24,11 +22,10 @@ export class ReadingWrite extends WriteCall implements LateReader {
     this.response.readLater(result, pairs)
   }
 
-  override applied(result: OperationResult): void {
-    this.onResult?.(result)
+  protected override respond(result: OperationResult): void {
     const hasPairs = result.type === 'txn' || result.type === 'deleteRange'
     if (hasPairs && (this.long !== undefined || isLarge(result))) this.response.send(result, 'write')
-    else super.applied(result)
+    else super.respond(result)
   }
 
   private get response(): LongResponse {

@@ -10,10 +10,10 @@ import { refuse, timedOut } from '../failures.ts'
 import { answerInSteps } from '../kv/held-steps.ts'
 import { ResponseParts } from '../kv/response-parts.ts'
 import { readLinearizable } from '../reads.ts'
-import { propose } from '../writes.ts'
+import { propose, WriteCall } from '../writes.ts'
 import { askForTime } from './lease-time.ts'
 
-type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'lessor'>
+type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'lessor' | 'deletions'>
 
 /** How many keys or leases one step encodes. */
 const itemsPerStep = 2048
@@ -33,7 +33,9 @@ export function grant(etcd: Parts, call: Unary, message: Uint8Array): void {
 
 export function revoke(etcd: Parts, call: Unary, message: Uint8Array): void {
   const id = readLeaseId(new ProtoReader(message))
-  propose(etcd, call, { type: 'leaseRevoke', id })
+  const keyCount = etcd.member.store.leases.get(id)?.attached.size ?? 0
+  const onResult = etcd.deletions.watchRevocation(call, keyCount, message)
+  etcd.access.submitFor(call, { type: 'leaseRevoke', id }, new WriteCall(etcd.responses, call, onResult))
 }
 
 /** Lists the active leases linearizably. */
