@@ -89,7 +89,7 @@ function MembersNote({ cluster }: { readonly cluster: Cluster }): JSX.Element {
   const leader = members.find(({ name }) => name === presentOf(cluster).leader && name !== self)
   return (
     <>
-      As seen from {self}. Each member's console shows its own size.{' '}
+      As seen from {self}. Members that have caught up have the same size.{' '}
       {leader !== undefined && reportedTraits(engine).leadership === 'elected' && (
         <>
           <MemberLink member={leader} view="cluster">
