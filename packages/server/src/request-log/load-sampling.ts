@@ -6,7 +6,7 @@ import { noAmounts } from '../etcd/load/load-tables.ts'
 import type { Amounts, Source } from '../etcd/load/load-tables.ts'
 import type { Needs } from '../etcd/parts.ts'
 import { observe } from './observed-call.ts'
-import { ObservedStream, withMessages } from './observed-stream.ts'
+import { ObservedStream, withMessages, type StreamObserver } from './observed-stream.ts'
 import { isForOneKey, methodOf, summarize, userOf, watchPath } from './request-summary.ts'
 import { Sampler } from './sampler.ts'
 
@@ -62,33 +62,40 @@ function measure(route: UnaryRoute, etcd: Parts, call: Unary, message: Uint8Arra
   })
 }
 
-/** Each message from the client is a request. A stream has no response time. */
+/**
+ * Each message from the client is a request. A stream has no response time. All streams share one observer, so that it
+ * stays in the CPU cache while an event is sent to many watchers.
+ */
 function sampleStreams(route: StreamRoute, etcd: Parts): StreamRoute {
   const [received, light, heavy, failures] = [new Sampler(), new Sampler(), new Sampler(), new Sampler()]
+  /** The prefix of each stream's only request. A stream of watches has many. */
+  const asked = new WeakMap<Streaming, string | undefined>()
+  const add = (call: Streaming, prefix: string | undefined, amounts: Partial<Amounts>): void =>
+    etcd.load.requests.add(sourceOf(etcd, call, prefix), { ...noAmounts, ...amounts }, performance.now())
+  const observer: StreamObserver = {
+    sent: (_, bytes, events, call) => {
+      const weight = (bytes >= largeBytes ? heavy : light).next()
+      if (weight === 0) return
+      const hasEvents = call.path === watchPath && events !== undefined
+      add(call, hasEvents ? prefixOfEvents(events) : asked.get(call), { bytes: weight * bytes })
+    },
+    failed: (_message, _trailers, call) => {
+      const weight = failures.next()
+      if (weight > 0) add(call, asked.get(call), { errors: weight })
+    },
+  }
   const stream = (call: Streaming): StreamHandler => {
     const isWatch = call.path === watchPath
-    /** The prefix of the stream's only request. A stream of watches has many. */
-    let asked: string | undefined
     let isFirst = !isWatch
-    const add = (prefix: string | undefined, amounts: Partial<Amounts>): void =>
-      etcd.load.requests.add(sourceOf(etcd, call, prefix), { ...noAmounts, ...amounts }, performance.now())
-    const observed = new ObservedStream(call, {
-      sent: (_, bytes, events) => {
-        const weight = (bytes >= largeBytes ? heavy : light).next()
-        if (weight > 0) add(isWatch && events !== undefined ? prefixOfEvents(events) : asked, { bytes: weight * bytes })
-      },
-      failed: () => {
-        const weight = failures.next()
-        if (weight > 0) add(asked, { errors: weight })
-      },
-    })
-    const handler = route.stream(observed)
+    const handler = route.stream(new ObservedStream(call, observer))
     return withMessages(handler, (message) => {
-      if (isFirst) asked = prefixOfRequest(call.path, message)
+      if (isFirst) asked.set(call, prefixOfRequest(call.path, message))
       isFirst = false
       const weight = received.next()
-      if (weight > 0)
-        add(isWatch ? prefixOfRequest(call.path, message) : asked, { requests: weight, bytes: weight * message.length })
+      if (weight > 0) {
+        const prefix = isWatch ? prefixOfRequest(call.path, message) : asked.get(call)
+        add(call, prefix, { requests: weight, bytes: weight * message.length })
+      }
       handler.message(message)
     })
   }

@@ -3,8 +3,8 @@ import type { Trailers } from './observed-call.ts'
 
 export interface StreamObserver {
   /** `message` is valid only until this method returns. `bytes` is its length together with its tail. */
-  sent(message: Uint8Array, bytes: number, tailStart: Uint8Array | undefined): void
-  failed(message: string, trailers: Trailers): void
+  sent(message: Uint8Array, bytes: number, tailStart: Uint8Array | undefined, call: Streaming): void
+  failed(message: string, trailers: Trailers, call: Streaming): void
 }
 
 /** The same handler, except that `message` receives the client's messages and must pass them on. */
@@ -58,10 +58,10 @@ export class ObservedStream implements Required<Streaming> {
   send(message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): boolean {
     if (this.isOver) return false
     if (tail === undefined || tail instanceof Uint8Array)
-      this.observer.sent(message, message.length + (tail?.length ?? 0), tail)
+      this.observer.sent(message, message.length + (tail?.length ?? 0), tail, this.call)
     else {
       const bytes = tail.reduce((sum, part) => sum + part.length, message.length)
-      this.observer.sent(message, bytes, tail[0])
+      this.observer.sent(message, bytes, tail[0], this.call)
     }
     return this.call.send(message, tail)
   }
@@ -83,7 +83,7 @@ export class ObservedStream implements Required<Streaming> {
   }
 
   fail(code: number, message: string, trailers?: Trailers): void {
-    if (!this.isOver) this.observer.failed(message, trailers)
+    if (!this.isOver) this.observer.failed(message, trailers, this.call)
     this.call.fail(code, message, trailers)
   }
 }
