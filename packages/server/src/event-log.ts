@@ -4,6 +4,7 @@ import { readContact } from 'synod/internal/member'
 import { startInterval } from 'synod/internal/runtime'
 import { alarmTypes } from 'synod/internal/store'
 import type { Alarm, Role, User } from 'synod/internal/store'
+import { hexadecimal } from './config/identity.ts'
 import type { LocalMember } from './etcd/local-member.ts'
 import type { Needs } from './etcd/parts.ts'
 import { LeaderLog } from './leader-log.ts'
@@ -72,7 +73,7 @@ export class EventLog {
     const without = (some: readonly Alarm[], others: readonly Alarm[]): Alarm[] =>
       some.filter((one) => !others.some(({ alarm, member }) => alarm === one.alarm && member === one.member))
     const title = ({ alarm, member }: Alarm): string => {
-      const name = this.titleOf(member.toString(16).padStart(16, '0'), this.membership)
+      const name = this.titleOf(hexadecimal(member), this.membership)
       return `alarm ${alarm === alarmTypes.noSpace ? 'NOSPACE' : 'CORRUPT'} of member ${name}`
     }
     for (const one of without(list, this.alarms)) log.warn(`${title(one)} was raised`)

@@ -1,5 +1,6 @@
 import { keyBytes, rangeOf } from 'synod/internal/store'
 import type { Store } from 'synod/internal/store'
+import { hexadecimal } from '../config/identity.ts'
 import type { Needs } from '../etcd/parts.ts'
 
 const shownLeases = 100
@@ -21,11 +22,6 @@ function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64')
 }
 
-/** As `synod lease list` prints it. */
-function leaseName(id: bigint): string {
-  return BigInt.asUintN(64, id).toString(16).padStart(16, '0')
-}
-
 /**
  * The leases, oldest first, and the locks that they hold. `search` selects those whose ID or one of whose keys contains
  * it. Locks and elections are recognized by their keys, which all etcd clients name `NAME/LEASE`.
@@ -44,7 +40,7 @@ export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'les
     const keys = fits ? lease.sortedKeys().map(({ text }) => text) : []
     budget -= keys.length
     if (fits) scanned++
-    const isNamed = leaseName(id).includes(wanted)
+    const isNamed = hexadecimal(id).includes(wanted)
     const suffix = `/${id.toString(16)}`
     for (const key of keys.filter((one) => one.endsWith(suffix))) {
       const name = key.slice(0, -suffix.length)
@@ -56,7 +52,7 @@ export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'les
     const found = isNamed ? keys : keys.filter((key) => key.includes(wanted))
     if ((!isNamed && found.length === 0) || ++matches > shownLeases) continue
     leases.push({
-      id: leaseName(id),
+      id: hexadecimal(id),
       ttlSeconds,
       remainingSeconds: lessor.remaining(id),
       keyCount: attached.size,
@@ -82,7 +78,7 @@ function contender(store: Store, text: string): Contender[] {
   const found = store.range(rangeOf(keyBytes(text)))
   return (found.type === 'range' ? found.kvs : []).map(({ key, lease, value, createRevision }) => ({
     key: base64(key),
-    lease: leaseName(lease),
+    lease: hexadecimal(lease),
     value: base64(value.subarray(0, shownValueBytes)),
     revision: createRevision,
   }))

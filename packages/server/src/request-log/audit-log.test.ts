@@ -55,6 +55,7 @@ test('writes, logins and denied requests are recorded with their user, and witho
   await calls.call(put, { key: bytes('app/a'), value: bytes('secret') })
   await calls.call(range, { key: bytes('app/a') })
   await calls.call(deleteRange, { key: bytes('app/'), rangeEnd: bytes('app0') })
+  await calls.call('/etcdserverpb.Lease/LeaseGrant', { id: 0xabn, ttl: 600 })
   await calls.call('/etcdserverpb.Lease/LeaseGrant', { ttl: 600 })
   await calls.call('/etcdserverpb.Auth/UserChangePassword', { name: 'root', password: 'another secret' })
   await calls.logIn('secret', 'app')
@@ -69,7 +70,8 @@ test('writes, logins and denied requests are recorded with their user, and witho
     { method: 'Auth/Authenticate', user: 'root', outcome: 'ok' },
     { method: 'KV/Put', member: 'm1', client: '192.0.2.1:5000', user: 'root', key: 'app/a', revision: 2 },
     { method: 'KV/DeleteRange', user: 'root', key: 'app/', rangeEnd: 'app0', deleted: 1, revision: 3, outcome: 'ok' },
-    { method: 'Lease/LeaseGrant', lease: expect.stringMatching(/^[\da-f]+$/) },
+    { method: 'Lease/LeaseGrant', lease: '00000000000000ab' },
+    { method: 'Lease/LeaseGrant', lease: expect.stringMatching(/^[\da-f]{16}$/) },
     { method: 'Auth/UserChangePassword', user: 'root', targetUser: 'root' },
     { method: 'Auth/Authenticate', outcome: 'denied' },
     { method: 'Auth/Authenticate', user: 'app', outcome: 'ok' },

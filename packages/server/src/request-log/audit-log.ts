@@ -3,6 +3,7 @@ import { startTimeout } from 'synod/internal/runtime'
 import { errors } from 'synod/internal/store'
 import { ProtoReader } from '@synod/client/internal/messages'
 import type { AuditLogSettings } from '../config/audit-settings.ts'
+import { hexadecimal } from '../config/identity.ts'
 import type { Needs } from '../etcd/parts.ts'
 import { rpcs } from '../etcd/rpcs.ts'
 import { decode } from '../proto/codec.ts'
@@ -184,7 +185,7 @@ function responseFields(path: string, start: Uint8Array): Fields & { succeeded?:
   if (field === 1) field = input.next()
   if (path === txnPath) return { revision, succeeded: field === 2 && input.flag() }
   if (path === '/etcdserverpb.KV/DeleteRange') return { revision, deleted: field === 2 ? input.number() : 0 }
-  if (path === '/etcdserverpb.Lease/LeaseGrant' && field === 2) return { revision, lease: input.int64().toString(16) }
+  if (path === '/etcdserverpb.Lease/LeaseGrant' && field === 2) return { revision, lease: hexadecimal(input.int64()) }
   return { revision }
 }
 

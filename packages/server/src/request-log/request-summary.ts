@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import type { Unary } from 'synod/internal/grpc'
 import type { TxnRequest } from 'synod/internal/store'
 import { noBytes, ProtoReader, readTxn, WireError } from '@synod/client/internal/messages'
+import { hexadecimal } from '../config/identity.ts'
 import type { Access, Asking } from '../etcd/auth/access.ts'
 import { decode } from '../proto/codec.ts'
 import type { MethodPath } from '../proto/message-types.ts'
@@ -33,11 +34,10 @@ export interface Summary {
 const textMax = 1024
 const operationsMax = 256
 
-const hex = (id: bigint): string => id.toString(16)
 const cut = (name: string): string => name.slice(0, textMax)
 const keysOf = ({ key = noBytes, rangeEnd = noBytes }: Partial<Keys> = {}): Summary => ({ keys: { key, rangeEnd } })
-const ofMember = ({ id }: { id: bigint }): Summary => ({ fields: { targetMember: hex(id) } })
-const ofLease = ({ id }: { id: bigint }): Summary => ({ fields: { lease: id === 0n ? undefined : hex(id) } })
+const ofMember = ({ id }: { id: bigint }): Summary => ({ fields: { targetMember: hexadecimal(id) } })
+const ofLease = ({ id }: { id: bigint }): Summary => ({ fields: { lease: id === 0n ? undefined : hexadecimal(id) } })
 const ofUser = (name: string, role?: string): Summary => ({
   fields: { targetUser: cut(name), role: role?.slice(0, textMax) },
 })
@@ -67,7 +67,7 @@ const summaries: { readonly [Path in MethodPath]?: (message: Uint8Array) => Summ
   '/etcdserverpb.Cluster/MemberRemove': (message) => ofMember(decode('MemberRemoveRequest', message)),
   '/etcdserverpb.Cluster/MemberUpdate': (message) => {
     const { id, peerUrls } = decode('MemberUpdateRequest', message)
-    return { fields: { targetMember: hex(id), peerUrls: cut(peerUrls.join()) } }
+    return { fields: { targetMember: hexadecimal(id), peerUrls: cut(peerUrls.join()) } }
   },
   '/etcdserverpb.Cluster/MemberPromote': (message) => ofMember(decode('MemberPromoteRequest', message)),
   '/etcdserverpb.Maintenance/MoveLeader': (message) => ofMember({ id: decode('MoveLeaderRequest', message).target }),

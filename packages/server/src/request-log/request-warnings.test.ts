@@ -104,7 +104,7 @@ test('the revocation of a lease with many keys is logged as a deletion, unless i
     vi.advanceTimersByTime(1000)
   }
   const common = { message: 'deleted many keys', client, user: 'root', method: 'Lease/LeaseRevoke' }
-  expect(lines).toEqual([{ ...common, lease: 'ab', deleted: 100, revision: 5 }])
+  expect(lines).toEqual([{ ...common, lease: '00000000000000ab', deleted: 100, revision: 5 }])
 })
 
 test("a transaction's deletions are added up, and only those of the branch that ran are logged", async () => {
