@@ -66,6 +66,8 @@ export class Proposals<Context> {
   readonly limits: ProposalLimits
   /** The timings of the last decided command. The object is reused. */
   readonly timings: CommandTimings = { opened: 0, proposed: 0, decided: 0, operations: 0, bytes: 0 }
+  /** Returns an operation with which each new command begins, for data that its other operations share. */
+  preface: (() => { readonly operation: Uint8Array; readonly context: Context }) | undefined
   /** Batches that are not proposed yet or are known to be lost, oldest first. */
   private readonly queue: Batch<Context>[] = []
   /** Proposed commands by sequence, in the order in which they were proposed. */
@@ -113,6 +115,13 @@ export class Proposals<Context> {
     }
     let batch = this.queue.at(-1)
     if (batch === undefined || this.isClosed(batch, operation.length)) batch = this.open()
+    const preface = batch.length === 0 ? this.preface?.() : undefined
+    if (preface !== undefined) this.append(batch, preface.operation, preface.context)
+    this.append(batch, operation, context)
+    return undefined
+  }
+
+  private append(batch: Batch<Context>, operation: Uint8Array, context: Context): void {
     const end = batch.length + 4 + operation.length
     if (end > batch.bytes.length) {
       const larger = new Uint8Array(Math.max(end, batch.bytes.length * 2))
@@ -129,7 +138,6 @@ export class Proposals<Context> {
     batch.contexts.push(context)
     this.operations++
     this.bytes += operation.length
-    return undefined
   }
 
   /**

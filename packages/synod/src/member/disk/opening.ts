@@ -309,6 +309,7 @@ function loadSnapshot<Message, Durable>(
     engine.lost('snapshot')
     done(undefined)
   }
+  if (snapshots.isSetAside) return lost('the state was set aside for a repair')
   if (snapshot === undefined || snapshot.index === 0)
     return compacted === 0 ? done(undefined) : lost(`the log begins after ${compacted}`)
   if (compacted > snapshot.index) return lost(`the log begins after ${compacted}`)

@@ -26,6 +26,8 @@ export class SnapshotStore {
   readonly served: ServedSnapshots
   /** After the disk has lacked space or file descriptors, no snapshot is taken or fetched before this time. */
   pausedUntil: Milliseconds = 0
+  /** Set before startup if the state was moved away on purpose, so that the peers replace it. */
+  isSetAside = false
   private readonly member: SnapshotHost
 
   constructor(member: SnapshotHost) {
