@@ -34,6 +34,11 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
    */
   kindOf?(version: number): string
   /**
+   * The name and version of a library on which the results of `apply` depend, such as `SQLite 3.50.4`. Members tell each
+   * other, and name a difference as a likely cause if their states diverge.
+   */
+  readonly library?: string
+  /**
    * Called once per start of a member, while its directory is locked. Returns a storage with the initial state of the
    * oldest version. Throwing fails the start.
    */
@@ -99,6 +104,11 @@ export interface StorageFiles {
   save(index: number, changes: ReadonlyMap<string, string | undefined>): void
   /** While this returns true, the member applies no commands, but keeps serving its peers and local reads. */
   isBusy?(): boolean
+  /**
+   * Checks a small part of the files, and throws a `StorageFailure` if they are damaged. It is called about 20 times a
+   * second, between commands.
+   */
+  verify?(): void
   /** Makes everything saved so far durable, without blocking. */
   sync(done: (error: Error | undefined) => void): void
 }

@@ -1,7 +1,9 @@
 import { membersOf, type Membership, type NodeId } from '../core/index.ts'
 import { readContact } from '../member/index.ts'
+import { nameIn } from './names.ts'
 
 const prefix = 'versions:'
+const libraryPrefix = 'library:'
 
 /** The feature with which a member advertises the versions of the machine that it can run. */
 export function versionsFeature(versions: readonly number[]): string {
@@ -62,4 +64,24 @@ export function blockersOf(membership: Membership, version: number): NodeId[] {
 export function maySwitch(membership: Membership, version: number): boolean {
   if (blockersOf(membership, version).length > 0) return false
   return 2 * supportersOf(membership, version).length > membership.voters.length
+}
+
+/** The feature with which a member advertises its machine's `library`, if it has one. */
+export function libraryFeatures(library: string | undefined): string[] {
+  return library === undefined ? [] : [libraryPrefix + library]
+}
+
+/** Returns undefined if the member has never started, or runs a Synod release that advertises no library. */
+export function libraryOf({ contacts }: Membership, member: NodeId): string | undefined {
+  const { features } = readContact(contacts[member])
+  return features.find((one) => one.startsWith(libraryPrefix))?.slice(libraryPrefix.length)
+}
+
+/** Returns a sentence to append to a report of divergence, or '' if all members have the same library. */
+export function libraryHint(membership: Membership, self: NodeId, own: string | undefined): string {
+  const others = membersOf(membership)
+    .filter((member) => member !== self && libraryOf(membership, member) !== own)
+    .map((member) => `${nameIn(member)} has ${libraryOf(membership, member) ?? 'an unknown version'}`)
+  if (own === undefined || others.length === 0) return ''
+  return `. A likely cause is that this member has ${own}, but ${others.join(' and ')}: use one version on all members`
 }
