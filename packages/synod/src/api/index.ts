@@ -33,7 +33,7 @@ export type {
 } from '../machine/storage.ts'
 export { versioned, type VersionedDefinition } from '../machine/versioned.ts'
 export type { DirectoryBackup, DirectoryBackupOptions } from '../replicate/backup/directory-options.ts'
-export { backupFromDirectory, restoreFromBackup } from '../replicate/backup/offline.ts'
+export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../replicate/backup/offline.ts'
 export type { EffectDetails, Perform } from '../replicate/effects.ts'
 export type { ReplicatedEvent } from '../replicate/events.ts'
 export type { EngineName as ReplicationEngine } from '../assembly/traits/index.ts'

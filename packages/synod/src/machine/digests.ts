@@ -115,7 +115,7 @@ interface Compared {
 }
 
 /** Two states are equal if their snapshots or their contents are. */
-function isSame(a: Compared, b: Compared): boolean {
+export function isSame(a: Compared, b: Compared): boolean {
   return a.sum === b.sum || (typeof a.content === 'number' && a.content === b.content)
 }
 
@@ -153,4 +153,36 @@ export function findDifference(
       return `no majority of the members has the same state at index ${index}`
   }
   return undefined
+}
+
+/** How the reports for one index relate to this member's own digest. */
+export interface Tally {
+  /** The voters with the same state, including this member if it votes. */
+  readonly same: readonly NodeId[]
+  readonly different: readonly NodeId[]
+  /** How this member's report in the log compares, if there is one. It may date from before a restart. */
+  readonly logged: 'same' | 'different' | undefined
+}
+
+/** The arguments are those of `findDifference`. */
+export function tallyOf(
+  reports: readonly Digest[],
+  self: NodeId,
+  own: OwnDigest,
+  voters: readonly NodeId[],
+  contentOf: (report: Digest) => number | null | undefined,
+): Tally {
+  const mine = { content: null, ...own }
+  const compare = (member: NodeId): Tally['logged'] => {
+    const report = reports.find((one) => one.member === member && one.index === own.index)
+    if (report === undefined) return undefined
+    const other = { sum: report.sum, content: contentOf(report) }
+    if (isSame(mine, other)) return 'same'
+    return isDifferent(mine, other) ? 'different' : undefined
+  }
+  return {
+    same: voters.filter((voter) => voter === self || compare(voter) === 'same'),
+    different: voters.filter((voter) => voter !== self && compare(voter) === 'different'),
+    logged: compare(self),
+  }
 }

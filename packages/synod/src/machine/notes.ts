@@ -6,7 +6,15 @@ import { readOperation, type Operation } from './operations.ts'
  * as a command of session 0, which never exists, so a release that does not know notes skips it. Its author is the
  * entry's origin.
  */
-export type Note = VotesNote | ContentNote
+export type Note = VotesNote | ContentNote | CompareNote
+
+/** Asks every member to report a digest of its state after this entry. */
+interface CompareNote {
+  readonly type: 'compare'
+}
+
+/** A member that responds to a `CompareNote` lists this among its features. */
+export const compareFeature = 'compare'
 
 /** The author's outcomes of these commands. Commands are numbered from 1 in log order. */
 export interface VotesNote {
@@ -62,6 +70,7 @@ function readNote(bytes: Uint8Array): Note | undefined {
 function isNote(value: unknown): value is Note {
   if (typeof value !== 'object' || value === null) return false
   const { type, voters, rejected, applied, index, sum, content } = value as Readonly<Record<string, unknown>>
+  if (type === 'compare') return true
   if (type === 'votes') return isIntegers([voters]) && isIntegers(rejected) && isIntegers(applied)
   return type === 'content' && isIntegers([index, sum, content === null ? 0 : content])
 }

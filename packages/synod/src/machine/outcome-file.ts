@@ -200,6 +200,15 @@ export class OutcomeFile {
     this.isSynced = false
   }
 
+  /** Writes the changes, and begins to sync them at once. The syncs finish even if the member halts. */
+  flush(): void {
+    this.write()
+    if (!this.isWritten) return
+    const synced = (error: DiskError | undefined): void => error && this.failed(error)
+    this.ports.disk.sync(fileName, synced)
+    this.ports.disk.syncDirectory(synced)
+  }
+
   /** Called periodically: syncs the file, and repeats a write that failed. */
   maintain(): void {
     const { disk, clock } = this.ports

@@ -42,7 +42,13 @@ class Process {
       syncDirectory: (done) => done(undefined),
     }
     const ports = { disk, checksum: crc32, log: { warn: () => undefined }, clock: { now: () => this.now } }
-    this.guard = new OutcomeGuard({ self: 'a', ports: ports as never, isByzantine, member: () => this.member })
+    this.guard = new OutcomeGuard({
+      self: 'a',
+      ports: ports as never,
+      isByzantine,
+      quarantine: (reason) => this.member.halt({ ...reason, message: 'quarantined' }),
+      member: () => this.member,
+    })
     this.guard.load((failure) => (this.halted = failure))
   }
 
@@ -109,12 +115,12 @@ test('a member whose snapshot contains an overruled command does not start', () 
   const again = new Process(process.file)
   again.member.phase = 'opening'
   again.guard.snapshotAt(1)
-  expect(again.halted?.message).toContain('Replace the member')
+  expect(again.halted?.message).toContain('quarantined')
 })
 
 test.each([
   [0, 'Restart this member with their version'],
-  [1, 'Replace the member'],
+  [1, 'quarantined'],
 ])('a member that is overruled on command 1 after saving %i commands is told: %s', (saved, advice) => {
   const process = new Process()
   process.run(1, refusal)

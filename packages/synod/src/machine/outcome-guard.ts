@@ -19,6 +19,8 @@ export interface OutcomeGuardParts {
   readonly isByzantine: boolean
   readonly member: () => GuardedMember
   readonly code?: CodeSums
+  /** Halts a member whose saved state is wrong, so that a restart cannot help. Default: the member's `halt`. */
+  readonly quarantine?: (reason: Halt & { readonly code: 'diverged' }) => void
 }
 
 /** This many commands before the newest snapshot are remembered too, because votes on them may still be in flight. */
@@ -83,6 +85,13 @@ export class OutcomeGuard {
   /** The digests that this member has reported up to this index may be of a state that it has since discarded. */
   get overruledAt(): Index {
     return this.file.overruledAt
+  }
+
+  /** A repair has replaced the state whose digests this member reported up to this index. */
+  repaired(index: Index): void {
+    this.file.belongTo(this.parts.member().diskId ?? '')
+    this.file.markOverruled(0, index)
+    this.file.flush()
   }
 
   /** Whether this member knows of a rejection on which there is no verdict yet. */
@@ -195,8 +204,9 @@ export class OutcomeGuard {
     if (verdict === undefined || (this.ownVote(command) ?? verdict) === verdict) return false
     this.file.set(command, verdict === 'applied' ? verdict : rejectedByMajority())
     this.file.markOverruled(command, this.upcoming.at(-1)?.index ?? this.appliedIndex)
-    this.file.write()
-    this.stop(overruledMessage(command, verdict, command <= this.savedCommands))
+    this.file.flush()
+    const isSaved = command <= this.savedCommands
+    this.stop(overruledMessage(command, verdict, isSaved), isSaved)
     return true
   }
 
@@ -205,9 +215,11 @@ export class OutcomeGuard {
     return typeof own === 'object' ? 'rejected' : own
   }
 
-  private stop(message: string): void {
+  private stop(message: string, isSaved = false): void {
     this.hasStopped = true
-    this.parts.member().halt({ code: 'diverged', message })
+    const reason = { code: 'diverged', message } as const
+    if (isSaved && this.parts.quarantine !== undefined) this.parts.quarantine(reason)
+    else this.parts.member().halt(reason)
   }
 
   /** The state after this many commands is being written to a snapshot, or was read from one. */
@@ -217,7 +229,7 @@ export class OutcomeGuard {
     const { overruled } = this.file
     if (overruled === 0 || commands < overruled || this.hasStopped) return
     // At startup it is the member's own snapshot, and later a peer's.
-    if (this.parts.member().phase === 'opening') this.stop(wrongSnapshotMessage(overruled))
+    if (this.parts.member().phase === 'opening') this.stop(wrongSnapshotMessage(overruled), true)
     else this.file.markOverruled(0)
   }
 
@@ -265,15 +277,13 @@ function rejectedByMajority(): Thrown {
   return { type: 'thrown', name: 'Error', message: '`apply` threw an error on a majority of the members' }
 }
 
-const replaceMember = 'Replace the member: call `removeMember` and `addMember`, and start it with an empty directory'
-
 function overruledMessage(command: number, verdict: Verdict, isSaved: boolean): string {
   const cause =
     verdict === 'rejected'
       ? `this member applied command ${command}, but a majority rejected it: they run different versions of \`apply\`. ` +
         'The command does not count, even if this member acknowledged it'
       : `this member rejected command ${command}, but the other members applied it: they run different versions of \`apply\``
-  if (isSaved) return `${cause}. Its saved state already contains the outcome. ${replaceMember} and their version`
+  if (isSaved) return `${cause}. Its saved state already contains the outcome`
   return verdict === 'rejected'
     ? `${cause}. Restart this member, which will then skip the command, and do not propose such commands until all ` +
         'members run the same version'
@@ -291,6 +301,6 @@ function doubtMessage(command: number, { name, message }: Thrown): string {
 function wrongSnapshotMessage(command: number): string {
   return (
     `this member and the majority disagree on whether command ${command} was applied, and this member's snapshot already ` +
-    `contains its outcome. ${replaceMember}`
+    'contains its outcome'
   )
 }

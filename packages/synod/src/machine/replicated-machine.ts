@@ -83,8 +83,12 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   /** The kind of each of those versions. */
   readonly kinds: ReadonlyMap<number, string>
   readonly code: CodeSums
-  /** The index of the latest migration. Once a snapshot replaces the log up to it, `previous` is no longer needed. */
+  /** The log up to here should be replaced by a snapshot, because it needs `previous`, or has made a peer diverge. */
   obsoleteThrough: Index = 0
+  /** The newest decided entry that asks for a digest. A replay skips the earlier ones. */
+  compareAt: Index = 0
+  /** Whether a state that this process has computed may be on disk. */
+  hasSaved = false
   private hasMigrated = false
   sessions: Sessions = new Sessions()
   /** Effects that are not yet performed, by ID. */
@@ -116,7 +120,9 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   /** The time of the latest command that was applied. */
   private clock = 0
   /** The digest computation in progress, which may be for an earlier state. */
-  private digestWork: { readonly index: Index; readonly source: DigestSource; hasBegun: boolean } | undefined
+  private digestWork:
+    | { readonly index: Index; readonly commands: number; readonly source: DigestSource; hasBegun: boolean }
+    | undefined
   private readonly storage: Storage<unknown, unknown, unknown, unknown>
 
   /** Opens the storage, so it throws if the initial state is invalid. */
@@ -156,6 +162,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
       save: (index) =>
         this.guarded(() => {
           this.guard?.snapshotAt(this.commands)
+          this.hasSaved = true
           files.save(index, saved.records.changes(this.headWith(this.sessions.takeUnsaved(), this.unsavedEffects())))
           saved.index = index
         }),
@@ -180,7 +187,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   }
 
   /** The state may then lack commands that it has counted, so it must never be saved. */
-  private get hasHalted(): boolean {
+  get hasHalted(): boolean {
     return this.hasFailed || this.guard?.hasStopped === true
   }
 
@@ -280,11 +287,17 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     this.appliedIndex = index
     this.guard?.applied(index, this.commands)
     if (this.hasMigrated) this.obsoleteThrough = index
+    const isRequested = this.hasMigrated || (index === this.compareAt && this.isSupported)
     this.hasMigrated = false
     // During a replay the newest digest replaces the earlier ones: only the newest reports are kept for comparison.
-    if (!isDue(this.digests, this.commands) || this.digestWork?.hasBegun === true) return
+    const isScheduled = isDue(this.digests, this.commands) && this.digestWork?.hasBegun !== true
+    if (isScheduled || isRequested) this.beginDigest(index)
+  }
+
+  /** Begins a digest of the current state, for `stepDigest`. */
+  beginDigest(index: Index): void {
     this.endDigest()
-    this.digestWork = { index, source: this.storage.digest(), hasBegun: false }
+    this.digestWork = { index, commands: this.commands, source: this.storage.digest(), hasBegun: false }
   }
 
   /** Halts for a failure of the storage or an unsupported version, and rethrows any other error. */
@@ -436,6 +449,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     this.stored?.save(Math.max(this.appliedIndex, this.stored.index))
     assert(!this.hasHalted, 'a machine that has halted takes no snapshot')
     this.guard?.snapshotAt(this.commands)
+    this.hasSaved = true
     const head = { ...this.headWith(this.sessions.write(), [...this.effects]), ...replaced }
     return new MachineSnapshot(head, this.isSupported ? this.storage.snapshot() : undefined)
   }
@@ -521,15 +535,19 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     this.observer?.changed(this.state)
   }
 
+  get isDigesting(): boolean {
+    return this.digestWork !== undefined
+  }
+
   /** Runs one step of the digest computation, and returns the digest once it is complete. */
-  stepDigest(): OwnDigest | undefined {
+  stepDigest(): (OwnDigest & { readonly commands: number }) | undefined {
     const work = this.digestWork
     if (work === undefined) return undefined
     work.hasBegun = true
     const digest = work.source.step()
     if (digest === undefined) return undefined
     this.endDigest()
-    return { ...digest, index: work.index }
+    return { ...digest, index: work.index, commands: work.commands }
   }
 
   private endDigest(): void {

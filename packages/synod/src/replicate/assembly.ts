@@ -1,10 +1,11 @@
 import { assembleMember, engines, type AssemblyParts, type Engine } from '../assembly/index.ts'
 import type { EngineName } from '../assembly/traits/index.ts'
-import type { Command, Decides, Index, Term } from '../core/index.ts'
-import { ContentSums, notesFeature, notesIn, OutcomeGuard, strictFeature } from '../machine/index.ts'
+import type { Command, Decides, Halt, Index, Term } from '../core/index.ts'
+import { compareFeature, ContentSums, notesFeature, notesIn, OutcomeGuard, strictFeature } from '../machine/index.ts'
 import type { MachineContext, ReplicatedMachine } from '../machine/index.ts'
 import type { Member, MemberDescription } from '../member/index.ts'
 import { DistrustfulMachine } from './distrustful-machine.ts'
+import { Quarantine } from './divergence/quarantine.ts'
 import { kindFeatures, versionsFeature } from './version-support.ts'
 
 /** A member with any engine. */
@@ -24,6 +25,7 @@ export interface Assembly {
   readonly member: MachineMember
   readonly outcomes: OutcomeGuard
   readonly contents: ContentSums
+  readonly quarantine: Quarantine
   /** Publishes the versions of the machine that this member supports. */
   readonly advertise: (versions: readonly number[]) => void
 }
@@ -33,21 +35,25 @@ export function assembleReplica<State, Input, Result>(parts: ReplicaParts<State,
   const { machine, description, ports, settings } = parts
   const engine = engines[parts.engine]
   const isByzantine = !engine.traits.trustsPeers
+  const quarantine = new Quarantine(ports, (reason) => member.halt(reason))
   const outcomes = new OutcomeGuard({
     self: settings.self,
     ports,
     isByzantine,
     member: () => member,
     code: machine.code,
+    quarantine: (reason) => quarantine.stop(reason),
   })
   const contents = new ContentSums()
   machine.guard = outcomes
-  machine.onHalt = (reason) => member.halt(reason)
+  machine.onHalt = (reason) =>
+    reason.code === 'corrupt' ? quarantine.stop({ ...reason, code: reason.code }) : member.halt(reason)
   machine.shouldPause = () => member.applyLoop.time.isSliceOver
   const distrustful = isByzantine ? new DistrustfulMachine(machine) : undefined
   const decided = (index: Index, { origin, bytes }: Command): void => {
     for (const note of notesIn(bytes)) {
       if (note.type === 'votes') outcomes.decided(index, origin, note)
+      else if (note.type === 'compare') machine.compareAt = index
       else contents.add(origin, note)
     }
     distrustful?.decided(index, origin, member.engine.distrust?.membershipAt?.(index))
@@ -67,23 +73,47 @@ export function assembleReplica<State, Input, Result>(parts: ReplicaParts<State,
   const advertise = (versions: readonly number[]): void =>
     member.publish({
       ...description,
-      features: [notesFeature, strictFeature, versionsFeature(versions), ...kindFeatures(machine.kinds)],
+      features: [
+        notesFeature,
+        strictFeature,
+        compareFeature,
+        versionsFeature(versions),
+        ...kindFeatures(machine.kinds),
+      ],
     })
   // Publish before the member opens, so that its contact never looks like that of a release without notes.
   advertise(machine.versions)
+  const assembly = { member, outcomes, contents, quarantine, advertise }
+  loadBeforeOpening(assembly, machine)
+  return assembly
+}
+
+/** Makes the member read what earlier runs have recorded about its state, before it opens its journal. */
+function loadBeforeOpening(
+  { member, outcomes, quarantine }: Assembly,
+  machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'stored' | 'commands'>,
+): void {
   const open = member.open.bind(member)
-  member.open = (done) =>
-    outcomes.load((failure) => {
-      if (failure === undefined && machine.stored !== undefined) outcomes.snapshotAt(machine.commands)
-      if (failure === undefined)
-        return open((opened) => {
+  member.open = (done) => {
+    const refuse = (reason: Halt): void => {
+      member.halt(reason)
+      done(undefined)
+    }
+    quarantine.load((names) => {
+      if ('code' in names) return refuse(names)
+      const { store } = member.snapshots
+      const hasState = store.storedIndex > 0 || names.some((name) => /^snapshot-\d/.test(name))
+      store.isSetAside = quarantine.doubt === 'repairing' && !hasState
+      outcomes.load((failure) => {
+        if (failure !== undefined) return refuse(failure)
+        if (machine.stored !== undefined) outcomes.snapshotAt(machine.commands)
+        open((opened) => {
           outcomes.opened()
           done(opened)
         })
-      member.halt(failure)
-      done(undefined)
+      })
     })
-  return { member, outcomes, contents, advertise }
+  }
 }
 
 /** Makes the environment pass each decided command to `decided` before the command is applied. */

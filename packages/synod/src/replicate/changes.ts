@@ -5,20 +5,23 @@ import { nameIn } from './names.ts'
 /**
  * Streams a machine's states, but not the history through which a starting member passes. Readers get one state when
  * the member has replayed its own log, another when it has caught up with the cluster, and every state after that.
+ * They get none while the state is in doubt.
  */
 export class Changes<State> {
   private readonly host: MemberHost
   private readonly present: () => State
+  private readonly isDoubted: () => boolean
   private readonly feed = new Feed<State>()
   private phase: 'replaying' | 'catching-up' | 'current' = 'replaying'
 
-  constructor(host: MemberHost, present: () => State) {
+  constructor(host: MemberHost, present: () => State, isDoubted: () => boolean) {
+    this.isDoubted = isDoubted
     this.host = host
     this.present = present
   }
 
   add(state: State): void {
-    if (this.phase === 'current' || this.isNewCluster) this.feed.add(state)
+    if ((this.phase === 'current' || this.isNewCluster) && !this.isDoubted()) this.feed.add(state)
     else this.feed.skip()
   }
 
@@ -30,6 +33,7 @@ export class Changes<State> {
 
   /** Called periodically. */
   advance(): void {
+    if (this.isDoubted()) this.phase = 'replaying'
     if (this.phase !== 'replaying') return
     if (this.isNewCluster) this.enter('current')
     else if (this.host.member.replay.hasRestoredData) this.enter('catching-up')
@@ -41,6 +45,7 @@ export class Changes<State> {
   }
 
   private enter(phase: 'catching-up' | 'current'): void {
+    if (this.isDoubted()) return
     this.phase = phase
     this.feed.refresh(this.present)
   }

@@ -1,67 +1,158 @@
-import {
-  findDifference,
-  noteOperation,
-  type ContentSums,
-  type Digest,
-  type DigestSchedule,
-  type OutcomeGuard,
-  type OwnDigest,
-} from '../machine/index.ts'
+import type { Index, Logger } from '../core/index.ts'
+import { compareFeature, findDifference, noteOperation, StorageFailure, tallyOf } from '../machine/index.ts'
+import type { ContentSums, Digest, OwnDigest, ReplicatedMachine, Tally } from '../machine/index.ts'
+import type { Quarantine } from './divergence/quarantine.ts'
+import { peersHave } from './features.ts'
 import type { MemberCalls, MemberHost } from './member-calls.ts'
+import { nameIn } from './names.ts'
 import { lacksNotes } from './rejections.ts'
 
-/** The parts of a machine that the comparison needs. */
-interface Compared {
-  readonly digests: DigestSchedule
-  readonly hasSnapshotFormat: boolean
-  readonly guard: Pick<OutcomeGuard, 'overruledAt' | 'awaitsVerdict'> | undefined
-  stepDigest(): OwnDigest | undefined
+type Compared = Omit<ReplicatedMachine<unknown, unknown, unknown>, 'observer'>
+
+interface ComparisonParts {
+  readonly host: MemberHost
+  readonly machine: Compared
+  readonly contents: ContentSums
+  readonly quarantine: Quarantine
+  readonly log: Logger
 }
 
 /** A verdict names the command and lets a restart repair the member, so it is worth a short wait. */
 const verdictTimeoutMs = 3000
+/** How long the leader leaves a state uncompared, at most. The others wait longer, so that usually only one asks. */
+const intervalMs = 1000
+/** A digest that reads the whole state adds a millisecond to the interval for this many characters. */
+const lengthPerMs = 250
 
 /**
  * Compares this member's state with those of the others, and halts the member if it differs from the majority. That
  * happens if `apply` is not deterministic, mutates a state, or is a version that treats commands differently.
+ *
+ * A member asks for comparisons until a majority has taken part in one of its current state, so an idle cluster is silent.
  */
 export class Comparison {
   private readonly host: MemberHost
   private readonly calls: MemberCalls
   private readonly machine: Compared
   private readonly contents: ContentSums
+  private readonly quarantine: Quarantine
+  private readonly log: Logger
   /** The newest digest that this process has made. */
-  private own: OwnDigest | undefined
+  private own: (OwnDigest & { readonly commands: number }) | undefined
   private compared: readonly Digest[] | undefined
   private differsSince: number | undefined
+  /** The number of commands in the newest state that needs no further comparison. */
+  private settledCommands: number | undefined
+  /** When this member last had no reason to ask for a comparison. */
+  private waitingSince: number
+  private isAsking = false
+  /** Only a comparison after this index can end a doubt. After a start, it is unknown until the member has caught up. */
+  private doubtedThrough: Index = Infinity
 
-  constructor(host: MemberHost, calls: MemberCalls, machine: Compared, contents: ContentSums) {
+  constructor({ host, machine, contents, quarantine, log }: ComparisonParts, calls: MemberCalls) {
     this.host = host
     this.calls = calls
     this.machine = machine
     this.contents = contents
+    this.quarantine = quarantine
+    this.log = log
+    this.waitingSince = host.now()
+  }
+
+  /** Why this member must not serve calls for now, if so. */
+  get problem(): string | undefined {
+    const { doubt } = this.quarantine
+    if (doubt === undefined || !this.peersRespond) return undefined
+    return doubt === 'repairing'
+      ? 'this member is being repaired, and a majority has not confirmed its new state yet'
+      : 'a comparison has found different states, and a majority has not confirmed this member’s: start all members'
+  }
+
+  /** Earlier releases compare only by the count of commands, and other reports would displace theirs. */
+  private get peersRespond(): boolean {
+    return peersHave(compareFeature, this.host.member.status.committedMembership, this.host.self)
   }
 
   /** Called periodically, outside the member. */
   advance(): void {
+    this.askIfDue()
     const made = this.makeDigest()
     if (made !== undefined) {
       this.own = made
       void this.report(made)
     }
-    const { reports } = this.machine.digests
-    if (made === undefined && reports === this.compared) return
-    this.compared = reports
+    if (made !== undefined || this.machine.digests.reports !== this.compared) this.compare()
+  }
+
+  private compare(): void {
+    const { machine, own } = this
     const { self, member } = this.host
     const { voters } = member.status.committedMembership
-    const overruledAt = this.machine.guard?.overruledAt ?? 0
-    const valid = reports.filter((report) => report.member !== self || report.index > overruledAt)
-    const difference = findDifference(valid, self, this.own, voters, (report) => this.contentOf(report))
+    this.compared = machine.digests.reports
+    const discardedAt = this.quarantine.doubt === 'repairing' ? this.doubtedThrough : (machine.guard?.overruledAt ?? 0)
+    const valid = this.compared.filter((report) => report.member !== self || report.index > discardedAt)
+    const contentOf = (report: Digest): number | null | undefined => this.contentOf(report)
+    const difference = findDifference(valid, self, own, voters, contentOf)
+    const tally = own && tallyOf(valid, self, own, voters, contentOf)
     if (difference !== undefined && !this.waitsForVerdict())
-      this.stop(
-        `${difference}: check that \`apply\` is deterministic, leaves old states unchanged, and treats the commands in ` +
-          'the log as its previous version did',
-      )
+      this.stop(difference, tally?.logged === 'different' && !machine.hasSaved)
+    else if (own !== undefined && tally !== undefined) this.host.enter(() => this.follow(own, tally, voters.length))
+  }
+
+  /** Acts on a comparison that has not stopped this member. */
+  private follow({ index, commands }: NonNullable<Comparison['own']>, tally: Tally, voters: number): void {
+    const { machine, quarantine } = this
+    const { same, different, logged } = tally
+    const mayLie = this.host.member.engine.distrust === undefined ? 0 : Math.floor((voters - 1) / 3)
+    if (2 * same.length > voters) {
+      // The repair of the others must get this state, and not the commands that they could not reproduce.
+      if (different.length > 0) machine.obsoleteThrough = Math.max(machine.obsoleteThrough, index)
+      if (quarantine.doubt !== undefined && index > this.doubtedThrough) this.confirm()
+    } else if (different.length > mayLie && quarantine.doubt === undefined) {
+      this.doubtedThrough = index - 1
+      quarantine.suspect()
+      const names = different.map(nameIn).join(', ')
+      this.log.error(`this member’s state at index ${index} differs from that of ${names}: waiting for a majority`)
+    }
+    const isCurrent = quarantine.doubt === undefined || index > this.doubtedThrough
+    if (isCurrent && logged === 'same' && 2 * (same.length + different.length) > voters) this.settledCommands = commands
+  }
+
+  private confirm(): void {
+    if (this.quarantine.doubt === 'repairing') this.machine.guard?.repaired(this.doubtedThrough)
+    this.quarantine.confirm()
+    this.log.info('a majority has confirmed this member’s state')
+  }
+
+  private get needsComparison(): boolean {
+    const { commands, version, stored, isDigesting } = this.machine
+    // Before the first command, a state in memory is rebuilt at each start, so its definition may still change.
+    const hasState = commands > 0 || (stored !== undefined && version > 0) || this.quarantine.doubt !== undefined
+    return hasState && commands !== this.settledCommands && !isDigesting
+  }
+
+  private askIfDue(): void {
+    const now = this.host.now()
+    if (this.isAsking || !this.needsComparison) this.waitingSince = now
+    const interval =
+      Math.min(intervalMs, this.host.member.options.electionTimeout) + (this.own?.length ?? 0) / lengthPerMs
+    if (now - this.waitingSince >= (this.host.member.status.leading ? interval : 2 * interval)) void this.ask()
+  }
+
+  private async ask(): Promise<void> {
+    this.isAsking = true
+    // A member that lags may find in the log the comparison that it needs.
+    const isDue = (await this.catchUp()) && this.needsComparison && this.peersRespond
+    if (isDue) await this.calls.submit(noteOperation({ type: 'compare' }))
+    this.isAsking = false
+  }
+
+  /** Returns false if no quorum responds. */
+  private async catchUp(): Promise<boolean> {
+    const read = await this.calls.read(() => this.host.member.applied)
+    if (read instanceof Error) return false
+    this.doubtedThrough = Math.min(this.doubtedThrough, read.state)
+    return true
   }
 
   private waitsForVerdict(): boolean {
@@ -79,24 +170,37 @@ export class Comparison {
     return expectsNote ? undefined : null
   }
 
-  private makeDigest(): OwnDigest | undefined {
+  private makeDigest(): Comparison['own'] {
     try {
       return this.machine.stepDigest()
-    } catch (error) {
-      this.stop(`the state cannot be serialized: ${error instanceof Error ? error.message : String(error)}`)
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : String(cause)
+      const reason =
+        cause instanceof StorageFailure
+          ? { code: cause.code, message: why, cause }
+          : ({ code: 'diverged', message: `the state cannot be serialized: ${why}` } as const)
+      this.host.enter(() => this.machine.onHalt(reason))
       return undefined
     }
   }
 
-  /** A report that is lost, or never made, only delays the next comparison. */
+  /** If the report is lost, this member asks for another comparison. */
   private async report({ index, sum, length, content }: OwnDigest): Promise<void> {
     // A member that lags may be about to learn that it has applied a rejected command. It must not report that state.
-    if ((await this.calls.read(() => undefined)) instanceof Error) return
+    if (!(await this.catchUp())) return
     if (content !== undefined) void this.calls.submit(noteOperation({ type: 'content', index, sum, content }))
     await this.calls.submit({ type: 'digest', digest: { member: this.host.self, index, sum, length } })
   }
 
-  private stop(message: string): void {
-    this.host.enter(() => this.host.member.halt({ code: 'diverged', message }))
+  /** A replay that went wrong has left the disk intact, so a start with the previous code can be confirmed. */
+  private stop(difference: string, isOnlyReplay: boolean): void {
+    const message =
+      `${difference}: check that \`apply\` is deterministic, leaves old states unchanged, and treats the commands in ` +
+      'the log as its previous version did'
+    this.host.enter(() => {
+      if (!isOnlyReplay) return this.quarantine.stop({ code: 'diverged', message })
+      this.quarantine.suspect()
+      this.host.member.halt({ code: 'diverged', message })
+    })
   }
 }

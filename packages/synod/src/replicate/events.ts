@@ -11,7 +11,7 @@ export type ReplicatedEvent =
   | { readonly type: 'ready' }
   /** No quorum has responded for three election timeouts. Only local reads complete until the next `ready`. */
   | { readonly type: 'quorum-lost' }
-  /** This member cannot apply commands, for example because its disk is full, until the next `ready`. */
+  /** This member cannot serve calls, for example because its disk is full, until the next `ready`. */
   | { readonly type: 'unhealthy'; readonly reason: string }
 
 type Condition = Exclude<ReplicatedEvent, { type: 'leader' }>
@@ -23,6 +23,7 @@ const silentChecksMax = 3
 export class Events {
   private readonly host: MemberHost
   private readonly hasVersion: () => boolean
+  private readonly stateProblem: () => string | undefined
   private readonly feed = new Feed<ReplicatedEvent>()
   private leader: NodeId | undefined
   /** Undefined while the member starts, and once it has stopped. */
@@ -35,7 +36,8 @@ export class Events {
   private hasEnded = false
 
   /** `hasVersion` is false while a new cluster has yet to choose its machine's version. */
-  constructor(host: MemberHost, hasVersion: () => boolean) {
+  constructor(host: MemberHost, hasVersion: () => boolean, stateProblem: () => string | undefined) {
+    this.stateProblem = stateProblem
     this.host = host
     this.hasVersion = hasVersion
   }
@@ -78,7 +80,7 @@ export class Events {
 
   /** Returns undefined while the member waits for a quorum or catches up. */
   private currentCondition(): Condition | undefined {
-    const { applied, problem } = this.host.member
+    const { applied, problem = this.stateProblem() } = this.host.member
     if (this.silentChecks > silentChecksMax) return { type: 'quorum-lost' }
     if (problem !== undefined) return { type: 'unhealthy', reason: problem }
     return applied >= (this.target ?? Infinity) && this.hasVersion() ? { type: 'ready' } : undefined

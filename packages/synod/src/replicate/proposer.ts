@@ -65,6 +65,8 @@ class Numbered implements MachineContext {
  * Every command passes through this class, so the usual path creates no promise but the caller's.
  */
 export class Proposer {
+  /** Returns why commands must wait instead of being sent, if so. */
+  obstacle: () => string | undefined = () => undefined
   private readonly calls: ProposerCalls
   private readonly host: ProposerHost
   private readonly rejections: FinalRejections
@@ -132,6 +134,9 @@ export class Proposer {
     if (this.unsent.length === 0) return
     const { session } = this
     if (session === undefined) return this.isOpening ? undefined : void this.open()
+    const obstacle = this.obstacle()
+    if (obstacle !== undefined)
+      return this.rejectUnsent(this.host.now(), () => new Rejected(obstacle, { code: 'no-leader' }))
     this.host.enter(() => this.sendUnsent(session))
     if (this.unsent.length > 0) this.rejectUnsent(this.host.now(), overloaded)
   }

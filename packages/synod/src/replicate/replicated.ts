@@ -15,6 +15,7 @@ import { abortable, abortedBefore } from './abort.ts'
 import { Changes } from './changes.ts'
 import { CommandMarks } from './command-marks.ts'
 import { Comparison } from './comparison.ts'
+import type { Quarantine } from './divergence/quarantine.ts'
 import { Effects, type Perform } from './effects.ts'
 import { Events, type ReplicatedEvent } from './events.ts'
 import { LeaderTransfers } from './leader-transfers.ts'
@@ -95,6 +96,7 @@ export interface ReplicatedParts<State, Command, Result> {
   readonly machine: ReplicatedMachine<State, Command, Result>
   readonly outcomes: OutcomeGuard
   readonly contents: ContentSums
+  readonly quarantine: Quarantine
   /** Publishes the versions that this member supports. */
   readonly advertise: (versions: readonly number[]) => void
   readonly perform: Perform<never> | undefined
@@ -123,6 +125,8 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   private readonly comparison: Comparison
   private readonly effects: Effects<never> | undefined
   private readonly end = withResolvers<Halt | undefined>()
+  /** Reads that wait for the next call of `advance`. */
+  private readonly paused: (() => void)[] = []
   private closing: Promise<void> | undefined
   private hasWarned = false
 
@@ -138,14 +142,23 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     )
     this.upgrades = new Upgrades(parts, this.calls)
     this.proposer = new Proposer(this.calls, host, this.rejections, marks, parts.timeout, this.upgrades)
-    this.comparison = new Comparison(host, this.calls, machine, parts.contents)
+    this.comparison = new Comparison(parts, this.calls)
+    this.proposer.obstacle = () => this.comparison.problem
     if (perform !== undefined) {
       const { concurrentEffects: concurrency = 16 } = parts
       this.effects = new Effects({ host, calls: this.calls, machine, perform, concurrency, log })
     }
-    this.feed = new Changes(host, () => machine.state)
+    this.feed = new Changes(
+      host,
+      () => machine.state,
+      () => this.comparison.problem !== undefined,
+    )
     this.calls.onCompleted = () => this.feed.caughtUp()
-    this.monitor = new Events(host, () => this.upgrades.isReady)
+    this.monitor = new Events(
+      host,
+      () => this.upgrades.isReady,
+      () => this.comparison.problem,
+    )
     this.transfers = new LeaderTransfers(host, this.calls)
     machine.observer = {
       changed: (state) => this.feed.add(state),
@@ -188,20 +201,20 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     const { refusal } = this.calls
     if (refusal !== undefined) throw refusal
     const isLocal = options.consistency === 'local'
-    if (isLocal && this.hasReplayed) return select(machine.state)
+    if (isLocal && this.servesLocally) return select(machine.state)
     const read = await abortable(isLocal ? this.afterReplay() : this.linearizableState(), options.signal, abortedBefore)
     if (read instanceof Error) throw read
     return select(read.state)
   }
 
-  private get hasReplayed(): boolean {
-    return this.parts.host.member.replay.isComplete
+  private get servesLocally(): boolean {
+    return this.parts.host.member.replay.isComplete && this.comparison.problem === undefined
   }
 
   /** If the member cannot tell from its own disk which commands it had applied, it must ask the leader. */
   private async afterReplay(): Promise<{ readonly state: State } | Failure> {
     await new Promise<void>((resolve) => this.parts.host.member.replay.whenSettled(resolve))
-    return this.calls.refusal ?? (this.hasReplayed ? { state: this.parts.machine.state } : this.linearizableState())
+    return this.calls.refusal ?? (this.servesLocally ? { state: this.parts.machine.state } : this.linearizableState())
   }
 
   private async linearizableState(): Promise<{ readonly state: State } | Failure> {
@@ -215,8 +228,13 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     const failure = this.upgrades.isReady ? undefined : await this.upgrades.ready(until)
     if (failure !== undefined) return failure
     for (;;) {
-      const read = await this.calls.read(take)
-      if (!(read instanceof Error)) return read
+      const read = await this.calls.read(() => this.comparison.problem ?? { state: take() })
+      if (!(read instanceof Error)) {
+        if (typeof read.state !== 'string') return read.state
+        if (host.now() >= until) return new Rejected(read.state, { code: 'no-leader' })
+        if (this.calls.refusal === undefined) await new Promise<void>((resume) => this.paused.push(resume))
+        continue
+      }
       if (read.detail.code !== 'timeout') return harmless(read)
       if (host.now() < until) continue
       return new Rejected(`${read.message}: this member reaches no quorum, or has not caught up`, { code: 'no-leader' })
@@ -394,7 +412,9 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.comparison.advance()
     this.rejections.advance()
     this.upgrades.advance()
-    this.effects?.advance()
+    for (const resume of this.paused.splice(0)) resume()
+    if (this.comparison.problem === undefined) this.effects?.advance()
+    else this.effects?.end()
     if (this.effects !== undefined || this.hasWarned || this.parts.machine.effects.size === 0) return
     this.hasWarned = true
     this.parts.log.error('`apply` returned effects, but they cannot be performed: set the `perform` option')
@@ -403,6 +423,8 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   /** @internal The member has halted, and responds to no more calls. */
   halted(reason: Halt): void {
     this.calls.end(`this member has stopped: ${reason.message}`)
+    // The host closes a halted member, and may first have to save its state.
+    this.closing ??= this.closed.then(() => undefined)
     this.monitor.stop()
     this.proposer.schedule()
     this.rejections.schedule()
@@ -413,6 +435,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   stopped(reason: Halt | undefined): void {
     const why = reason === undefined ? 'this member was closed' : `this member has stopped: ${reason.message}`
     this.calls.end(why)
+    for (const resume of this.paused.splice(0)) resume()
     this.proposer.schedule()
     this.rejections.schedule()
     this.upgrades.release()

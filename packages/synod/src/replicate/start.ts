@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8'
 import { defaultEngine, engineTraits } from '../assembly/traits/index.ts'
-import type { DiskError, Halt, Ports } from '../core/index.ts'
+import type { DiskError, Halt, Logger, Ports } from '../core/index.ts'
 import { ReplicatedMachine } from '../machine/index.ts'
 import { defaultMemberOptions, type MemberOptions } from '../member/index.ts'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, startInterval } from '../runtime/index.ts'
@@ -8,6 +8,7 @@ import type { LaunchedMember } from '../runtime/index.ts'
 import { fixedTls } from '../runtime/fixed-tls.ts'
 import { assembleReplica, openingOf, type Assembly } from './assembly.ts'
 import { writeBackup } from './backup/backup-file.ts'
+import { keepState } from './divergence/kept-state.ts'
 import { identify } from './identity.ts'
 import { checkKind, markKind } from './kind-marker.ts'
 import type { MemberHost } from './member-calls.ts'
@@ -86,11 +87,27 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   stopped = (reason) => {
     clearInterval(ticks)
     replicated.halted(reason)
-    void running.close().then(() => replicated.stopped(reason))
+    void keepDiverged(running.assembled, data, log)
+      .then(async () => running.close())
+      .then(() => replicated.stopped(reason))
   }
   void replicated.closed.then(() => clearInterval(ticks))
   await closeOnAbort(replicated, options.signal)
   return replicated
+}
+
+/** Saves the state in memory of a member that has just halted as diverged. */
+async function keepDiverged<State, Command, Result>(
+  { member, machine, quarantine }: Assembly & { readonly machine: ReplicatedMachine<State, Command, Result> },
+  data: string,
+  log: Logger,
+): Promise<void> {
+  if (!quarantine.hasVerdict || machine.stored !== undefined) return
+  if (machine.hasHalted || !member.applyLoop.isBetweenEntries)
+    return log.warn('the diverged state is not kept, because the member stopped in the middle of a log entry')
+  await keepState(data, member.applied, () => machine.snapshot()).catch((error: unknown) =>
+    log.error('cannot keep the diverged state for inspection', { error }),
+  )
 }
 
 /** Lets callers check `code` on every error at startup, as on a `StorageFailure` or a system error. */

@@ -30,3 +30,17 @@ export async function restoreFromBackup<State, Command, Result, Piece = unknown,
   const { restore } = await import('./restore.ts')
   return restore(options, file)
 }
+
+/**
+ * Prepares a stopped member whose state has diverged or is damaged to get the state of its peers at its next start. It
+ * keeps its identity and its votes, and serves calls again once a majority has confirmed the new state.
+ *
+ * Returns the path of a new subdirectory of `data` with the old state, which `backupFromDirectory` can read. Throws and
+ * changes nothing if the member is running, or if the other running voters do not form a quorum.
+ */
+export async function repairFromPeers<State, Command, Result, Piece = unknown, Effect = never>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+): Promise<string> {
+  const { repair } = await import('../divergence/repair.ts')
+  return repair(options)
+}

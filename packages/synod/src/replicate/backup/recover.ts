@@ -8,6 +8,7 @@ import { notesIn, OutcomeGuard, ReplicatedMachine } from '../../machine/index.ts
 import { Directory, salvageMember, type Identity, type Salvaged } from '../../member/index.ts'
 import { lockDirectory, nativeChecksum, nativeDigest, NodeDisk, ReadOnlyDisk } from '../../runtime/index.ts'
 import { DistrustfulMachine } from '../distrustful-machine.ts'
+import { loadKeptState } from '../divergence/kept-state.ts'
 import { checkKind } from '../kind-marker.ts'
 import { silent } from '../options.ts'
 import { check, writeBackup } from './backup-file.ts'
@@ -25,7 +26,7 @@ interface Log {
 }
 
 /** These files are read where they are. All others may be the machine's, which writes to them. */
-const readInPlace = /^(?:\.|lost\+found$|journal-|snapshot-|increment-)/
+const readInPlace = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
 
 const sliceMs = 15
 
@@ -59,7 +60,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
   return present(result, 'the state was rebuilt')
 }
 
-async function memberIn(data: string): Promise<Member> {
+export async function memberIn(data: string): Promise<Member> {
   const directory = new Directory(new ReadOnlyDisk(data), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => directory.readIdentity(done))
   if (identity instanceof Error) throw identity
@@ -93,6 +94,7 @@ async function rebuild(machine: Machine, member: Member, copy: string, options: 
     throw new Error(
       `${data} is damaged: ${log.damage.join('; ')}. Use another member's directory, or set \`skipDamaged\` to save what is left`,
     )
+  const loaded = await loadKeptState(data, log.snapshotIndex, () => reportingErrors(machine.install()))
   const isByzantine = !engines[member.protocol].traits.trustsPeers
   const disk = new NodeDisk(copy, (call) => call())
   try {
@@ -109,7 +111,7 @@ async function rebuild(machine: Machine, member: Member, copy: string, options: 
     halted ??= await new Promise<Halt | undefined>((done) => guard.load(done))
     guard.snapshotAt(machine.commands)
     machine.guard = guard
-    await replay(machine, guard, { log, engine, isByzantine }, checkRunning)
+    await replay(machine, guard, { log, engine, isByzantine, loaded }, checkRunning)
     checkRunning()
   } finally {
     await disk.close()
@@ -121,7 +123,7 @@ async function rebuild(machine: Machine, member: Member, copy: string, options: 
 async function replay(
   machine: Machine,
   guard: OutcomeGuard,
-  { log, engine, isByzantine }: Log & { readonly isByzantine: boolean },
+  { log, engine, isByzantine, loaded }: Log & { readonly isByzantine: boolean; readonly loaded: number },
   checkRunning: () => void,
 ): Promise<void> {
   const distrustful = isByzantine ? new DistrustfulMachine(machine) : undefined
@@ -134,7 +136,7 @@ async function replay(
   }
   let pauseAt = 0
   machine.shouldPause = () => performance.now() >= pauseAt
-  for (const { index, bytes } of entries) {
+  for (const { index, bytes } of entries.filter((entry) => entry.index > loaded)) {
     checkRunning()
     let isUnfinished = (distrustful ?? machine).applyInSteps(index, bytes, undefined)
     while (isUnfinished || machine.shouldPause()) {

@@ -9,7 +9,7 @@ import {
   type Ports,
   type RandomState,
 } from '../../core/index.ts'
-import { ReplicatedMachine, type EffectOf, type Machine, type StorageMachine } from '../../machine/index.ts'
+import { isSame, ReplicatedMachine, type EffectOf, type Machine, type StorageMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, writeContact } from '../../member/index.ts'
 import { assembleReplica, openingOf, type MachineMember } from '../../replicate/assembly.ts'
 import type { Perform } from '../../replicate/effects.ts'
@@ -48,6 +48,8 @@ const slow = {
 } as const
 /** A short timeout, so that commands are retried while their first attempts are still in flight. */
 const impatient = { proposals: { ...defaultMemberOptions.proposals, patience: 200 } }
+/** How long the final comparison waits for lagging members. Without a quorum, they never catch up. */
+const catchUpMs = 10_000
 const longestScenario = 600_000
 /** The number of microtasks to run between events, so that code after an `await` continues immediately. */
 const turnsPerEvent = 20
@@ -235,12 +237,38 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
   async play(scenario: (replicas: this) => Promise<void>): Promise<void> {
     try {
       await this.run(scenario)
+      await this.run(async () => this.compareStates(), this.world.now + longestScenario)
     } finally {
       for (const machine of this.machines.values()) machine.close()
     }
   }
 
-  private async run(scenario: (replicas: this) => Promise<void>): Promise<void> {
+  /** The scenario may have ended before the members' next comparison. Members that it has stopped stay down. */
+  private async compareStates(): Promise<void> {
+    this.disturbances?.end()
+    const running = (): [NodeId, ReplicatedMachine<State, Command, Result>][] =>
+      [...this.machines].filter(([member]) => this.world.isUp(member))
+    const until = this.world.now + catchUpMs
+    while (this.world.now < until && new Set(running().map(([, { commands }]) => commands)).size > 1)
+      await this.sleep(advanceEveryMs)
+    const digests = running().flatMap(([member, machine]) => {
+      if (machine.commands === 0) return []
+      machine.beginDigest(0)
+      let digest = machine.stepDigest()
+      while (digest === undefined) digest = machine.stepDigest()
+      return { member, ...digest }
+    })
+    for (const one of digests) {
+      const other = digests.find((each) => each.commands === one.commands && !isSame(each, one))
+      if (other === undefined) continue
+      throw new Error(
+        `${one.member} and ${other.member} have different states after command ${one.commands}: check that ` +
+          '`initial`, `apply` and the migrations depend only on their arguments',
+      )
+    }
+  }
+
+  private async run(scenario: (replicas: this) => Promise<void>, until = longestScenario): Promise<void> {
     let outcome: { readonly error?: unknown } | undefined
     scenario(this).then(
       () => (outcome = {}),
@@ -250,7 +278,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
     for (;;) {
       for (let turn = 0; turn < turnsPerEvent; turn++) await Promise.resolve()
       if (outcome !== undefined || this.fault !== undefined) break
-      if (!schedule.step(longestScenario))
+      if (!schedule.step(until))
         throw new Error(
           'the scenario is still waiting after ten simulated minutes: it must await only its replicas and sleep()',
         )

@@ -1,0 +1,95 @@
+import { decodeUtf8, DiskError, encodeUtf8, Malformed, type Halt, type Ports } from '../../core/index.ts'
+
+/** While one of these files exists, the member does not start. It contains the reason, for the operator. */
+export const verdictFiles = { diverged: 'diverged', corrupt: 'damaged' } as const
+
+/** While a file with one of these names exists, the member runs, but serves no calls. */
+type Doubt = 'repairing' | 'unconfirmed'
+
+type Verdict = Halt & { readonly code: keyof typeof verdictFiles }
+
+const remedy =
+  'This member stays stopped until you repair it with `repairFromPeers`. If no majority of the members is intact, ' +
+  'restore a backup, which `backupFromDirectory` can write from the member of your choice'
+const reasonBytesMax = 4096
+
+/** Remembers across restarts that a member's state is wrong, or may be. A supervisor restarts every member that stops. */
+export class Quarantine {
+  /** Set until a majority of the voters has confirmed the state. */
+  doubt: Doubt | undefined
+  /** Whether this process has found the state to be wrong. */
+  hasVerdict = false
+  private readonly ports: Pick<Ports, 'disk' | 'log'>
+  private readonly halt: (reason: Halt) => void
+  private isRemoving = false
+
+  constructor(ports: Pick<Ports, 'disk' | 'log'>, halt: (reason: Halt) => void) {
+    this.ports = ports
+    this.halt = halt
+  }
+
+  /** `done` gets the names of the directory's files, or the reason why the member must not start. */
+  load(done: (outcome: readonly string[] | Halt) => void): void {
+    const { disk } = this.ports
+    disk.list((names) => {
+      if (names instanceof DiskError) return done({ code: 'disk', message: names.message, cause: names })
+      this.doubt = (['repairing', 'unconfirmed'] as const).find((name) => names.includes(name))
+      const code = (['diverged', 'corrupt'] as const).find((one) => names.includes(verdictFiles[one]))
+      if (code === undefined) return done(names)
+      disk.read(verdictFiles[code], 0, reasonBytesMax, (bytes) => {
+        const reason = reasonIn(bytes) || 'the reason is unreadable'
+        done({ code, message: `an earlier run marked this member as ${verdictFiles[code]}: ${reason}. ${remedy}` })
+      })
+    })
+  }
+
+  /** Stops the member until it is repaired. */
+  stop(verdict: Verdict): void {
+    if (this.hasVerdict) return
+    this.hasVerdict = true
+    this.create(verdictFiles[verdict.code], `${verdict.message}\n`)
+    this.halt({ ...verdict, message: `${verdict.message}. ${remedy}` })
+  }
+
+  suspect(): void {
+    if (this.doubt !== undefined) return
+    this.doubt = 'unconfirmed'
+    this.create(this.doubt, '')
+  }
+
+  confirm(): void {
+    const { doubt } = this
+    if (doubt === undefined) return
+    this.doubt = undefined
+    if (this.isRemoving) return
+    this.isRemoving = true
+    this.ports.disk.remove(doubt, (error) => {
+      this.isRemoving = false
+      this.logFailure(doubt, error)
+      if (this.doubt !== undefined) this.create(this.doubt, '')
+    })
+  }
+
+  /** A halted member gets no callbacks, so both syncs begin at once. Closing the disk waits for them. */
+  private create(name: string, text: string): void {
+    const { disk } = this.ports
+    const done = (error: DiskError | undefined): void => this.logFailure(name, error)
+    done(disk.write(name, 0, encodeUtf8(text)))
+    disk.sync(name, done)
+    disk.syncDirectory(done)
+  }
+
+  private logFailure(name: string, error: DiskError | undefined): void {
+    if (error !== undefined) this.ports.log.error(`cannot update the file ${name}`, { error: error.message })
+  }
+}
+
+/** The file counts even if a full disk or a power loss has left it incomplete. */
+function reasonIn(bytes: Uint8Array | DiskError): string {
+  try {
+    return bytes instanceof DiskError ? '' : decodeUtf8(bytes).trim()
+  } catch (error) {
+    if (error instanceof Malformed) return ''
+    throw error
+  }
+}

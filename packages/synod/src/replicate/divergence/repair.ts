@@ -1,0 +1,115 @@
+import { constants, copyFile, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { engineTraits } from '../../assembly/traits/index.ts'
+import { present } from '../../core/index.ts'
+import { storageMachineOf } from '../../machine/index.ts'
+import { addressIn } from '../../member/index.ts'
+import { fixedTls } from '../../runtime/fixed-tls.ts'
+import { askForIntroduction, lockDirectory, nativeChecksum, syncDirectory } from '../../runtime/index.ts'
+import { memberIn } from '../backup/recover.ts'
+import { checkKind } from '../kind-marker.ts'
+import { nameIn } from '../names.ts'
+import { checkOptions, type ReplicateOptions } from '../options.ts'
+import { verdictFiles } from './quarantine.ts'
+
+type Member = Awaited<ReturnType<typeof memberIn>>
+
+const responseTimeoutMs = 5000
+
+/** The state, and what was derived from it. The journal, with its votes and entries, stays. */
+const moved = /^(?:snapshot-|increment-|state\.sqlite|diverged-|outcomes$|unconfirmed$)/
+/** With copies of these, `backupFromDirectory` can read the moved files. */
+const copied = /^(?:journal-|kind-|(?:identity|peers|openings|diverged|damaged)$)/
+
+/** See `repairFromPeers`. If it is interrupted, the member does not start, and the next call continues. */
+export async function repair<State, Command, Result, Piece, Effect>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+): Promise<string> {
+  const { urls } = checkOptions(options)
+  const { data, node, machine } = options
+  const member = await memberIn(data)
+  if (nameIn(member.self) !== node)
+    throw new TypeError(`data: ${data} belongs to member ${nameIn(member.self)}, not to ${node}`)
+  const lock = await lockDirectory(data)
+  try {
+    checkKind(data, await readdir(data), machine)
+    await checkQuorum(member, urls, options.tls && fixedTls(options.tls, Object.keys(urls)))
+    const partial = await setAside(data)
+    const isByzantine = !engineTraits[member.protocol].trustsPeers
+    const storage = storageMachineOf(machine).open({ directory: data, isByzantine, checksum: nativeChecksum })
+    try {
+      if (storage.files?.saved() !== undefined)
+        throw new Error(`the storage keeps its own files in ${data}: move them to ${partial}, and call this again`)
+    } finally {
+      storage.close()
+    }
+    return await finish(data, partial)
+  } finally {
+    lock.release()
+  }
+}
+
+/** A member under repair does not vote, so without a quorum of the others its repair could never end. */
+async function checkQuorum(
+  { self, cluster, protocol: engine }: Member,
+  urls: Readonly<Record<string, string>>,
+  tls: ReturnType<typeof fixedTls> | undefined,
+): Promise<void> {
+  const others = Object.entries(urls).filter(([name]) => name !== nameIn(self))
+  const responses = await Promise.all(
+    others.map(async ([name, url]) => {
+      const address = present(addressIn(url), 'the options have valid addresses')
+      return { name, said: await askForIntroduction(address, responseTimeoutMs, tls).catch((error: Error) => error) }
+    }),
+  )
+  const running = responses.flatMap(({ name, said }) =>
+    said instanceof Error || said.cluster !== cluster ? [] : { name, ...said },
+  )
+  const voters = running.toSorted((a, b) => b.decided - a.decided)[0]?.membership.voters.map(nameIn) ?? []
+  const faulty = engineTraits[engine].trustsPeers ? 0 : Math.floor((voters.length - 1) / 3)
+  if (2 * running.filter(({ name }) => voters.includes(name)).length > voters.length + faulty) return
+  const failures = responses.flatMap(({ name, said }) => (said instanceof Error ? `; ${name}: ${said.message}` : []))
+  throw new Error(
+    `a repair needs a quorum of voters besides ${nameIn(self)} to be running and listed in \`members\`${failures.join('')}. ` +
+      'Nothing was changed. If no quorum is intact, choose one member’s state with `backupFromDirectory`',
+  )
+}
+
+/** Moves the state to a subdirectory, and returns its path. */
+async function setAside(data: string): Promise<string> {
+  const names = await readdir(data)
+  const partial = join(data, 'before-repair.partial')
+  if (!Object.values(verdictFiles).some((name) => names.includes(name)))
+    await writeFile(join(data, verdictFiles.corrupt), 'its repair was interrupted\n', { mode: 0o600 })
+  await mkdir(partial, { recursive: true, mode: 0o700 })
+  syncDirectory(data)
+  for (const name of names.filter((one) => copied.test(one))) await copyDurably(join(data, name), join(partial, name))
+  // A start after an interrupted call may have created an empty database, which must not replace the kept one.
+  const kept = await readdir(partial)
+  for (const name of names.filter((one) => moved.test(one)))
+    await (kept.includes(name) ? rm(join(data, name)) : rename(join(data, name), join(partial, name)))
+  syncDirectory(partial)
+  return partial
+}
+
+async function copyDurably(from: string, to: string): Promise<void> {
+  await copyFile(from, to, constants.COPYFILE_FICLONE)
+  const file = await open(to, 'r+')
+  try {
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+}
+
+/** Lets the member start again, and returns the final path of its old state. */
+async function finish(data: string, partial: string): Promise<string> {
+  const earlier = (await readdir(data)).map((name) => Number(/^before-repair-(\d+)$/.exec(name)?.[1] ?? 0))
+  const kept = join(data, `before-repair-${Math.max(...earlier) + 1}`)
+  await rename(partial, kept)
+  await writeFile(join(data, 'repairing'), '', { mode: 0o600 })
+  syncDirectory(data)
+  for (const name of Object.values(verdictFiles)) await rm(join(data, name), { force: true })
+  syncDirectory(data)
+  return kept
+}

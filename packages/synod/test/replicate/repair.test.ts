@@ -1,0 +1,114 @@
+import { generateKeyPairSync } from 'node:crypto'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { isThorough, thorough } from '../../../../scripts/thorough.ts'
+import { backupFromDirectory, collections, repairFromPeers, restoreFromBackup, table } from '../../src/api/index.ts'
+import type { ReplicateOptions } from '../../src/api/index.ts'
+import { sqlite } from '../../src/sqlite/index.ts'
+import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
+
+// Goal: a diverged member stays out until it is repaired, and an operator can choose a state if no majority agrees.
+// Method: members on real files add up numbers. The command `local` adds a number that each member has for itself.
+
+type Command = number | 'local'
+type Options = ReplicateOptions<unknown, Command, unknown, unknown>
+type Kind = (amount: (command: Command) => number) => Options['machine']
+
+const kinds = {
+  plain: (amount) => ({ initial: () => 0, apply: (total, command) => Number(total) + amount(command) }),
+  collections: (amount) =>
+    collections({ sums: table<string, number>() }, ({ sums }, command: Command) => {
+      sums.set('total', (sums.get('total') ?? 0) + amount(command))
+      return sums.get('total')
+    }),
+  sqlite: (amount) =>
+    sqlite({
+      migrations: ['CREATE TABLE t (n INTEGER); INSERT INTO t VALUES (0)'],
+      apply: (db, command: Command) => db.prepare('UPDATE t SET n = n + ? RETURNING n').get(amount(command))?.['n'],
+    }),
+} satisfies Record<string, Kind>
+
+const pairs = ['a', 'b', 'c', 'd'].map((name) => ({
+  name,
+  keys: generateKeyPairSync('ed25519', {
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+  }),
+}))
+const publicKeys = Object.fromEntries(pairs.map(({ name, keys }) => [name, keys.publicKey]))
+
+async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engine']>, snapshotEntries = 1000) {
+  const cluster = await LocalCluster.create()
+  const among = engine === 'pbft' ? 'abcd' : 'abc'
+  const machine = (local: number) => kinds[kind]((command) => (command === 'local' ? local : command))
+  const options = (node: string, local: number): Options => ({
+    ...cluster.options(node, among),
+    machine: machine(local),
+    engine,
+    snapshotEntries,
+    ...(engine === 'pbft' && { signing: { key: pairs[among.indexOf(node)]?.keys.privateKey ?? '', publicKeys } }),
+  })
+  const start = async (node: string, local: number) => cluster.start(options(node, local))
+  /** Restores a directory as a cluster of one, in which a replay of `local` would add nothing. */
+  const totalIn = async (data: string): Promise<unknown> => {
+    const alone = { ...(await LocalCluster.create()).options('a', 'a'), machine: machine(0) }
+    await backupFromDirectory({ data, machine: alone.machine }, join(cluster.root, 'backup'))
+    await restoreFromBackup(alone, join(cluster.root, 'backup'))
+    await using restored = await cluster.start(alone)
+    return await restored.propose(0)
+  }
+  return { options, start, totalIn }
+}
+
+for (const [kind, engine, snapshotEntries] of [
+  ['plain', 'raft', 1000],
+  ['sqlite', 'raft', 4],
+  ['sqlite', 'multi-paxos', 1000],
+  ['collections', 'multi-paxos', 4],
+  ['collections', 'pbft', 1000],
+] as const) {
+  test.runIf(isThorough || kind === 'plain')(
+    `${kind}, ${engine}: a diverged member stays out until it is repaired`,
+    async () => {
+      const { options, start, totalIn } = await setUp(kind, engine, snapshotEntries)
+      const [a, c] = await Promise.all([
+        start('a', 10),
+        start('c', 20),
+        start('b', 10),
+        engine === 'pbft' && start('d', 10),
+      ])
+      await c.propose(1)
+      await c.propose('local')
+      expect(await c.closed).toMatchObject({ code: 'diverged' })
+      await expect(start('c', 10)).rejects.toMatchObject({
+        code: 'diverged',
+        message: expect.stringMatching(/differs from the majority.*repairFromPeers/),
+      })
+      await a.propose(100)
+
+      const kept = await repairFromPeers(options('c', 10))
+      const repaired = await start('c', 10)
+      expect(await repaired.propose(0)).toBe(111)
+      await repaired.close()
+      expect(readdirSync(options('c', 10).data)).not.toContain('repairing')
+      const restarted = await start('c', 10)
+      expect(await restarted.propose(0)).toBe(111)
+      expect(await totalIn(kept)).toBe(21)
+    },
+  )
+}
+
+for (const kind of ['collections', 'sqlite'] as const) {
+  thorough(`${kind}: without a majority, a repair is refused and one state can be chosen`, async () => {
+    const { options, start, totalIn } = await setUp(kind, 'raft')
+    const all = await Promise.all([start('a', 10), start('b', 20), start('c', 30)])
+    await all[0].propose('local')
+    for (const member of all) expect((await member.closed)?.message).toContain('no majority')
+    const { data } = options('b', 0)
+    const before = readdirSync(data)
+    await expect(repairFromPeers(options('b', 0))).rejects.toThrow('a repair needs a quorum')
+    expect(readdirSync(data)).toEqual(before)
+    expect(await totalIn(data)).toBe(20)
+  })
+}
