@@ -1,12 +1,15 @@
 import { aFunction, aPositiveNumber, checkValue } from 'synod/internal/core'
-import { isReadOnly, rangeOf } from 'synod/internal/store'
+import { Code } from 'synod/internal/grpc'
+import { isReadOnly, isSerializable, rangeOf } from 'synod/internal/store'
 import type { PutRequest, RangeRequest } from 'synod/internal/store'
 import { changeOf } from './watches/changes.ts'
 import type { Changes } from './watches/changes.ts'
 import { Cluster } from './cluster/cluster.ts'
 import { endpointOf } from './cluster/endpoint.ts'
+import type { Timeline } from './cluster/timeline.ts'
 import type { Entry } from './entry.ts'
-import { follow } from './watches/follow.ts'
+import { Rejected } from './errors.ts'
+import { follow, followRead } from './watches/follow.ts'
 import { bytesOf } from './keys.ts'
 import type { Bytes, Keys } from './keys.ts'
 import { Leases } from './leases/lease.ts'
@@ -123,13 +126,14 @@ export class Client implements AsyncDisposable {
    * Reads a range in pages, sorted by key. All pages come from one revision, and each has that `revision` and the
    * `count` of the whole range. An empty range yields one empty page.
    *
-   * Throws `Rejected` if that revision is compacted before the last page is read.
+   * Throws `Rejected` if that revision is compacted, or the cluster is replaced, before the last page is read.
    */
   async *pages(keys: Keys, options: PagesOptions = {}): AsyncGenerator<Found & Written, void, void> {
     checkCall('pages', options)
     const { size = defaultPageSize, signal } = options
     const request = this.rangeRequest(keys, { ...options, limit: size })
     let page = await this.read(request, signal)
+    const timeline = this.cluster.timelines.current
     const { count } = page
     const revision = request.revision > 0 ? request.revision : page.header.revision
     for (;;) {
@@ -138,6 +142,8 @@ export class Client implements AsyncDisposable {
       yield { entries: page.kvs.map((kv) => this.namespace.entry(kv)), count, revision }
       if (next === undefined) return
       page = await this.read({ ...request, key: next, revision }, signal)
+      if (timeline.end !== undefined)
+        throw new Rejected(`${timeline.end.message}. Read the keys again`, Code.unavailable)
     }
   }
 
@@ -149,7 +155,8 @@ export class Client implements AsyncDisposable {
 
   private async read(request: RangeRequest, signal: AbortSignal | undefined): Promise<RangeResponse> {
     const write = (out: Parameters<typeof writeRange>[0]): void => writeRange(out, request)
-    return this.cluster.ask('/etcdserverpb.KV/Range', write, readRangeResponse, undefined, signal)
+    const read = request.serializable ? readRangeResponse : this.cluster.timelines.checking(readRangeResponse)
+    return this.cluster.ask('/etcdserverpb.KV/Range', write, read, undefined, signal)
   }
 
   /** Sets the value of a key. Rejects with `Rejected` if it was not applied, and with `Unknown` if it may have been. */
@@ -159,7 +166,8 @@ export class Client implements AsyncDisposable {
     const { signal } = given
     const request = { ...putRequestOf({ ...options, put: key, value }, this.namespace), ...flags }
     const write = (out: Parameters<typeof writePut>[0]): void => writePut(out, request)
-    const answer = await this.cluster.change('/etcdserverpb.KV/Put', write, readPutResponse, { signal })
+    const read = this.cluster.timelines.checking(readPutResponse)
+    const answer = await this.cluster.change('/etcdserverpb.KV/Put', write, read, { signal })
     return storedOf(answer, this.namespace)
   }
 
@@ -173,7 +181,8 @@ export class Client implements AsyncDisposable {
     const request = deleteRequestOf({ ...options, delete: keys }, this.namespace)
     const write = (out: Parameters<typeof writeDeleteRange>[0]): void => writeDeleteRange(out, request)
     const path = '/etcdserverpb.KV/DeleteRange'
-    const answer = await this.cluster.change(path, write, readDeleteRangeResponse, { signal })
+    const read = this.cluster.timelines.checking(readDeleteRangeResponse)
+    const answer = await this.cluster.change(path, write, read, { signal })
     return { ...deletedOf(answer, this.namespace), revision: answer.header.revision }
   }
 
@@ -190,9 +199,10 @@ export class Client implements AsyncDisposable {
     const request = requestOf(transaction, this.namespace)
     const write = (out: Parameters<typeof writeTxn>[0]): void => writeTxn(out, request)
     const path = '/etcdserverpb.KV/Txn'
+    const read = isSerializable(request) ? readTxnResponse : this.cluster.timelines.checking(readTxnResponse)
     const answer = isReadOnly(request)
-      ? await this.cluster.ask(path, write, readTxnResponse, undefined, signal)
-      : await this.cluster.change(path, write, readTxnResponse, { signal })
+      ? await this.cluster.ask(path, write, read, undefined, signal)
+      : await this.cluster.change(path, write, read, { signal })
     return outcomeOf(answer, this.namespace) as Outcome<Do, Else>
   }
 
@@ -200,8 +210,9 @@ export class Client implements AsyncDisposable {
    * Yields every change to the keys, in revision order. If the member fails, the watch resumes on another member
    * without missing a change.
    *
-   * Throws `Compacted` if the changes that it needs have been compacted, and `Rejected` if the cluster refuses the
-   * watch. Unless `retry` is set, it also throws `Rejected` if no member responds within the client's timeout.
+   * Throws `Compacted` if the changes that it needs have been compacted, or if the cluster was recovered or replaced.
+   * Throws `Rejected` if the cluster refuses the watch and, unless `retry` is set, if no member responds within the
+   * client's timeout.
    */
   async *watch(keys: Keys, options: WatchOptions = {}): AsyncGenerator<Changes, void, void> {
     checkCall('watch', options)
@@ -214,7 +225,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Reads the keys into memory, and keeps that copy up to date through outages and compactions until it is closed.
+   * Reads the keys into memory, and keeps that copy up to date through outages, compactions and recoveries until it is
+   * closed.
    *
    * Rejects with `Rejected` if no member responds when the call starts, unless `retry` is set.
    */
@@ -222,12 +234,25 @@ export class Client implements AsyncDisposable {
     checkCall('mirror', options)
     const { onChange, retry = false, signal } = options
     const source: MirrorSource = {
-      pages: (stop) => this.pages(keys, { signal: stop }),
-      watch: (from, stop) => this.watch(keys, { from, retry: true, signal: stop }),
+      timeline: () => this.cluster.timelines.current,
+      pages: (revision, stop) => this.pages(keys, { revision, signal: stop }),
+      watch: (from, timeline, stop) => this.mirroredChanges(keys, from, timeline, stop),
     }
     const mirror = new Mirror(source, onChange)
     await mirror.start(retry, orNever(signal))
     return mirror
+  }
+
+  private async *mirroredChanges(
+    keys: Keys,
+    from: number,
+    timeline: Timeline,
+    signal: AbortSignal,
+  ): AsyncGenerator<Changes> {
+    const followed = { ...this.namespace.range(keys), startRevision: from, prevKv: false }
+    const options = { timeline, patience: Infinity, signal }
+    for await (const { events, revision } of followRead(this.cluster, followed, options))
+      yield { revision, changes: events.map((event) => changeOf(event, this.namespace)) }
   }
 
   /**

@@ -6,7 +6,7 @@
 export { Cluster } from './cluster/cluster.ts'
 export type { ChangeOptions } from './cluster/cluster.ts'
 export type { Endpoint } from './cluster/endpoint.ts'
-export { Compacted, explained, LeaseLost, Rejected, Unknown } from './errors.ts'
+export { ClusterReplaced, Compacted, explained, LeaseLost, Rejected, Unknown } from './errors.ts'
 export { follow } from './watches/follow.ts'
 export { prefixEnd } from './keys.ts'
 export { Leases } from './leases/lease.ts'

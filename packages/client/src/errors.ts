@@ -4,16 +4,25 @@ import type { GrpcError } from 'synod/internal/grpc'
 export { Rejected, Unknown } from 'synod/internal/core'
 
 /**
- * Thrown by a watch when the changes that it needs have been compacted. To recover, read the keys again and watch from
- * the revision after that read.
+ * Thrown by a watch when the changes that it needs are gone: they have been compacted, or the cluster was recovered or
+ * replaced. Read the keys again, and watch from the revision after that read.
  */
 export class Compacted extends Error {
   override readonly name = 'Compacted'
-  /** The oldest revision that can be watched. */
+  /** The oldest revision that can be watched. After a recovery, the new cluster's next revision. */
   readonly oldest: number
   constructor(wanted: number, oldest: number) {
     super(`revision ${wanted} was compacted: the oldest that can be watched is ${oldest}`)
     this.oldest = oldest
+  }
+}
+
+/** The cluster no longer has the history that the client saw. Programs handle this like a compaction. */
+export class ClusterReplaced extends Compacted {
+  /** `revision` is the new cluster's. */
+  constructor(why: string, revision: number) {
+    super(revision, revision + 1)
+    this.message = `the cluster was recovered or replaced: ${why}`
   }
 }
 
@@ -67,6 +76,10 @@ export function isLeaseGone({ message }: Error): boolean {
 
 export function isCompactedRead(error: unknown): boolean {
   return error instanceof Error && error.message.includes('required revision has been compacted')
+}
+
+export function isFutureRead(error: unknown): boolean {
+  return error instanceof Error && error.message.includes('required revision is a future revision')
 }
 
 /** Codes after which a write may have been applied. */

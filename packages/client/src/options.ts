@@ -101,8 +101,8 @@ export interface LeadersOptions extends RetryOptions {
 /** Options for `Client.mirror`. */
 export interface MirrorOptions extends RetryOptions {
   /**
-   * Called after the mirror has applied a batch of changes, but not for its initial contents. After a compaction, one
-   * batch holds the net difference. The callback is not awaited. If it throws, the mirror stops.
+   * Called after the mirror has applied a batch of changes, but not for its initial contents. After a compaction or
+   * a recovery, one batch holds the net difference. The callback is not awaited. If it throws, the mirror stops.
    */
   readonly onChange?: (changes: Changes) => void
   /** Stops waiting for the initial contents. The call then rejects with the signal's reason. */

@@ -9,6 +9,7 @@ import type { Credentials } from './login.ts'
 import { Members } from './members.ts'
 import { ProtoReader, ProtoWriter, WireError } from '../messages/wire.ts'
 import type { ReadyEndpoints } from './ready-endpoints.ts'
+import { Timelines } from './timeline.ts'
 import { abortedCall, unlessAborted } from './unless-aborted.ts'
 import type { WatchStream } from '../watches/watch-stream.ts'
 
@@ -49,6 +50,8 @@ const writeUnknown = 'the write may have been applied, or may still be. Read bef
  */
 export class Cluster {
   readonly options: ClusterOptions
+  /** @internal */
+  readonly timelines: Timelines = new Timelines()
   private readonly login: Login
   private readonly members: Members
   private readonly out = new ProtoWriter()

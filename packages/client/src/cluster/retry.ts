@@ -10,6 +10,11 @@ export function isOutage(error: unknown): boolean {
   return error instanceof Rejected && error.code === Code.unavailable
 }
 
+/** Whether the call failed because of an outage or an overloaded member. */
+export function isTemporary(error: unknown): boolean {
+  return isOutage(error) || (error instanceof Rejected && error.message.includes('too many requests'))
+}
+
 /** Waits before the next attempt, but no longer than until `stop` is aborted. */
 export async function pause(stop: AbortSignal): Promise<void> {
   await untilStopped(stop, async () => sleep(pauseMs, undefined, { signal: stop }))

@@ -32,9 +32,21 @@ export class Leases {
     const sentAt = process.hrtime.bigint()
     const write = (out: Parameters<typeof writeLeaseGrant>[0]): void => writeLeaseGrant(out, { ttl: seconds, id: 0n })
     const path = '/etcdserverpb.Lease/LeaseGrant'
-    const { id, ttl } = await this.cluster.ask(path, write, readLeaseAnswer, undefined, signal)
+    const { timelines } = this.cluster
+    const { id, ttl, header } = await this.cluster.ask(
+      path,
+      write,
+      timelines.checking(readLeaseAnswer),
+      undefined,
+      signal,
+    )
     clock.renewed(sentAt, ttl)
+    // A recovered cluster may have the lease, but not all of its keys.
+    const { listeners } = timelines.current
+    const replaced = ({ message }: Error): void => lease.lose(message)
+    listeners.add(replaced)
     const lease = new Lease(this.cluster, id, clock, () => {
+      listeners.delete(replaced)
       this.renewer.drop(id)
       this.held.delete(lease)
     })
@@ -42,7 +54,8 @@ export class Leases {
     this.renewer.keep(id, {
       seconds: ttl,
       clock,
-      ended: () => lease.lose('the cluster reports that it expired or was revoked'),
+      clusterId: header.clusterId,
+      ended: (why) => lease.lose(why),
     })
     lease.watchClock()
     return lease
@@ -82,7 +95,7 @@ export class Lease implements AsyncDisposable {
 
   /**
    * A signal that is aborted with `LeaseLost` when the lease is released or may have expired. No member expires the
-   * lease before then.
+   * lease before then. It is also aborted when the client finds that the cluster was recovered or replaced.
    *
    * The `abort` event is driven by a timer, so it can be late after a long computation or a process pause. `aborted`
    * and `throwIfAborted()` read the clock, so they are never late.
@@ -132,10 +145,13 @@ export class Lease implements AsyncDisposable {
 
   /**
    * Aborts `signal`, then revokes the lease, which deletes its keys. Rejects with `Rejected` if no member could revoke
-   * it. The lease then expires after its TTL.
+   * it. The lease then expires after its TTL, unless a later call succeeds.
    */
   async release(): Promise<void> {
-    this.released ??= this.revoke()
+    this.released ??= this.revoke().catch((error: unknown) => {
+      this.released = undefined
+      throw error
+    })
     return this.released
   }
 

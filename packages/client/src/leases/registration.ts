@@ -96,7 +96,7 @@ export class Registration implements AsyncDisposable {
 
   /**
    * Aborts `signal` and deletes the key, unless another client has written it since. Rejects with `Rejected` if no
-   * member could delete it. The key then expires after its TTL.
+   * member could delete it. The key then expires after its TTL, unless a later call succeeds.
    */
   async release(): Promise<void> {
     this.ended.abort(new LeaseLost('it was released'))

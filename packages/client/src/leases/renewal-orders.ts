@@ -1,7 +1,15 @@
 /** A message to the thread that renews leases. */
 export type RenewalOrder =
-  | { readonly type: 'keep'; readonly id: bigint; readonly seconds: number; readonly memory: SharedArrayBuffer }
+  | {
+      readonly type: 'keep'
+      readonly id: bigint
+      readonly seconds: number
+      readonly clusterId: bigint
+      readonly memory: SharedArrayBuffer
+    }
   | { readonly type: 'drop'; readonly id: bigint }
 
-/** A message from that thread: it is ready, or the cluster has reported that a lease no longer exists. */
-export type RenewalReport = { readonly type: 'ready' } | { readonly type: 'ended'; readonly id: bigint }
+/** A message from that thread: it is ready, or a lease is lost. */
+export type RenewalReport =
+  | { readonly type: 'ready' }
+  | { readonly type: 'ended'; readonly id: bigint; readonly why: string }

@@ -39,7 +39,8 @@ export class RenewalThread {
     return this.started
   }
 
-  private async begin(): Promise<void> {
+  /** Not `async`: if no thread can be created, this throws, and `start` keeps no rejected promise. */
+  private begin(): Promise<void> {
     // A worker inherits the process's flags. With `--input-type`, Node.js refuses to run a file, but still imports one.
     const worker = new Worker(`import(${JSON.stringify(this.program)})`, { eval: true, workerData: this.options })
     this.worker = worker
@@ -47,7 +48,7 @@ export class RenewalThread {
     let isReady = false
     let reason = 'it exited'
     worker.on('message', (said: RenewalReport) => {
-      if (said.type === 'ended') return this.end(said.id)
+      if (said.type === 'ended') return this.end(said.id, said.why)
       isReady = true
       worker.unref()
       for (const [id, kept] of this.kept) this.order(keeping(id, kept))
@@ -77,10 +78,10 @@ export class RenewalThread {
     if (this.kept.delete(id)) this.order({ type: 'drop', id })
   }
 
-  private end(id: bigint): void {
+  private end(id: bigint, why: string): void {
     const kept = this.kept.get(id)
     this.kept.delete(id)
-    kept?.ended()
+    kept?.ended(why)
   }
 
   private order(order: RenewalOrder): void {
@@ -96,6 +97,6 @@ export class RenewalThread {
   }
 }
 
-function keeping(id: bigint, { seconds, clock }: Kept): RenewalOrder {
-  return { type: 'keep', id, seconds, memory: clock.memory }
+function keeping(id: bigint, { seconds, clusterId, clock }: Kept): RenewalOrder {
+  return { type: 'keep', id, seconds, clusterId, memory: clock.memory }
 }

@@ -17,7 +17,7 @@ function report(said: RenewalReport): void {
 parentPort?.on('message', (order: RenewalOrder) => {
   const { id } = order
   if (order.type === 'drop') return renewals.drop(id)
-  const ended = (): void => report({ type: 'ended', id })
-  renewals.keep(id, { seconds: order.seconds, clock: new LeaseClock(order.memory), ended })
+  const ended = (why: string): void => report({ type: 'ended', id, why })
+  renewals.keep(id, { seconds: order.seconds, clusterId: order.clusterId, clock: new LeaseClock(order.memory), ended })
 })
 report({ type: 'ready' })

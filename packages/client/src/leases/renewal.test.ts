@@ -13,7 +13,7 @@ test('a lease whose response was slow is renewed before it is lost', async () =>
   vi.advanceTimersByTime(7000)
   vi.spyOn(cluster, 'ask').mockResolvedValue({ id: 1n, ttl: 10 })
   const renewals = new Renewals(cluster)
-  renewals.keep(1n, { seconds: 10, clock, ended: () => undefined })
+  renewals.keep(1n, { seconds: 10, clock, clusterId: 1n, ended: () => undefined })
   for (let ms = 0; ms < 20_000; ms += 500) {
     await vi.advanceTimersByTimeAsync(500)
     expect(clock.left).toBeGreaterThan(0)

@@ -1,10 +1,12 @@
-import { startTimeout } from 'synod/internal/grpc'
+import { Code, GrpcError, startTimeout } from 'synod/internal/grpc'
 import type { Cluster } from '../cluster/cluster.ts'
 import { keepAlivePath } from '../cluster/first-response.ts'
+import { isFromOtherCluster } from '../cluster/timeline.ts'
 import { Rejected } from '../errors.ts'
 import type { LeaseClock } from './lease-clock.ts'
 import { readLeaseAnswer, writeLeaseId } from '../messages/lease-messages.ts'
 import type { LeaseAnswer } from '../messages/lease-messages.ts'
+import type { ProtoReader } from '../messages/wire.ts'
 
 /** A lease is renewed this many times per TTL, which leaves time for a failover. */
 export const renewalsPerTime = 3
@@ -25,8 +27,10 @@ export async function renewLease(
 export interface Kept {
   readonly seconds: number
   readonly clock: LeaseClock
-  /** Called when the cluster reports that the lease no longer exists. */
-  readonly ended: () => void
+  /** The cluster that granted the lease. */
+  readonly clusterId: bigint
+  /** Called when the lease or its cluster no longer exists. */
+  readonly ended: (why: string) => void
 }
 
 /** Renews leases on the current thread's event loop. */
@@ -58,14 +62,16 @@ class Renewal {
   private readonly cluster: Cluster
   private readonly id: bigint
   private readonly clock: LeaseClock
-  private readonly ended: () => void
+  private readonly clusterId: bigint
+  private readonly ended: Kept['ended']
   private timer: NodeJS.Timeout
   private readonly stopped = new AbortController()
 
-  constructor(cluster: Cluster, id: bigint, { seconds, clock, ended }: Kept) {
+  constructor(cluster: Cluster, id: bigint, { seconds, clock, clusterId, ended }: Kept) {
     this.cluster = cluster
     this.id = id
     this.clock = clock
+    this.clusterId = clusterId
     this.ended = ended
     this.timer = this.after(this.interval(seconds))
   }
@@ -91,19 +97,30 @@ class Renewal {
     const sentAt = process.hrtime.bigint()
     const { signal } = this.stopped
     let pause = pauseMs
+    let hasMetOtherCluster = false
+    // A renewal in another cluster does not extend this lease, so the remaining endpoints are tried.
+    const read = (input: ProtoReader): LeaseAnswer => {
+      const answer = readLeaseAnswer(input)
+      if (!isFromOtherCluster(answer.header, this.clusterId)) return answer
+      hasMetOtherCluster = true
+      throw new GrpcError(Code.unavailable, 'the member belongs to another cluster', true)
+    }
     try {
-      const { ttl } = await renewLease(this.cluster, this.id, left, signal)
+      const { ttl } = await this.cluster.ask(keepAlivePath, (out) => writeLeaseId(out, this.id), read, left, signal)
       if (signal.aborted) return
-      if (ttl <= 0) {
-        this.stop()
-        return this.ended()
-      }
+      if (ttl <= 0) return this.end('the cluster reports that it expired or was revoked')
       this.clock.renewed(sentAt, ttl)
       pause = this.interval(ttl)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
       if (signal.aborted) return
+      if (hasMetOtherCluster) return this.end('the cluster was recovered or replaced: its ID has changed')
     }
     this.timer = this.after(pause)
+  }
+
+  private end(why: string): void {
+    this.stop()
+    this.ended(why)
   }
 }

@@ -26,7 +26,8 @@ export class Lock implements AsyncDisposable {
    * when the lease or the lock's key is gone, or when the lock is released. `aborted` reads the clock, so it is correct
    * even if timers are late.
    *
-   * If another client revokes the lease or deletes the key, the signal is aborted only once this client notices.
+   * If another client revokes the lease or deletes the key, or if the cluster is recovered or replaced, the signal is
+   * aborted only once this client notices.
    */
   get signal(): AbortSignal {
     return this.lease.signal
@@ -34,7 +35,7 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Aborts `signal` and releases the lock, so that the next client can acquire it. Rejects with `Rejected` if no member
-   * could release it. The lock then expires after its TTL.
+   * could release it. The lock then expires after its TTL, unless a later call succeeds.
    */
   async release(): Promise<void> {
     return this.lease.release()

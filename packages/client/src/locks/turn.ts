@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { compareResults, compareTargets, putOf, rangeOf, sortOrders, sortTargets } from 'synod/internal/store'
 import type { Compare, RangeRequest, RequestOp, TxnRequest } from 'synod/internal/store'
 import type { Cluster } from '../cluster/cluster.ts'
-import { Compacted, isLeaseGone, LeaseLost, Rejected } from '../errors.ts'
-import { follow } from '../watches/follow.ts'
+import { isLeaseGone, LeaseLost, Rejected } from '../errors.ts'
+import { followRead } from '../watches/follow.ts'
 import { bytesOf, keyRangeOf } from '../keys.ts'
 import type { Lease } from '../leases/lease.ts'
 import { writeRange, writeTxn } from '../messages/kv-requests.ts'
@@ -84,7 +84,9 @@ export async function guard(cluster: Cluster, lease: Lease, key: Uint8Array, cre
   while (!stop.aborted) {
     try {
       await sleep(guardMs, undefined, { signal: stop })
-      const { succeeded, header } = await transact(cluster, [isCreatedAt(key, created)], [], [], stop)
+      // etcd treats a transaction without operations as serializable, and a lagging member may not have the key yet.
+      const read = rangeOf(key, { countOnly: true })
+      const { succeeded, header } = await transact(cluster, [isCreatedAt(key, created)], [read], [], stop)
       if (!succeeded || (await isDeleted(cluster, key, header.revision + 1, cluster.options.timeout, stop)))
         lease.lose('its key was deleted')
     } catch (error) {
@@ -124,7 +126,7 @@ async function ahead(
   return { revision: answer.header.revision, before: rangeIn(answer.responses)?.kvs[0]?.key }
 }
 
-/** Waits until a key is deleted. Returns false if `stop` is aborted first, or if the changes were compacted. */
+/** Waits until a key is deleted. Returns false if `stop` is aborted first, or if the key must be read again. */
 async function isDeleted(
   cluster: Cluster,
   key: Uint8Array,
@@ -132,13 +134,10 @@ async function isDeleted(
   patience: number,
   stop: AbortSignal,
 ): Promise<boolean> {
-  try {
-    const followed = { key, rangeEnd: noBytes, startRevision, prevKv: false }
-    for await (const { events } of follow(cluster, followed, patience, stop))
-      if (events.some(({ isDeletion }) => isDeletion)) return true
-  } catch (error) {
-    if (!(error instanceof Compacted)) throw error
-  }
+  const followed = { key, rangeEnd: noBytes, startRevision, prevKv: false }
+  const options = { timeline: cluster.timelines.current, patience, signal: stop }
+  for await (const { events } of followRead(cluster, followed, options))
+    if (events.some(({ isDeletion }) => isDeletion)) return true
   return false
 }
 
@@ -146,7 +145,7 @@ async function isDeleted(
 async function holderOf(cluster: Cluster, name: string, signal: AbortSignal): Promise<RangeResponse> {
   const oldest = firstOf(name, sortOrders.ascend)
   const write = (out: ProtoWriter): void => writeRange(out, oldest)
-  return cluster.ask('/etcdserverpb.KV/Range', write, readRangeResponse, undefined, signal)
+  return cluster.ask('/etcdserverpb.KV/Range', write, cluster.timelines.checking(readRangeResponse), undefined, signal)
 }
 
 /** The holder of a lock, or the leader of an election. */
@@ -178,20 +177,18 @@ export async function* holdersAndVacancies(
   const ask = patience === Infinity ? untilAnswered : untilStopped
   let told: string | undefined
   while (!signal.aborted) {
+    const timeline = cluster.timelines.current
     const found = await ask(signal, async () => holderOf(cluster, name, signal))
     if (found === undefined) return
     const { header, kvs } = found
     const [holder] = kvs
-    const now = holder === undefined ? '' : `${holder.createRevision} ${holder.modRevision}`
+    // After a recovery, another holder may have the same revision.
+    const now = holder === undefined ? '' : `${holder.modRevision} ${holder.key.join(',')} ${holder.value.join(',')}`
     if (now !== told) yield holder && { key: holder.key, value: holder.value, revision: holder.modRevision }
     told = now
     const followed = { ...keyRangeOf({ prefix: `${name}/` }), startRevision: header.revision + 1, prevKv: false }
-    try {
-      for await (const { events } of follow(cluster, followed, patience, signal)) if (events.length > 0) break
-    } catch (error) {
-      // After a compaction, simply read the holder again.
-      if (!(error instanceof Compacted)) throw error
-    }
+    for await (const { events } of followRead(cluster, followed, { timeline, patience, signal }))
+      if (events.length > 0) break
   }
 }
 
@@ -206,7 +203,7 @@ function isCreatedAt(key: Uint8Array, revision: number): Compare {
   return { target: compareTargets.createRevision, result: compareResults.equal, key, rangeEnd: noBytes, operand }
 }
 
-/** Runs a transaction that is safe to repeat. Rejects with `LeaseLost` if it puts a key whose lease is gone. */
+/** Runs a linearizable transaction that is safe to repeat. Rejects with `LeaseLost` if it puts a key whose lease is gone. */
 export async function transact(
   cluster: Cluster,
   compare: readonly Compare[],
@@ -215,8 +212,9 @@ export async function transact(
   stop: AbortSignal,
 ): Promise<TxnResponse> {
   const request: TxnRequest = { type: 'txn', compare, success, failure }
+  const read = cluster.timelines.checking(readTxnResponse)
   try {
-    return await cluster.ask('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), readTxnResponse, undefined, stop)
+    return await cluster.ask('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), read, undefined, stop)
   } catch (error) {
     throw error instanceof Rejected && isLeaseGone(error) ? new LeaseLost('it expired or was revoked') : error
   }

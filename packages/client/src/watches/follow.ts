@@ -5,6 +5,10 @@ import { Compacted, Rejected, mayGoOn } from '../errors.ts'
 import { wantsLogin } from '../cluster/login.ts'
 import type { WatchedEvent, WatchResponse } from '../messages/watch-messages.ts'
 import { isOutage } from '../cluster/retry.ts'
+import { isFromOtherCluster } from '../cluster/timeline.ts'
+import type { Timeline } from '../cluster/timeline.ts'
+import type { ResponseHeader } from '../messages/kv-responses.ts'
+import { WatchPosition } from './watch-position.ts'
 import type { Followed, Watcher, WatchStream } from './watch-stream.ts'
 
 /** The events of complete revisions, in order. If there are none, nothing has changed up to `revision`. */
@@ -23,15 +27,50 @@ const overheadBytes = 256
 /**
  * Yields every change to a range until `signal` is aborted. If the member fails, the watch resumes on another one
  * without a gap. Failover may take up to `patience` milliseconds. If that is infinite, the watch also waits for its
- * first member.
+ * first member. Throws `Compacted` if the changes are gone, also because the cluster was recovered or replaced.
  */
-export async function* follow(
+export function follow(
   cluster: Cluster,
   followed: Followed,
   patience: number,
   signal?: AbortSignal,
 ): AsyncGenerator<Changes, void, void> {
-  let { startRevision } = followed
+  return changesOf(cluster, followed, { timeline: cluster.timelines.current, patience, signal, resumes: true })
+}
+
+/**
+ * Like `follow`, for a caller that has read the keys and can read them again. `timeline` is the one that was current
+ * before that read. The iteration ends when another read is needed: if the changes are gone, and after a lost
+ * connection, because only the keys themselves show for certain that the cluster still has the same history.
+ */
+export async function* followRead(
+  cluster: Cluster,
+  followed: Followed,
+  options: Omit<FollowOptions, 'resumes'>,
+): AsyncGenerator<Changes, void, void> {
+  try {
+    yield* changesOf(cluster, followed, { ...options, resumes: false })
+  } catch (error) {
+    if (!(error instanceof Compacted)) throw error
+  }
+}
+
+interface FollowOptions {
+  /** The timeline that the start revision belongs to. */
+  readonly timeline: Timeline
+  readonly patience: number
+  readonly signal: AbortSignal | undefined
+  /** If false, the iteration ends once the cluster is available again after a lost connection. */
+  readonly resumes: boolean
+}
+
+async function* changesOf(
+  cluster: Cluster,
+  followed: Followed,
+  { timeline, patience, signal, resumes }: FollowOptions,
+): AsyncGenerator<Changes, void, void> {
+  const position = new WatchPosition(cluster, followed, timeline)
+  let wasLost = false
   const isStopped = (): boolean => signal?.aborted === true
   // Once the caller has stopped the iteration, a failure to reach a member no longer matters.
   const unlessStopped = (error: unknown): undefined => {
@@ -39,19 +78,29 @@ export async function* follow(
   }
   const first = patience === Infinity ? nextStream(cluster, 0, patience, signal) : cluster.watchStream(signal)
   let stream = await first.catch(unlessStopped)
-  while (stream !== undefined) {
-    const watch = new MemberWatch(stream, { ...followed, startRevision })
-    const stop = (): void => watch.stop()
+  for (let isResumed = false; stream !== undefined; isResumed = true) {
+    const watch = new MemberWatch(stream, { ...followed, startRevision: position.nextRevision })
+    const { stop } = watch
     signal?.addEventListener('abort', stop)
     if (isStopped()) stop()
     try {
-      for (let changes = await watch.next(); changes !== undefined; changes = await watch.next()) yield changes
+      const header = await watch.created()
+      if (header !== undefined && (await position.continuesAt(header, isResumed, signal).catch(unlessStopped))) {
+        if (wasLost && !resumes) return
+        watch.joinTimeline(position.timeline)
+        for (let changes = await watch.next(); changes !== undefined; changes = await watch.next()) {
+          position.remember(changes.events)
+          yield changes
+        }
+        position.nextRevision = watch.nextRevision
+      }
     } finally {
       signal?.removeEventListener('abort', stop)
       watch.stop()
     }
     if (isStopped()) return
-    startRevision = watch.nextRevision
+    position.checkTimeline()
+    wasLost ||= !watch.isSuspended
     stream = await nextStream(cluster, watch.isSuspended ? 0 : pauseMs, patience, signal).catch(unlessStopped)
   }
 }
@@ -85,6 +134,9 @@ class MemberWatch implements Watcher {
   /** Whether the watch was canceled because its consumer fell behind. */
   isSuspended = false
   private readonly stream: WatchStream
+  /** The header of the latest response. */
+  private header: ResponseHeader | undefined
+  private timeline: Timeline | undefined
   /** The events of a fragmented response that is still incomplete. */
   private parts: WatchedEvent[] = []
   private partsBytes = 0
@@ -101,31 +153,53 @@ class MemberWatch implements Watcher {
     stream.add(this)
   }
 
+  /** Waits for the member to accept the watch. Returns undefined if another member should be tried. */
+  async created(): Promise<ResponseHeader | undefined> {
+    while (this.header === undefined && !this.isOver) await this.woken()
+    if (this.header === undefined && this.failure !== undefined) throw this.failure
+    return this.header
+  }
+
+  /** From now on, the watch records its revisions in the timeline, and stops when that ends. */
+  joinTimeline(timeline: Timeline): void {
+    if (timeline.end !== undefined) return this.stop()
+    this.timeline = timeline
+    timeline.listeners.add(this.stop)
+    if (this.header !== undefined) timeline.record(this.header)
+  }
+
+  private woken(): Promise<void> {
+    return new Promise((resolve) => {
+      this.wake = resolve
+    })
+  }
+
   /** Returns undefined when this watch has ended, and another one should continue. */
   async next(): Promise<Changes | undefined> {
-    while (this.waiting.length === 0 && !this.isOver) {
-      await new Promise<void>((resolve) => {
-        this.wake = resolve
-      })
-    }
+    while (this.waiting.length === 0 && !this.isOver) await this.woken()
     const oldest = this.waiting.shift()
     if (oldest === undefined && this.failure !== undefined) throw this.failure
     this.waitingBytes -= oldest?.bytes ?? 0
     return oldest?.changes
   }
 
-  stop(): void {
+  readonly stop = (): void => {
+    this.timeline?.listeners.delete(this.stop)
     this.waiting.length = 0
     this.end(undefined)
   }
 
   take(response: WatchResponse, encodedBytes: number): void {
     const { header, events, created, canceled, compactRevision, cancelReason } = response
+    // A proxy may keep the stream open while the cluster behind it is replaced.
+    if (isFromOtherCluster(header, this.header?.clusterId ?? 0n)) return this.end(undefined)
     if (compactRevision > 0) return this.end(new Compacted(this.nextRevision, compactRevision))
     if (canceled) return this.refused(reasonIn(cancelReason), Code.cancelled)
+    this.header = header
+    this.timeline?.record(header)
     if (created) {
       if (this.nextRevision === 0) this.nextRevision = header.revision + 1
-      return
+      return this.wake()
     }
     if (this.waitingBytes >= waitingBytesMax) {
       this.isSuspended = true

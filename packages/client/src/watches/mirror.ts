@@ -1,18 +1,21 @@
 import { Code } from 'synod/internal/grpc'
 import type { Change, Changes } from './changes.ts'
 import type { Entry } from '../entry.ts'
-import { Compacted, isCompactedRead, Rejected } from '../errors.ts'
+import { isCompactedRead, isFutureRead, Rejected } from '../errors.ts'
 import { bytesOf } from '../keys.ts'
 import type { Bytes } from '../keys.ts'
 import { noBytes } from '../messages/wire.ts'
-import { isOutage, pause, untilStopped } from '../cluster/retry.ts'
+import { isTemporary, pause, untilStopped } from '../cluster/retry.ts'
+import type { Timeline } from '../cluster/timeline.ts'
 import type { Found, Written } from '../transaction.ts'
 
 /** The calls with which a mirror reads its keys. */
 export interface MirrorSource {
-  pages(signal: AbortSignal): AsyncIterable<Found & Written>
-  /** Retries through outages. */
-  watch(from: number, signal: AbortSignal): AsyncIterable<Changes>
+  timeline(): Timeline
+  /** Revision 0 is the current one. */
+  pages(revision: number, signal: AbortSignal): AsyncIterable<Found & Written>
+  /** Waits through outages, and ends when the keys must be read again. */
+  watch(from: number, timeline: Timeline, signal: AbortSignal): AsyncIterable<Changes>
 }
 
 /** The entries at one revision, by `idOf` their key. */
@@ -21,12 +24,16 @@ interface Copy {
   revision: number
 }
 
+interface Loaded extends Copy {
+  readonly timeline: Timeline
+}
+
 /**
  * A copy of a range of keys in memory, which a watch keeps up to date. Create one with `Client.mirror`.
  *
  * The copy always equals the range at one revision, but it lags behind the cluster: it may not yet show this client's
- * own write, and during an outage it keeps its last state. If the changes that it needs have been compacted, it reads
- * the range again. `await using` closes it automatically.
+ * own write, and during an outage it keeps its last state. It reads the range again after a compaction or a lost
+ * connection, so it also follows a cluster that was recovered or replaced. `await using` closes it automatically.
  */
 export class Mirror implements AsyncDisposable {
   private readonly source: MirrorSource
@@ -41,7 +48,7 @@ export class Mirror implements AsyncDisposable {
     this.onChange = onChange
   }
 
-  /** The revision at which the range was in the state that the mirror shows. */
+  /** The revision at which the range was in the state that the mirror shows. It can go back after a recovery. */
   get revision(): number {
     return this.copy.revision
   }
@@ -79,32 +86,49 @@ export class Mirror implements AsyncDisposable {
 
   /** @internal Reads the range for the first time. */
   async start(retry: boolean, stop: AbortSignal): Promise<void> {
-    const copy = await this.load(retry, stop)
+    const copy = await this.load(0, retry, stop)
     if (copy === undefined) throw stop.reason
     this.copy = copy
-    this.follow().catch((error: unknown) => this.ended.abort(error))
+    this.follow(copy.timeline).catch((error: unknown) => this.ended.abort(error))
   }
 
-  private async follow(): Promise<void> {
+  private async follow(first: Timeline): Promise<void> {
     const { signal } = this
-    while (!signal.aborted) {
-      try {
-        for await (const changes of this.source.watch(this.revision + 1, signal)) this.apply(changes)
-      } catch (error) {
-        if (!(error instanceof Compacted)) throw error
-        const copy = await this.load(true, signal)
-        if (copy !== undefined) this.apply(difference(this.copy, copy))
+    for (let timeline: Timeline | undefined = first; timeline !== undefined;) {
+      // Progress notifications advance this revision, but not the mirror's.
+      let { revision } = this
+      for await (const batch of this.source.watch(revision + 1, timeline, signal)) {
+        revision = Math.max(revision, batch.revision)
+        if (batch.changes.length > 0) this.apply(batch)
       }
+      timeline = await this.reload(timeline.end === undefined ? revision : 0)
     }
   }
 
-  /** Returns undefined if `stop` is aborted first. */
-  private async load(retry: boolean, stop: AbortSignal): Promise<Copy | undefined> {
+  /**
+   * Stays at `revision` if the cluster has the same entries there, so that `onChange` misses no change. Otherwise moves
+   * to the current revision. Returns undefined if the mirror is closed first.
+   */
+  private async reload(revision: number): Promise<Timeline | undefined> {
+    const copy = await this.load(revision, true, this.signal)
+    if (copy === undefined) return undefined
+    const batch = difference(this.copy, copy)
+    if (copy.revision === revision && batch.changes.length > 0) return this.reload(0)
+    this.apply(batch)
+    return copy.timeline
+  }
+
+  /** Reads at the current revision if `wanted` is 0 or gone. Returns undefined if `stop` is aborted first. */
+  private async load(wanted: number, retry: boolean, stop: AbortSignal): Promise<Loaded | undefined> {
+    let revision = wanted
     while (!stop.aborted) {
+      const timeline = this.source.timeline()
       try {
-        return await untilStopped(stop, async () => copyOf(this.source.pages(stop)))
+        const copy = await untilStopped(stop, async () => copyOf(this.source.pages(revision, stop)))
+        return copy && { ...copy, timeline }
       } catch (error) {
-        if (!isCompactedRead(error) && !(retry && isOutage(error))) throw error
+        if (isCompactedRead(error) || isFutureRead(error) || timeline.end !== undefined) revision = 0
+        else if (!retry || !isTemporary(error)) throw error
       }
       await pause(stop)
     }
@@ -148,12 +172,22 @@ async function copyOf(pages: AsyncIterable<Found & Written>): Promise<Copy> {
   return copy
 }
 
+/** After a recovery, the same revision may hold a different write. */
+function isSame(before: Entry | undefined, after: Entry): boolean {
+  return (
+    before?.modRevision === after.modRevision &&
+    before.createRevision === after.createRevision &&
+    before.version === after.version &&
+    before.lease === after.lease &&
+    Buffer.compare(before.valueBytes, after.valueBytes) === 0
+  )
+}
+
 /** The changes that turn one copy into the other. A deletion's own revision is unknown, so it gets the copy's. */
 function difference(before: Copy, { entries, revision }: Copy): Changes {
   const changes: Change[] = []
   const deletion = { value: '', valueBytes: noBytes, version: 0, createRevision: 0, modRevision: revision, lease: 0n }
-  for (const [id, entry] of entries)
-    if (before.entries.get(id)?.modRevision !== entry.modRevision) changes.push({ type: 'put', ...entry })
+  for (const [id, entry] of entries) if (!isSame(before.entries.get(id), entry)) changes.push({ type: 'put', ...entry })
   for (const [id, { key, keyBytes }] of before.entries)
     if (!entries.has(id)) changes.push({ type: 'delete', key, keyBytes, ...deletion })
   return { revision, changes: changes.toSorted((a, b) => a.modRevision - b.modRevision) }

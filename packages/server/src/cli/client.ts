@@ -1,4 +1,4 @@
-import { Cluster, Compacted, LeaseLost, Rejected, Unknown } from '@synod/client/internal/cluster'
+import { Cluster, ClusterReplaced, Compacted, LeaseLost, Rejected, Unknown } from '@synod/client/internal/cluster'
 import type { ChangeOptions, Credentials, Endpoint } from '@synod/client/internal/cluster'
 import type { ProtoReader, ProtoWriter } from '@synod/client/internal/messages'
 import { errors } from 'synod/internal/store'
@@ -108,6 +108,7 @@ export function isRefusedEverywhere({ message }: Error): boolean {
 /** Converts the client's errors to a message and an exit code. */
 function asCommandError(error: unknown): unknown {
   if (error instanceof Unknown) return new CommandError(error.message, exitCodes.unknown, { cause: error })
+  if (error instanceof ClusterReplaced) return new CommandError(`${error.message}. Read the keys again`)
   if (error instanceof Compacted) return new CommandError(`${error.message} (--rev ${error.oldest})`)
   if (error instanceof LeaseLost) return new CommandError(error.message)
   if (!(error instanceof Rejected)) return error

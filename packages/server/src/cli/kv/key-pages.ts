@@ -17,10 +17,13 @@ export async function* keyPages(
   let key = prefix.length === 0 ? Uint8Array.of(0) : prefix
   let revision = 0
   let limit: number = pageKeys.least
+  const timeline = client.timelines.current
   for (;;) {
     const request = rangeOf(key, { rangeEnd, revision, limit })
     client.startClock()
-    const page = await client.ask('/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse)
+    const read = client.timelines.checking(readRangeResponse)
+    const page = await client.ask('/etcdserverpb.KV/Range', (out) => writeRange(out, request), read)
+    if (timeline.end !== undefined) throw timeline.end
     revision ||= page.header.revision
     yield { kvs: page.kvs, revision }
     const last = page.kvs.at(-1)

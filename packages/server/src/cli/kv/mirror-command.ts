@@ -7,7 +7,7 @@ import { CommandError, exitCodes, UsageError } from '../../config/exit.ts'
 import { parseTime } from '../../config/options.ts'
 import { withClient } from '../client.ts'
 import type { Client } from '../client.ts'
-import { Compacted, follow, prefixEnd, Rejected, Unknown } from '@synod/client/internal/cluster'
+import { ClusterReplaced, Compacted, follow, prefixEnd, Rejected, Unknown } from '@synod/client/internal/cluster'
 import { printJson, printLine, printWarning } from '../output.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { atDestination, destinationOptions } from './destination.ts'
@@ -78,6 +78,8 @@ class Mirror {
     try {
       await this.goOn()
     } catch (error) {
+      if (error instanceof ClusterReplaced)
+        throw new CommandError(`at the source, ${error.message}. Start again without --rev, with an empty destination`)
       if (error instanceof Compacted)
         throw new CommandError(
           `revision ${this.revision + 1} was compacted, so changes are lost: start again without --rev, with an empty destination`,

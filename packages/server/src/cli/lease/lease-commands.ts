@@ -79,9 +79,13 @@ export interface KeepAliveOptions extends ClientOptions {
 export async function leaseKeepAlive(text: string, options: KeepAliveOptions): Promise<number> {
   const id = leaseId(text, '<id>')
   return withClient(options, async (client) => {
+    let clusterId: bigint | undefined
     for (;;) {
       client.startClock()
-      const { ttl } = await renewLease(client, id)
+      const { ttl, header } = await renewLease(client, id)
+      clusterId ??= header.clusterId
+      if (header.clusterId !== clusterId)
+        throw new CommandError(`the cluster was recovered or replaced, so lease ${hexadecimal(id)} may have lost keys`)
       if (ttl <= 0) throw new CommandError(`lease ${hexadecimal(id)} expired or revoked.`)
       if (options.json === true) printJson({ id: hexadecimal(id), ttl })
       else printLine(`lease ${hexadecimal(id)} keepalived with TTL(${ttl})`)

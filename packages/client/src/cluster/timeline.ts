@@ -1,0 +1,78 @@
+import { ClusterReplaced } from '../errors.ts'
+import type { ResponseHeader } from '../messages/kv-responses.ts'
+import type { ProtoReader } from '../messages/wire.ts'
+
+/**
+ * One unbroken history of revisions. It ends when the client finds that the cluster was recovered or replaced. Revisions
+ * and leases from one timeline mean nothing in the next.
+ */
+export class Timeline {
+  /** 0 until a member has responded. */
+  clusterId = 0n
+  /** The highest revision that a member has reported. */
+  revision = 0
+  /** Why the timeline has ended, if it has. */
+  end: ClusterReplaced | undefined
+  /** Called when the timeline ends. */
+  readonly listeners: Set<(end: ClusterReplaced) => void> = new Set()
+
+  /** Records a response, unless it is from another cluster. */
+  record(header: ResponseHeader): void {
+    if (header.clusterId === 0n || isFromOtherCluster(header, this.clusterId)) return
+    this.clusterId = header.clusterId
+    this.revision = Math.max(this.revision, header.revision)
+  }
+}
+
+/** Tracks which timeline a client's endpoints serve. */
+export class Timelines {
+  current: Timeline = new Timeline()
+  private highestEnded = 0
+
+  /** The highest revision that the client has seen in any timeline. */
+  get highestRevision(): number {
+    return Math.max(this.highestEnded, this.current.revision)
+  }
+
+  /**
+   * Wraps the decoder of a request that is about to be sent, so that its response is compared with the current timeline.
+   * The request must be a write or a linearizable read. Other responses prove nothing: they may come from a lagging
+   * member, or from a survivor of an earlier cluster.
+   */
+  checking<Answer extends { readonly header: ResponseHeader }>(
+    read: (input: ProtoReader) => Answer,
+  ): (input: ProtoReader) => Answer {
+    const timeline = this.current
+    // Concurrent responses arrive in any order, so only revisions from before the request are a lower bound.
+    const { revision } = timeline
+    return (input) => {
+      const answer = read(input)
+      const { header } = answer
+      if (isFromOtherCluster(header, timeline.clusterId))
+        this.replace(timeline, header, `its ID changed from ${hex(timeline.clusterId)} to ${hex(header.clusterId)}`)
+      else if (header.clusterId !== 0n && header.revision < revision)
+        this.replace(timeline, header, `its revision went back from ${revision} to ${header.revision}`)
+      else timeline.record(header)
+      return answer
+    }
+  }
+
+  /** Ends `timeline`, unless it has already ended, and begins the next one with `header`. */
+  replace(timeline: Timeline, header: ResponseHeader, why: string): void {
+    if (timeline !== this.current) return
+    this.highestEnded = this.highestRevision
+    this.current = new Timeline()
+    this.current.record(header)
+    timeline.end = new ClusterReplaced(why, header.revision)
+    for (const listener of timeline.listeners) listener(timeline.end)
+  }
+}
+
+/** An ID of 0 is unknown: a proxy may leave it out. */
+export function isFromOtherCluster(header: ResponseHeader, clusterId: bigint): boolean {
+  return header.clusterId !== clusterId && header.clusterId !== 0n && clusterId !== 0n
+}
+
+function hex(id: bigint): string {
+  return BigInt.asUintN(64, id).toString(16).padStart(16, '0')
+}
