@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { simpleMembership } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
@@ -24,27 +24,30 @@ import { writeSnapshot } from './snapshots/write-snapshot.ts'
 const unfinished = 'new-cluster.tmp'
 const ready = 'new-cluster'
 const identity = 'identity'
-/** Exists from a forced start until the next start without the flag. */
+/** Exists from a forced start until the next start without the flag. It holds the revision bump. */
 const marker = 'forced'
+const applied = '--force-new-cluster was already applied to this directory'
 
 /**
  * Carries out `--force-new-cluster`, or finishes one that was interrupted. The caller holds the lock on the directory,
- * and has not opened any file in it.
+ * and has not opened any file in it. Returns true if the flag is ignored because it was already applied.
  */
-export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger): Promise<void> {
-  const { directory } = config
+export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger): Promise<boolean> {
+  const { directory, bumpRevision } = config
   try {
     await replaceFiles(directory, log)
-    if (config.forceNewCluster !== true) return forgetFlag(directory)
-    if (existsSync(join(directory, marker))) {
+    if (config.forceNewCluster !== true) forgetForcedStart(directory)
+    else if (existsSync(join(directory, marker))) {
+      if (bumpRevision !== undefined && readFileSync(join(directory, marker), 'utf8') !== String(bumpRevision))
+        throw new CommandError(`${applied}, but not with --bump-revision ${bumpRevision}. ${howToRepeat(directory)}`)
       // Otherwise a flag that was left in a unit file would split the new cluster at each restart.
-      return log.warn(
-        '--force-new-cluster was already applied to this directory, and is ignored: remove the flag. ' +
-          'To force another new cluster, first start the member once without it',
-      )
+      log.warn(`${applied}, and is ignored: remove the flag. ${howToRepeat(directory)}`)
+      return true
+    } else {
+      await writeNewCluster(config, log)
+      await replaceFiles(directory, log)
     }
-    await writeNewCluster(config, log)
-    await replaceFiles(directory, log)
+    return false
   } catch (error) {
     if (!(error instanceof Error) || !('syscall' in error)) throw error
     throw new CommandError(
@@ -53,14 +56,29 @@ export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger):
   }
 }
 
-function forgetFlag(directory: string): void {
+/**
+ * The error for a member that has ignored the flag and finds no quorum. Only the operator knows whether this is a second
+ * disaster, or a power failure with the flag left on. In the latter case, forcing would split the cluster.
+ */
+export function forcedWithoutQuorum(directory: string): CommandError {
+  return new CommandError(
+    `${applied}, and the cluster has no quorum. If the other members will come back, remove the flag. ${howToRepeat(directory)}`,
+  )
+}
+
+function howToRepeat(directory: string): string {
+  return `To force another new cluster, run \`rm ${quoted(join(directory, marker))}\` and start the member again`
+}
+
+/** Lets the next `--force-new-cluster` take effect. */
+export function forgetForcedStart(directory: string): void {
   if (!existsSync(join(directory, marker))) return
   rmSync(join(directory, marker))
   syncDirectory(directory)
 }
 
 async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void> {
-  const { directory, engine } = config
+  const { directory, engine, bumpRevision = 0 } = config
   const old = await memberOnDisk(directory)
   if (old.protocol !== engine)
     throw new CommandError(`--data-dir ${directory} was written by ${old.protocol}: add --engine ${old.protocol}`)
@@ -86,9 +104,13 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
   try {
     // A backup leaves out what only the old cluster understands: its alarms, and the term that may expire leases.
     writeSnapshot(data.machine.store, backup)
-    const { machine } = await readSnapshot(backup, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
+    const { machine } = await readSnapshot(backup, {
+      skipHashCheck: false,
+      bumpRevision,
+      markCompacted: bumpRevision > 0,
+    })
     await restoreDirectory({ directory: staging, engine, cluster, self, membership: alone, state: machine })
-    writeFileSync(join(staging, marker), '', { mode: 0o600 })
+    writeFileSync(join(staging, marker), String(bumpRevision), { mode: 0o600, flush: true })
     syncDirectory(staging)
     renameSync(staging, join(directory, ready))
   } finally {
@@ -96,9 +118,10 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
     rmSync(staging, { recursive: true, force: true })
   }
   syncDirectory(directory)
+  const bumped = bumpRevision === 0 ? [] : [`The revision was raised to ${data.machine.store.revision + bumpRevision}.`]
   log.warn(
     `--force-new-cluster: this member is now the only member of the new cluster ${cluster}. ` +
-      `${describeSalvaged(data).join(' ')} Remove the flag, and add members with \`synod member add\``,
+      `${[...describeSalvaged(data), ...bumped].join(' ')} Remove the flag, and add members with \`synod member add\``,
   )
 }
 

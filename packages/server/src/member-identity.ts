@@ -101,6 +101,11 @@ function explain(failure: JoinFailure, { name, directory, engine, self: { peerUr
       )
     case 'no-agreement':
       return `cannot get the membership from any member in --initial-cluster:\n${failure.failures.join('\n')}`
+    case 'several-clusters':
+      return (
+        'the members in --initial-cluster belong to different clusters: stop those that are left over from before a ' +
+        `recovery, or leave them out of --initial-cluster:\n${failure.seeds.join('\n')}`
+      )
     case 'not-added': {
       const silent = failure.failures.join('\n')
       const retry = silent === '' ? '' : `\nif it was just added, start it again when these members respond:\n${silent}`

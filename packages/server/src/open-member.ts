@@ -10,9 +10,10 @@ import type { DiskCounters, PeerTls, ProcessParts, RunningMember } from 'synod/i
 import { Budget, budgetLimits } from 'synod/internal/store'
 import type { ReplicatedStore, StoreContext } from 'synod/internal/store'
 import type { ServerConfig } from './config/server-config.ts'
+import { awaitQuorum } from './await-quorum.ts'
 import { pendingLimits } from './client-limits.ts'
 import { CommandError, exitCodes } from './config/exit.ts'
-import { forceNewClusterIfAsked } from './force-new-cluster.ts'
+import { forcedWithoutQuorum, forceNewClusterIfAsked } from './force-new-cluster.ts'
 import { handOver } from './hand-over.ts'
 import { checkListenAddresses } from './listening.ts'
 import { MeteredStore } from './metrics/applying.ts'
@@ -75,6 +76,7 @@ export async function openMember(
   const peers = new PeerWatch(config.heartbeatInterval, () => performance.now())
   const needResponsiveness = new Set<object>()
   const self = withResolvers<NodeId>()
+  const start = { ignoresForce: false, hasHalted: false }
   // Other halts may occur before the member knows its identity.
   const explained = async (halt: Halt): Promise<Halt> =>
     halt.code === 'removed' ? explainRemoval(config, tls, await self.promise, halt) : halt
@@ -86,16 +88,16 @@ export async function openMember(
     electionTimeout: config.electionTimeout,
     tls,
     log,
-    onHalt: (halt) => void explained(halt).then(halted),
+    onHalt: (halt) => {
+      start.hasHalted = true
+      void explained(halt).then(halted)
+    },
     onHeard: (from) => peers.heard(from),
     mayBlock: () => needResponsiveness.size === 0,
-    refuseFirstRelease: () =>
-      machine.store.users.isUntouched && !machine.store.isUpgraded
-        ? undefined
-        : 'the cluster has users or lease checkpoints, which your release does not support; start a newer release',
+    refuseFirstRelease: () => refuseFirstRelease(machine),
     identify: async (ports) => {
       await checkListenAddresses(config)
-      await forceNewClusterIfAsked(config, log)
+      start.ignoresForce = await forceNewClusterIfAsked(config, log)
       return identifyMember(config, ports, tls, log)
     },
     keys: (identity) => config.signing && keysOf(config.signing, config, identity),
@@ -112,6 +114,10 @@ export async function openMember(
   const { member } = running.assembled
   // Accept clients only after the member has recovered the data that it had before the restart.
   await new Promise<void>((resolve) => member.replay.whenSettled(resolve))
+  if (start.ignoresForce && !(await awaitQuorum(member, config)) && !start.hasHalted) {
+    await running.close()
+    throw forcedWithoutQuorum(config.directory)
+  }
   return {
     identity: running.identity,
     replica: member,
@@ -119,13 +125,7 @@ export async function openMember(
     applied: () => member.applied,
     peers,
     needResponsiveness,
-    meters: {
-      counters: member.counters,
-      pending: () => member.proposals.outstanding,
-      store: machine,
-      disk: running.disk,
-      peers: running.peers,
-    },
+    meters: metersOf(member, machine, running),
     halt: (reason) => running.enter(() => member.halt(reason)),
     close: async (graceMs, drained) => {
       const noSuccessor = drained.then(async () => sleep(config.electionTimeout, undefined, { ref: false }))
@@ -134,6 +134,20 @@ export async function openMember(
       await running.close()
     },
   }
+}
+
+function refuseFirstRelease({ store }: ReplicatedStore): string | undefined {
+  return store.users.isUntouched && !store.isUpgraded
+    ? undefined
+    : 'the cluster has users or lease checkpoints, which your release does not support; start a newer release'
+}
+
+function metersOf(
+  member: Member<unknown, unknown, StoreContext>,
+  store: MeteredStore,
+  { disk, peers }: Pick<MemberMeters, 'disk' | 'peers'>,
+): MemberMeters {
+  return { counters: member.counters, pending: () => member.proposals.outstanding, store, disk, peers }
 }
 
 /** A store with a budget can fill it regardless of this member's quota, and a snapshot is larger than its data. */

@@ -66,9 +66,11 @@ async function recovers(engine: EngineName): Promise<RealCluster> {
   expect((await runHere(['snapshot', 'save', file, '--data-dir', kept])).stdout).toMatch(
     /Recovered 3 keys at revision 4/,
   )
-  await survivor.stop()
-  await survivor.start(flags)
-  await hasKeys(cluster, 1, 4)
+  for (const more of [force, {}]) {
+    await survivor.stop()
+    await survivor.start({ ...flags, ...more })
+    await hasKeys(cluster, 1, 4)
+  }
   return cluster
 }
 
@@ -130,6 +132,46 @@ test('a flag that is left in the settings is applied once', async () => {
     counts.push(oldFiles(survivor).length)
   }
   expect(counts).toEqual([1, 1, 1, 2])
+})
+
+test('a forced start raises the revision once, and refuses a bump that it would not apply', async () => {
+  const cluster = await withThreeKeys('raft', 1)
+  const survivor = cluster.member(1)
+  const flags = { ...survivor.flags, bumpRevision: 1000 }
+  await expect(survivor.start(flags)).rejects.toThrow(/needs --force-new-cluster/)
+  for (let starts = 0; starts < 2; starts++) {
+    await survivor.start({ ...flags, ...force })
+    await hasKeys(cluster, 1, 3)
+    expect(await cluster.ask(1, 'KV/Range', everything)).toMatchObject({ header: { revision: '1004' } })
+    expect(JSON.stringify(await cluster.ask(1, 'KV/Range', { ...everything, revision: 5 }))).toMatch(/compacted/)
+    await survivor.stop()
+  }
+  await expect(survivor.start({ ...flags, ...force, bumpRevision: 5 })).rejects.toThrow(/not with --bump-revision 5/)
+})
+
+thorough('a flag that is left on never splits the cluster, and a second recovery needs a confirmation', async () => {
+  const cluster = await withThreeKeys('raft', 2)
+  const survivor = cluster.member(1)
+  await survivor.start({ ...survivor.flags, ...force })
+  await put(cluster, 1, 'd')
+  // The joining member also asks this member of the old cluster.
+  await cluster.member(2).start()
+  const added = await cluster.plan()
+  await runHere(['member', 'add', added.name, '--peer-urls', added.peerUrl, '--endpoints', survivor.url])
+  await cluster.join(added)
+  await put(cluster, 3, 'e')
+  await survivor.stop()
+  await survivor.start()
+  await put(cluster, 3, 'f')
+  await hasKeys(cluster, 1, 6)
+
+  await Promise.all([survivor.stop(), added.stop()])
+  await expect(survivor.start({ ...survivor.flags, electionTimeout: 150 })).rejects.toThrow(/no quorum.*rm \S+forced/)
+  expect(oldFiles(survivor)).toHaveLength(1)
+  rmSync(join(survivor.directory, 'forced'))
+  await survivor.start()
+  await put(cluster, 1, 'g')
+  await hasKeys(cluster, 1, 7)
 })
 
 thorough('leases expire in the new cluster, although its terms start again', async () => {

@@ -85,7 +85,8 @@ async function* changesOf(
     if (isStopped()) stop()
     try {
       const header = await watch.created()
-      if (header !== undefined && (await position.continuesAt(header, isResumed, signal).catch(unlessStopped))) {
+      const continues = header && (await position.continuesAt(header, isResumed, signal).catch(unlessStopped))
+      if (continues === true) {
         if (wasLost && !resumes) return
         watch.joinTimeline(position.timeline)
         for (let changes = await watch.next(); changes !== undefined; changes = await watch.next()) {

@@ -53,6 +53,8 @@ export interface ServerConfig {
   readonly state: 'new' | 'existing'
   /** If true, the member leaves its cluster and forms a new one with its data. */
   readonly forceNewCluster?: boolean
+  /** With `forceNewCluster`, the amount to add to the revision. */
+  readonly bumpRevision?: number | undefined
   readonly engine: EngineName
   /** Signing keys. Set only for PBFT. */
   readonly signing: SigningSettings | undefined
@@ -182,6 +184,7 @@ function resolved(options: StartOptions, checks: SettingChecks): ServerConfig | 
     autoTls,
     state: options.initialClusterState,
     forceNewCluster: isYes(options.forceNewCluster),
+    bumpRevision: options.bumpRevision,
     engine: options.engine,
     signing: checks.run(() => resolveSigning(options, cluster)),
     maxLearners: options.maxLearners ?? 1,
@@ -225,8 +228,10 @@ function servingSettings(
   }
 }
 
-function checkDirectoryAndName({ dataDir, name, forceNewCluster }: StartOptions): void {
+function checkDirectoryAndName({ dataDir, name, forceNewCluster, bumpRevision }: StartOptions): void {
   checkDataDir(dataDir)
+  if (bumpRevision !== undefined && !isYes(forceNewCluster))
+    throw new UsageError('--bump-revision needs --force-new-cluster. After a recovery, remove both')
   if (isYes(forceNewCluster) && dataDir !== undefined && !existsSync(dataDir))
     throw new UsageError(
       `--data-dir ${dataDir} does not exist: --force-new-cluster needs a surviving member's directory`,

@@ -18,6 +18,8 @@ import type { TlsOptions } from './tls-settings.ts'
 const consoleModes = ['read', 'write', 'off'] as const
 export type ConsoleMode = (typeof consoleModes)[number]
 
+export const parseRevisionBump: (text: string) => number = whole(1, 1_000_000_000_000)
+
 const logFormats = ['auto', 'text', 'json']
 
 /** etcd calls the text format `console`. */
@@ -130,6 +132,13 @@ export const startSettingGroups: Readonly<Record<string, readonly Setting[]>> = 
       flag: '--force-new-cluster',
       description:
         "Disaster recovery: make this member the only member of a new cluster, with the data in its directory. Use it only if the old cluster's quorum is permanently lost",
+    },
+    {
+      flag: '--bump-revision',
+      argument: 'count',
+      parse: parseRevisionBump,
+      description:
+        'With --force-new-cluster: increase the revision by this amount, and mark older revisions as compacted. Choose more than the number of writes that this member may have missed',
     },
     {
       flag: '--max-learners',
@@ -353,6 +362,7 @@ export interface StartOptions
   readonly initialCluster?: string
   readonly initialClusterToken: string
   readonly forceNewCluster?: boolean | string
+  readonly bumpRevision?: number
   readonly initialClusterState: 'new' | 'existing'
   readonly engine: EngineName
   readonly maxLearners?: number

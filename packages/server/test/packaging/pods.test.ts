@@ -142,6 +142,11 @@ thorough('a new cluster is forced from one pod on request, but not beside a quor
   expect((await settled(set)).filter((id) => before.includes(id))).toEqual([])
   await expectData(set, 2)
   expect(existsSync(request)).toBe(false)
+
+  await Promise.all([set.loseVolume(0), set.loseVolume(2)])
+  writeFileSync(request, '1000\n')
+  await set.stop(1, 'SIGKILL')
+  await set.start(1).said(/The revision was raised to 10\d\d/)
 })
 
 thorough('data without an identity file is neither deleted nor used', async () => {

@@ -75,6 +75,8 @@ function explain(failure: JoinFailure, { node, data, engine, urls }: ReplicaOpti
           : `fewer than ${witnesses} members report the same membership`
       return [`join: ${problem}`, ...failures].join('; ')
     }
+    case 'several-clusters':
+      return `join: the other members belong to different clusters (${failure.seeds.join('; ')}): stop those that are left over from before a recovery`
     case 'not-added':
       return `join: the cluster has no member at ${urls[node]}: call \`addMember\` on an existing member first`
     case 'other-engine':

@@ -32,6 +32,7 @@ export interface IdentityOptions extends Discovery {
 export type JoinFailure =
   | { readonly code: 'no-seeds' }
   | { readonly code: 'no-agreement'; readonly failures: readonly string[]; readonly witnesses: number }
+  | { readonly code: 'several-clusters'; readonly seeds: readonly string[] }
   | { readonly code: 'not-added'; readonly failures: readonly string[]; readonly cluster: string }
   | { readonly code: 'other-engine'; readonly cluster: string; readonly protocol: string }
   | { readonly code: 'other-disk'; readonly self: NodeId }
@@ -56,9 +57,13 @@ async function join(options: IdentityOptions): Promise<MemberIdentity> {
   if (options.seeds.length === 0) throw options.explain({ code: 'no-seeds' })
   const deadline = performance.now() + joinTimeoutMs
   for (;;) {
-    const { newest, self, failures, witnesses } = await askSeeds(options)
-    if (newest !== undefined && self !== undefined) return joinAs(self, newest, options)
-    if (performance.now() > deadline) {
+    const { newest, self, failures, witnesses, conflict } = await askSeeds(options)
+    const isLate = performance.now() > deadline
+    // A cluster that does not expect this member may be the old one, while the recovered one has yet to respond.
+    if (newest !== undefined && self !== undefined && (isLate || failures.length === 0 || expects(newest, options)))
+      return joinAs(self, newest, options)
+    if (isLate) {
+      if (conflict !== undefined) throw options.explain({ code: 'several-clusters', seeds: conflict })
       if (newest === undefined) throw options.explain({ code: 'no-agreement', failures, witnesses })
       throw options.explain({ code: 'not-added', failures, cluster: newest.cluster })
     }
@@ -83,16 +88,50 @@ interface SeedReport {
   /** The member that `newest` has at this member's peer URL. */
   readonly self: NodeId | undefined
   readonly failures: readonly string[]
+  /** Names each seed's cluster, if it is unclear which of several clusters to join. */
+  readonly conflict: readonly string[] | undefined
 }
 
 /** Asks each seed once for the cluster's membership. */
 export async function askSeeds(discovery: Discovery): Promise<SeedReport> {
   const responses = await Promise.all(discovery.seeds.map(async (url) => ask(url, discovery.tls)))
+  return reportOf(responses, discovery)
+}
+
+/** `responses` has each seed's response, or the reason why there is none. */
+export function reportOf(responses: readonly (Introduction | string)[], discovery: Discovery): SeedReport {
   const introductions = responses.filter((response) => typeof response === 'object')
   const failures = responses.filter((response) => typeof response === 'string')
   const witnesses = engineTraits[discovery.engine].witnesses(discovery.seeds.length)
-  const [newest] = saidBy(witnesses, introductions).toSorted((a, b) => b.decided - a.decided)
-  return { newest, witnesses, failures, self: newest && memberAt(newest.membership, discovery) }
+  const agreed = saidBy(witnesses, introductions)
+  const clusterAt = new Map(agreed.map((one) => [discovery.seeds[responses.indexOf(one)], one.cluster]))
+  // Commit indexes are comparable only within a cluster. The last response for each cluster stays in the map.
+  const clusters = new Map(agreed.toSorted((a, b) => a.decided - b.decided).map((one) => [one.cluster, one]))
+  const current = [...clusters.values()].filter((one) => !isSuperseded(one, clusterAt))
+  const candidates = current.length > 1 ? current.filter((one) => expects(one, discovery)) : current
+  const newest = candidates.length === 1 ? candidates[0] : undefined
+  const isUnclear = newest === undefined && clusters.size > 1
+  const conflict = isUnclear ? Array.from(clusterAt, ([url, cluster]) => `${url}: cluster ${cluster}`) : undefined
+  return { newest, witnesses, failures, conflict, self: newest && memberAt(newest.membership, discovery) }
+}
+
+/** Whether one of the cluster's voters now belongs to another cluster, as it does after a recovery. */
+function isSuperseded(
+  { cluster, membership }: Introduction,
+  clusterAt: ReadonlyMap<string | undefined, string>,
+): boolean {
+  const urls = membership.voters.flatMap((id) => readContact(membership.contacts[id]).peerUrls)
+  return urls.some((url) => (clusterAt.get(url) ?? cluster) !== cluster)
+}
+
+/** Whether a member was added at this member's peer URL, and has not started yet. */
+function expects({ membership }: Introduction, discovery: Discovery): boolean {
+  const self = memberAt(membership, discovery)
+  return (
+    self !== undefined &&
+    membership.learners.includes(self) &&
+    readContact(membership.contacts[self]).disk === undefined
+  )
 }
 
 export function memberAt(membership: Membership, own: Pick<Discovery, 'peerUrl' | 'isSelf'>): NodeId | undefined {

@@ -26,9 +26,10 @@ async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<Start
   if (owner === undefined) return joinOrBootstrap(pod, volume, log)
   if (owner === 'forced') return pod.startOptions([])
   if (volume.hasForceRequest()) {
+    const settings = await volume.forceSettings()
     const living = await livingCluster(pod)
     await volume.clearForceRequest()
-    if (living === undefined) return { ...pod.startOptions([]), forceNewCluster: true }
+    if (living === undefined) return { ...pod.startOptions([]), ...settings }
     log.warn(`the request to force a new cluster is ignored, because cluster ${living} has a quorum`)
   }
   // A member with data needs neither Kubernetes nor a quorum to start: the quorum may be waiting for it.

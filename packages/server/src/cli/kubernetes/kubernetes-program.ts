@@ -16,12 +16,13 @@ const podSettings: readonly Setting[] = [
 ].map(([flag = '', argument = '', description = '']) => ({ flag, argument, description, required: true }))
 
 /** The command decides these for each pod. With `--force-new-cluster`, every pod would form a cluster of its own. */
-const derived = /^--(initial-|advertise-client-urls|config-file|force-new-cluster)/
+const derived = /^--(initial-|advertise-client-urls|config-file|force-new-cluster|bump-revision)/
 const credentials = /^--(cacert|cert|key)$/
 
 const startHelp = `
 It also takes the flags of synod start, except --config-file, --initial-*,
---advertise-client-urls and --force-new-cluster. --name must be the pod's name.
+--advertise-client-urls, --force-new-cluster and --bump-revision.
+--name must be the pod's name.
 The certificate must belong to root if authentication is enabled.
 
   - A pod with data starts with it.
@@ -34,6 +35,7 @@ The certificate must belong to root if authentication is enabled.
     it is scaled to 0.
   - A file named force-new-cluster in the data directory acts like that flag at
     the next start, unless the other pods have a quorum. It is then deleted.
+    A number in the file acts like --bump-revision.
 
 Example:
   synod kubernetes start --name synod-0 --data-dir /var/lib/synod/data \\

@@ -4,6 +4,9 @@ import { dirname, join, resolve } from 'node:path'
 import { createDirectory, lockDirectory, nativeChecksum, ReadOnlyDisk } from 'synod/internal/runtime'
 import { storedIdentity, syncDirectory } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../../config/exit.ts'
+import { parseRevisionBump } from '../../config/start-settings.ts'
+import type { StartOptions } from '../../config/start-settings.ts'
+import { forgetForcedStart } from '../../force-new-cluster.ts'
 
 /** Unlike a flag, a file applies to only one pod, and only once. */
 const forceRequest = 'force-new-cluster'
@@ -37,8 +40,21 @@ export class Volume {
     return existsSync(join(this.directory, forceRequest))
   }
 
+  /** The request is empty, or holds the amount to add to the revision. */
+  async forceSettings(): Promise<Pick<StartOptions, 'forceNewCluster' | 'bumpRevision'>> {
+    const file = join(this.directory, forceRequest)
+    const text = await this.explaining(async () => readFileSync(file, 'utf8').trim())
+    try {
+      return { forceNewCluster: true, ...(text !== '' && { bumpRevision: parseRevisionBump(text) }) }
+    } catch (error) {
+      throw new CommandError(`${file} must be empty or hold a revision bump. ${messageOf(error)}`)
+    }
+  }
+
   async clearForceRequest(): Promise<void> {
     return this.explaining(async () => {
+      // A request is never left over from an earlier recovery, as a flag can be.
+      forgetForcedStart(this.directory)
       rmSync(join(this.directory, forceRequest))
       syncDirectory(this.directory)
     })

@@ -2,9 +2,8 @@ import type { Command } from 'commander'
 import { addCommand } from '../add-command.ts'
 import type { Done } from '../add-command.ts'
 import { clientSettings, format, serializable } from '../client-settings.ts'
-import { whole } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
-import { startSettings } from '../../config/start-settings.ts'
+import { parseRevisionBump, startSettings } from '../../config/start-settings.ts'
 import type { SnapshotRestoreOptions, SnapshotSaveOptions, SnapshotStatusOptions } from './snapshot-commands.ts'
 
 const skipHashCheck: Setting = {
@@ -102,7 +101,7 @@ function addRestore(snapshot: Command, done: Done): void {
       {
         flag: '--bump-revision',
         argument: 'count',
-        parse: whole(1, 1_000_000_000_000),
+        parse: parseRevisionBump,
         description:
           'Increase the revision by this amount. Choose more than the number of writes since the snapshot was saved',
         environment: false,
