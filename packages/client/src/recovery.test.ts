@@ -66,7 +66,8 @@ for (const [what, token, puts, why] of [
   ['a revision that went back', 'old', 'e/a=new', /went back from 3 to 2/],
   ['other writes at the same revisions', 'old', 'x=1 e/a=new x=2', /revision 3 has changed/],
 ] as const) {
-  test(`after ${what}, a watch fails, and mirrors and leaders reload`, async () => {
+  const declare = token === 'new' ? test : thorough
+  declare(`after ${what}, a watch fails, and mirrors and leaders reload`, async () => {
     const old = await clusterWith('old', 'x=1 e/a=old')
     const address = await addressOf(old)
     // Each has its own client, so that none learns of the change from another.
@@ -82,7 +83,7 @@ for (const [what, token, puts, why] of [
     expect(error).toBeInstanceOf(Compacted)
     expect(String(error)).toMatch(why)
     expect((await leader).value).toBe('new')
-    await expect.poll(() => mirror.get('e/a')?.value).toBe('new')
+    await expect.poll(() => mirror.get('e/a')?.value, { timeout: 20_000 }).toBe('new')
     await client(recovered.url).put('e/b', 'later')
     await expect.poll(() => mirror.get('e/b')?.value).toBe('later')
   })
@@ -127,14 +128,14 @@ test('a mirror reports each change that it missed while its member restarted', a
   await expect.poll(() => values).toEqual(['2', '3'])
 })
 
-test('a mirror leaves a survivor once another call of its client has reached the new cluster', async () => {
+thorough('a mirror leaves a survivor once another call of its client has reached the new cluster', async () => {
   const [old, recovered] = [await clusterWith('old', 'a=old'), await clusterWith('new', 'a=new')]
   const kv = client(old.url, recovered.url)
   const mirror = await kv.mirror('a')
   await watching(old, 1)
   old.replica.failure = noLeader
   await kv.get('a')
-  await expect.poll(() => mirror.get('a')?.value).toBe('new')
+  await expect.poll(() => mirror.get('a')?.value, { timeout: 20_000 }).toBe('new')
 })
 
 test('a lock is lost although its lease was recovered, and a registration is written again', async () => {

@@ -16,8 +16,8 @@ export function isTemporary(error: unknown): boolean {
 }
 
 /** Waits before the next attempt, but no longer than until `stop` is aborted. */
-export async function pause(stop: AbortSignal): Promise<void> {
-  await untilStopped(stop, async () => sleep(pauseMs, undefined, { signal: stop }))
+export async function pause(stop: AbortSignal, ms: number = pauseMs): Promise<void> {
+  await untilStopped(stop, async () => sleep(ms, undefined, { signal: stop }))
 }
 
 /** Retries while no member responds. Returns undefined if `stop` is aborted first. */

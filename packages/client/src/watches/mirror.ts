@@ -9,6 +9,12 @@ import { isTemporary, pause, untilStopped } from '../cluster/retry.ts'
 import type { Timeline } from '../cluster/timeline.ts'
 import type { Found, Written } from '../transaction.ts'
 
+/**
+ * How long a mirror keeps its entries after a recovery. Other clients need this time to write their registrations
+ * again, which the mirror would otherwise report as deleted.
+ */
+const recoveryGraceMs = 1500
+
 /** The calls with which a mirror reads its keys. */
 export interface MirrorSource {
   timeline(): Timeline
@@ -101,6 +107,7 @@ export class Mirror implements AsyncDisposable {
         revision = Math.max(revision, batch.revision)
         if (batch.changes.length > 0) this.apply(batch)
       }
+      if (timeline.end !== undefined) await pause(signal, recoveryGraceMs)
       timeline = await this.reload(timeline.end === undefined ? revision : 0)
     }
   }
