@@ -10,9 +10,11 @@ export function isOutage(error: unknown): boolean {
   return error instanceof Rejected && error.code === Code.unavailable
 }
 
-/** Whether the call failed because of an outage or an overloaded member. */
+/** Whether the call failed because of an outage, a broken stream or an overloaded member. */
 export function isTemporary(error: unknown): boolean {
-  return isOutage(error) || (error instanceof Rejected && error.message.includes('too many requests'))
+  if (!(error instanceof Rejected)) return false
+  const { code, message } = error
+  return isOutage(error) || code === Code.internal || code === Code.unknown || message.includes('too many requests')
 }
 
 /** Waits before the next attempt, but no longer than until `stop` is aborted. */
