@@ -147,7 +147,7 @@ async function replaceFiles(directory: string, log: Logger): Promise<void> {
 
 /** The files of a member, except for its identity and its lock. Other files are the operator's, and stay. */
 function filesIn(directory: string): string[] {
-  const own = /^(?:peers|openings|removed|forced|diverged|journal-\d+|(?:snapshot|increment)(?:-\d+)+)$/
+  const own = /^(?:peers|openings|watermarks|removed|forced|diverged|journal-\d+|(?:snapshot|increment)(?:-\d+)+)$/
   return readdirSync(directory).filter((name) => own.test(name))
 }
 
