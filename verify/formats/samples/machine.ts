@@ -37,6 +37,9 @@ const operations = valuesOf<Operation>({
 const notes = valuesOf<Note>({
   votes: [{ voters: 3, rejected: [7], applied: [8] }],
   content: [{ index: 41, sum: 1, content: 2 }],
+  compare: [{}],
+  inputs: [{ time: 5, seed: 'e1' }],
+  clock: [{ id: 3 }, { id: 3, time: 5 }],
 }).map(([name, value]): Sample => ({
   name: `note ${name}`,
   value,

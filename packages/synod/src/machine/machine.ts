@@ -1,6 +1,6 @@
 /**
  * A state machine for `replicate`. All members apply the same commands in the same order, so `initial` and `apply` must
- * be deterministic: they must not use the clock, random numbers or I/O. `apply` must return a new state, and must not
+ * be deterministic: they must not use I/O or variables of their process. `apply` must return a new state, and must not
  * modify the old one. For a large state, use `collections` instead.
  *
  * Commands, responses and effects may contain JSON values, `Map`, `Set`, `Date`, `BigInt` and `Uint8Array`. The state must

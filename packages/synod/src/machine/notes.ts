@@ -6,7 +6,25 @@ import { readOperation, type Operation } from './operations.ts'
  * as a command of session 0, which never exists, so a release that does not know notes skips it. Its author is the
  * entry's origin.
  */
-export type Note = VotesNote | ContentNote | CompareNote
+export type Note = VotesNote | ContentNote | CompareNote | InputsNote | ClockNote
+
+/** Begins an entry. It is the source of `Date.now()`, `Math.random()` and their like in the entry's commands. */
+export interface InputsNote {
+  readonly type: 'inputs'
+  /** The author's wall clock, for commands that carry no time. */
+  readonly time: number
+  readonly seed: string
+}
+
+/** Asks the voters for their wall clocks or, with `time`, responds to the request with this `id`. */
+export interface ClockNote {
+  readonly type: 'clock'
+  readonly id: number
+  readonly time?: number
+}
+
+/** A member that responds to a `ClockNote` lists this among its features. */
+export const clockFeature = 'clock'
 
 /** Asks every member to report a digest of its state after this entry. */
 interface CompareNote {
@@ -58,19 +76,32 @@ export function notesIn(operations: Uint8Array): Note[] {
 function readNote(bytes: Uint8Array): Note | undefined {
   try {
     const operation = readOperation(bytes)
-    if (operation.type !== 'command' || operation.session !== 0) return undefined
-    const value: unknown = JSON.parse(operation.text)
+    return operation.type === 'command' && operation.session === 0 ? parseNote(operation.text) : undefined
+  } catch (error) {
+    if (error instanceof Malformed) return undefined
+    throw error
+  }
+}
+
+/** Returns undefined if the text is malformed, or has an unknown type. */
+export function parseNote(text: string): Note | undefined {
+  try {
+    const value: unknown = JSON.parse(text)
     return isNote(value) ? value : undefined
   } catch (error) {
-    if (error instanceof Malformed || error instanceof SyntaxError) return undefined
+    if (error instanceof SyntaxError) return undefined
     throw error
   }
 }
 
 function isNote(value: unknown): value is Note {
   if (typeof value !== 'object' || value === null) return false
-  const { type, voters, rejected, applied, index, sum, content } = value as Readonly<Record<string, unknown>>
+  const { type, voters, rejected, applied, index, sum, content, id, time, seed } = value as Readonly<
+    Record<string, unknown>
+  >
   if (type === 'compare') return true
+  if (type === 'inputs') return isIntegers([time]) && typeof seed === 'string'
+  if (type === 'clock') return isIntegers(time === undefined ? [id] : [id, time])
   if (type === 'votes') return isIntegers([voters]) && isIntegers(rejected) && isIntegers(applied)
   return type === 'content' && isIntegers([index, sum, content === null ? 0 : content])
 }

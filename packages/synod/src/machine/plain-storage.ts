@@ -16,6 +16,8 @@ export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'ap
   readonly version: number
   /** The text of the user's `apply` and `migrate`. */
   readonly source: string
+  /** See `migrationText`. */
+  readonly migration: string
   apply(state: unknown, command: unknown, context: ApplyContext<unknown>): unknown
   /** Converts the state of the previous version. Without it, the state stays as it is. */
   migrate?(state: unknown, context: ApplyContext<unknown>): unknown
@@ -33,6 +35,10 @@ export class PlainMachine implements StorageMachine<unknown, unknown, unknown, u
 
   sourceOf(version: number): string {
     return this.definitions.find((definition) => definition.version === version)?.source ?? ''
+  }
+
+  migrationOf(version: number): string | undefined {
+    return version === 0 ? undefined : this.definitions.find((definition) => definition.version === version)?.migration
   }
 
   kindOf(): string {
@@ -57,11 +63,15 @@ export function storageMachineOf(
 }
 
 /** The machine's methods are bound, since it may be an instance of a class. */
-export function definitionOf(machine: Omit<Definition, 'version' | 'source'>, version: number): Definition {
+export function definitionOf(
+  machine: Omit<Definition, 'version' | 'source' | 'migration'>,
+  version: number,
+): Definition {
   const apply = machine.apply.bind(machine)
   return {
     version,
     source: sourceText(machine),
+    migration: migrationText(machine),
     initial: machine.initial.bind(machine),
     apply: version === 0 ? (state, command) => Reflect.apply(apply, undefined, [state, command]) : apply,
     ...(machine.migrate && { migrate: machine.migrate.bind(machine) }),
@@ -73,6 +83,11 @@ export function definitionOf(machine: Omit<Definition, 'version' | 'source'>, ve
 /** Returns the text of a definition's `apply` and `migrate`. */
 export function sourceText({ apply, migrate }: { readonly apply: unknown; readonly migrate?: unknown }): string {
   return `${String(apply)}\n${String(migrate)}`
+}
+
+/** Returns the text of a definition's `migrate`, whatever its indentation and line endings. */
+export function migrationText({ migrate }: { readonly migrate?: unknown }): string {
+  return String(migrate).replaceAll(/\s+/g, ' ')
 }
 
 /** Keeps an immutable state in memory. A rollback only forgets the next state. */

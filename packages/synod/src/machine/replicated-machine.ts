@@ -18,6 +18,7 @@ import type { CodeSums } from './code-change.ts'
 import { addReport, isDue, type DigestSchedule, type OwnDigest } from './digests.ts'
 import { HeadRecords, recordsOf } from './head-records.ts'
 import { kindsOf, plainKind, wrongKindMessage } from './kinds.ts'
+import { parseNote, type InputsNote } from './notes.ts'
 import { OpenBackups } from './open-backups.ts'
 import { readOperationAt, type Operation } from './operations.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
@@ -60,6 +61,13 @@ export interface MachineObserver<State> {
   migrated?(version: number, failure?: { readonly error: unknown }): void
 }
 
+/** What the platform's clock and random functions return during a command. Earlier releases send neither. */
+export interface CommandInputs {
+  readonly command: number
+  readonly time: number | undefined
+  readonly seed: string | undefined
+}
+
 /** A log entry that is being applied. */
 interface Entry {
   readonly index: Index
@@ -70,6 +78,7 @@ interface Entry {
   /** Where the next operation begins, and how many came before it. */
   offset: number
   done: number
+  inputs: InputsNote | undefined
 }
 
 /** Adapts a user's state machine to a member, and adds sessions, effects, digests and versions. */
@@ -83,6 +92,8 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   /** The kind of each of those versions. */
   readonly kinds: ReadonlyMap<number, string>
   readonly code: CodeSums
+  /** A checksum of the migration to each version that has one. */
+  readonly migrations: Map<number, number> = new Map()
   /** The log up to here should be replaced by a snapshot, because it needs `previous`, or has made a peer diverge. */
   obsoleteThrough: Index = 0
   /** The newest decided entry that asks for a digest. A replay skips the earlier ones. */
@@ -113,12 +124,16 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   shouldPause: () => boolean = () => false
   /** Runs a callback of the storage inside the member, or drops it if the member has stopped. */
   enter: (call: () => void) => void = (call) => call()
+  /** Runs `apply` or a migration. */
+  withInputs: (inputs: CommandInputs, change: () => unknown) => unknown = (_inputs, change) => change()
+  /** A Byzantine member must not make the others diverge by omitting the seed, which it could choose anyway. */
+  private readonly defaultSeed: string | undefined
   private readonly backups = new OpenBackups()
   private entry: Entry | undefined
   private hasFailed = false
   private isClosed = false
   /** The time of the latest command that was applied. */
-  private clock = 0
+  clock = 0
   /** The digest computation in progress, which may be for an earlier state. */
   private digestWork:
     | { readonly index: Index; readonly commands: number; readonly source: DigestSource; hasBegun: boolean }
@@ -135,6 +150,11 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     this.kinds = kindsOf(machine)
     const sumOf = (version: number): number => options.checksum(encodeUtf8(machine.sourceOf?.(version) ?? ''))
     this.code = Object.fromEntries(machine.versions.map((version) => [version, sumOf(version)]))
+    for (const version of machine.versions) {
+      const text = machine.migrationOf?.(version)
+      if (text !== undefined) this.migrations.set(version, options.checksum(encodeUtf8(text)))
+    }
+    this.defaultSeed = options.isByzantine ? '' : undefined
     this.storage = machine.open(options)
     try {
       if (options.isByzantine && this.storage.files !== undefined)
@@ -229,7 +249,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
       this.skip(index, contexts)
       return false
     }
-    this.entry = { index, operations, contexts, isLenient, offset: 0, done: 0 }
+    this.entry = { index, operations, contexts, isLenient, offset: 0, done: 0, inputs: undefined }
     return this.proceed()
   }
 
@@ -314,6 +334,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
         return undefined
       case 'command': {
         const { session, sequence, lowest, text, time } = operation
+        if (session === 0) this.readInputs(text)
         return this.sessions.once(session, sequence, lowest, () => this.command(text, time))
       }
       case 'performed':
@@ -326,6 +347,18 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
         if (operation.version > this.version) this.upgrade(operation.version, operation.time, operation.kind)
         return undefined
     }
+  }
+
+  private readInputs(text: string): void {
+    if (this.entry?.done !== 0) return
+    const note = parseNote(text)
+    if (note?.type === 'inputs') this.entry.inputs = note
+  }
+
+  private inputsAt(version: number, now: number): CommandInputs {
+    const note = this.entry?.inputs
+    const seed = note?.seed ?? this.defaultSeed
+    return { command: this.commands, time: version > 0 && seed !== undefined ? now : note?.time, seed }
   }
 
   private command(text: string, time: number | undefined): Outcome {
@@ -388,7 +421,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     const attempt = (): Thrown | undefined => {
       isAttempted = true
       try {
-        answer = change(this.contextFor(now, strict, effects))
+        answer = this.withInputs(this.inputsAt(version, now), () => change(this.contextFor(now, strict, effects)))
         return undefined
       } catch (error) {
         if (error instanceof StorageFailure) throw error
@@ -440,9 +473,15 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     return this.snapshotWith({})
   }
 
-  /** A snapshot from which a new cluster can start. Sessions and digests belong to the old members and their log. */
+  /** A snapshot from which a new cluster can start. Sessions, digests and the clock belong to the old members. */
   backup(): SnapshotSource {
-    return this.backups.add(this.snapshotWith({ sessions: [], digests: { next: this.commands + 1, reports: [] } }))
+    return this.backups.add(
+      this.snapshotWith({
+        sessions: [],
+        digests: { next: this.commands + 1, reports: [] },
+        ...(this.version > 0 && { clock: 0 }),
+      }),
+    )
   }
 
   private snapshotWith(replaced: Partial<Head>): SnapshotSource {

@@ -3,8 +3,8 @@ import type { Checksum, SnapshotSink, SnapshotSource } from '../core/index.ts'
 /** The inputs and outputs of `apply` besides its command and result. They are the same on every member. */
 export interface ApplyContext<Effect = never> {
   /**
-   * When the command was proposed, in milliseconds since 1970 by its proposer's clock. It never goes backward, so a
-   * proposer whose clock is ahead, or a Byzantine one, advances it for all later commands.
+   * When the command was proposed, in milliseconds since 1970. It never goes backward. A proposer whose clock
+   * differs from the majority's uses their time, but a Byzantine one can advance it for all later commands.
    */
   readonly now: number
   /** Returns a number in [0, 1). The sequence is derived from the log, so do not use it for secrets. */
@@ -28,6 +28,8 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
    * commands that the earlier code may have acknowledged.
    */
   sourceOf?(version: number): string
+  /** Returns the text of the migration to a version. The cluster does not switch while voters have different texts. */
+  migrationOf?(version: number): string | undefined
   /**
    * Names the format of a version's state in lowercase letters, digits and hyphens, such as `sqlite`. A member refuses a
    * directory, snapshot or backup of another kind, so the name must never change. Default: `custom`.

@@ -1,11 +1,22 @@
 import { assembleMember, engines, type AssemblyParts, type Engine } from '../assembly/index.ts'
 import type { EngineName } from '../assembly/traits/index.ts'
 import type { Command, Decides, Halt, Index, Term } from '../core/index.ts'
-import { compareFeature, ContentSums, notesFeature, notesIn, OutcomeGuard, strictFeature } from '../machine/index.ts'
+import {
+  clockFeature,
+  compareFeature,
+  ContentSums,
+  notesFeature,
+  notesIn,
+  OutcomeGuard,
+  strictFeature,
+} from '../machine/index.ts'
 import type { MachineContext, ReplicatedMachine } from '../machine/index.ts'
 import type { Member, MemberDescription } from '../member/index.ts'
+import { withInputs } from './ambient/command-scope.ts'
+import type { ClockNotes } from './cluster-clock.ts'
 import { DistrustfulMachine } from './distrustful-machine.ts'
 import { Quarantine } from './divergence/quarantine.ts'
+import { migrationFeatures } from './migration-texts.ts'
 import { kindFeatures, versionsFeature } from './version-support.ts'
 
 /** A member with any engine. */
@@ -26,6 +37,7 @@ export interface Assembly {
   readonly outcomes: OutcomeGuard
   readonly contents: ContentSums
   readonly quarantine: Quarantine
+  readonly clockNotes: ClockNotes
   /** Publishes the versions of the machine that this member supports. */
   readonly advertise: (versions: readonly number[]) => void
 }
@@ -45,6 +57,8 @@ export function assembleReplica<State, Input, Result>(parts: ReplicaParts<State,
     quarantine: (reason) => quarantine.stop(reason),
   })
   const contents = new ContentSums()
+  const clockNotes: ClockNotes = { listener: undefined }
+  machine.withInputs = withInputs
   machine.guard = outcomes
   machine.onHalt = (reason) =>
     reason.code === 'corrupt' ? quarantine.stop({ ...reason, code: reason.code }) : member.halt(reason)
@@ -54,7 +68,8 @@ export function assembleReplica<State, Input, Result>(parts: ReplicaParts<State,
     for (const note of notesIn(bytes)) {
       if (note.type === 'votes') outcomes.decided(index, origin, note)
       else if (note.type === 'compare') machine.compareAt = index
-      else contents.add(origin, note)
+      else if (note.type === 'clock') clockNotes.listener?.(origin, note)
+      else if (note.type === 'content') contents.add(origin, note)
     }
     distrustful?.decided(index, origin, member.engine.distrust?.membershipAt?.(index))
   }
@@ -77,13 +92,15 @@ export function assembleReplica<State, Input, Result>(parts: ReplicaParts<State,
         notesFeature,
         strictFeature,
         compareFeature,
+        clockFeature,
+        ...migrationFeatures(machine),
         versionsFeature(versions),
         ...kindFeatures(machine.kinds),
       ],
     })
   // Publish before the member opens, so that its contact never looks like that of a release without notes.
   advertise(machine.versions)
-  const assembly = { member, outcomes, contents, quarantine, advertise }
+  const assembly = { member, outcomes, contents, quarantine, clockNotes, advertise }
   loadBeforeOpening(assembly, machine)
   return assembly
 }

@@ -23,6 +23,8 @@ export interface MemberHost {
   wallClock(): number
   /** In [0, 1). */
   random(): number
+  /** Returns a new seed for the random values of a log entry. Outside of a simulation, it is unpredictable. */
+  seed(): string
   /** Counters that only the host can provide. */
   counters(): HostCounters
   /** Transfers leadership, waits briefly for requests in flight, and stops the member. */

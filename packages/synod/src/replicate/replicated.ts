@@ -12,7 +12,9 @@ import type { AnswerOf, ContentSums, OutcomeGuard, ReplicatedMachine } from '../
 import { addressIn, readContact } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { abortable, abortedBefore } from './abort.ts'
+import { sendInputs } from './ambient/entry-inputs.ts'
 import { Changes } from './changes.ts'
+import { ClusterClock, type ClockNotes } from './cluster-clock.ts'
 import { CommandMarks } from './command-marks.ts'
 import { Comparison } from './comparison.ts'
 import type { Quarantine } from './divergence/quarantine.ts'
@@ -97,6 +99,7 @@ export interface ReplicatedParts<State, Command, Result> {
   readonly outcomes: OutcomeGuard
   readonly contents: ContentSums
   readonly quarantine: Quarantine
+  readonly clockNotes: ClockNotes
   /** Publishes the versions that this member supports. */
   readonly advertise: (versions: readonly number[]) => void
   readonly perform: Perform<never> | undefined
@@ -118,6 +121,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   private readonly calls: MemberCalls
   private readonly proposer: Proposer
   private readonly rejections: Rejections
+  private readonly clock: ClusterClock
   private readonly upgrades: Upgrades
   private readonly feed: Changes<State>
   private readonly monitor: Events
@@ -140,10 +144,15 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
       () => host.member.status.membership,
       () => machine.version,
     )
-    this.upgrades = new Upgrades(parts, this.calls)
+    sendInputs(host)
+    this.clock = new ClusterClock(parts, this.calls)
+    this.clock.onChecked = () => this.proposer.schedule()
+    this.upgrades = new Upgrades(parts, this.calls, this.clock)
     this.proposer = new Proposer(this.calls, host, this.rejections, marks, parts.timeout, this.upgrades)
     this.comparison = new Comparison(parts, this.calls)
-    this.proposer.obstacle = () => this.comparison.problem
+    this.proposer.obstacle = () =>
+      this.comparison.problem ??
+      (machine.version === 0 || this.clock.read() ? undefined : 'no quorum of the members has confirmed the time')
     if (perform !== undefined) {
       const { concurrentEffects: concurrency = 16 } = parts
       this.effects = new Effects({ host, calls: this.calls, machine, perform, concurrency, log })
@@ -411,6 +420,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.transfers.advance()
     this.comparison.advance()
     this.rejections.advance()
+    this.clock.advance()
     this.upgrades.advance()
     for (const resume of this.paused.splice(0)) resume()
     if (this.comparison.problem === undefined) this.effects?.advance()

@@ -1,3 +1,5 @@
+import crypto from 'node:crypto'
+import { syncBuiltinESMExports } from 'node:module'
 import { getHeapStatistics } from 'node:v8'
 import { defaultEngine, engineTraits } from '../assembly/traits/index.ts'
 import type { DiskError, Halt, Logger, Ports } from '../core/index.ts'
@@ -6,6 +8,7 @@ import { defaultMemberOptions, type MemberOptions } from '../member/index.ts'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, startInterval } from '../runtime/index.ts'
 import type { LaunchedMember } from '../runtime/index.ts'
 import { fixedTls } from '../runtime/fixed-tls.ts'
+import { wrapPlatform } from './ambient/platform-wrappers.ts'
 import { assembleReplica, openingOf, type Assembly } from './assembly.ts'
 import { writeBackup } from './backup/backup-file.ts'
 import { keepState } from './divergence/kept-state.ts'
@@ -124,6 +127,7 @@ async function openMachine<State, Command, Result, Piece, Effect>(
   const names = await new Promise<readonly string[] | DiskError>((done) => ports.disk.list(done))
   if (names instanceof Error) throw names
   checkKind(data, names, given)
+  wrapPlatform({ crypto, syncBuiltinESMExports })
   const isByzantine = !engineTraits[engine].trustsPeers
   const machine = new ReplicatedMachine(given, { directory: data, isByzantine, checksum: nativeChecksum })
   machine.onKind = (kind) => markKind(ports, kind)
@@ -157,6 +161,7 @@ function hostOf(running: LaunchedMember<Assembly>): MemberHost {
     now: () => performance.now(),
     wallClock: () => Date.now(),
     random: () => Math.random(),
+    seed: () => crypto.randomUUID(),
     counters: () => ({
       leaderChanges: member.counters.leaderChanges,
       journalBytes: running.disk.journalBytes,

@@ -1,6 +1,8 @@
 import { present, Rejected, type Failure, type Logger } from '../core/index.ts'
 import type { ReplicatedMachine } from '../machine/index.ts'
+import type { ClusterClock } from './cluster-clock.ts'
 import type { MemberCalls, MemberHost } from './member-calls.ts'
+import { migrationConflict } from './migration-texts.ts'
 import { nameIn } from './names.ts'
 import { blockersOf, isMajorityKind, maySwitch } from './version-support.ts'
 
@@ -8,7 +10,7 @@ export interface UpgradesParts {
   readonly host: MemberHost
   readonly machine: Pick<
     ReplicatedMachine<unknown, unknown, unknown>,
-    'version' | 'versions' | 'kinds' | 'commands' | 'isSupported'
+    'version' | 'versions' | 'kinds' | 'migrations' | 'commands' | 'isSupported'
   >
   /** Publishes the versions that this member supports. */
   readonly advertise: (versions: readonly number[]) => void
@@ -22,6 +24,9 @@ const retryMs = 1000
 export class Upgrades {
   private readonly parts: UpgradesParts
   private readonly calls: MemberCalls
+  private readonly clock: ClusterClock
+  /** Why the last attempt to switch was given up, if the members have different migrations. */
+  private conflict: string | undefined
   /** The versions that this member would switch to, and the list that it has published. */
   private offered: readonly number[]
   private published: readonly number[]
@@ -29,7 +34,8 @@ export class Upgrades {
   private isProposing = false
   private readonly waiting = new Set<{ readonly until: number; readonly resolve: (failure?: Failure) => void }>()
 
-  constructor(parts: UpgradesParts, calls: MemberCalls) {
+  constructor(parts: UpgradesParts, calls: MemberCalls, clock: ClusterClock) {
+    this.clock = clock
     this.parts = parts
     this.calls = calls
     this.published = this.offered = parts.machine.versions
@@ -37,7 +43,7 @@ export class Upgrades {
 
   /** The time to send with a command. At version 0 there is none, since earlier releases could not read it. */
   timestamp(): number | undefined {
-    return this.parts.machine.version === 0 ? undefined : this.parts.host.wallClock()
+    return this.parts.machine.version === 0 ? undefined : this.clock.reading
   }
 
   /** False while a new cluster has yet to choose its first version. Calls wait, so that they never see an older one. */
@@ -91,16 +97,26 @@ export class Upgrades {
     const isDue = version > machine.version && this.offered.includes(version)
     const { membership } = host.member.status
     const kind = present(machine.kinds.get(version), 'each version has a kind')
-    if (
+    const isAllowed =
       !(read instanceof Error) &&
       isDue &&
       maySwitch(membership, version) &&
-      isMajorityKind(membership, version, kind)
-    )
-      await this.calls.submit({ type: 'upgrade', version, time: host.wallClock(), kind })
-    this.nextAttempt = host.now() + retryMs
+      isMajorityKind(membership, version, kind) &&
+      !this.hasConflict(version)
+    const awaitsClock = isAllowed && !this.clock.read()
+    if (isAllowed && !awaitsClock) await this.calls.submit({ type: 'upgrade', version, time: this.clock.reading, kind })
+    if (!awaitsClock) this.nextAttempt = host.now() + retryMs
     this.isProposing = false
     this.release()
+  }
+
+  private hasConflict(version: number): boolean {
+    const { host, machine, log } = this.parts
+    const conflict = migrationConflict(host.member.status.membership, host.self, machine, version)
+    if (conflict !== undefined && conflict !== this.conflict)
+      log.error(`the cluster cannot switch to version ${version}: ${conflict}`, { version })
+    this.conflict = conflict
+    return conflict !== undefined
   }
 
   /** Ends the waits that are over. Also called when the member stops. */
@@ -115,6 +131,7 @@ export class Upgrades {
   }
 
   private whyWithoutBlockers(version: number): string {
+    if (this.conflict !== undefined) return this.conflict
     const { committedMembership: membership } = this.parts.host.member.status
     const kind = this.parts.machine.kinds.get(version) ?? ''
     return maySwitch(membership, version) && !isMajorityKind(membership, version, kind)

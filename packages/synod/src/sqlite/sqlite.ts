@@ -60,6 +60,7 @@ export function sqlite<Command, Result, Effect = never, OldResult = never, OldEf
     versions: definitions.map(({ version }) => version),
     sourceOf: (version) =>
       `${String(definitions.find((one) => one.version === version)?.apply)}${migrations[version - 1]}`,
+    migrationOf: (version) => migrations.slice(0, version).map(fingerprintOf).join(),
     kindOf: () => 'sqlite',
     open({ directory, isByzantine }) {
       if (isByzantine)

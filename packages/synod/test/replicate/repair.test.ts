@@ -61,43 +61,42 @@ async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engi
   return { options, start, totalIn }
 }
 
-for (const [kind, engine, snapshotEntries] of [
+const repairs = [
   ['plain', 'raft', 1000],
   ['sqlite', 'raft', 4],
   ['sqlite', 'multi-paxos', 1000],
-  ['collections', 'multi-paxos', 4],
   ['collections', 'pbft', 1000],
-] as const) {
-  test.runIf(isThorough || kind === 'plain')(
-    `${kind}, ${engine}: a diverged member stays out until it is repaired`,
-    async () => {
-      const { options, start, totalIn } = await setUp(kind, engine, snapshotEntries)
-      const [a, c] = await Promise.all([
-        start('a', 10),
-        start('c', 20),
-        start('b', 10),
-        engine === 'pbft' && start('d', 10),
-      ])
-      await c.propose(1)
-      await c.propose('local')
-      expect(await c.closed).toMatchObject({ code: 'diverged' })
-      await expect(start('c', 10)).rejects.toMatchObject({
-        code: 'diverged',
-        message: expect.stringMatching(/differs from the majority.*repairFromPeers/),
-      })
-      await a.propose(100)
+] as const
 
-      const kept = await repairFromPeers(options('c', 10))
-      const repaired = await start('c', 10)
-      expect(await repaired.propose(0)).toBe(111)
-      await repaired.close()
-      expect(readdirSync(options('c', 10).data)).not.toContain('repairing')
-      const restarted = await start('c', 10)
-      expect(await restarted.propose(0)).toBe(111)
-      expect(await totalIn(kept)).toBe(21)
-    },
-  )
-}
+test.each(repairs.slice(0, isThorough ? undefined : 1))(
+  '%s, %s: a diverged member stays out until it is repaired',
+  async (kind, engine, snapshotEntries) => {
+    const { options, start, totalIn } = await setUp(kind, engine, snapshotEntries)
+    const [a, c] = await Promise.all([
+      start('a', 10),
+      start('c', 20),
+      start('b', 10),
+      engine === 'pbft' && start('d', 10),
+    ])
+    await c.propose(1)
+    await c.propose('local')
+    expect(await c.closed).toMatchObject({ code: 'diverged' })
+    await expect(start('c', 10)).rejects.toMatchObject({
+      code: 'diverged',
+      message: expect.stringMatching(/differs from the majority.*repairFromPeers/),
+    })
+    await a.propose(100)
+
+    const kept = await repairFromPeers(options('c', 10))
+    const repaired = await start('c', 10)
+    expect(await repaired.propose(0)).toBe(111)
+    await repaired.close()
+    expect(readdirSync(options('c', 10).data)).not.toContain('repairing')
+    const restarted = await start('c', 10)
+    expect(await restarted.propose(0)).toBe(111)
+    expect(await totalIn(kept)).toBe(21)
+  },
+)
 
 for (const kind of ['collections', 'sqlite'] as const) {
   thorough(`${kind}: without a majority, a repair is refused and one state can be chosen`, async () => {

@@ -1,5 +1,5 @@
 import type { AnswerOf, EffectOf, Machine } from '../machine.ts'
-import { PlainMachine, sourceText, storageMachineOf } from '../plain-storage.ts'
+import { migrationText, PlainMachine, sourceText, storageMachineOf } from '../plain-storage.ts'
 import type { ApplyContext, Storage, StorageMachine, StorageOptions } from '../storage.ts'
 import type { Synchronous } from '../synchronous.ts'
 import { ConvertingStorage } from './converting-storage.ts'
@@ -41,6 +41,10 @@ class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown
   sourceOf(version: number): string {
     const found = this.definitions.find((definition) => definition.version === version)
     return found === undefined ? this.plain.sourceOf(version) : sourceText(found)
+  }
+
+  migrationOf(version: number): string | undefined {
+    return this.definitions.find((one) => one.version === version)?.migration ?? this.plain.migrationOf(version)
   }
 
   kindOf(version: number): string {
@@ -97,7 +101,13 @@ export function collections(
   const earlier = previous === undefined ? new PlainMachine([]) : storageMachineOf(previous)
   const last = earlier.versions.at(-1) ?? version - 1
   if (last !== version - 1) throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
-  const definition = { version, names: Object.keys(schema), apply, migrate: options.migrate?.bind(options) }
+  const definition = {
+    version,
+    names: Object.keys(schema),
+    apply,
+    migrate: options.migrate?.bind(options),
+    migration: migrationText(options),
+  }
   if (earlier instanceof TablesMachine) return new TablesMachine(earlier.plain, [...earlier.definitions, definition])
   if (!(earlier instanceof PlainMachine))
     throw new TypeError('previous must be a `Machine`, or a result of `collections` or `versioned`')

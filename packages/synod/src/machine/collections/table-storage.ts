@@ -12,6 +12,8 @@ type Views = Readonly<Record<string, TableView>>
 /** One version of a machine with tables. */
 export interface TablesDefinition {
   readonly version: number
+  /** The text of the user's `migrate`. */
+  readonly migration: string
   readonly names: readonly string[]
   readonly apply: (state: Views, command: unknown, context: ApplyContext<unknown>) => unknown
   readonly migrate: ((state: Views, previous: unknown, context: ApplyContext<unknown>) => unknown) | undefined

@@ -1,4 +1,6 @@
+import crypto from 'node:crypto'
 import { copyFile, mkdir, readdir } from 'node:fs/promises'
+import { syncBuiltinESMExports } from 'node:module'
 import { join, resolve } from 'node:path'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { engines, neverStarted } from '../../assembly/index.ts'
@@ -7,6 +9,8 @@ import { Malformed, present, withStatus, type Halt, type LogEngine, type Snapsho
 import { notesIn, OutcomeGuard, ReplicatedMachine } from '../../machine/index.ts'
 import { Directory, salvageMember, type Identity, type Salvaged } from '../../member/index.ts'
 import { lockDirectory, nativeChecksum, nativeDigest, NodeDisk, ReadOnlyDisk } from '../../runtime/index.ts'
+import { withInputs } from '../ambient/command-scope.ts'
+import { wrapPlatform } from '../ambient/platform-wrappers.ts'
 import { DistrustfulMachine } from '../distrustful-machine.ts'
 import { loadKeptState } from '../divergence/kept-state.ts'
 import { checkKind } from '../kind-marker.ts'
@@ -88,6 +92,8 @@ async function rebuild(machine: Machine, member: Member, copy: string, options: 
     if (halted !== undefined) throw new Error(`${data} cannot be recovered: ${halted.message}`, { cause: halted.cause })
   }
   machine.onHalt = halt
+  machine.withInputs = withInputs
+  wrapPlatform({ crypto, syncBuiltinESMExports })
   const { log, engine } = await readLog(machine, member, data)
   checkRunning()
   if (log.damage.length > 0 && !skipDamaged)

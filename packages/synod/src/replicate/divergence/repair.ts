@@ -19,7 +19,7 @@ const responseTimeoutMs = 5000
 /** The state, and what was derived from it. The journal, with its votes and entries, stays. */
 const moved = /^(?:snapshot-|increment-|state\.sqlite|diverged-|outcomes$|unconfirmed$)/
 /** With copies of these, `backupFromDirectory` can read the moved files. */
-const copied = /^(?:journal-|kind-|(?:identity|peers|openings|diverged|damaged)$)/
+const copied = /^(?:journal-|kind-|(?:identity|peers|openings|watermarks|diverged|damaged)$)/
 
 /** See `repairFromPeers`. If it is interrupted, the member does not start, and the next call continues. */
 export async function repair<State, Command, Result, Piece, Effect>(

@@ -56,13 +56,14 @@ test('an equal seed gives an equal run, and an error names its seed', async () =
   expect(await run()).toBe(first)
 })
 
+let calls = 0
 type Mistake = Machine<{ list: number[] }, number, { list: number[] }>
 const initial = (): { list: number[] } => ({ list: [] })
 
 test.each<[string, Mistake, RegExp]>([
   [
     'is not deterministic',
-    { initial, apply: ({ list }) => ({ list: [...list, Math.random()] }) },
+    { initial, apply: ({ list }) => ({ list: [...list, ++calls] }) },
     /`apply` is not deterministic at the command 5/,
   ],
   [

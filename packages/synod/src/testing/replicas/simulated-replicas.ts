@@ -3,6 +3,7 @@ import {
   choose,
   crc32,
   present,
+  random,
   sha256,
   simpleMembership,
   type NodeId,
@@ -11,6 +12,7 @@ import {
 } from '../../core/index.ts'
 import { isSame, ReplicatedMachine, type EffectOf, type Machine, type StorageMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, writeContact } from '../../member/index.ts'
+import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import { assembleReplica, openingOf, type MachineMember } from '../../replicate/assembly.ts'
 import type { Perform } from '../../replicate/effects.ts'
 import type { MemberHost } from '../../replicate/member-calls.ts'
@@ -72,6 +74,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
   private readonly replicas = new Map<NodeId, Replicated<State, Command, Result>>()
   private readonly machines = new Map<NodeId, ReplicatedMachine<State, Command, Result>>()
   private readonly deployed = new Map<NodeId, Deployed>()
+  private readonly clockErrors = new Map<NodeId, number>()
   private failedMigration: Error | undefined
   private readonly disturbances: Disturbances<MachineMember> | undefined
   private readonly dice: RandomState
@@ -79,6 +82,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
 
   constructor(options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>, seed: number) {
     this.options = options
+    wrapPlatform(nodeModules())
     this.members = options.members ?? ['a', 'b', 'c']
     this.world = new World({
       ...slow,
@@ -135,6 +139,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
   private hostOf(self: NodeId, member: MachineMember, ports: Ports): MemberHost {
     const { world } = this
     const { life } = world.node(self)
+    const seeds = world.draws.for(`seeds of ${self}`)
     return {
       self,
       opening: () => openingOf(member),
@@ -143,7 +148,8 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
         if (world.node(self).lives(life)) world.act(self, call)
       },
       now: () => ports.clock.now(),
-      wallClock: () => epoch + Math.floor(this.world.now),
+      wallClock: () => epoch + Math.floor(this.world.now + (this.clockErrors.get(self) ?? 0)),
+      seed: () => `${self} ${life} ${random(seeds)} ${random(seeds)}`,
       random: () => ports.random(),
       counters: () => ({ leaderChanges: 0, journalBytes: 0, journalSyncs: 0, journalSyncSeconds: 0 }),
       stop: async () => {
@@ -169,6 +175,11 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
   /** Waits in simulated time. */
   async sleep(milliseconds: number): Promise<void> {
     return new Promise((resolve) => this.world.schedule.after(milliseconds, resolve))
+  }
+
+  /** Sets a member's wall clock ahead of the true time by this many milliseconds, or behind it if they are negative. */
+  skewClock(member: NodeId, milliseconds: number): void {
+    this.clockErrors.set(this.world.node(member).id, milliseconds)
   }
 
   /** Kills a member. Unless `power` is false, its machine also loses power, and with it unsynced writes. */
@@ -256,13 +267,13 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
       machine.beginDigest(0)
       let digest = machine.stepDigest()
       while (digest === undefined) digest = machine.stepDigest()
-      return { member, ...digest }
+      return { member, digest }
     })
-    for (const one of digests) {
-      const other = digests.find((each) => each.commands === one.commands && !isSame(each, one))
+    for (const { member, digest } of digests) {
+      const other = digests.find((each) => each.digest.commands === digest.commands && !isSame(each.digest, digest))
       if (other === undefined) continue
       throw new Error(
-        `${one.member} and ${other.member} have different states after command ${one.commands}: check that ` +
+        `${member} and ${other.member} have different states after command ${digest.commands}: check that ` +
           '`initial`, `apply` and the migrations depend only on their arguments',
       )
     }

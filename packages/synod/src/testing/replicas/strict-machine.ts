@@ -1,5 +1,6 @@
 import { canonicalText, encodeValue, PlainMachine, plainText, Reply, storageMachineOf } from '../../machine/index.ts'
 import type { AnyMachine, ApplyContext, Definition, StorageMachine } from '../../machine/index.ts'
+import { rewindCommand } from '../../replicate/ambient/command-scope.ts'
 import { repeatable, type Fault } from './repeatable.ts'
 import { strictStorageMachine } from './strict-storage.ts'
 
@@ -22,6 +23,7 @@ export function strictMachine(
 class StrictDefinition implements Definition {
   readonly version: number
   readonly source: string
+  readonly migration: string
   readonly snapshot?: (state: unknown) => Iterable<unknown>
   readonly restore?: (pieces: readonly unknown[]) => unknown
   private readonly machine: Definition
@@ -30,6 +32,7 @@ class StrictDefinition implements Definition {
   constructor(machine: Definition, fault: Fault) {
     this.version = machine.version
     this.source = machine.source
+    this.migration = machine.migration
     this.machine = machine
     this.fault = fault
     if (machine.snapshot !== undefined) this.snapshot = (state) => machine.snapshot?.(state) ?? []
@@ -60,6 +63,7 @@ class StrictDefinition implements Definition {
   ): unknown {
     const { real, trial } = repeatable(context)
     const first = this.attempt(() => run(real))
+    rewindCommand()
     const second = this.attempt(() => run(trial))
     if (first.text !== second.text)
       this.fault(`\`${name}\` is not deterministic ${at}: it gives ${first.text}, and then ${second.text}`)

@@ -70,8 +70,10 @@ test('a storage is upgraded, rolls back rejected commands, and has its effects p
 })
 
 class Unpredictable extends Sum {
+  private calls = 0
+
   override apply(): number {
-    return Math.random()
+    return ++this.calls
   }
 }
 

@@ -8,6 +8,7 @@ import type {
   StorageOptions,
   StorageProgress,
 } from '../../machine/index.ts'
+import { rewindCommand } from '../../replicate/ambient/command-scope.ts'
 import { repeatable, type Fault } from './repeatable.ts'
 
 type AnyStorage = Storage<unknown, unknown, unknown, unknown>
@@ -19,6 +20,7 @@ export function strictStorageMachine(machine: AnyStorageMachine, fault: Fault): 
     versions: machine.versions,
     sourceOf: (version) => machine.sourceOf?.(version) ?? '',
     ...(machine.kindOf && { kindOf: machine.kindOf.bind(machine) }),
+    migrationOf: (version) => machine.migrationOf?.(version),
     open: (options) => new StrictStorage(machine, options, fault),
   }
 }
@@ -70,6 +72,7 @@ class StrictStorage implements AnyStorage {
     const first = attempt(() => run(contexts.trial), contexts.trialEffects)
     storage.rollback()
     if (sumOf(storage.digest()) !== before) this.fault(`a rollback does not restore the state ${at}`)
+    rewindCommand()
     const second = attempt(() => run(contexts.real), contexts.realEffects)
     if (first.text !== second.text)
       this.fault(`\`${name}\` is not deterministic ${at}: it gives ${first.text}, and then ${second.text}`)

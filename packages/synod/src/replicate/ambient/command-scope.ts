@@ -1,0 +1,69 @@
+/**
+ * Makes `Date` and `Math.random` return the same values on every member while `apply` runs. They are replaced only for
+ * that time, so the rest of the program keeps the originals and their speed.
+ *
+ * @module
+ */
+import type { CommandInputs } from '../../machine/index.ts'
+import { Draws } from './draws.ts'
+
+let current: Draws | undefined
+/** A test's fake timers may replace the originals at any time. */
+let standIns = standInsFor(Date, Math.random)
+/** With `--frozen-intrinsics`, only the comparison of states remains. */
+const isFrozen = Object.isFrozen(Math)
+
+/** The time of the running command, or undefined outside of one. */
+export function commandTime(): number | undefined {
+  return current?.now()
+}
+
+/** The random source of the running command, or undefined outside of one. */
+export function commandDraws(): Draws | undefined {
+  return current?.inputs.seed === undefined ? undefined : current
+}
+
+/** Lets a second run of the same command get the same values. */
+export function rewindCommand(): void {
+  current &&= new Draws(current.inputs)
+}
+
+/** Runs `apply` or a migration. */
+export function withInputs(inputs: CommandInputs, change: () => unknown): unknown {
+  if (isFrozen) return change()
+  const { Date: date } = globalThis
+  const { random } = Math
+  const { constructor } = date.prototype
+  if (date !== standIns.realDate || random !== standIns.realRandom) standIns = standInsFor(date, random)
+  current = new Draws(inputs)
+  // Libraries recognize a date by `value.constructor === Date`.
+  date.prototype.constructor = globalThis.Date = standIns.date
+  Math.random = standIns.random
+  try {
+    return change()
+  } finally {
+    current = undefined
+    globalThis.Date = date
+    date.prototype.constructor = constructor
+    Math.random = random
+  }
+}
+
+interface StandIns {
+  readonly realDate: DateConstructor
+  readonly realRandom: () => number
+  readonly date: DateConstructor
+  readonly random: () => number
+}
+
+/** Code may keep a reference to a stand-in, so outside of a command it behaves like the original. */
+function standInsFor(realDate: DateConstructor, realRandom: () => number): StandIns {
+  const now = (): number => commandTime() ?? realDate.now()
+  const date: DateConstructor = new Proxy(realDate, {
+    get: (target, name): unknown => (name === 'now' ? now : Reflect.get(target, name)),
+    apply: () => new realDate(now()).toString(),
+    construct: (target, values, subclass) =>
+      Reflect.construct(target, values.length === 0 ? [now()] : values, subclass === date ? target : subclass) as Date,
+  })
+  return { realDate, realRandom, date, random: () => commandDraws()?.number() ?? realRandom() }
+}

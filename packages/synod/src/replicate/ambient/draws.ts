@@ -1,0 +1,51 @@
+import { encodeUtf8, random, type RandomState } from '../../core/index.ts'
+import { sha256Words } from '../../core/sha256.ts'
+import type { CommandInputs } from '../../machine/index.ts'
+
+/** The clock advances by a millisecond after this many readings, so that a loop that waits for it ends. */
+const readingsPerMs = 1000
+
+/**
+ * The times and random values of one command. They become part of the replicated state, so they must never change. Each
+ * function has its own sequence, and none of them affects `ApplyContext.random`.
+ */
+export class Draws {
+  readonly inputs: CommandInputs
+  private readings = 0
+  private numbers: RandomState | undefined
+  private blocks: Map<string, number> | undefined
+
+  constructor(inputs: CommandInputs) {
+    this.inputs = inputs
+  }
+
+  now(): number | undefined {
+    const { time } = this.inputs
+    return time === undefined ? undefined : time + Math.floor(this.readings++ / readingsPerMs)
+  }
+
+  /** Returns a number in [0, 1) with 53 random bits. */
+  number(): number {
+    if (this.numbers === undefined) {
+      const [x = 0, y = 0, z = 0, w = 0] = this.block('number')
+      this.numbers = { x, y, z, w: w | 1 }
+    }
+    return (Math.floor(random(this.numbers) * 2 ** 21) + random(this.numbers)) / 2 ** 21
+  }
+
+  /** These bytes cannot be predicted without the seed, and do not reveal it. */
+  fill(sequence: string, bytes: Uint8Array): Uint8Array {
+    for (let at = 0; at < bytes.length; at += 32) {
+      const words = this.block(sequence)
+      for (let i = 0; i < 32 && at + i < bytes.length; i++) bytes[at + i] = (words[i >> 2] ?? 0) >>> (24 - 8 * (i % 4))
+    }
+    return bytes
+  }
+
+  private block(sequence: string): Int32Array {
+    this.blocks ??= new Map()
+    const count = this.blocks.get(sequence) ?? 0
+    this.blocks.set(sequence, count + 1)
+    return sha256Words(encodeUtf8(`${this.inputs.seed} ${this.inputs.command} ${sequence} ${count}`))
+  }
+}

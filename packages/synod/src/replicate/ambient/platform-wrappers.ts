@@ -1,0 +1,114 @@
+/**
+ * Makes the random functions of `crypto`, and `Temporal.Now`, return the same values on every member while `apply` runs.
+ * Updating the named imports of a built-in module is slow, so these wrappers stay. Each calls the original, which checks
+ * the arguments, and replaces its result only inside a command.
+ *
+ * @module
+ */
+import { commandDraws, commandTime } from './command-scope.ts'
+import type { Draws } from './draws.ts'
+
+/** What is needed of Node.js. A simulation may also run in a browser. */
+export interface NodeModules {
+  readonly crypto: object
+  readonly syncBuiltinESMExports: () => void
+}
+
+/**
+ * Libraries such as nanoid fill a pool of at least this size, and hand it out later. If a command filled it, all members
+ * would go on to generate the same IDs outside of `apply`.
+ */
+const poolBytesMin = 256
+
+const wrappers = new WeakSet<object>()
+
+/** Wraps the functions that are not wrapped yet. */
+export function wrapPlatform(node: NodeModules | undefined): void {
+  const web = Object.getPrototypeOf(globalThis.crypto) as object
+  wrapRandom(web, 'randomUUID', (draws) => uuid(draws, 4))
+  wrapRandom(web, 'getRandomValues', fillUnlessPool)
+  wrapTemporal()
+  if (node === undefined || wrappers.has(Reflect.get(node.crypto, 'randomUUID') as object)) return
+  wrapRandom(node.crypto, 'randomUUID', (draws) => uuid(draws, 4))
+  wrapRandom(node.crypto, 'randomUUIDv7', (draws) => uuid(draws, 7))
+  wrapRandom(node.crypto, 'randomBytes', (draws, bytes: Uint8Array) => draws.fill('bytes', bytes))
+  wrapRandom(node.crypto, 'randomFillSync', fillUnlessPool)
+  wrapRandom(node.crypto, 'randomInt', integer)
+  node.syncBuiltinESMExports()
+}
+
+function wrap(owner: object, name: string, replace: (result: never, values: never) => unknown): void {
+  const original: unknown = Reflect.get(owner, name)
+  if (typeof original !== 'function' || wrappers.has(original)) return
+  const wrapper = new Proxy(original, {
+    apply: (target, self, values) => replace(Reflect.apply(target, self, values) as never, values as never),
+  })
+  wrappers.add(wrapper)
+  Reflect.set(owner, name, wrapper)
+}
+
+function wrapRandom(owner: object, name: string, draw: (draws: Draws, result: never, values: never) => unknown): void {
+  wrap(owner, name, (result, values) => {
+    const draws = commandDraws()
+    // With a callback, the result comes after the command.
+    return draws === undefined || result === undefined ? result : draw(draws, result, values)
+  })
+}
+
+function uuid(draws: Draws, version: 4 | 7): string {
+  const bytes = draws.fill('uuid', new Uint8Array(16))
+  bytes[6] = ((bytes[6] ?? 0) & 0x0f) | (version << 4)
+  bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80
+  const digits = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
+  const time = version === 7 ? Date.now().toString(16).padStart(12, '0') : ''
+  return (time + digits.slice(time.length)).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}
+
+/** The range has at most 48 bits, so reducing 128 bits leaves no measurable bias. */
+function integer(draws: Draws, _result: number, [first, second]: readonly [number, number?]): number {
+  const [min, max] = second === undefined ? [0, first] : [first, second]
+  const drawn = draws.fill('integer', new Uint8Array(16)).reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n)
+  return min + Number(drawn % BigInt(max - min))
+}
+
+/** `offset` and `size` count elements. */
+function fillUnlessPool(
+  draws: Draws,
+  target: ArrayBufferView | ArrayBuffer,
+  [, offset = 0, size = Infinity]: readonly [unknown, number?, number?],
+): unknown {
+  const view = ArrayBuffer.isView(target) ? target : new Uint8Array(target)
+  const width = 'BYTES_PER_ELEMENT' in view ? Number(view.BYTES_PER_ELEMENT) : 1
+  const whole = new Uint8Array(view.buffer, view.byteOffset, view.byteLength)
+  const bytes = whole.subarray(offset * width, (offset + size) * width)
+  if (bytes.length < poolBytesMin) draws.fill('values', bytes)
+  return target
+}
+
+interface TemporalApi {
+  readonly Now: { timeZoneId(): string }
+  readonly Instant: { fromEpochMilliseconds(time: number): { toZonedDateTimeISO(zone: unknown): Zoned } }
+}
+type Zoned = Record<'toInstant' | 'toPlainDateTime' | 'toPlainDate' | 'toPlainTime', () => unknown>
+
+function wrapTemporal(): void {
+  const temporal = Reflect.get(globalThis, 'Temporal') as TemporalApi | undefined
+  if (temporal === undefined) return
+  const wrapNow = (name: string, convert: (now: Zoned) => unknown): void =>
+    wrap(temporal.Now, name, (result, [zone]: readonly unknown[]) => {
+      const time = commandTime()
+      if (time === undefined) return result
+      return convert(temporal.Instant.fromEpochMilliseconds(time).toZonedDateTimeISO(zone ?? temporal.Now.timeZoneId()))
+    })
+  wrapNow('instant', (now) => now.toInstant())
+  wrapNow('zonedDateTimeISO', (now) => now)
+  wrapNow('plainDateTimeISO', (now) => now.toPlainDateTime())
+  wrapNow('plainDateISO', (now) => now.toPlainDate())
+  wrapNow('plainTimeISO', (now) => now.toPlainTime())
+}
+
+/** For code that cannot import them. Returns undefined in a browser, and before Node.js 20.16. */
+export function nodeModules(): NodeModules | undefined {
+  const load = (globalThis as { process?: Partial<NodeJS.Process> }).process?.getBuiltinModule
+  return load && { crypto: load('node:crypto'), syncBuiltinESMExports: load('node:module').syncBuiltinESMExports }
+}

@@ -1,0 +1,162 @@
+import type { Logger, NodeId } from '../core/index.ts'
+import { clockFeature, noteOperation, type ClockNote } from '../machine/index.ts'
+import { peersHave } from './features.ts'
+import type { MemberCalls, MemberHost } from './member-calls.ts'
+
+/** Clocks that differ by less than this agree. */
+const toleranceMs = 1000
+/** How long a check holds if a majority agreed on the time, and if none did. */
+const agreedForMs = 600_000
+const disputedForMs = 10_000
+/** A clock that is this far behind the cluster's time is wrong, unless all are. */
+const pastMs = 10_000
+
+/** Connects the member's log to the clock, which is created later. */
+export interface ClockNotes {
+  listener: ((author: NodeId, note: ClockNote) => void) | undefined
+}
+
+interface ClockParts {
+  readonly clockNotes: ClockNotes
+  readonly host: MemberHost
+  readonly machine: { readonly clock: number }
+  readonly log: Logger
+}
+
+/** A request for the voters' clocks. Each clock is kept as its distance from this member's monotonic clock. */
+interface Check {
+  readonly id: number
+  readonly askedAt: number
+  readonly own: number
+  readonly clocks: Map<NodeId, number>
+  /** When to stop waiting for more responses. */
+  until: number
+}
+
+/**
+ * Provides the time for this member's commands. The cluster's time never goes back, so a member proposes only a time that
+ * a majority of the voters' clocks has reached. It asks them before its first command, and after its own clock jumps.
+ *
+ * The rule that turns these times into `ApplyContext.now` is part of the replicated state, and is not involved.
+ */
+export class ClusterClock {
+  /** Called outside the member when a check has ended. */
+  onChecked: () => void = () => undefined
+  private readonly parts: ClockParts
+  private readonly calls: MemberCalls
+  private checked = { own: 0, correction: 0, until: -Infinity }
+  private check: Check | undefined
+  /** The newest request of each peer that has no response yet. */
+  private readonly requests = new Map<NodeId, number>()
+  private isResponding = false
+  private time = 0
+
+  constructor(parts: ClockParts, calls: MemberCalls) {
+    this.parts = parts
+    this.calls = calls
+    parts.clockNotes.listener = (author, note) => this.decided(author, note)
+  }
+
+  /** The time at the last successful call of `read`. */
+  get reading(): number {
+    return this.time
+  }
+
+  /** Updates `reading`. Returns false if the clock must be checked first, which then begins. */
+  read(): boolean {
+    const { host } = this.parts
+    const [wall, now] = [host.wallClock(), host.now()]
+    const own = wall - now
+    if (now >= this.checked.until || Math.abs(own - this.checked.own) > toleranceMs) {
+      const { committedMembership: membership } = host.member.status
+      const isAlone = membership.voters.every((voter) => voter === host.self)
+      if (!isAlone && peersHave(clockFeature, membership, host.self)) {
+        if (this.check === undefined) void this.ask(own)
+        return false
+      }
+      this.adopt(own, own, disputedForMs)
+    }
+    this.time = Math.max(0, wall + this.checked.correction)
+    return true
+  }
+
+  private async ask(own: number): Promise<void> {
+    const { host } = this.parts
+    const id = Math.floor(host.random() * 2 ** 48)
+    const check = { id, askedAt: host.now(), own, clocks: new Map([[host.self, own]]), until: Infinity }
+    this.check = check
+    await this.calls.submit(noteOperation({ type: 'clock', id }))
+    // A response takes about as long as the request did, but its sender may have to catch up first.
+    const { electionTimeout } = host.member.options
+    check.until = host.now() + electionTimeout + Math.min(2 * (host.now() - check.askedAt), 5 * electionTimeout)
+  }
+
+  /** Called inside the member. */
+  private decided(author: NodeId, { id, time }: ClockNote): void {
+    const { check } = this
+    const { host } = this.parts
+    if (author === host.self) return
+    if (time === undefined) this.requests.set(author, id)
+    else if (id === check?.id) {
+      // The peer has read its clock at some moment between the request and now.
+      const [least, most] = [time - host.now(), time - check.askedAt]
+      check.clocks.set(author, least - toleranceMs <= check.own && check.own <= most + toleranceMs ? check.own : least)
+    }
+    queueMicrotask(() => this.advance())
+  }
+
+  /** Called periodically, outside the member. */
+  advance(): void {
+    if (this.requests.size > 0 && !this.isResponding) void this.respond()
+    if (this.check !== undefined) this.conclude(this.check)
+  }
+
+  /** A peer whose response is lost asks again. */
+  private async respond(): Promise<void> {
+    const { host } = this.parts
+    const ids = host.member.status.membership.voters.includes(host.self) ? [...this.requests.values()] : []
+    this.requests.clear()
+    this.isResponding = true
+    await Promise.all(
+      ids.map(async (id) => this.calls.submit(noteOperation({ type: 'clock', id, time: host.wallClock() }))),
+    )
+    this.isResponding = false
+  }
+
+  private conclude({ own, clocks, until }: Check): void {
+    const { host, machine } = this.parts
+    const { voters } = host.member.status.committedMembership
+    const majority = Math.floor(voters.length / 2) + 1
+    const known = voters.flatMap((voter) => clocks.get(voter) ?? []).toSorted((a, b) => b - a)
+    const leading = known.slice(0, majority)
+    const isConfirmed = known.filter((clock) => clock === own).length >= majority
+    if (!isConfirmed && known.length < voters.length && host.now() < until) return
+    this.check = undefined
+    if (known.length < majority) return
+    if (isConfirmed) this.adopt(own, own, agreedForMs)
+    else if (known.length === voters.length) this.adopt(own, Math.min(...leading), agreedForMs)
+    else {
+      // Nobody can tell which clock is right. A time that is too early only holds the cluster's time for a while.
+      const plausible = leading.findLast((clock) => clock + host.now() > machine.clock - pastMs)
+      this.adopt(own, plausible ?? Math.min(...leading), disputedForMs)
+    }
+    this.onChecked()
+  }
+
+  private adopt(own: number, chosen: number, validForMs: number): void {
+    const { host, machine, log } = this.parts
+    const correction = Math.round(chosen - own)
+    this.checked = { own, correction, until: host.now() + validForMs }
+    if (correction !== 0)
+      log.warn('this member’s clock differs from its peers’ clocks: its commands use their time', {
+        aheadMs: -correction,
+      })
+    const aheadMs = Math.round(machine.clock - chosen - host.now())
+    if (aheadMs > pastMs)
+      log.warn(
+        'the cluster’s time is ahead of the members’ clocks, and stands still until they reach it: if the clocks are ' +
+          'right, write a backup and restore it',
+        { aheadMs },
+      )
+  }
+}
