@@ -9,6 +9,7 @@ import type { LocalMember } from './etcd/local-member.ts'
 import type { Needs } from './etcd/parts.ts'
 import { LeaderLog } from './leader-log.ts'
 import type { Connections } from './leader-log.ts'
+import { SideJob } from './side-job.ts'
 
 /** Shorter than an election. Polling keeps this work off the write path. */
 const intervalMs = 50
@@ -20,6 +21,7 @@ export class EventLog {
   private readonly member: Context
   private readonly initialNames: ReadonlyMap<NodeId, string>
   private log: Logger | undefined
+  private job: SideJob | undefined
   private timer: NodeJS.Timeout | undefined
   private readonly leaders: LeaderLog
   private alarms: readonly Alarm[]
@@ -42,6 +44,7 @@ export class EventLog {
 
   start(log: Logger): void {
     this.log = log
+    this.job = new SideJob('the event log', log)
     this.timer = startInterval(() => this.check(), intervalMs)
   }
 
@@ -53,7 +56,10 @@ export class EventLog {
   /** Logs what has changed since the last call. */
   check(now: number = performance.now()): void {
     const { log } = this
-    if (log === undefined) return
+    if (log !== undefined) this.job?.run(() => this.logChanges(log, now))
+  }
+
+  private logChanges(log: Logger, now: number): void {
     const { committedMembership } = this.member.replica.status
     this.leaders.check(log, now)
     if (committedMembership !== this.membership) this.logMembership(log, this.membership, committedMembership)

@@ -33,7 +33,7 @@ export class RecordKeeping {
     warnOfLargeDeletions(etcd, log)
     this.events = new EventLog(etcd, connections)
     this.backups = backups && new ScheduledBackups(etcd.member, name, backups, log)
-    this.audit = auditLog && new AuditLog(etcd, auditLog, new AuditFile(auditLog.file, log))
+    this.audit = auditLog && new AuditLog(etcd, auditLog, new AuditFile(auditLog.file, log), log)
   }
 
   /** The rate limit is applied innermost, so that the requests that it rejects are recorded too. */
@@ -42,7 +42,7 @@ export class RecordKeeping {
     const { userRateLimit } = etcd.config
     const limited = userRateLimit === undefined ? routes : new UserRateLimit(etcd, userRateLimit, log).wrap(routes)
     const warning = withWarnings(limited, etcd, log)
-    return withLoadSampling(this.audit?.wrap(warning) ?? warning, etcd)
+    return withLoadSampling(this.audit?.wrap(warning) ?? warning, etcd, log)
   }
 
   start(): void {

@@ -1,11 +1,12 @@
 import type { Halt, Logger } from 'synod/internal/core'
 import { serve } from 'synod/internal/grpc'
 import type { GrpcServer, MethodCounters } from 'synod/internal/grpc'
-import { withResolvers } from 'synod/internal/runtime'
+import { guardedLogger, withResolvers } from 'synod/internal/runtime'
 import { clientLimits, clientMemoryBudget } from './client-limits.ts'
 import { withDefaults } from './config/given-config.ts'
 import type { GivenConfig } from './config/given-config.ts'
 import { peerUrlsOf } from './config/identity.ts'
+import type { ServerConfig } from './config/server-config.ts'
 import { openConsole } from './console/console.ts'
 import { connectionQuotas } from './connection-quotas.ts'
 import { publishedFeatures } from './etcd/cluster/features.ts'
@@ -65,7 +66,10 @@ export interface RunningServer {
  * data directory belongs to another member.
  */
 export async function startServer(given: GivenConfig, log: Logger): Promise<RunningServer> {
-  const config = withDefaults(given)
+  return start(withDefaults(given), guardedLogger(log))
+}
+
+async function start(config: ServerConfig, log: Logger): Promise<RunningServer> {
   checkRecordPaths(config)
   const halted = withResolvers<Halt>()
   const credentials = openCredentials(config, log)
@@ -84,7 +88,7 @@ export async function startServer(given: GivenConfig, log: Logger): Promise<Runn
   const budget = clientMemoryBudget()
   const quotas = connectionQuotas(config.maxClientConnections, openFiles().limit, log)
   const methods = (): MethodCounters[] => [...grpcs.flatMap((one) => one.counters.methods), ...web.gateway.called]
-  const console = openConsole({ etcd, peers: opened.meters.peers, backups: records.backups, methods })
+  const console = openConsole({ etcd, peers: opened.meters.peers, backups: records.backups, methods, log })
   const options = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console }
   const web: Web = new Web({ ...options, metricsQuota: quotas.metrics }, async () => scrape(etcd, metrics))
   const counters: Sources['grpc'] = () => grpcs.map((one) => one.counters)

@@ -1,6 +1,6 @@
-import { Code, type MethodCounters } from 'synod/internal/grpc'
+import type { Logger } from 'synod/internal/core'
+import type { MethodCounters } from 'synod/internal/grpc'
 import type { ScheduledBackups } from '../backups/scheduled-backups.ts'
-import { messageOf } from '../config/exit.ts'
 import type { Asking } from '../etcd/auth/access.ts'
 import type { Needs } from '../etcd/parts.ts'
 import { afterMeasuring } from '../etcd/maintenance/size-in-use.ts'
@@ -18,6 +18,7 @@ import { leaseReport } from './lease-report.ts'
 import { refusalOfCall, refusalOfPage } from './origin.ts'
 import { RequestRates } from './request-rates.ts'
 import { userReport } from './user-report.ts'
+import { SideJob } from '../side-job.ts'
 
 /** The API calls that the page may make, with its user's permissions. */
 const reads = [
@@ -35,6 +36,7 @@ const sampleIntervalMs = 500
 
 interface ConsoleSources extends ClusterSources {
   readonly etcd: Needs<'config' | 'member' | 'access' | 'leader' | 'lessor' | 'responses'>
+  readonly log: Logger
   readonly backups: ScheduledBackups | undefined
   /** The counters of gRPC and gateway calls. */
   readonly methods: () => readonly MethodCounters[]
@@ -62,8 +64,10 @@ class Console implements ConsolePages {
     this.calls = new Set([...reads, ...(this.mayWrite ? writes : [])])
     this.report = new ClusterReport(sources)
     this.rates = new RequestRates(sources.methods)
-    this.sample()
-    this.timer = setInterval(() => this.sample(), sampleIntervalMs)
+    const job = new SideJob('the console', sources.log)
+    const sample = (): void => job.run(() => this.sample())
+    sample()
+    this.timer = setInterval(sample, sampleIntervalMs)
     this.timer.unref()
   }
 
@@ -101,7 +105,7 @@ class Console implements ConsolePages {
   private call(exchange: Exchange, gateway: Gateway, name: string): void {
     if (exchange.method !== 'POST') return answerText(exchange, 405, 'Method Not Allowed\n', { allow: 'POST' })
     const { etcd, backups } = this.sources
-    if (name === 'cluster') return afterMeasuring(etcd, () => this.cluster(exchange))
+    if (name === 'cluster') return afterMeasuring(etcd, () => exchange.guard(() => this.cluster(exchange)))
     if (name === 'leases') return this.forRoot(exchange, () => leaseReport(etcd, exchange.query.get('search') ?? ''))
     if (name === 'users') return this.forRoot(exchange, () => userReport(etcd.member.store))
     if (name === 'backups') return this.forRoot(exchange, async () => backupReport(etcd.config.backups, backups))
@@ -140,13 +144,9 @@ class Console implements ConsolePages {
     const respond = async (): Promise<void> => {
       const refused = access.refusalOf(askingOf(exchange), 'root')
       if (refused !== undefined) return fail(refused.code, refused.message)
-      try {
-        answerJson(exchange, 200, await report())
-      } catch (error) {
-        fail(Code.internal, messageOf(error))
-      }
+      answerJson(exchange, 200, await report())
     }
-    tryToCatchUp(member, () => readSerializable(member, { fail }, 0, () => void respond()))
+    tryToCatchUp(member, () => readSerializable(member, { fail }, 0, () => exchange.guard(respond)))
   }
 }
 

@@ -27,6 +27,11 @@ export interface Exchange {
   begin(status: number, headers: Readonly<Record<string, string>>, writable: () => void): AnswerInParts
   /** Calls `listener` when the response is complete, or the client has disconnected. */
   onClose(listener: () => void): void
+  /**
+   * Runs work for this request. If it throws or rejects, the error is logged and only this request fails. The callbacks
+   * of `readBody` and `onClose` are already guarded.
+   */
+  guard(work: () => void | Promise<void>): void
 }
 
 /** A response of unknown length. */

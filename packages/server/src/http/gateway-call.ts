@@ -104,8 +104,10 @@ export class GatewayCall extends GatewayExchange implements Unary {
     this.counts.messagesSent++
     this.ended(Code.ok)
     if (length <= pieceBytes)
-      return answerJson(exchange, 200, readAsJson(route.response, Buffer.concat([message, ...tail])))
-    const writer = new JsonWriter((writable) => exchange.begin(200, { 'content-type': 'application/json' }, writable))
+      return exchange.guard(() =>
+        answerJson(exchange, 200, readAsJson(route.response, Buffer.concat([message, ...tail]))),
+      )
+    const writer = new JsonWriter(exchange)
     writer.write(joinedJson(route.response, message, tail), length)
     writer.end()
   }

@@ -68,13 +68,10 @@ export class GatewayStream extends GatewayExchange implements Streaming {
     const parts = tail instanceof Uint8Array ? [tail] : tail
     const bytes = parts.reduce((sum, part) => sum + part.length, message.length)
     this.counts.messagesSent++
-    this.writer ??= new JsonWriter(
-      (writable) => exchange.begin(200, { 'content-type': 'application/json' }, writable),
-      () => {
-        exchange.memory.holdMessages(0)
-        this.tellWritable()
-      },
-    )
+    this.writer ??= new JsonWriter(exchange, () => {
+      exchange.memory.holdMessages(0)
+      this.tellWritable()
+    })
     const isWritable = this.writer.write(lineOf(joinedJson(this.route.response, message, parts)), bytes)
     exchange.memory.holdMessages(this.unsentBytes)
     return isWritable

@@ -56,13 +56,14 @@ export class Health {
   serve(exchange: Exchange): boolean {
     const [, page = '', check, ...more] = exchange.path.split('/')
     if (page === 'health' && check === undefined) {
-      onlyGet(exchange, () => void this.health(exchange))
+      onlyGet(exchange, () => exchange.guard(async () => this.health(exchange)))
       return true
     }
     if (page !== 'livez' && page !== 'readyz') return false
     const named = checks[page].find((name) => name === check)
-    if (check === undefined) onlyGet(exchange, () => void this.page(exchange, page))
-    else if (named !== undefined && more.length === 0) onlyGet(exchange, () => void this.page(exchange, page, [named]))
+    if (check === undefined) onlyGet(exchange, () => exchange.guard(async () => this.page(exchange, page)))
+    else if (named !== undefined && more.length === 0)
+      onlyGet(exchange, () => exchange.guard(async () => this.page(exchange, page, [named])))
     else answerNotFound(exchange)
     return true
   }

@@ -2,13 +2,14 @@ import { createServer } from 'node:http'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Logger } from 'synod/internal/core'
+import { addressOf, certificateNameOf } from 'synod/internal/grpc'
 import type { MemoryAccount, MemoryBudget, MemoryClaim } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
 import { headerBytesMax } from '../client-limits.ts'
 import { answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import { Http1Exchange } from './http1-exchange.ts'
-import type { ExchangeKeeper } from './http1-exchange.ts'
+import type { ClientIdentity, ExchangeKeeper } from './http1-exchange.ts'
 
 /** The limits for HTTP/1.1 clients. The number of connections is limited by the listener that accepts them. */
 export interface HttpLimits {
@@ -66,7 +67,7 @@ const lingerMs = 1000
 /** A body of up to this size is read without a reservation in the memory budget. */
 const smallBodyBytes = 64 * 1024
 
-interface Client {
+interface Client extends ClientIdentity {
   readonly account: MemoryAccount
   /** The number of requests in flight. */
   asked: number
@@ -102,7 +103,7 @@ export class HttpPort implements ExchangeKeeper {
     },
   }
   private readonly limits: HttpLimits
-  private readonly log: Logger
+  readonly log: Logger
   private readonly server: Server
   private readonly clients = new Map<Socket, Client>()
   private readonly budget: MemoryBudget
@@ -126,8 +127,10 @@ export class HttpPort implements ExchangeKeeper {
     this.server.timeout = this.limits.stallTimeoutMs
     this.server.on('timeout', (socket) => this.stalled(socket))
     const take = (request: IncomingMessage, response: ServerResponse): void => {
-      const exchange = new Http1Exchange(request, response, this)
-      this.begin(exchange, () => handle(exchange))
+      const client = this.clients.get(request.socket)
+      if (client === undefined) return
+      const exchange = new Http1Exchange(request, response, client, this)
+      this.begin(client, exchange, () => exchange.guard(() => handle(exchange)))
     }
     this.server.on('request', take)
     // curl waits for "100 Continue" before it sends a large body. Send that only when the body is wanted.
@@ -140,7 +143,15 @@ export class HttpPort implements ExchangeKeeper {
   take(socket: Socket, firstBytes: Uint8Array): void {
     if (this.draining) return void socket.destroy()
     const account = this.budget.account()
-    this.clients.set(socket, { account, asked: 0, since: performance.now(), bodySince: undefined, waiting: [] })
+    this.clients.set(socket, {
+      peer: addressOf(socket),
+      certificateName: certificateNameOf(socket),
+      account,
+      asked: 0,
+      since: performance.now(),
+      bodySince: undefined,
+      waiting: [],
+    })
     this.counters.connections++
     this.counters.connectionsTotal++
     socket.on('close', () => this.gone(socket))
@@ -155,11 +166,9 @@ export class HttpPort implements ExchangeKeeper {
     if (this.clients.size === 0) this.whenEmpty?.()
   }
 
-  private begin(exchange: Http1Exchange, handle: () => void): void {
+  private begin(client: Client, exchange: Http1Exchange, handle: () => void): void {
     const { request, response } = exchange
     this.counters.requestsTotal++
-    const client = this.clients.get(request.socket)
-    if (client === undefined) return
     client.asked++
     let ended = false
     response.on('close', () => {

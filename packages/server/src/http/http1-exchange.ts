@@ -1,42 +1,46 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { addressOf, certificateNameOf } from 'synod/internal/grpc'
+import type { Logger } from 'synod/internal/core'
 import type { MemoryClaim } from 'synod/internal/grpc'
 import { targetOf } from './exchange.ts'
 import type { AnswerInParts, Exchange } from './exchange.ts'
+import { GuardedExchange } from './guarded-exchange.ts'
 
 /** What a request needs from its port. */
 export interface ExchangeKeeper {
+  readonly log: Logger
   /** Reads the body, and rejects one that is too large. `done` is not called then, or if the client disconnects. */
   body(exchange: Http1Exchange, done: (body: Buffer) => void): void
   claimResponse(socket: Socket): MemoryClaim
 }
 
+/** Read when the client connects, because a closed socket has neither an address nor a certificate. */
+export type ClientIdentity = Pick<Exchange, 'peer' | 'certificateName'>
+
 /** A request over HTTP/1.1. */
-export class Http1Exchange implements Exchange {
+export class Http1Exchange extends GuardedExchange implements Exchange {
   readonly method: string
   readonly path: string
   readonly query: URLSearchParams
   readonly peer: string
+  readonly certificateName: string | undefined
   readonly addedHeaders: Record<string, string> = {}
   readonly request: IncomingMessage
   readonly response: ServerResponse
   private readonly port: ExchangeKeeper
   private claim: MemoryClaim | undefined
 
-  constructor(request: IncomingMessage, response: ServerResponse, port: ExchangeKeeper) {
+  constructor(request: IncomingMessage, response: ServerResponse, client: ClientIdentity, port: ExchangeKeeper) {
+    super(port.log)
     const { path, query } = targetOf(request.url ?? '/')
     this.method = request.method ?? ''
     this.path = path
     this.query = query
-    this.peer = addressOf(request.socket)
+    this.peer = client.peer
+    this.certificateName = client.certificateName
     this.request = request
     this.response = response
     this.port = port
-  }
-
-  get certificateName(): string | undefined {
-    return certificateNameOf(this.request.socket)
   }
 
   get isOver(): boolean {
@@ -57,7 +61,7 @@ export class Http1Exchange implements Exchange {
   }
 
   readBody(done: (body: Buffer) => void): void {
-    this.port.body(this, done)
+    this.port.body(this, (body) => this.guard(() => done(body)))
   }
 
   /** Sends the content length, so that the connection can be reused. */
@@ -77,6 +81,10 @@ export class Http1Exchange implements Exchange {
   }
 
   onClose(listener: () => void): void {
-    this.response.on('close', listener)
+    this.response.on('close', () => this.guard(listener))
+  }
+
+  protected breakOff(): void {
+    if (this.response.headersSent && !this.response.writableEnded) this.response.destroy()
   }
 }

@@ -1,18 +1,22 @@
-import { present } from 'synod/internal/core'
+import { present, type Logger } from 'synod/internal/core'
 import type { MemoryClaim, PageRequest } from 'synod/internal/grpc'
 import { targetOf } from './exchange.ts'
 import type { AnswerInParts, Exchange } from './exchange.ts'
+import { GuardedExchange } from './guarded-exchange.ts'
 
 /** A request over HTTP/2. The transport has already received its body and enforced the size limit. */
-export class Http2Exchange implements Exchange {
+export class Http2Exchange extends GuardedExchange implements Exchange {
   readonly method: string
   readonly path: string
   readonly query: URLSearchParams
   readonly peer: string
   readonly addedHeaders: Record<string, string> = {}
   private readonly request: PageRequest
+  /** Set while a streamed response is in progress. */
+  private parts: ReturnType<PageRequest['begin']> | undefined
 
-  constructor(request: PageRequest) {
+  constructor(request: PageRequest, log: Logger) {
+    super(log)
     const { path, query } = targetOf(request.path)
     this.method = request.method
     this.path = path
@@ -38,7 +42,7 @@ export class Http2Exchange implements Exchange {
   }
 
   readBody(done: (body: Buffer) => void): void {
-    done(this.request.body)
+    this.guard(() => done(this.request.body))
   }
 
   respond(status: number, headers: Readonly<Record<string, string>>, body: string): void {
@@ -49,11 +53,23 @@ export class Http2Exchange implements Exchange {
   }
 
   begin(status: number, headers: Readonly<Record<string, string>>, writable: () => void): AnswerInParts {
-    const parts = this.request.begin(status, { ...this.addedHeaders, ...headers }, writable)
-    return { write: (text) => parts.write(Buffer.from(text)), end: () => parts.end() }
+    this.parts = this.request.begin(status, { ...this.addedHeaders, ...headers }, writable)
+    return { write: (text) => this.parts?.write(Buffer.from(text)) ?? false, end: () => this.end() }
+  }
+
+  private end(): void {
+    const { parts } = this
+    this.parts = undefined
+    parts?.end()
+  }
+
+  /** The last line keeps the client from taking the response for complete. */
+  protected breakOff(): void {
+    this.parts?.write(Buffer.from('\n{"error":{"code":13,"message":"internal error"}}\n'))
+    this.end()
   }
 
   onClose(listener: () => void): void {
-    this.request.onClose(listener)
+    this.request.onClose(() => this.guard(listener))
   }
 }

@@ -1,4 +1,4 @@
-import type { AnswerInParts } from './exchange.ts'
+import type { AnswerInParts, Exchange } from './exchange.ts'
 
 /** The number of characters to write per tick, in a single write. */
 const lengthPerTick = 128 * 1024
@@ -14,6 +14,7 @@ interface Queued {
  * memory, outside V8's heap.
  */
 export class JsonWriter {
+  private readonly exchange: Pick<Exchange, 'guard'>
   private readonly parts: AnswerInParts
   private readonly drained: () => void
   private readonly queue: Queued[] = []
@@ -23,9 +24,10 @@ export class JsonWriter {
   /** The size of the messages that are not completely written. */
   queuedBytes = 0
 
-  /** `begin` starts the response. `drained` is called when everything is written after `write` returned false. */
-  constructor(begin: (writable: () => void) => AnswerInParts, drained: () => void = () => {}) {
-    this.parts = begin(() => this.resume())
+  /** Starts the response. `drained` is called when everything is written after `write` returned false. */
+  constructor(exchange: Pick<Exchange, 'begin' | 'guard'>, drained: () => void = () => {}) {
+    this.exchange = exchange
+    this.parts = exchange.begin(200, { 'content-type': 'application/json' }, () => this.resume())
     this.drained = drained
   }
 
@@ -33,7 +35,7 @@ export class JsonWriter {
   write(pieces: Iterable<string | undefined>, bytes: number): boolean {
     this.queue.push({ pieces: pieces[Symbol.iterator](), bytes })
     this.queuedBytes += bytes
-    if (!this.isWaiting) this.step()
+    if (!this.isWaiting) this.exchange.guard(() => this.step())
     return !this.isWaiting
   }
 
@@ -49,7 +51,7 @@ export class JsonWriter {
     setImmediate(() => {
       if (!this.isWaiting) return
       this.isWaiting = false
-      this.step()
+      this.exchange.guard(() => this.step())
       if (!this.isWaiting && !this.isEnding) this.drained()
     })
   }

@@ -96,7 +96,10 @@ test('a large tail is joined over several ticks, and the message may be reused a
   const expected = JSON.stringify(readAsJson(response, Buffer.concat([count, ...tail])))
   const written: string[] = []
   const ended = Promise.withResolvers<void>()
-  const writer = new JsonWriter(() => ({ write: (text) => written.push(text) > 0, end: () => ended.resolve() }))
+  const writer = new JsonWriter({
+    begin: () => ({ write: (text) => written.push(text) > 0, end: () => ended.resolve() }),
+    guard: (work) => void work(),
+  })
   writer.write(joinedJson(response, count, tail), 0)
   count.fill(0)
   writer.end()

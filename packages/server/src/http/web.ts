@@ -66,7 +66,8 @@ export class Web {
       bodyBytesMax: limits.bodyBytesMax,
       answer: (request) => {
         this.ports[i].counters.requestsTotal++
-        servePage(served, new Http2Exchange(request))
+        const exchange = new Http2Exchange(request, log)
+        exchange.guard(() => servePage(served, exchange))
       },
     })
     this.http2 = overHttp2(pages, 0)

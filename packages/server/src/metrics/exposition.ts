@@ -17,7 +17,11 @@ export class Exposition {
   }
 
   async text(): Promise<{ readonly contentType: string; readonly text: string }> {
-    this.registry ??= this.register()
+    this.registry ??= this.register().catch((error: unknown) => {
+      // The cause may pass, such as a lack of file descriptors.
+      this.registry = undefined
+      throw error
+    })
     const registry = await this.registry
     const text = await registry.metrics()
     // prom-client writes `Nan`: Prometheus accepts any case, others do not.

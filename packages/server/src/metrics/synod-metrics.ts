@@ -62,8 +62,8 @@ export const synodMetricGroups: MetricGroups = {
   'Audit log': [
     counter(
       'synod_audit_write_failures_total',
-      'Failed attempts to write the audit log. The records wait in memory for the next attempt.',
-      ({ records }) => records.audit?.file.failures ?? 0,
+      'Failed or stalled attempts to write the audit log, whose records wait in memory, and internal errors in building a record.',
+      ({ records }) => records.audit?.failures ?? 0,
     ),
     counter(
       'synod_audit_dropped_records_total',

@@ -39,7 +39,12 @@ async function audited(
 ): Promise<{ node: OneNode; calls: DirectCalls; finish: () => Promise<Record<string, unknown>[]> }> {
   const node = await startedNode({ bcryptCost: 4 })
   const file = newPath()
-  const log = new AuditLog(node.etcd, { file, reads: false, prefixes: [], ...settings }, new AuditFile(file, silent))
+  const log = new AuditLog(
+    node.etcd,
+    { file, reads: false, prefixes: [], ...settings },
+    new AuditFile(file, silent),
+    silent,
+  )
   const finish = async (): Promise<Record<string, unknown>[]> => {
     await log.close()
     return recordsIn(file)

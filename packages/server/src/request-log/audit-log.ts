@@ -1,3 +1,4 @@
+import type { Logger } from 'synod/internal/core'
 import type { Route, Streaming, StreamHandler, StreamRoute, Unary, UnaryRoute } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
 import { errors } from 'synod/internal/store'
@@ -23,6 +24,7 @@ import {
   watchPath,
 } from './request-summary.ts'
 import type { Fields, Keys, Summary } from './request-summary.ts'
+import { SideJob } from '../side-job.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
 type Client = Pick<Unary, 'path' | 'peer' | 'certificateName' | 'metadata'>
@@ -52,16 +54,23 @@ const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
 export class AuditLog {
   private readonly etcd: Parts
   readonly file: AuditFile
+  private readonly job: SideJob
   private readonly reads: boolean
   private readonly prefixes: readonly Buffer[]
   /** For each write whose client has left, the function that records it as unknown. */
   private readonly unfinished = new Set<() => void>()
 
-  constructor(etcd: Parts, { reads, prefixes }: AuditLogSettings, file: AuditFile) {
+  constructor(etcd: Parts, { reads, prefixes }: AuditLogSettings, file: AuditFile, log: Logger) {
+    this.job = new SideJob('the audit log', log)
     this.etcd = etcd
     this.file = file
     this.reads = reads
     this.prefixes = prefixes.map((prefix) => Buffer.from(prefix))
+  }
+
+  /** How often a record could not be built or written. */
+  get failures(): number {
+    return this.job.failures + this.file.failures
   }
 
   /** Wraps every route except those for health checks and reflection. */
@@ -85,7 +94,7 @@ export class AuditLog {
     const { access, member } = this.etcd
     const request = Buffer.from(message)
     // The request itself may invalidate the credentials, for example by changing the password.
-    const user = call.path === loginPath ? undefined : userOf(access, call)
+    const user = call.path === loginPath ? undefined : this.job.run(() => userOf(access, call))
     let timer: NodeJS.Timeout | undefined
     const end = (result: Result, succeeded?: boolean): void => {
       if (timer !== undefined && !this.unfinished.delete(giveUp)) return
@@ -96,8 +105,9 @@ export class AuditLog {
       const name = call.path === loginPath ? loginName(member.store.users.users, request) : user
       this.record(call, name, summary, result)
     }
-    const giveUp = (): void => end(abandoned)
+    const giveUp = (): void => this.job.run(() => end(abandoned))
     observe(route, call, message, {
+      job: this.job,
       responded: (start) => {
         if (isRead && !this.reads) return
         const fields = responseFields(call.path, start)
@@ -114,7 +124,7 @@ export class AuditLog {
 
   /** Each watch gets a record when it is created or refused. Other streams get one at their first response. */
   private stream(route: StreamRoute, call: Streaming): StreamHandler {
-    const user = userOf(this.etcd.access, call)
+    const user = this.job.run(() => userOf(this.etcd.access, call))
     const isWatch = call.path === watchPath
     /** The requests without a response, oldest first. */
     const waiting: Summary[] = []
@@ -123,6 +133,7 @@ export class AuditLog {
       if (summary !== undefined && this.wantsRead(result)) this.record(call, user, summary, result)
     }
     const observed = new ObservedStream(call, {
+      job: this.job,
       sent: (message) => {
         const result = waiting.length === 0 ? undefined : isWatch ? watchResult(message) : ({ outcome: 'ok' } as const)
         if (result !== undefined) end(waiting.shift(), result)
@@ -134,7 +145,7 @@ export class AuditLog {
     })
     const handler = route.stream(observed)
     return withMessages(handler, (message) => {
-      const summary = isAsked ? undefined : summarize(call.path, Buffer.from(message))
+      const summary = isAsked ? undefined : this.job.run(() => summarize(call.path, Buffer.from(message)))
       if (summary !== undefined && (!isWatch || summary.keys !== undefined)) waiting.push(summary)
       isAsked = !isWatch
       handler.message(message)

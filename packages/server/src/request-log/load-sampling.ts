@@ -1,3 +1,4 @@
+import type { Logger } from 'synod/internal/core'
 import type { Route, Streaming, StreamHandler, StreamRoute, Unary, UnaryRoute } from 'synod/internal/grpc'
 import { interval, keyText } from 'synod/internal/store'
 import { ProtoReader } from '@synod/client/internal/messages'
@@ -9,8 +10,10 @@ import { observe } from './observed-call.ts'
 import { ObservedStream, withMessages, type StreamObserver } from './observed-stream.ts'
 import { isForOneKey, methodOf, summarize, userOf, watchPath } from './request-summary.ts'
 import { Sampler } from './sampler.ts'
+import { SideJob } from '../side-job.ts'
 
 type Parts = Needs<'access' | 'load'>
+type Sampling = Parts & { readonly job: SideJob }
 
 /** Large messages and ranges have their own samplers, so that a few of them are not lost among many small requests. */
 const largeBytes = 16 * 1024
@@ -19,13 +22,14 @@ const rangePaths: ReadonlySet<string> = new Set(['/etcdserverpb.KV/Range', '/etc
 const waitingPaths: ReadonlySet<string> = new Set(['/v3lockpb.Lock/Lock', '/v3electionpb.Election/Campaign'])
 
 /** Wraps the routes so that a sample of their calls is added to the member's load. */
-export function withLoadSampling(routes: ReadonlyMap<string, Route>, etcd: Parts): Map<string, Route> {
+export function withLoadSampling(routes: ReadonlyMap<string, Route>, etcd: Parts, log: Logger): Map<string, Route> {
+  const sampling = { ...etcd, job: new SideJob('load sampling', log) }
   const wrap = (path: string, route: Route): Route =>
-    route.unary === undefined ? sampleStreams(route, etcd) : sampleCalls(path, route, etcd)
+    route.unary === undefined ? sampleStreams(route, sampling) : sampleCalls(path, route, sampling)
   return new Map([...routes].map(([path, route]) => [path, wrap(path, route)]))
 }
 
-function sampleCalls(path: string, route: UnaryRoute, etcd: Parts): UnaryRoute {
+function sampleCalls(path: string, route: UnaryRoute, etcd: Sampling): UnaryRoute {
   const [light, heavy] = [new Sampler(), new Sampler()]
   const hasRanges = rangePaths.has(path)
   const unary = (call: Unary, message: Uint8Array): void => {
@@ -37,9 +41,10 @@ function sampleCalls(path: string, route: UnaryRoute, etcd: Parts): UnaryRoute {
   return { ...route, unary }
 }
 
-function measure(route: UnaryRoute, etcd: Parts, call: Unary, message: Uint8Array, weight: number): void {
+function measure(route: UnaryRoute, etcd: Sampling, call: Unary, message: Uint8Array, weight: number): void {
   const began = performance.now()
-  const source = sourceOf(etcd, call, prefixOfRequest(call.path, message))
+  const source = etcd.job.run(() => sourceOf(etcd, call, prefixOfRequest(call.path, message)))
+  if (source === undefined) return route.unary(call, message)
   const requestBytes = message.length
   let isOver = false
   const end = (responseBytes: number, errors: number): void => {
@@ -56,6 +61,7 @@ function measure(route: UnaryRoute, etcd: Parts, call: Unary, message: Uint8Arra
     etcd.load.requests.add(source, amounts, now)
   }
   observe(route, call, message, {
+    job: etcd.job,
     responded: (_, bytes) => end(bytes, 0),
     failed: () => end(0, 1),
     abandoned: () => end(0, 1),
@@ -66,13 +72,14 @@ function measure(route: UnaryRoute, etcd: Parts, call: Unary, message: Uint8Arra
  * Each message from the client is a request. A stream has no response time. All streams share one observer, so that it
  * stays in the CPU cache while an event is sent to many watchers.
  */
-function sampleStreams(route: StreamRoute, etcd: Parts): StreamRoute {
+function sampleStreams(route: StreamRoute, etcd: Sampling): StreamRoute {
   const [received, light, heavy, failures] = [new Sampler(), new Sampler(), new Sampler(), new Sampler()]
   /** The prefix of each stream's only request. A stream of watches has many. */
   const asked = new WeakMap<Streaming, string | undefined>()
   const add = (call: Streaming, prefix: string | undefined, amounts: Partial<Amounts>): void =>
     etcd.load.requests.add(sourceOf(etcd, call, prefix), { ...noAmounts, ...amounts }, performance.now())
   const observer: StreamObserver = {
+    job: etcd.job,
     sent: (_, bytes, events, call) => {
       const weight = (bytes >= largeBytes ? heavy : light).next()
       if (weight === 0) return
@@ -89,13 +96,14 @@ function sampleStreams(route: StreamRoute, etcd: Parts): StreamRoute {
     let isFirst = !isWatch
     const handler = route.stream(new ObservedStream(call, observer))
     return withMessages(handler, (message) => {
-      if (isFirst) asked.set(call, prefixOfRequest(call.path, message))
+      if (isFirst) etcd.job.run(() => asked.set(call, prefixOfRequest(call.path, message)))
       isFirst = false
       const weight = received.next()
-      if (weight > 0) {
-        const prefix = isWatch ? prefixOfRequest(call.path, message) : asked.get(call)
-        add(call, prefix, { requests: weight, bytes: weight * message.length })
-      }
+      if (weight > 0)
+        etcd.job.run(() => {
+          const prefix = isWatch ? prefixOfRequest(call.path, message) : asked.get(call)
+          add(call, prefix, { requests: weight, bytes: weight * message.length })
+        })
       handler.message(message)
     })
   }

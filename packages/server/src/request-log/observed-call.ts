@@ -1,4 +1,5 @@
 import type { Unary, UnaryRoute } from 'synod/internal/grpc'
+import type { SideJob } from '../side-job.ts'
 
 export type Trailers = Readonly<Record<string, string>> | undefined
 
@@ -7,6 +8,8 @@ const startBytes = 256
 
 /** Learns how a call ends. At most one of `responded` and `failed` is called, possibly after `abandoned`. */
 export interface CallObserver {
+  /** Receives the exceptions that the methods throw. */
+  readonly job: SideJob
   /** `start` is the beginning of the response, and is valid only until this method returns. */
   responded(start: Uint8Array, bytes: number): void
   failed(message: string, trailers: Trailers): void
@@ -20,7 +23,7 @@ export function observe(route: UnaryRoute, call: Unary, message: Uint8Array, obs
   try {
     route.unary(observed, message)
   } catch (error) {
-    observed.end()?.failed('internal error', undefined)
+    observed.reportFailure('internal error', undefined)
     throw error
   }
 }
@@ -34,7 +37,7 @@ class ObservedCall implements Required<Unary> {
     this.call = call
     this.observer = observer
     call.onCancel?.(() => {
-      this.observer?.abandoned()
+      observer.job.run(() => this.observer?.abandoned())
       this.cancelListener?.()
     })
   }
@@ -74,17 +77,27 @@ class ObservedCall implements Required<Unary> {
   respond(message: Uint8Array, tail?: readonly Uint8Array[]): void {
     const bytes = tail?.reduce((sum, part) => sum + part.length, message.length) ?? message.length
     const start = tail === undefined ? message : Buffer.concat([message, ...tail], Math.min(bytes, startBytes))
-    this.end()?.responded(start, bytes)
+    const observer = this.end()
+    try {
+      observer?.responded(start, bytes)
+    } catch (error) {
+      observer?.job.failed(error)
+    }
     this.call.respond(message, tail)
   }
 
   fail(code: number, message: string, trailers?: Trailers): void {
-    this.end()?.failed(message, trailers)
+    this.reportFailure(message, trailers)
     this.call.fail(code, message, trailers)
   }
 
+  reportFailure(message: string, trailers: Trailers): void {
+    const observer = this.end()
+    observer?.job.run(() => observer.failed(message, trailers))
+  }
+
   /** Returns the observer only the first time, because a second response is ignored. */
-  end(): CallObserver | undefined {
+  private end(): CallObserver | undefined {
     const { observer } = this
     this.observer = undefined
     return observer

@@ -1,7 +1,10 @@
 import type { Streaming, StreamHandler } from 'synod/internal/grpc'
 import type { Trailers } from './observed-call.ts'
+import type { SideJob } from '../side-job.ts'
 
 export interface StreamObserver {
+  /** Receives the exceptions that the methods throw. */
+  readonly job: SideJob
   /** `message` is valid only until this method returns. `bytes` is its length together with its tail. */
   sent(message: Uint8Array, bytes: number, tailStart: Uint8Array | undefined, call: Streaming): void
   failed(message: string, trailers: Trailers, call: Streaming): void
@@ -57,11 +60,15 @@ export class ObservedStream implements Required<Streaming> {
 
   send(message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): boolean {
     if (this.isOver) return false
-    if (tail === undefined || tail instanceof Uint8Array)
-      this.observer.sent(message, message.length + (tail?.length ?? 0), tail, this.call)
-    else {
-      const bytes = tail.reduce((sum, part) => sum + part.length, message.length)
-      this.observer.sent(message, bytes, tail[0], this.call)
+    try {
+      if (tail === undefined || tail instanceof Uint8Array)
+        this.observer.sent(message, message.length + (tail?.length ?? 0), tail, this.call)
+      else {
+        const bytes = tail.reduce((sum, part) => sum + part.length, message.length)
+        this.observer.sent(message, bytes, tail[0], this.call)
+      }
+    } catch (error) {
+      this.observer.job.failed(error)
     }
     return this.call.send(message, tail)
   }
@@ -83,7 +90,7 @@ export class ObservedStream implements Required<Streaming> {
   }
 
   fail(code: number, message: string, trailers?: Trailers): void {
-    if (!this.isOver) this.observer.failed(message, trailers, this.call)
+    if (!this.isOver) this.observer.job.run(() => this.observer.failed(message, trailers, this.call))
     this.call.fail(code, message, trailers)
   }
 }

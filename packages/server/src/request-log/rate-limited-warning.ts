@@ -1,4 +1,5 @@
 import type { Logger, Milliseconds } from 'synod/internal/core'
+import { SideJob } from '../side-job.ts'
 
 const once = 1000
 
@@ -8,6 +9,8 @@ export function rounded(ms: Milliseconds): number {
 
 /** Logs a warning at most once a second, with the number of suppressed occurrences. */
 export class RateLimitedWarning {
+  /** Guards the work that is done for this warning. */
+  readonly job: SideJob
   private readonly log: Logger
   private readonly message: string
   private quietUntil: Milliseconds = -Infinity
@@ -17,6 +20,7 @@ export class RateLimitedWarning {
   constructor(log: Logger, message: string) {
     this.log = log
     this.message = message
+    this.job = new SideJob(`the warning "${message}"`, log)
   }
 
   /** `fields` is called only if the warning is logged. */
@@ -30,7 +34,7 @@ export class RateLimitedWarning {
     const longest = this.longest === 0 ? {} : { longest: rounded(this.longest) }
     this.log.warn(this.message, {
       ...(ms === undefined ? {} : { ms: rounded(ms) }),
-      ...fields(),
+      ...this.job.run(fields),
       ...before,
       ...longest,
     })

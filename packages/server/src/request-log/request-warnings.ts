@@ -7,6 +7,7 @@ import type { CallObserver } from './observed-call.ts'
 import { RateLimitedWarning } from './rate-limited-warning.ts'
 import { fieldsOf, isForOneKey, loginName, loginPath, methodOf, summarize, userOf } from './request-summary.ts'
 import type { Fields, Summary } from './request-summary.ts'
+import type { SideJob } from '../side-job.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
 
@@ -58,6 +59,7 @@ function warnOfFailedLogins(route: UnaryRoute, { member }: Parts, log: Logger): 
   const unary = (call: Unary, message: Uint8Array): void => {
     const request = Buffer.from(message)
     observe(route, call, message, {
+      job: warning.job,
       responded: () => {},
       abandoned: () => {},
       failed: (error) => {
@@ -102,6 +104,10 @@ class TimedCall implements CallObserver {
     this.call = call
     this.request = Buffer.from(message)
     method.open++
+  }
+
+  get job(): SideJob {
+    return this.method.warning.job
   }
 
   responded(_: Uint8Array, responseBytes: number): void {

@@ -9,6 +9,7 @@ import { observe } from './observed-call.ts'
 import { ObservedStream } from './observed-stream.ts'
 import { RateLimitedWarning } from './rate-limited-warning.ts'
 import { methodOf, userOf } from './request-summary.ts'
+import { SideJob } from '../side-job.ts'
 
 type Parts = Needs<'member' | 'access'>
 
@@ -37,6 +38,7 @@ interface Bucket {
 export class UserRateLimit {
   private readonly etcd: Parts
   private readonly perSecond: number
+  private readonly job: SideJob
   private readonly warning: RateLimitedWarning
   /** Monotonic, in milliseconds. */
   private readonly clock: () => number
@@ -46,6 +48,7 @@ export class UserRateLimit {
     this.etcd = etcd
     this.perSecond = perSecond
     this.warning = new RateLimitedWarning(log, 'rejected a request over --user-rate-limit')
+    this.job = new SideJob('the accounting for --user-rate-limit', log)
     this.clock = clock
   }
 
@@ -63,6 +66,7 @@ export class UserRateLimit {
     if (user === undefined) return route.unary(call, message)
     if (!this.admit(user, call)) return
     observe(route, call, message, {
+      job: this.job,
       responded: (_, bytes) => this.charge(user, bytes),
       failed: ignore,
       abandoned: ignore,
@@ -73,7 +77,9 @@ export class UserRateLimit {
     const user = this.limitedUser(call)
     if (user === undefined) return route.stream(call)
     if (!this.admit(user, call)) return { message: ignore }
-    return route.stream(new ObservedStream(call, { sent: (_, bytes) => this.charge(user, bytes), failed: ignore }))
+    return route.stream(
+      new ObservedStream(call, { job: this.job, sent: (_, bytes) => this.charge(user, bytes), failed: ignore }),
+    )
   }
 
   private limitedUser(call: Unary | Streaming): string | undefined {

@@ -125,7 +125,14 @@ export class MemberProgram implements Program {
         if (this.leader === this.id) this.note(`${elected} in term ${String(fields.term ?? fields.view)}`)
       },
       warn: () => undefined,
-      error: (message) => this.note(message),
+      error: (message, fields: { error?: unknown } = {}) => {
+        this.note(message)
+        // A real member survives these exceptions, but they are bugs that a simulation must report.
+        if (/^(a handler failed|internal error in)/.test(message))
+          queueMicrotask(() => {
+            throw fields.error
+          })
+      },
     }
   }
 }

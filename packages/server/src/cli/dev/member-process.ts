@@ -4,6 +4,7 @@ import { closeSync, writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { printable } from 'synod/internal/core'
 import { type Resolvers, withResolvers } from 'synod/internal/runtime'
+import { messageOf } from '../../config/exit.ts'
 import { isExecutable } from '../../config/package-files.ts'
 import { parseLogLine, readableLine } from '../start/logging.ts'
 
@@ -32,6 +33,7 @@ export class MemberProcess {
   private child: ChildProcess | undefined
   private readonly end: Resolvers<void> = withResolvers()
   private hasEnded = false
+  private isLogFailing = false
 
   /** `log`: the descriptor of an open file, which is closed when the process has ended. */
   constructor(
@@ -76,7 +78,7 @@ export class MemberProcess {
     const { log } = this
     if (child.stderr !== null) {
       createInterface({ input: child.stderr }).on('line', (line) => {
-        writeSync(log, `${line}\n`)
+        this.record(line)
         const parsed = parseLogLine(line)
         const level = parsed?.level ?? severity.error
         if (level >= severity.warning) this.watcher.problem(readableLine(line) ?? printable(line), level)
@@ -93,6 +95,17 @@ export class MemberProcess {
       this.end.resolve()
       this.watcher.exited(signal === null ? `exited with code ${code ?? '?'}` : `was killed by ${signal}`)
     })
+  }
+
+  /** A full disk must not end this process, because all members would stop with it. */
+  private record(line: string): void {
+    try {
+      writeSync(this.log, `${line}\n`)
+      this.isLogFailing = false
+    } catch (error) {
+      if (!this.isLogFailing) this.watcher.problem(`cannot write its log file: ${messageOf(error)}`, severity.error)
+      this.isLogFailing = true
+    }
   }
 
   /** Asks the member to stop gracefully. */

@@ -8,6 +8,8 @@ const restFactor = 100
 export class Census<Result> {
   /** The result of the last count that has finished. */
   latest: Result | undefined
+  /** Set if the last count threw an exception. */
+  failure: { readonly error: unknown } | undefined
   isCounting = false
   private readonly queue: StepQueue
   private readonly count: () => Steps<Result>
@@ -22,7 +24,7 @@ export class Census<Result> {
   refresh(): void {
     if (this.isCounting || performance.now() < this.restsUntil) return
     this.isCounting = true
-    const steps = this.count()
+    const steps = this.countOrFail()
     let spent = 0
     this.queue.add(() => {
       if (!this.isCounting) return false
@@ -30,11 +32,19 @@ export class Census<Result> {
       const step = steps.next()
       spent += performance.now() - began
       if (step.done !== true) return true
-      this.latest = step.value
       this.isCounting = false
       this.restsUntil = performance.now() + restFactor * spent
       return false
     })
+  }
+
+  private *countOrFail(): Steps<void> {
+    try {
+      this.latest = yield* this.count()
+      this.failure = undefined
+    } catch (error) {
+      this.failure = { error }
+    }
   }
 
   /** Abandons the count in progress, and begins no other. */

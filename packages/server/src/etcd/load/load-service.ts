@@ -1,5 +1,6 @@
-import type { Unary } from 'synod/internal/grpc'
+import { Code, type Unary } from 'synod/internal/grpc'
 import type { Steps } from 'synod/internal/store'
+import { messageOf } from '../../config/exit.ts'
 import { decode } from '../../proto/codec.ts'
 import type { Decoded } from '../../proto/message-types.ts'
 import { refuse } from '../failures.ts'
@@ -20,7 +21,14 @@ export function loadReport(etcd: Parts, call: Unary, message: Uint8Array): void 
   const request = decode('LoadRequest', message)
   if (request.seconds > keptSeconds) return refuse(call, tooLong)
   const steps = respond(etcd, call, request)
-  etcd.responses.steps.add(() => !call.cancelled && steps.next().done !== true)
+  etcd.responses.steps.add(() => {
+    try {
+      return !call.cancelled && steps.next().done !== true
+    } catch (error) {
+      refuse(call, { code: Code.internal, message: `internal error in the load report: ${messageOf(error)}` })
+      return false
+    }
+  })
 }
 
 function* respond({ load, responses }: Parts, call: Unary, { seconds, stored }: Decoded<'LoadRequest'>): Steps<void> {
@@ -29,6 +37,8 @@ function* respond({ load, responses }: Parts, call: Unary, { seconds, stored }: 
   if (stored) load.stored.refresh()
   while (load.watches.isCounting) yield
   if (stored) while (load.stored.isCounting && performance.now() < waitsUntil) yield
+  const failure = load.watches.failure ?? (stored ? load.stored.failure : undefined)
+  if (failure !== undefined) throw failure.error
   const { milliseconds, slices } = load.requests.last(seconds || defaultSeconds, performance.now())
   const sum = new LoadTables()
   for (const tables of [...slices, load.watches.latest]) {

@@ -7,11 +7,11 @@ export function addressOf(socket: Socket): string {
   return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`
 }
 
-/** The common name in the peer's verified certificate, or undefined if there is none. */
+/** The common name in the peer's verified certificate, or undefined if there is none or the socket is closed. */
 export function certificateNameOf(socket: Socket): string | undefined {
   // The first test keeps the bundled command from loading TLS for a plaintext connection.
   if (!('encrypted' in socket && socket instanceof TLSSocket) || !socket.authorized) return undefined
   // Node.js returns multiple names as an array. Such a certificate does not identify one user.
-  const name: unknown = socket.getPeerCertificate().subject?.CN
+  const name: unknown = socket.getPeerCertificate()?.subject?.CN
   return typeof name === 'string' && name !== '' ? name : undefined
 }

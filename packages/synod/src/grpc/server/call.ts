@@ -92,8 +92,12 @@ export class Call extends Stream implements Unary {
   closed(): void {
     this.requestClaim?.release()
     this.responseClaim?.release()
-    this.onClose?.()
-    this.cancelListener?.()
+    try {
+      this.onClose?.()
+      this.cancelListener?.()
+    } catch (error) {
+      this.connection.failed(this, error)
+    }
   }
 
   get memory(): MemoryClaim {

@@ -1,0 +1,35 @@
+import type { Logger } from 'synod/internal/core'
+import { Code } from 'synod/internal/grpc'
+import { outcomeOf } from '../etcd/failures.ts'
+import { answerJson } from './exchange.ts'
+
+/** Implements `Exchange.guard` for both versions of HTTP. */
+export abstract class GuardedExchange {
+  abstract readonly path: string
+  abstract readonly peer: string
+  private readonly log: Logger
+
+  constructor(log: Logger) {
+    this.log = log
+  }
+
+  abstract respond(status: number, headers: Readonly<Record<string, string>>, body: string): void
+
+  /** Ends a streamed response that cannot be completed. Does nothing if there is none. */
+  protected abstract breakOff(): void
+
+  guard(work: () => void | Promise<void>): void {
+    try {
+      const result = work()
+      if (result instanceof Promise) result.catch((error: unknown) => this.failed(error))
+    } catch (error) {
+      this.failed(error)
+    }
+  }
+
+  private failed(error: unknown): void {
+    this.log.error('a handler failed', { path: this.path, peer: this.peer, error })
+    this.breakOff()
+    answerJson(this, 500, { code: Code.internal, message: 'internal error' }, outcomeOf('write', true))
+  }
+}

@@ -1,0 +1,40 @@
+import type { Logger } from 'synod/internal/core'
+
+const quietMs = 10_000
+
+/**
+ * Work that only observes a member, such as auditing or sampling. It changes no replicated state, so an exception in it
+ * is logged, and neither fails a request nor stops the member.
+ */
+export class SideJob {
+  failures = 0
+  private readonly name: string
+  private readonly log: Logger
+  private quietUntil = -Infinity
+
+  /** `name` completes "internal error in". */
+  constructor(name: string, log: Logger) {
+    this.name = name
+    this.log = log
+  }
+
+  /** Returns undefined if `work` throws. */
+  run<Result>(work: () => Result): Result | undefined {
+    try {
+      return work()
+    } catch (error) {
+      this.failed(error)
+      return undefined
+    }
+  }
+
+  /** Logs at most one error in ten seconds, with the number of failures so far. */
+  failed(error: unknown): void {
+    this.failures++
+    const now = performance.now()
+    if (now < this.quietUntil) return
+    this.quietUntil = now + quietMs
+    const fields = { error, failures: this.failures }
+    this.log.error(`internal error in ${this.name}: the member keeps serving. Please report this bug`, fields)
+  }
+}

@@ -1,0 +1,29 @@
+import { inspect } from 'node:util'
+import type { Logger } from '../core/index.ts'
+
+/**
+ * Wraps an application's logger so that it cannot stop a member by throwing or rejecting. The log cannot report its own
+ * failure, so the 1st, 10th, 100th and so on become process warnings.
+ */
+export function guardedLogger(log: Logger): Logger {
+  let failures = 0
+  let nextReported = 1
+  const failed = (message: string, error: unknown): void => {
+    if (++failures < nextReported) return
+    nextReported *= 10
+    const warning = `Synod's logger failed to log ${JSON.stringify(message)} (failure ${failures})`
+    process.emitWarning(warning, { detail: inspect(error) })
+  }
+  const methods: Record<keyof Logger, (...line: Parameters<Logger['info']>) => unknown> = log
+  const guarded =
+    (level: keyof Logger): Logger['info'] =>
+    (...line) => {
+      try {
+        const result = methods[level](...line)
+        if (result instanceof Promise) result.catch((error: unknown) => failed(line[0], error))
+      } catch (error) {
+        failed(line[0], error)
+      }
+    }
+  return { debug: guarded('debug'), info: guarded('info'), warn: guarded('warn'), error: guarded('error') }
+}
