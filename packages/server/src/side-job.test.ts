@@ -62,10 +62,15 @@ test('an exception while keys are counted fails only the load report', async () 
   expect((await post('/v3/maintenance/load', '{"stored":true}')).text).toContain('in the load report: a bug')
 })
 
-test.for([bug, async (): Promise<void> => bug()])('a failing logger causes a process warning (%#)', async (info) => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  const log = guardedLogger({ ...silent, info: info as () => void })
-  for (const message of ['first', 'second']) log.info(message)
-  await Promise.resolve()
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('"first"'), { detail: expect.stringContaining('a bug') }]])
-})
+test.for([bug, (): unknown => Promise.reject(new Error('a bug'))])(
+  'a failing logger causes a process warning (%#)',
+  async (info) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    const log = guardedLogger({ ...silent, info })
+    for (const message of ['first', 'second']) log.info(message)
+    await Promise.resolve()
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining('"first"'), { detail: expect.stringContaining('a bug') }],
+    ])
+  },
+)

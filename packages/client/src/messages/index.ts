@@ -3,7 +3,17 @@
  *
  * @module
  */
-export { noBytes, ProtoReader, ProtoWriter, TooDeep, TooLong, WireError } from './wire.ts'
+export {
+  listLengthMax,
+  noBytes,
+  ProtoReader,
+  ProtoWriter,
+  RequestReader,
+  TooDeep,
+  TooLong,
+  TooMany,
+  WireError,
+} from './wire.ts'
 export {
   range,
   readCompaction,
@@ -11,6 +21,7 @@ export {
   readPut,
   readRange,
   readTxn,
+  readTxnWithin,
   writeCompaction,
   writeDeleteRange,
   writePut,

@@ -7,7 +7,7 @@ import type {
   RequestOp,
   TxnRequest,
 } from 'synod/internal/store'
-import { noBytes, TooDeep } from './wire.ts'
+import { noBytes, TooDeep, TooMany } from './wire.ts'
 import type { ProtoReader, ProtoWriter } from './wire.ts'
 
 /** etcdserverpb.CompactionRequest */
@@ -245,6 +245,23 @@ function writeCompare(out: ProtoWriter, compare: Compare): void {
 const deepest = 130
 
 export function readTxn(input: ProtoReader, depth = 1): TxnRequest {
+  return readLevel(input, depth, Infinity, { count: 0, max: Infinity })
+}
+
+/**
+ * Throws `TooMany` as soon as the transaction is known to exceed a limit. `operationsMax` counts as in `checkTxn`, which
+ * lets nested transactions multiply. `totalMax` therefore limits the comparisons and operations of all levels together.
+ */
+export function readTxnWithin(input: ProtoReader, operationsMax: number, totalMax: number): TxnRequest {
+  return readLevel(input, 1, operationsMax, { count: 0, max: totalMax })
+}
+
+interface Total {
+  count: number
+  readonly max: number
+}
+
+function readLevel(input: ProtoReader, depth: number, left: number, total: Total): TxnRequest {
   if (depth > deepest) throw new TooDeep(`a transaction nests more than ${deepest} levels`)
   const compare: Compare[] = []
   const success: RequestOp[] = []
@@ -254,15 +271,21 @@ export function readTxn(input: ProtoReader, depth = 1): TxnRequest {
       input.skip()
       continue
     }
+    const spent = (field === 1 ? compare : field === 2 ? success : failure).length + 1
+    if (spent > left) throw new TooMany('the transaction exceeds --max-txn-ops: split it')
+    if (++total.count > total.max)
+      throw new TooMany(
+        `the member's heap allows ${total.max} operations in one transaction, including nested ones: split it`,
+      )
     const outer = input.enter()
     if (field === 1) compare.push(readCompare(input))
-    else (field === 2 ? success : failure).push(readRequestOp(input, depth))
+    else (field === 2 ? success : failure).push(readRequestOp(input, depth, left - spent, total))
     input.leave(outer)
   }
   return { type: 'txn', compare, success, failure }
 }
 
-function readRequestOp(input: ProtoReader, depth: number): RequestOp {
+function readRequestOp(input: ProtoReader, depth: number, left: number, total: Total): RequestOp {
   let op: RequestOp
   for (let field = input.next(); field !== 0; field = input.next()) {
     if (field > 4) {
@@ -273,7 +296,7 @@ function readRequestOp(input: ProtoReader, depth: number): RequestOp {
     if (field === 1) op = readRange(input)
     else if (field === 2) op = readPut(input)
     else if (field === 3) op = readDeleteRange(input)
-    else op = readTxn(input, depth + 1)
+    else op = readLevel(input, depth + 1, left, total)
     input.leave(outer)
   }
   return op

@@ -11,6 +11,12 @@ export class WireError extends Error {
 /** A message is nested deeper than any valid request can be. */
 export class TooDeep extends WireError {}
 
+/** A message has more elements than the reader accepts. Decoding stops at the first one too many. */
+export class TooMany extends WireError {}
+
+/** The longest list in a request, other than in a transaction. Valid ones have two watch filters or eight URLs. */
+export const listLengthMax = 1024
+
 /** A message is too large to send. The error uses grpc-go's wording, followed by advice. */
 export class TooLong extends Error {
   override readonly name = 'TooLong'
@@ -76,11 +82,11 @@ export class ProtoReader {
 
   /** Reads the values of a repeated enum from this field, which may be packed or hold a single value. */
   enumerations(into: number[]): void {
-    if (this.wireType !== 2) return void into.push(this.enumeration())
+    if (this.wireType !== 2) return addElement(into, this.enumeration())
     const outer = this.enter()
     while (this.at < this.end) {
       this.varint()
-      into.push(this.low | 0)
+      addElement(into, this.low | 0)
     }
     this.leave(outer)
   }
@@ -202,6 +208,23 @@ export class ProtoReader {
     this.low = low
     this.high = high >>> 0
   }
+}
+
+/**
+ * Reads a client's request other than a transaction. Any field may be repeated, so without a limit on their number one
+ * request could fill the heap, or take seconds to decode.
+ */
+export class RequestReader extends ProtoReader {
+  private fields = 0
+
+  override next(): number {
+    if (this.fields++ > listLengthMax) throw new TooMany(`the request has more than ${listLengthMax} fields`)
+    return super.next()
+  }
+}
+
+function addElement(list: number[], value: number): void {
+  if (list.push(value) > listLengthMax) throw new TooMany(`a list has more than ${listLengthMax} elements`)
 }
 
 /**

@@ -2,7 +2,7 @@ import type { Failure, RejectedDetail } from 'synod/internal/core'
 import { Rejected } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
-import { TooLong } from '@synod/client/internal/messages'
+import { TooLong, type TooMany } from '@synod/client/internal/messages'
 
 /** A gRPC status. The messages are part of the API, because clients compare them. */
 export interface Status {
@@ -88,6 +88,11 @@ type Failing = Pick<Unary, 'fail'>
 export function refuse(call: Failing, { code, message, reason: given }: Status, why: string | undefined = given): void {
   const printable = why?.replaceAll(/[^ -~]/g, '?')
   call.fail(code, message, { [outcome]: 'rejected', ...(printable === undefined ? {} : { [reason]: printable }) })
+}
+
+/** Rejects a request whose decoder has stopped at a limit. */
+export function refuseTooMany(call: Pick<Unary, 'fail' | 'path'>, { message }: TooMany): void {
+  refuse(call, call.path === '/etcdserverpb.KV/Txn' ? errors.tooManyOperations : requestTooLarge, message)
 }
 
 /**

@@ -1,9 +1,9 @@
 import type { Route, Streaming, StreamHandler, Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
-import { TooDeep, WireError } from '@synod/client/internal/messages'
+import { TooDeep, TooMany, WireError } from '@synod/client/internal/messages'
 import type { Right } from './auth/access.ts'
 import { waitingStream } from './cluster/leader-loss.ts'
-import { noLeader, notForLearners, outcomeOf, refuse, serverStopped } from './failures.ts'
+import { noLeader, notForLearners, outcomeOf, refuse, refuseTooMany, serverStopped } from './failures.ts'
 import type { Status } from './failures.ts'
 import type { EtcdParts } from './parts.ts'
 import { rpcs } from './rpcs.ts'
@@ -98,7 +98,8 @@ function catchUp({ access, member }: EtcdParts, call: Streaming, right: Right): 
 }
 
 /** Responds to a malformed request. Rethrows other errors, which are bugs. */
-function answerFault(call: Pick<Unary, 'fail'>, error: unknown): void {
+function answerFault(call: Pick<Unary, 'fail' | 'path'>, error: unknown): void {
+  if (error instanceof TooMany) return refuseTooMany(call, error)
   // `checkTxn` has the same error for a transaction that nests too deep.
   if (error instanceof TooDeep) return refuse(call, errors.tooManyOperations)
   if (!(error instanceof WireError)) throw error

@@ -1,7 +1,7 @@
 import type { Logger } from 'synod/internal/core'
 import { Code } from 'synod/internal/grpc'
 import type { MethodCounts, StreamHandler, Streaming, StreamRoute } from 'synod/internal/grpc'
-import { ProtoWriter } from '@synod/client/internal/messages'
+import { ProtoWriter, TooMany } from '@synod/client/internal/messages'
 import { answer, answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import { GatewayExchange } from './gateway-call.ts'
@@ -12,6 +12,9 @@ import type { JsonReader } from './json-text.ts'
 import { writeJson } from './json-to-proto.ts'
 import { JsonWriter } from './json-writer.ts'
 import { statusOf } from './status.ts'
+
+/** A body can hold millions of messages. Other requests are served in between. */
+const messagesPerTick = 1024
 
 /** A streaming call. The request body is a sequence of JSON values, and the response has one line per message. */
 export class GatewayStream extends GatewayExchange implements Streaming {
@@ -46,7 +49,14 @@ export class GatewayStream extends GatewayExchange implements Streaming {
   private read(): void {
     if (this.isReading) return
     this.isReading = true
-    while (!this.isPaused && !this.isRead && !this.isOver) this.readOne()
+    this.readSome()
+  }
+
+  private readSome(): void {
+    for (let left = messagesPerTick; !this.isPaused && !this.isRead && !this.isOver; left--) {
+      if (left === 0) return void setImmediate(() => this.exchange.guard(() => this.readSome()))
+      this.readOne()
+    }
     this.isReading = false
   }
 
@@ -57,7 +67,8 @@ export class GatewayStream extends GatewayExchange implements Streaming {
       this.counts.messagesReceived++
       this.handler.message(this.out.finish())
     } catch (error) {
-      if (error instanceof JsonError) return this.breakOff(Code.invalidArgument, error.message)
+      if (error instanceof JsonError || error instanceof TooMany)
+        return this.breakOff(Code.invalidArgument, error.message)
       this.handlerFailed(error)
     }
   }

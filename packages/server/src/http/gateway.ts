@@ -1,7 +1,9 @@
 import type { Logger } from 'synod/internal/core'
 import { Code, MethodCounts } from 'synod/internal/grpc'
 import type { Route } from 'synod/internal/grpc'
-import { ProtoWriter } from '@synod/client/internal/messages'
+import { ProtoWriter, TooMany } from '@synod/client/internal/messages'
+import type { JsonLimits } from '../decoding-limits.ts'
+import { refuseTooMany } from '../etcd/failures.ts'
 import { answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import { GatewayCall } from './gateway-call.ts'
@@ -26,6 +28,7 @@ export interface GatewayOptions {
   readonly log: Logger
   /** The maximum message size, as for gRPC. */
   readonly messageBytesMax: number
+  readonly jsonLimits: JsonLimits
 }
 
 /**
@@ -83,7 +86,7 @@ export class Gateway {
     const counts = this.methods.get(route.method) ?? new MethodCounts(route.method, 'unary')
     const source = textOf(body)
     if (source === undefined) return refuse(exchange, code.invalidArgument, 'invalid UTF-8')
-    const text = new JsonReader(source)
+    const text = new JsonReader(source, this.options.jsonLimits)
     const handler = routes.get(route.method)
     if (handler?.stream === undefined) this.callOnce(new GatewayCall(exchange, route, counts, log), route, text)
     else new GatewayStream(exchange, route, counts, text, log).open(handler)
@@ -110,6 +113,7 @@ export class Gateway {
       }
       handler.unary(call, message)
     } catch (error) {
+      if (error instanceof TooMany) return refuseTooMany(call, error)
       if (error instanceof JsonError) return call.fail(code.invalidArgument, error.message, handler.trailers?.(false))
       log.error('a handler failed', { path: route.method, peer: call.peer, error })
       call.fail(code.internal, 'internal error', handler.trailers?.(true))

@@ -1,3 +1,6 @@
+import { TooMany } from '@synod/client/internal/messages'
+import { jsonLimits, type JsonLimits } from '../decoding-limits.ts'
+
 /** A JSON value, with its position in the text. */
 export type JsonValue = JsonObject | JsonArray | JsonString | JsonLiteral
 
@@ -43,24 +46,31 @@ const numberPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 
 /**
  * Reads a sequence of JSON values, and keeps their positions for error messages. `JSON.parse` would lose both the
- * positions and the precision of 64-bit numbers. The error messages match Go's, as in etcd.
+ * positions and the precision of 64-bit numbers. The error messages match Go's, as in etcd. Throws `TooMany` as soon as
+ * a value exceeds the limits.
  */
 export class JsonReader {
   readonly source: string
   private at = 0
   private depth = 0
+  private values = 0
+  private readonly limits: JsonLimits
 
-  constructor(source: string) {
+  constructor(source: string, limits: JsonLimits = jsonLimits({})) {
+    this.limits = limits
     this.source = source
   }
 
   /** Returns the next value, if any. As in Go, the text after a value is not read until the next call. */
   next(): JsonValue | undefined {
+    this.values = 0
     this.space()
     return this.at < this.source.length ? this.value() : undefined
   }
 
   private value(): JsonValue {
+    if (++this.values > this.limits.valuesMax)
+      throw new TooMany(`the member's heap allows ${this.limits.valuesMax} JSON values in one request: split it`)
     this.space()
     const { at } = this
     switch (this.source[at]) {
@@ -114,6 +124,8 @@ export class JsonReader {
     this.space()
     if (!this.skip(']')) {
       do {
+        if (elements.length === this.limits.arrayLengthMax)
+          throw new TooMany(`the array at ${position(this.source, at)} has more than ${elements.length} elements`)
         elements.push(this.value())
         this.space()
       } while (this.skip(','))
@@ -181,9 +193,16 @@ export function shortened(text: string): string {
   return text.length <= longest ? text : `${text.slice(0, longest)}…`
 }
 
-/** Formats a position as `line 1:8`. Lines and columns start at 1. */
+/** Formats a position as `line 1:8`. Lines and columns start at 1, and a surrogate pair is one column. */
 export function position(source: string, at: number): string {
-  const before = source.slice(0, at)
-  const start = before.lastIndexOf('\n') + 1
-  return `line ${before.split('\n').length}:${Array.from(before.slice(start)).length + 1}`
+  let line = 1
+  let column = 1
+  for (let i = 0; i < at; i++) {
+    const code = source.charCodeAt(i)
+    if (code === 0x0a) {
+      line++
+      column = 1
+    } else if (code < 0xdc00 || code > 0xdfff) column++
+  }
+  return `line ${line}:${column}`
 }

@@ -6,7 +6,7 @@ import type { JsonObject, JsonReader, JsonValue } from './json-text.ts'
 /**
  * Encodes the next JSON value as a protobuf message. Fields may have either of their names, 64-bit integers may be
  * strings or numbers, and bytes may use either base64 alphabet. Unknown fields are ignored, as in etcd. Returns false
- * at the end of the text. Throws `JsonError`.
+ * at the end of the text. Throws `JsonError` or `TooMany`.
  */
 export function writeJson(out: ProtoWriter, type: Message, text: JsonReader): boolean {
   const value = text.next()
@@ -134,17 +134,22 @@ class Writing {
 
 function bytesOf({ kind }: Scalar, text: string): Uint8Array | undefined {
   if (kind === 'string') return Buffer.from(text, 'utf8')
+  // Node.js's decoder takes both alphabets, but reports no errors. The text is checked in place, because replacing
+  // millions of characters would fill the heap.
+  if (/[^\w+/=\r\n-]/.test(text)) return undefined
+  const end = text.includes('=') ? text.indexOf('=') : text.length
+  if (/[^=\r\n]/.test(text.slice(end))) return undefined
+  const padding = countOf('=', text)
   // The `base64` command wraps its output, and Go's decoder ignores line breaks.
-  const digits = text
-    .replaceAll(/[\r\n]/g, '')
-    .replaceAll('-', '+')
-    .replaceAll('_', '/')
-  const padding = digits.endsWith('==') ? 2 : digits.endsWith('=') ? 1 : 0
-  const bare = digits.slice(0, digits.length - padding)
-  // Node.js's decoder silently stops at an invalid character.
-  if (/[^A-Za-z0-9+/]/.test(bare) || bare.length % 4 === 1) return undefined
-  if (padding > 0 && digits.length % 4 !== 0) return undefined
-  return Buffer.from(bare, 'base64')
+  const digits = text.length - padding - countOf('\n', text) - countOf('\r', text)
+  if (digits % 4 === 1 || padding > 2 || (padding > 0 && (digits + padding) % 4 !== 0)) return undefined
+  return Buffer.from(text.slice(0, end), 'base64')
+}
+
+function countOf(character: string, text: string): number {
+  let count = 0
+  for (let at = text.indexOf(character); at >= 0; at = text.indexOf(character, at + 1)) count++
+  return count
 }
 
 function enumNamed(type: EnumType, name: string): bigint | undefined {

@@ -9,6 +9,7 @@ import type {
   ServerCounters,
   ServerTls,
 } from 'synod/internal/grpc'
+import { jsonLimits } from '../decoding-limits.ts'
 import type { Needs } from '../etcd/parts.ts'
 import { Gateway } from './gateway.ts'
 import { Health } from './health.ts'
@@ -58,7 +59,7 @@ export class Web {
     this.health = new Health(etcd)
     const { health } = this
     const clients: HttpPort = new HttpPort((exchange) => servePage(pages, exchange), log, options.budget, limits)
-    this.gateway = new Gateway({ routes, log, messageBytesMax })
+    this.gateway = new Gateway({ routes, log, messageBytesMax, jsonLimits: jsonLimits(etcd.config) })
     const origins = etcd.config.corsOrigins ?? []
     const pages: Pages = { gateway: this.gateway, console: this.console, origins, health, metrics, log }
     const plain: Pages = { ...pages, gateway: undefined, console: undefined, origins: [] }

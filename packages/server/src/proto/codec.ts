@@ -1,4 +1,11 @@
-import { emptyHeader, noBytes, ProtoReader, ProtoWriter, WireError } from '@synod/client/internal/messages'
+import {
+  emptyHeader,
+  noBytes,
+  ProtoReader,
+  ProtoWriter,
+  RequestReader,
+  WireError,
+} from '@synod/client/internal/messages'
 import { message, method } from './interface.ts'
 import type { Field, Message, Scalar } from './interface.ts'
 import type { Decoded, Encodable, MessageName, RequestOf, ResponseOf, UnaryPath } from './message-types.ts'
@@ -7,7 +14,8 @@ import type { Decoded, Encodable, MessageName, RequestOf, ResponseOf, UnaryPath 
 
 /** Byte fields of the result are views into `bytes`: copy them to keep them. Throws `WireError`. */
 export function decode<Name extends MessageName>(name: Name, bytes: Uint8Array): Decoded<Name> {
-  return readMessage(new ProtoReader(bytes), message(name), 0) as Decoded<Name>
+  const isLimited = name.endsWith('Request') && name !== 'TxnRequest'
+  return readMessage(isLimited ? new RequestReader(bytes) : new ProtoReader(bytes), message(name), 0) as Decoded<Name>
 }
 
 export function encode<Name extends MessageName>(name: Name, value: Encodable<Name>): Uint8Array {

@@ -100,7 +100,7 @@ export class AuditLog {
       if (timer !== undefined && !this.unfinished.delete(giveUp)) return
       clearTimeout(timer)
       if (isRead && !this.wantsRead(result)) return
-      const summary = summarize(call.path, request, succeeded)
+      const summary = summarize(this.etcd.config, call.path, request, succeeded)
       if (summary.isRead === true && !this.wantsRead(result)) return
       const name = call.path === loginPath ? loginName(member.store.users.users, request) : user
       this.record(call, name, summary, result)
@@ -145,7 +145,9 @@ export class AuditLog {
     })
     const handler = route.stream(observed)
     return withMessages(handler, (message) => {
-      const summary = isAsked ? undefined : this.job.run(() => summarize(call.path, Buffer.from(message)))
+      const summary = isAsked
+        ? undefined
+        : this.job.run(() => summarize(this.etcd.config, call.path, Buffer.from(message)))
       if (summary !== undefined && (!isWatch || summary.keys !== undefined)) waiting.push(summary)
       isAsked = !isWatch
       handler.message(message)

@@ -12,7 +12,7 @@ import { isForOneKey, methodOf, summarize, userOf, watchPath } from './request-s
 import { Sampler } from './sampler.ts'
 import { SideJob } from '../side-job.ts'
 
-type Parts = Needs<'access' | 'load'>
+type Parts = Needs<'config' | 'access' | 'load'>
 type Sampling = Parts & { readonly job: SideJob }
 
 /** Large messages and ranges have their own samplers, so that a few of them are not lost among many small requests. */
@@ -43,7 +43,7 @@ function sampleCalls(path: string, route: UnaryRoute, etcd: Sampling): UnaryRout
 
 function measure(route: UnaryRoute, etcd: Sampling, call: Unary, message: Uint8Array, weight: number): void {
   const began = performance.now()
-  const source = etcd.job.run(() => sourceOf(etcd, call, prefixOfRequest(call.path, message)))
+  const source = etcd.job.run(() => sourceOf(etcd, call, prefixOfRequest(etcd, call.path, message)))
   if (source === undefined) return route.unary(call, message)
   const requestBytes = message.length
   let isOver = false
@@ -96,12 +96,12 @@ function sampleStreams(route: StreamRoute, etcd: Sampling): StreamRoute {
     let isFirst = !isWatch
     const handler = route.stream(new ObservedStream(call, observer))
     return withMessages(handler, (message) => {
-      if (isFirst) etcd.job.run(() => asked.set(call, prefixOfRequest(call.path, message)))
+      if (isFirst) etcd.job.run(() => asked.set(call, prefixOfRequest(etcd, call.path, message)))
       isFirst = false
       const weight = received.next()
       if (weight > 0)
         etcd.job.run(() => {
-          const prefix = isWatch ? prefixOfRequest(call.path, message) : asked.get(call)
+          const prefix = isWatch ? prefixOfRequest(etcd, call.path, message) : asked.get(call)
           add(call, prefix, { requests: weight, bytes: weight * message.length })
         })
       handler.message(message)
@@ -115,8 +115,8 @@ function sourceOf({ access }: Parts, call: Unary | Streaming, prefix: string | u
 }
 
 /** A transaction counts for its first operation, or else for its first comparison. */
-function prefixOfRequest(path: string, message: Uint8Array): string | undefined {
-  const { keys, operations } = summarize(path, message)
+function prefixOfRequest({ config }: Parts, path: string, message: Uint8Array): string | undefined {
+  const { keys, operations } = summarize(config, path, message)
   const first = keys ?? operations?.find(({ type }) => type !== 'compare') ?? operations?.[0]
   return first && prefixOfRange(interval(startOf(first.key), startOf(first.rangeEnd)))
 }

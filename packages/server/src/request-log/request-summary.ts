@@ -1,8 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import type { Unary } from 'synod/internal/grpc'
 import type { TxnRequest } from 'synod/internal/store'
-import { noBytes, ProtoReader, readTxn, WireError } from '@synod/client/internal/messages'
+import { noBytes, TooMany, WireError } from '@synod/client/internal/messages'
 import { hexadecimal } from '../config/identity.ts'
+import { decodeTxn, type TxnSettings } from '../decoding-limits.ts'
 import type { Access, Asking } from '../etcd/auth/access.ts'
 import { decode } from '../proto/codec.ts'
 import type { MethodPath } from '../proto/message-types.ts'
@@ -117,14 +118,14 @@ export const watchPath: MethodPath = '/etcdserverpb.Watch/Watch'
 export const loginPath: MethodPath = '/etcdserverpb.Auth/Authenticate'
 
 /** `succeeded` selects the branch of a transaction. Without it, and in nested transactions, both branches count. */
-export function summarize(path: string, message: Uint8Array, succeeded?: boolean): Summary {
+export function summarize(config: TxnSettings, path: string, message: Uint8Array, succeeded?: boolean): Summary {
   try {
     if (path !== txnPath) return summaries[path as MethodPath]?.(message) ?? {}
-    const operations = operationsOf(readTxn(new ProtoReader(message)), succeeded)
+    const operations = operationsOf(decodeTxn(config, message), succeeded)
     return { operations, isRead: !operations.some(isWrite) }
   } catch (error) {
     if (!(error instanceof WireError)) throw error
-    return { fields: { malformed: true } }
+    return { fields: error instanceof TooMany ? { tooLarge: true } : { malformed: true } }
   }
 }
 

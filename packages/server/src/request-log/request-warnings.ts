@@ -39,11 +39,14 @@ export function withWarnings(routes: ReadonlyMap<string, Route>, etcd: Parts, lo
 }
 
 /** Logs who deleted many keys with one request, and which ranges or lease. */
-export function warnOfLargeDeletions({ access, deletions }: Needs<'access' | 'deletions'>, log: Logger): void {
+export function warnOfLargeDeletions(
+  { config, access, deletions }: Needs<'config' | 'access' | 'deletions'>,
+  log: Logger,
+): void {
   const warning = new RateLimitedWarning(log, 'deleted many keys')
   deletions.listener = ({ call, request, succeeded, deleted, revision }) =>
     warning.warn(performance.now(), undefined, () => {
-      const summary = summarize(call.path, request, succeeded)
+      const summary = summarize(config, call.path, request, succeeded)
       const operations = summary.operations?.filter(({ type }) => type === 'delete')
       return { ...requestFields(access, call, operations ? { operations } : summary), deleted, revision }
     })
@@ -130,7 +133,7 @@ class TimedCall implements CallObserver {
     const now = performance.now()
     if (now - this.began < method.etcd.config.slowRequestThreshold) return
     method.warning.warn(now, now - this.began, () => ({
-      ...requestFields(method.etcd.access, call, summarize(call.path, request)),
+      ...requestFields(method.etcd.access, call, summarize(method.etcd.config, call.path, request)),
       ...result,
     }))
   }

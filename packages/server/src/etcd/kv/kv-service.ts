@@ -7,10 +7,10 @@ import {
   readDeleteRange,
   readPut,
   readRange,
-  readTxn,
   writeRangeResult,
-  ProtoReader,
+  RequestReader,
 } from '@synod/client/internal/messages'
+import { decodeTxn } from '../../decoding-limits.ts'
 import type { Needs } from '../parts.ts'
 import { answerNow, refuse, requestTooLarge } from '../failures.ts'
 import type { Status } from '../failures.ts'
@@ -26,7 +26,7 @@ type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'del
 // whatever is committed.
 
 export function put(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const request = readPut(new ProtoReader(message))
+  const request = readPut(new RequestReader(message))
   const refused = checkPut(request) ?? tooLarge(etcd, message) ?? refuseSpace(etcd, call, request)
   if (refused !== undefined) return refuse(call, refused)
   if (request.prevKv && !reserveForWrite(etcd, call, message, request, put)) return
@@ -34,7 +34,7 @@ export function put(etcd: Parts, call: Unary, message: Uint8Array): void {
 }
 
 export function deleteRange(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const request = readDeleteRange(new ProtoReader(message))
+  const request = readDeleteRange(new RequestReader(message))
   const refused = checkDeleteRange(request) ?? tooLarge(etcd, message)
   if (refused !== undefined) return refuse(call, refused)
   if (!reserveForWrite(etcd, call, message, request, deleteRange)) return
@@ -42,7 +42,7 @@ export function deleteRange(etcd: Parts, call: Unary, message: Uint8Array): void
 }
 
 export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const request = readTxn(new ProtoReader(message))
+  const request = decodeTxn(etcd.config, message)
   const refused = checkTxn(request, etcd.member.store.compacted, etcd.config.maxTxnOps)
   if (refused !== undefined) return refuse(call, refused)
   const tooMany = checkComparisons(request, etcd.member.store.tree)
@@ -56,12 +56,12 @@ export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
 }
 
 export function compact(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const { revision, physical } = readCompaction(new ProtoReader(message))
+  const { revision, physical } = readCompaction(new RequestReader(message))
   propose(etcd, call, { type: 'compact', revision, physical })
 }
 
 export function range(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const request = readRange(new ProtoReader(message))
+  const request = readRange(new RequestReader(message))
   const refused = checkRange(request)
   if (refused !== undefined) return refuse(call, refused)
   // The message is only valid during the call, and the request may have to wait.
@@ -86,7 +86,7 @@ function answerRange(etcd: Parts, call: Unary, request: RangeRequest): void {
 /** A read-only transaction needs no log entry: a linearizable read is enough. */
 function readOnlyTxn(etcd: Parts, call: Unary, message: Uint8Array, request: TxnRequest): void {
   const asks = request.success.length + request.failure.length
-  const kept = readTxn(new ProtoReader(message.slice()))
+  const kept = decodeTxn(etcd.config, message.slice())
   const run = (): void => answerTxn(etcd, call, kept)
   // A transaction with only comparisons has no `serializable` field, so it is always linearizable.
   if (asks > 0 && isSerializable(request)) readSerializable(etcd.member, call, askedRevisionOf(request), run)

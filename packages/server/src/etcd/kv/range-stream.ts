@@ -2,7 +2,7 @@ import { assert } from 'synod/internal/core'
 import type { Streaming, StreamHandler } from 'synod/internal/grpc'
 import { checkRange, Pace, refuseReading, sortOrders, sortTargets } from 'synod/internal/store'
 import type { KeyValue, RangeRequest, RangeResult, Steps, Store, StoreError, UnreadPairs } from 'synod/internal/store'
-import { readRange, writeRangeResult, ProtoReader } from '@synod/client/internal/messages'
+import { readRange, writeRangeResult, RequestReader } from '@synod/client/internal/messages'
 import type { Needs } from '../parts.ts'
 import { refuse } from '../failures.ts'
 import type { Status } from '../failures.ts'
@@ -42,7 +42,7 @@ export class RangeStream implements StreamHandler {
   }
 
   message(message: Uint8Array): void {
-    const request = readRange(new ProtoReader(message.slice()))
+    const request = readRange(new RequestReader(message.slice()))
     const { etcd, call } = this
     if (this.request !== undefined) return
     const refused = checkRange(request) ?? unsupported(request)

@@ -2,7 +2,7 @@ import type { Failure } from 'synod/internal/core'
 import type { Streaming, StreamHandler } from 'synod/internal/grpc'
 import { lostLease, refuseLeaseChange } from 'synod/internal/store'
 import type { StoreContext, StoreError } from 'synod/internal/store'
-import { writeKeepAlive, ProtoReader, readLeaseId } from '@synod/client/internal/messages'
+import { writeKeepAlive, RequestReader, readLeaseId } from '@synod/client/internal/messages'
 import { features, leaderHas } from '../cluster/features.ts'
 import { failCall, leaveOpen, refuse, timedOut } from '../failures.ts'
 import type { Needs } from '../parts.ts'
@@ -39,7 +39,7 @@ export class KeepAlive implements StreamHandler, StoreContext {
   }
 
   message(message: Uint8Array): void {
-    this.waiting.push(readLeaseId(new ProtoReader(message)))
+    this.waiting.push(readLeaseId(new RequestReader(message)))
     if (this.waiting.length >= waitingMax) this.call.pause()
     // Let the other requests from this socket read join the round, so that their responses go out in one write.
     if (this.waiting.length === 1) queueMicrotask(() => this.next())

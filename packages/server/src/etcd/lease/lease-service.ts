@@ -2,7 +2,13 @@ import { randomBytes } from 'node:crypto'
 import type { Unary } from 'synod/internal/grpc'
 import { checkLeaseGrant, refuseCaller, refuseLeaseKeys } from 'synod/internal/store'
 import type { Caller, Steps, Store, StoreError } from 'synod/internal/store'
-import { readLeaseId, readTimeToLive, writeLeases, writeTimeToLive, ProtoReader } from '@synod/client/internal/messages'
+import {
+  readLeaseId,
+  readTimeToLive,
+  writeLeases,
+  writeTimeToLive,
+  RequestReader,
+} from '@synod/client/internal/messages'
 import type { TimeToLiveRequest } from '@synod/client/internal/messages'
 import { decode } from '../../proto/codec.ts'
 import type { Needs } from '../parts.ts'
@@ -32,7 +38,7 @@ export function grant(etcd: Parts, call: Unary, message: Uint8Array): void {
 }
 
 export function revoke(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const id = readLeaseId(new ProtoReader(message))
+  const id = readLeaseId(new RequestReader(message))
   const keyCount = etcd.member.store.leases.get(id)?.attached.size ?? 0
   const onResult = etcd.deletions.watchRevocation(call, keyCount, message)
   etcd.access.submitFor(call, { type: 'leaseRevoke', id }, new WriteCall(etcd.responses, call, onResult))
@@ -46,7 +52,7 @@ export function leases(etcd: Parts, call: Unary, message: Uint8Array): void {
 
 /** Returns a lease's remaining time. Only the leader knows it, so other members ask the leader. */
 export function timeToLive(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const request = readTimeToLive(new ProtoReader(message))
+  const request = readTimeToLive(new RequestReader(message))
   const answer = (seconds: number | undefined): void => {
     if (call.cancelled) return
     if (seconds === undefined) refuse(call, timedOut)

@@ -3,7 +3,13 @@ import { startInterval } from 'synod/internal/runtime'
 import { keyBytes, refuseReading } from 'synod/internal/store'
 import type { Caller, StoreError } from 'synod/internal/store'
 import type { Watch, WatchEvent, WatchReader } from 'synod/internal/store'
-import { readWatchRequest, watchFilters, writeWatchAnswer, ProtoReader, TooLong } from '@synod/client/internal/messages'
+import {
+  readWatchRequest,
+  watchFilters,
+  writeWatchAnswer,
+  RequestReader,
+  TooLong,
+} from '@synod/client/internal/messages'
 import type { WatchAnswer, WatchCreate } from '@synod/client/internal/messages'
 import { memoryHere } from '../../config/memory.ts'
 import type { Needs } from '../parts.ts'
@@ -97,7 +103,7 @@ export class WatchStream implements StreamHandler {
   }
 
   message(message: Uint8Array): void {
-    const request = readWatchRequest(new ProtoReader(message))
+    const request = readWatchRequest(new RequestReader(message))
     if (request?.type === 'create') this.create(request)
     else if (request?.type === 'cancel') this.cancel(request.watchId)
     else if (request?.type === 'progress') {

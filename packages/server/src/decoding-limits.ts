@@ -1,0 +1,28 @@
+import { txnOperationsMax, type TxnRequest } from 'synod/internal/store'
+import { listLengthMax, ProtoReader, readTxnWithin } from '@synod/client/internal/messages'
+import { memoryHere } from './config/memory.ts'
+import type { ServerConfig } from './config/server-config.ts'
+
+// An element of two bytes in a request can take hundreds on the heap, so a limit on a request's size is not enough.
+
+export type TxnSettings = Pick<ServerConfig, 'maxTxnOps'>
+
+const { heapBytes } = memoryHere()
+/** A transaction is decoded several times: to be checked, logged and applied. */
+const totalOperationsMax = Math.floor(heapBytes / 2048)
+
+/** Decodes a client's transaction. Throws `TooMany` before one that is too long can fill the heap. */
+export function decodeTxn({ maxTxnOps = txnOperationsMax }: TxnSettings, message: Uint8Array): TxnRequest {
+  return readTxnWithin(new ProtoReader(message), maxTxnOps, totalOperationsMax)
+}
+
+/** The limits for one message in JSON. */
+export interface JsonLimits {
+  readonly arrayLengthMax: number
+  /** Counts every object, array, string, number and literal. */
+  readonly valuesMax: number
+}
+
+export function jsonLimits({ maxTxnOps = txnOperationsMax }: TxnSettings): JsonLimits {
+  return { arrayLengthMax: Math.max(maxTxnOps, listLengthMax), valuesMax: Math.floor(heapBytes / 1024) }
+}
