@@ -14,6 +14,9 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 // There is nowhere else to report this error, and a server must keep running.
 process.stderr.on('error', () => undefined)
 
+// Without a handler, Node.js opens its debugger to every local user. Log rotation scripts often send this signal.
+process.on('SIGUSR1', () => undefined)
+
 // The bundle is CommonJS, which has no top-level await. A command that never finishes must still not exit with 0.
 process.once('beforeExit', () => (process.exitCode ??= exitCodes.unknown))
 void run(process.argv, process.env).then((code) => (process.exitCode = code))

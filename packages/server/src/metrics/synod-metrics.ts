@@ -3,6 +3,7 @@ import { bindMetrics, counter, gauge, histogram, labelled } from './metric.ts'
 import type { BoundMetric, ByLabels, MetricGroups } from './metric.ts'
 import { sum } from './sources.ts'
 import type { Sources } from './sources.ts'
+import { LogQueue } from '../output/log-queue.ts'
 
 const version = synodVersion()
 
@@ -57,6 +58,13 @@ export const synodMetricGroups: MetricGroups = {
       'synod_backup_failures_total',
       'Scheduled backups that failed, including failures of --backup-command.',
       ({ records }) => records.backups?.failures ?? 0,
+    ),
+  ],
+  Log: [
+    counter(
+      'synod_log_dropped_lines_total',
+      'Log lines that were lost, because 1 MiB of lines were already waiting for a destination.',
+      () => LogQueue.dropped,
     ),
   ],
   'Audit log': [

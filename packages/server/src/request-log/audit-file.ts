@@ -1,17 +1,27 @@
-import { closeSync, openSync } from 'node:fs'
+import { accessSync, constants, statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { Logger } from 'synod/internal/core'
-import { startTimeout } from 'synod/internal/runtime'
+import { startInterval, startTimeout } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../config/exit.ts'
+import { finishesWithin } from '../output/finishes-within.ts'
+import { openStream, standardDescriptorOf, type Output } from '../output/output.ts'
+import { PathSink } from '../output/sinks.ts'
 
 const batchMs = 50
 const retryMs = 1000
+/** A batch that takes this long counts as a failure. */
+const stalledMs = 5000
+/** How long a member that stops waits for the last records. */
+const closingMs = 3000
 const mode = 0o600
 
 /** Creates the file, so that a member that cannot write its audit log does not start. */
 export function checkAuditFile(path: string): void {
   try {
-    closeSync(openSync(path, 'a', mode))
+    if (standardDescriptorOf(path) !== undefined) return
+    // Opening and closing a FIFO would end its reader's input.
+    if (statSync(path, { throwIfNoEntry: false })?.isFIFO() === true) accessSync(path, constants.W_OK)
+    else new PathSink(path).close()
   } catch (error) {
     throw new CommandError(`--audit-log-file ${path} cannot be written: ${messageOf(error)}`)
   }
@@ -19,7 +29,8 @@ export function checkAuditFile(path: string): void {
 
 /**
  * Appends JSON lines to a file in batches, off the main thread. The file is opened for each batch, so it can be rotated
- * without a signal. While it cannot be written, records wait in memory, and beyond a limit they are dropped.
+ * without a signal. Standard output, a FIFO or a device stays open instead. While the destination is stalled or cannot
+ * be written, records wait in memory, and beyond a limit they are dropped.
  */
 export class AuditFile {
   failures = 0
@@ -27,6 +38,7 @@ export class AuditFile {
   private readonly path: string
   private readonly log: Logger
   private readonly waitingMax: number
+  private readonly stream: Output | undefined
   private lines: string[] = []
   private length = 0
   /** The rest of the current batch. A write that failed halfway continues in the middle of its line. */
@@ -36,10 +48,12 @@ export class AuditFile {
   private isFailing = false
   private isClosed = false
   private timer: NodeJS.Timeout | undefined
+  private watchdog: NodeJS.Timeout | undefined
   private writing: Promise<void> = Promise.resolve()
 
   constructor(path: string, log: Logger, waitingMax: number = 16 * 1024 * 1024) {
     this.path = path
+    this.stream = openStream(path)
     this.log = log
     this.waitingMax = waitingMax
   }
@@ -64,8 +78,10 @@ export class AuditFile {
   async close(): Promise<void> {
     this.isClosed = true
     clearTimeout(this.timer)
-    await this.flush()
-    if (this.isFailing) this.log.error(`the audit records that were waiting for ${this.path} are lost`)
+    const isFinished = await finishesWithin(closingMs, this.flush())
+    clearInterval(this.watchdog)
+    this.stream?.close()
+    if (!isFinished || this.isFailing) this.log.error(`the audit records that were waiting for ${this.path} are lost`)
   }
 
   private add(record: object): void {
@@ -91,6 +107,8 @@ export class AuditFile {
   }
 
   private async write(): Promise<void> {
+    const stalled = (): void => this.failed(this.stream?.error ?? `a write has not finished in ${stalledMs / 1000} s`)
+    this.watchdog = startInterval(stalled, stalledMs)
     try {
       await this.writeBatch()
       this.noteGap()
@@ -101,14 +119,27 @@ export class AuditFile {
       if (this.isFailing) this.log.info(`the audit log ${this.path} can be written again`)
       this.isFailing = false
     } catch (error) {
-      this.failures++
-      if (!this.isFailing) this.log.error(`cannot write the audit log ${this.path}, retrying: ${messageOf(error)}`)
-      this.isFailing = true
+      this.failed(messageOf(error))
+    } finally {
+      clearInterval(this.watchdog)
     }
+  }
+
+  private failed(why: string): void {
+    this.failures++
+    if (!this.isFailing) this.log.error(`cannot write the audit log ${this.path}, retrying: ${why}`)
+    this.isFailing = true
   }
 
   private async writeBatch(): Promise<void> {
     if (this.unwritten.length === 0) return
+    const { stream } = this
+    if (stream === undefined) return this.appendToFile()
+    await new Promise<void>((resolve) => stream.write(this.unwritten, resolve))
+    this.unwritten = new Uint8Array(0)
+  }
+
+  private async appendToFile(): Promise<void> {
     const file = await open(this.path, 'a', mode)
     try {
       while (this.unwritten.length > 0) {

@@ -31,7 +31,7 @@ export async function startPod(options: PodOptions): Promise<number> {
   const stopped = new AbortController()
   void reconcile(pod, log, stopped.signal)
   try {
-    return await start(settings, { beforeStop: async () => leaveIfSurplus(pod, log) })
+    return await start(settings, { log, beforeStop: async () => leaveIfSurplus(pod, log) })
   } finally {
     stopped.abort()
   }

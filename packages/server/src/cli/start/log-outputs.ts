@@ -1,16 +1,20 @@
-import { appendFileSync, openSync } from 'node:fs'
 import { isatty } from 'node:tty'
-import { pino } from 'pino'
+import type { Logger } from 'synod/internal/core'
 import { CommandError, messageOf } from '../../config/exit.ts'
+import { LogQueue } from '../../output/log-queue.ts'
+import { Output, standardDescriptorOf, standardOutput } from '../../output/output.ts'
+import { PathSink } from '../../output/sinks.ts'
 
 /** One destination of the log. */
 export interface LogOutput {
   readonly isTerminal: boolean
   write(line: string): void
+  reopen(): void
+  flush(): Promise<void>
 }
 
 /** Under systemd, the journal receives standard error. */
-const descriptors: ReadonlyMap<string, number> = new Map([
+const descriptors: ReadonlyMap<string, 1 | 2> = new Map([
   ['default', 2],
   ['stderr', 2],
   ['/dev/stderr', 2],
@@ -20,35 +24,39 @@ const descriptors: ReadonlyMap<string, number> = new Map([
 ])
 
 /** Opens the destinations in `--log-outputs`. Throws a `CommandError` if a file cannot be opened. */
-export function openLogOutputs(list: string = 'stderr'): LogOutput[] {
-  const targets = new Set(list.split(',').map((name) => descriptors.get(name.trim()) ?? name.trim()))
-  return [...targets].map((target) => (typeof target === 'number' ? stream(target) : file(target)))
+export function openLogOutputs(list: string, report: Logger['error']): LogOutput[] {
+  const names = list.split(',').map((name) => name.trim())
+  const distinct = new Map(names.map((name) => [descriptors.get(name) ?? name, name]))
+  return [...distinct.values()].map((name) => {
+    try {
+      return open(name, report)
+    } catch (error) {
+      throw new CommandError(`--log-outputs ${JSON.stringify(name)} cannot be opened: ${messageOf(error)}`)
+    }
+  })
 }
 
-function stream(descriptor: number): LogOutput {
-  const destination = pino.destination({ dest: descriptor, sync: true })
-  return { isTerminal: isatty(descriptor), write: (line) => void destination.write(line) }
-}
-
-function file(path: string): LogOutput {
-  const descriptor = open(path)
+function open(name: string, report: Logger['error']): LogOutput {
+  const descriptor = descriptors.get(name) ?? standardDescriptorOf(name)
+  const output = descriptor === undefined ? new Output(new PathSink(name)) : standardOutput(descriptor)
+  const gapIn = (where: string) => (dropped: number) =>
+    report(`dropped log lines, because ${where} was stalled or could not be written`, { dropped })
+  const queue = new LogQueue(output, gapIn(name))
+  const fallback = new LogQueue(standardOutput(2), gapIn('stderr'))
   return {
-    isTerminal: false,
+    isTerminal: descriptor !== undefined && isatty(descriptor),
     write: (line) => {
+      queue.write(line)
+      if (output.error !== undefined && output !== fallback.output)
+        fallback.write(`synod: --log-outputs ${name} cannot be written (${output.error}): ${line}`)
+    },
+    reopen: () => {
       try {
-        appendFileSync(descriptor, line)
+        output.sink.reopen?.()
       } catch (error) {
-        // A full log volume must not stop the member.
-        process.stderr.write(`synod: --log-outputs ${path} cannot be written (${messageOf(error)}): ${line}`)
+        report(`--log-outputs ${name} cannot be reopened, so the log continues in the old file: ${messageOf(error)}`)
       }
     },
-  }
-}
-
-function open(path: string): number {
-  try {
-    return openSync(path, 'a', 0o600)
-  } catch (error) {
-    throw new CommandError(`--log-outputs ${JSON.stringify(path)} cannot be opened: ${messageOf(error)}`)
+    flush: async () => queue.flush(),
   }
 }

@@ -2,6 +2,7 @@ import { stripVTControlCharacters, styleText } from 'node:util'
 import { pino, stdSerializers } from 'pino'
 import { printable } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
+import { finishesWithin } from '../../output/finishes-within.ts'
 import { openLogOutputs } from './log-outputs.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
@@ -20,6 +21,15 @@ interface LogOptions {
   readonly asEtcd?: boolean
 }
 
+export interface ServerLogger extends Logger {
+  /** Reopens the log files, after they have been rotated. */
+  reopen(): void
+  /** Gives a reader that is behind a moment to take the last lines. */
+  flush(): Promise<void>
+}
+
+const flushMs = 1000
+
 const etcdShape = {
   formatters: { level: (level: string): object => ({ level }) },
   // Parsers for etcd's log expect the field `caller`. A position in the bundled program would be of no use.
@@ -28,15 +38,15 @@ const etcdShape = {
 }
 
 /**
- * Creates the server's logger, which writes text or JSON lines. It is unbuffered, so that the last messages before a
- * crash are not lost. Throws a `CommandError` if a log file cannot be opened.
+ * Creates the server's logger, which writes text or JSON lines. It buffers only while a reader is behind, so that the
+ * last messages before a crash are not lost. Throws a `CommandError` if a log file cannot be opened.
  */
 export function createLogger(
   level: LogLevel,
   format: 'auto' | 'text' | 'json',
-  { outputs, asEtcd = false }: LogOptions = {},
-): Logger {
-  const opened = openLogOutputs(outputs)
+  { outputs = 'stderr', asEtcd = false }: LogOptions = {},
+): ServerLogger {
+  const opened = openLogOutputs(outputs, (message, fields): void => log.error(fields ?? {}, message))
   const readable = format === 'text' || (format === 'auto' && opened.every(({ isTerminal }) => isTerminal))
   const write = (json: string): void => {
     const line = readable ? `${readableLine(json) ?? printable(json.trimEnd())}\n` : json
@@ -50,6 +60,10 @@ export function createLogger(
     info: (message, fields) => log.info(fields ?? {}, message),
     warn: (message, fields) => log.warn(fields ?? {}, message),
     error: (message, fields) => log.error(fields ?? {}, message),
+    reopen: () => {
+      for (const output of opened) output.reopen()
+    },
+    flush: async () => void (await finishesWithin(flushMs, Promise.all(opened.map(async (output) => output.flush())))),
   }
 }
 

@@ -11,7 +11,7 @@ import { collectAfterStartup, collectLessOften } from './collector.ts'
 import { memoryHere } from '../../config/memory.ts'
 import { exitAfter, exitNow } from './force-exit.ts'
 import { refuseForeignData } from './foreign-directory.ts'
-import { createLogger } from './logging.ts'
+import { createLogger, type ServerLogger } from './logging.ts'
 import { roomText } from '../cluster/room.ts'
 import { ServiceManager } from './service-manager.ts'
 import { quoted } from '../shell.ts'
@@ -22,7 +22,7 @@ import { startServer } from '../../server.ts'
 import type { RunningServer } from '../../server.ts'
 
 /** Synod creates directories with mode 0700 and files with 0600, but an existing directory keeps its mode. */
-function warnOfOpenDirectory(directory: string, log: ReturnType<typeof createLogger>): void {
+function warnOfOpenDirectory(directory: string, log: ServerLogger): void {
   const found = statSync(directory, { throwIfNoEntry: false })
   if (found?.isDirectory() !== true || !isOpenToOthers(found)) return
   log.warn(`--data-dir ${directory} is accessible to other users on this machine. Run: chmod 700 ${quoted(directory)}`)
@@ -43,6 +43,8 @@ interface Variant {
   readonly attack?: Attack
   /** The log follows etcd's conventions. */
   readonly asEtcd?: boolean
+  /** The log, if the command has already opened it. */
+  readonly log?: ServerLogger
   /** Runs after the stop signal, while the member still serves. */
   readonly beforeStop?: () => Promise<void>
 }
@@ -61,10 +63,14 @@ export async function start(options: StartOptions, variant: Variant = {}): Promi
   }
 }
 
-async function run(options: StartOptions, { attack, asEtcd = false, beforeStop }: Variant): Promise<number> {
+async function run(
+  options: StartOptions,
+  { attack, asEtcd = false, beforeStop, log: opened }: Variant,
+): Promise<number> {
   const config = attack === undefined ? resolveConfig(options) : lying(resolveConfig(options), attack)
   refuseForeignData(config.directory, options)
-  const log = createLogger(options.logLevel, options.logFormat, { outputs: options.logOutputs, asEtcd })
+  const log = opened ?? createLogger(options.logLevel, options.logFormat, { outputs: options.logOutputs, asEtcd })
+  process.on('SIGUSR1', () => log.reopen())
   if (attack !== undefined) log.warn(`UNSAFE: this member is Byzantine (${attack})`)
   for (const warning of config.warnings) log.warn(warning)
   log.info(roomText(config, memoryHere()))
@@ -124,22 +130,24 @@ function leave(): void {
   exitNow(exitCodes.failed)
 }
 
-async function stopInOrder(server: RunningServer, log: ReturnType<typeof createLogger>): Promise<void> {
+async function stopInOrder(server: RunningServer, log: ServerLogger): Promise<void> {
   log.info(`stopping: transferring leadership and finishing requests in progress, for at most ${graceMs / 1000} s`)
   await stopServer(server, graceMs, log)
-  log.info('stopped')
 }
 
 /** Stops the member, and makes sure that its process exits, whatever hangs or is left behind. */
-async function stopServer(server: RunningServer, grace: number, log: ReturnType<typeof createLogger>): Promise<void> {
+async function stopServer(server: RunningServer, grace: number, log: ServerLogger): Promise<void> {
   const deadline = setTimeout(() => {
     log.error(`the member has not stopped within ${(grace + closingMs) / 1000} s, so it exits now: check its disk`)
     leave()
   }, grace + closingMs)
   try {
     await server.stop(grace)
+    // A member that has halted gets no grace period, and its last line is the reason.
+    if (grace > 0) log.info('stopped')
   } finally {
     clearTimeout(deadline)
+    await log.flush()
     exitAfter(lingerMs)
   }
 }
