@@ -1,4 +1,4 @@
-import { ProtoReader, readTxnWithin, TooMany } from '@synod/client/internal/messages'
+import { readTxnWithin, TooMany } from '@synod/client/internal/messages'
 import { expect, onTestFinished, test } from 'vitest'
 import { askHttp } from '../test/fixtures/ask-http.ts'
 import { EtcdClient } from '../test/fixtures/etcd-client.ts'
@@ -24,9 +24,9 @@ test.for(['compare', 'success', 'failure'] as const)('decoding stops at the limi
 })
 
 test('nested transactions count toward both limits', () => {
-  expect(readTxnWithin(new ProtoReader(nested(4, 4)), 8, 20).success).toHaveLength(4)
-  expect(() => readTxnWithin(new ProtoReader(nested(4, 4)), 7, 20)).toThrow('exceeds --max-txn-ops')
-  expect(() => readTxnWithin(new ProtoReader(nested(4, 4)), 8, 19)).toThrow('allows 19 operations')
+  expect(readTxnWithin(nested(4, 4), 8, 20).success).toHaveLength(4)
+  expect(() => readTxnWithin(nested(4, 4), 7, 20)).toThrow('exceeds --max-txn-ops')
+  expect(() => readTxnWithin(nested(4, 4), 8, 19)).toThrow('allows 19 operations')
 })
 
 test('each message of a JSON stream has its own limit on values', () => {
@@ -40,6 +40,7 @@ test('long lists are rejected over gRPC and JSON, in calls and in streams', asyn
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
   for (const [path, message] of [
+    [txnPath, Buffer.from('2000'.repeat(1025), 'hex')],
     [txnPath, nested(100, 100)],
     ['/etcdserverpb.Cluster/MemberAdd', Buffer.from('0a00'.repeat(1025), 'hex')],
     ['/etcdserverpb.KV/Put', Buffer.from('0a00'.repeat(1025), 'hex')],

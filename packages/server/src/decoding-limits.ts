@@ -1,5 +1,5 @@
 import { txnOperationsMax, type TxnRequest } from 'synod/internal/store'
-import { listLengthMax, ProtoReader, readTxnWithin } from '@synod/client/internal/messages'
+import { listLengthMax, readTxnWithin } from '@synod/client/internal/messages'
 import { memoryHere } from './config/memory.ts'
 import type { ServerConfig } from './config/server-config.ts'
 
@@ -13,7 +13,7 @@ const totalOperationsMax = Math.floor(heapBytes / 2048)
 
 /** Decodes a client's transaction. Throws `TooMany` before one that is too long can fill the heap. */
 export function decodeTxn({ maxTxnOps = txnOperationsMax }: TxnSettings, message: Uint8Array): TxnRequest {
-  return readTxnWithin(new ProtoReader(message), maxTxnOps, totalOperationsMax)
+  return readTxnWithin(message, maxTxnOps, totalOperationsMax)
 }
 
 /** The limits for one message in JSON. */

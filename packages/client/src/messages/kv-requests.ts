@@ -7,7 +7,7 @@ import type {
   RequestOp,
   TxnRequest,
 } from 'synod/internal/store'
-import { noBytes, TooDeep, TooMany } from './wire.ts'
+import { noBytes, RequestReader, TooDeep, TooMany } from './wire.ts'
 import type { ProtoReader, ProtoWriter } from './wire.ts'
 
 /** etcdserverpb.CompactionRequest */
@@ -245,23 +245,29 @@ function writeCompare(out: ProtoWriter, compare: Compare): void {
 const deepest = 130
 
 export function readTxn(input: ProtoReader, depth = 1): TxnRequest {
-  return readLevel(input, depth, Infinity, { count: 0, max: Infinity })
+  return readLevel(input, depth, Infinity)
 }
 
 /**
  * Throws `TooMany` as soon as the transaction is known to exceed a limit. `operationsMax` counts as in `checkTxn`, which
  * lets nested transactions multiply. `totalMax` therefore limits the comparisons and operations of all levels together.
  */
-export function readTxnWithin(input: ProtoReader, operationsMax: number, totalMax: number): TxnRequest {
-  return readLevel(input, 1, operationsMax, { count: 0, max: totalMax })
+export function readTxnWithin(message: Uint8Array, operationsMax: number, totalMax: number): TxnRequest {
+  const input = new RequestReader(message)
+  let total = 0
+  return readLevel(input, 1, operationsMax, () => {
+    input.fieldsMax += fieldsPerOperation
+    if (++total > totalMax)
+      throw new TooMany(
+        `the member's heap allows ${totalMax} operations in one transaction, with nested ones: split it`,
+      )
+  })
 }
 
-interface Total {
-  count: number
-  readonly max: number
-}
+/** About twice as many as a range with every option has. */
+const fieldsPerOperation = 32
 
-function readLevel(input: ProtoReader, depth: number, left: number, total: Total): TxnRequest {
+function readLevel(input: ProtoReader, depth: number, left: number, count?: () => void): TxnRequest {
   if (depth > deepest) throw new TooDeep(`a transaction nests more than ${deepest} levels`)
   const compare: Compare[] = []
   const success: RequestOp[] = []
@@ -273,19 +279,16 @@ function readLevel(input: ProtoReader, depth: number, left: number, total: Total
     }
     const spent = (field === 1 ? compare : field === 2 ? success : failure).length + 1
     if (spent > left) throw new TooMany('the transaction exceeds --max-txn-ops: split it')
-    if (++total.count > total.max)
-      throw new TooMany(
-        `the member's heap allows ${total.max} operations in one transaction, including nested ones: split it`,
-      )
+    count?.()
     const outer = input.enter()
     if (field === 1) compare.push(readCompare(input))
-    else (field === 2 ? success : failure).push(readRequestOp(input, depth, left - spent, total))
+    else (field === 2 ? success : failure).push(readRequestOp(input, depth, left - spent, count))
     input.leave(outer)
   }
   return { type: 'txn', compare, success, failure }
 }
 
-function readRequestOp(input: ProtoReader, depth: number, left: number, total: Total): RequestOp {
+function readRequestOp(input: ProtoReader, depth: number, left: number, count?: () => void): RequestOp {
   let op: RequestOp
   for (let field = input.next(); field !== 0; field = input.next()) {
     if (field > 4) {
@@ -296,7 +299,7 @@ function readRequestOp(input: ProtoReader, depth: number, left: number, total: T
     if (field === 1) op = readRange(input)
     else if (field === 2) op = readPut(input)
     else if (field === 3) op = readDeleteRange(input)
-    else op = readLevel(input, depth + 1, left, total)
+    else op = readLevel(input, depth + 1, left, count)
     input.leave(outer)
   }
   return op

@@ -211,14 +211,15 @@ export class ProtoReader {
 }
 
 /**
- * Reads a client's request other than a transaction. Any field may be repeated, so without a limit on their number one
+ * Reads a client's request. Any field may be repeated, so without a limit on their number one
  * request could fill the heap, or take seconds to decode.
  */
 export class RequestReader extends ProtoReader {
   private fields = 0
+  fieldsMax: number = listLengthMax
 
   override next(): number {
-    if (this.fields++ > listLengthMax) throw new TooMany(`the request has more than ${listLengthMax} fields`)
+    if (this.fields++ > this.fieldsMax) throw new TooMany(`the request has more than ${this.fieldsMax} fields`)
     return super.next()
   }
 }
