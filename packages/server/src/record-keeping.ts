@@ -27,12 +27,12 @@ export class RecordKeeping {
   private readonly log: Logger
 
   constructor(etcd: EtcdParts, connections: Connections, log: Logger) {
-    const { name, backups, auditLog } = etcd.config
+    const { backups, auditLog } = etcd.config
     this.etcd = etcd
     this.log = log
     warnOfLargeDeletions(etcd, log)
     this.events = new EventLog(etcd, connections)
-    this.backups = backups && new ScheduledBackups(etcd.member, name, backups, log)
+    this.backups = backups && new ScheduledBackups(etcd.member, etcd.config, backups, log)
     this.audit = auditLog && new AuditLog(etcd, auditLog, new AuditFile(auditLog.file, log), log)
   }
 

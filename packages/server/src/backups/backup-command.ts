@@ -1,10 +1,13 @@
 import { spawn } from 'node:child_process'
+import { Socket } from 'node:net'
 import { startTimeout } from 'synod/internal/runtime'
 
 /** The end of the command's error output is kept for the log. */
 const outputMax = 1000
+/** How long the error output may take to arrive after a failed command has exited. */
+const outputMs = 200
 
-/** Runs `--backup-command` for a file. Rejects unless it exits with 0 in time. */
+/** Runs `--backup-command` for a file. Rejects unless it exits with 0 in time. Processes that it leaves behind may go on. */
 export async function runBackupCommand(
   command: string,
   file: string,
@@ -21,8 +24,6 @@ export async function runBackupCommand(
     let problem: string | undefined
     const kill = (why: string): void => {
       problem ??= why
-      // A process that has left the group may still hold the pipe.
-      child.stderr?.destroy()
       try {
         if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
       } catch (error) {
@@ -33,13 +34,24 @@ export async function runBackupCommand(
     const abort = (): void => kill('was interrupted')
     const timer = startTimeout(() => kill(`did not finish within ${timeoutMs / 1000} s`), timeoutMs)
     signal.addEventListener('abort', abort)
-    child.on('error', (error) => (problem ??= `cannot be run: ${error.message}`))
-    child.on('close', (code, killedBy) => {
+    const ended = (failure: string | undefined): void => {
       clearTimeout(timer)
       signal.removeEventListener('abort', abort)
-      if (code === 0 && problem === undefined) return resolve()
-      problem ??= code === null ? `was killed by ${killedBy}` : `exited with code ${code}`
-      reject(new Error(`--backup-command ${problem}${output.trim() === '' ? '' : `: ${output.trim()}`}`))
+      // A background process, such as a shared SSH connection, may keep the pipe open and still write to it.
+      if (child.stderr instanceof Socket) child.stderr.unref()
+      problem ??= failure
+      if (problem === undefined) return resolve()
+      const fail = (): void => {
+        clearTimeout(waiting)
+        reject(new Error(`--backup-command ${problem}${output.trim() === '' ? '' : `: ${output.trim()}`}`))
+      }
+      const waiting = setTimeout(fail, outputMs)
+      child.once('close', fail)
+    }
+    child.on('error', (error) => ended(`cannot be run: ${error.message}`))
+    child.on('exit', (code, killedBy) => {
+      if (code === null) ended(`was killed by ${killedBy}`)
+      else ended(code === 0 ? undefined : `exited with code ${code}`)
     })
     // There is no pipe if the process could not be created.
     child.stderr?.setEncoding('utf8').on('data', (text: string) => (output = (output + text).slice(-outputMax)))

@@ -24,13 +24,15 @@ export interface Backup {
  * its predecessor. A file is in the subdirectory `pending` until its backup has succeeded.
  */
 export class BackupDirectory {
-  private readonly path: string
+  readonly path: string
   private readonly pending: string
   private readonly prefix: string
+  private readonly now: () => number
   /** The file that is being written. */
   readonly partial: string
 
-  constructor(path: string, member: string, cluster: string) {
+  constructor(path: string, member: string, cluster: string, now: () => number) {
+    this.now = now
     this.path = path
     this.pending = join(path, 'pending')
     this.prefix = `${member}-${cluster}-`
@@ -105,16 +107,20 @@ export class BackupDirectory {
     for (const { name } of others.slice(spared)) await rm(join(directory, name), { force: true })
   }
 
-  /** Newest first. */
+  /**
+   * Newest first. The revision decides, because the clock may have been wrong. Among files with the same revision, those
+   * from the future count as the oldest, or they would be kept forever.
+   */
   private async list(directory: string): Promise<Backup[]> {
     const files = (await readdir(directory)).map((name) => {
       const [stamp = '', rest = ''] = name.slice(this.prefix.length).split('-')
       const time = Date.parse(stamp.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)/, '$1-$2-$3:$4:'))
       return { name, time, revision: Number.parseInt(rest, 10) }
     })
+    const now = this.now()
     return files
       .filter(({ name, time, revision }) => !Number.isNaN(time + revision) && name === this.nameOf(time, revision))
-      .toSorted((a, b) => b.time - a.time)
+      .toSorted((a, b) => b.revision - a.revision || Number(a.time > now) - Number(b.time > now) || b.time - a.time)
   }
 }
 

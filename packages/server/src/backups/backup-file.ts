@@ -20,15 +20,19 @@ export interface SavedFile {
   readonly digest: string
 }
 
-/** Writes the state that `read` returns in the format of `snapshot save`, while writes continue, and syncs the file. */
+/**
+ * Writes the state that `read` returns in the format of `snapshot save`, while writes continue, and syncs the file.
+ * `reserve` receives the size before anything is written, and may reject.
+ */
 export async function saveBackup(
   read: () => Promise<StoreDatabase>,
   path: string,
+  reserve: (bytes: number) => Promise<void>,
   signal: AbortSignal,
 ): Promise<SavedFile> {
   const file = await open(path, 'w', 0o600)
   try {
-    const saved = await writeDatabase(await read(), file, signal)
+    const saved = await writeDatabase(await read(), file, reserve, signal)
     await file.sync()
     return saved
   } finally {
@@ -36,7 +40,12 @@ export async function saveBackup(
   }
 }
 
-async function writeDatabase(database: StoreDatabase, file: FileHandle, signal: AbortSignal): Promise<SavedFile> {
+async function writeDatabase(
+  database: StoreDatabase,
+  file: FileHandle,
+  reserve: (bytes: number) => Promise<void>,
+  signal: AbortSignal,
+): Promise<SavedFile> {
   const state = { isClosed: false }
   const close = (): void => {
     if (!state.isClosed) database.close()
@@ -50,6 +59,8 @@ async function writeDatabase(database: StoreDatabase, file: FileHandle, signal: 
   }
   try {
     for (; !database.prepare(); proceed()) await nextTick()
+    await reserve(database.size)
+    proceed()
     const hash = createHash('sha256')
     let unsynced = 0
     for (let piece = nextPiece(database); piece.length > 0; piece = nextPiece(database)) {

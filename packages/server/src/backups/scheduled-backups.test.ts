@@ -1,7 +1,7 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { askHttp } from '../../test/fixtures/ask-http.ts'
 import { configFor, noLeader, silent } from '../../test/fixtures/one-node.ts'
 import type { OneNode } from '../../test/fixtures/one-node.ts'
@@ -14,6 +14,7 @@ import { StoreDatabase } from '../snapshots/store-database.ts'
 import { runBackupCommand } from './backup-command.ts'
 import { checkBackupDirectory } from './backup-directory.ts'
 import { saveBackup, verifyBackup } from './backup-file.ts'
+import { BackupSpace } from './backup-space.ts'
 import { ScheduledBackups } from './scheduled-backups.ts'
 
 // Goal: backups are saved on schedule, can be restored, and a failure never costs a good one. Method: one node, a real
@@ -32,6 +33,9 @@ function folder(): string {
 
 class Scene {
   readonly directory = folder()
+  readonly data = folder()
+  readonly warnings: string[] = []
+  keep = 2
   readonly errors: string[] = []
   node: OneNode
   backups: ScheduledBackups
@@ -43,9 +47,19 @@ class Scene {
   }
 
   restart(command?: string): ScheduledBackups {
-    const settings = { directory: this.directory, intervalMs: hour, keep: 2, command }
-    const log = { ...silent, error: (message: string) => void this.errors.push(message) }
-    this.backups = new ScheduledBackups(this.node.etcd.member, 'm1', settings, log, () => this.now)
+    const settings = { directory: this.directory, intervalMs: hour, keep: this.keep, command }
+    const log = {
+      ...silent,
+      warn: (message: string) => void this.warnings.push(message),
+      error: (message: string) => void this.errors.push(message),
+    }
+    this.backups = new ScheduledBackups(
+      this.node.etcd.member,
+      { name: 'm1', directory: this.data },
+      settings,
+      log,
+      () => this.now,
+    )
     return this.backups
   }
 
@@ -97,6 +111,67 @@ test('a clock that was set back neither stops backups nor deletes the new one', 
   await scene.at(10 * hour)
   await scene.at(11 * hour)
   expect(await scene.at(0)).toEqual(['0000', '1100'])
+})
+
+test('backups from a clock that was ahead do not displace newer ones', async () => {
+  const scene = new Scene(await startedNode())
+  for (const hours of [10, 11, 0]) await scene.at(hours * hour)
+  expect(await scene.at(hour)).toEqual(['0000', '0100'])
+})
+
+test('a backup from a clock that was behind outlasts those with older data', async () => {
+  const scene = new Scene(await startedNode())
+  await scene.at(10 * hour)
+  await runHere(['put', 'k', 'v', '--endpoints', scene.node.url])
+  await scene.at(0)
+  expect(await scene.at(12 * hour)).toEqual(['0000', '1200'])
+})
+
+/** Three backups on a disk that has space for `capacity.backups` of them, besides the member's data if it is shared. */
+async function onSmallDisk(isShared: boolean): Promise<{ scene: Scene; capacity: { backups: number } }> {
+  const scene = new Scene(await startedNode())
+  scene.keep = 10
+  scene.restart()
+  for (const hours of [0, 1, 2]) await scene.at(hours * hour)
+  const { size } = statSync(join(scene.directory, (await scene.backups.files())[0]?.name ?? ''))
+  const reserved = isShared ? 2 ** 29 + 3 * scene.node.etcd.member.store.sizeBytes : 0
+  const capacity = { backups: 3.5 }
+  const spy = vi
+    .spyOn(BackupSpace.prototype, 'diskOf')
+    .mockImplementation(async (path) =>
+      isShared || path === scene.directory
+        ? { device: 1, totalBytes: 2 ** 31, freeBytes: reserved + size * (capacity.backups - scene.times().length) }
+        : { device: 2, totalBytes: 2 ** 31, freeBytes: 2 ** 30 },
+    )
+  onTestFinished(() => spy.mockRestore())
+  return { scene, capacity }
+}
+
+test.for([true, false])(
+  'the oldest backup is deleted early if a new one does not fit (data disk: %s)',
+  async (isShared) => {
+    const { scene } = await onSmallDisk(isShared)
+    expect(await scene.at(3 * hour)).toEqual(['0100', '0200', '0300'])
+    expect([scene.warnings, scene.errors]).toEqual([[expect.stringContaining('early to free disk space')], []])
+  },
+)
+
+test('backups give space back to the member, but never the newest one, and not in vain', async () => {
+  const { scene, capacity } = await onSmallDisk(true)
+  capacity.backups = -100
+  expect(await scene.at(3 * hour)).toEqual(['0000', '0100', '0200'])
+  expect(scene.errors).toEqual([expect.stringContaining("must stay free for the member's data")])
+  capacity.backups = 0
+  expect(await scene.at(3 * hour)).toEqual(['0200'])
+})
+
+test('a command has finished when it exits, even if a background process keeps its output open', async () => {
+  const { signal } = new AbortController()
+  const background = '(while [ -d "$BACKUP_FILE" ]; do sleep 1; done) &'
+  await runBackupCommand(background, folder(), hour, signal)
+  await expect(runBackupCommand(`${background} echo no >&2; exit 3`, folder(), hour, signal)).rejects.toThrow(
+    'code 3: no',
+  )
 })
 
 test('without a quorum, or with corrupt data, a backup fails, deletes nothing and is retried', async () => {
@@ -156,7 +231,12 @@ test('a large backup can be restored, and verification notices a changed byte', 
   for (const key of ['a', 'b', 'c']) await runHere(['put', key, 'v'.repeat(200_000), '--endpoints', node.url])
   const path = join(folder(), 'backup.db')
   const { signal } = new AbortController()
-  const saved = await saveBackup(async () => new StoreDatabase(node.etcd.member.store), path, signal)
+  const saved = await saveBackup(
+    async () => new StoreDatabase(node.etcd.member.store),
+    path,
+    async () => {},
+    signal,
+  )
   expect(node.etcd.member.store.log.pinned).toBe(false)
   await verifyBackup(path, saved, signal)
   const { machine } = await readSnapshot(path, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })

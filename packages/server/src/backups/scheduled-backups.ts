@@ -3,14 +3,18 @@ import type { Logger } from 'synod/internal/core'
 import { startInterval } from 'synod/internal/runtime'
 import type { BackupSettings } from '../config/backup-settings.ts'
 import { messageOf } from '../config/exit.ts'
+import type { ServerConfig } from '../config/server-config.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
 import { StoreDatabase } from '../snapshots/store-database.ts'
 import { runBackupCommand } from './backup-command.ts'
 import { BackupDirectory, type Backup } from './backup-directory.ts'
 import { saveBackup, verifyBackup } from './backup-file.ts'
+import { BackupSpace } from './backup-space.ts'
 
 const checkMs = 250
 const minute = 60_000
+
+type ListedBackup = Backup & { readonly isPending?: true }
 
 /**
  * Saves this member's backups on schedule. Members do not coordinate, so that backups do not depend on who leads. The
@@ -25,26 +29,32 @@ export class ScheduledBackups {
   private readonly member: LocalMember
   private readonly settings: BackupSettings
   private readonly directory: BackupDirectory
+  private readonly space: BackupSpace
   private readonly log: Logger
   private readonly now: () => number
   private readonly createdAt: number
   private readonly stopping = new AbortController()
   private timer: NodeJS.Timeout | undefined
+  // Each task runs only once at a time, so that a mount that hangs cannot occupy the thread pool that the journal needs.
   private running: Promise<void> | undefined
+  private releasing: Promise<void> | undefined
+  private listing: Promise<ListedBackup[]> | undefined
+  private isReleaseFailing = false
   private retryMs = minute
   /** The next backup is due `waitMs` after `since`. Undefined until the directory has been read. */
   private next: { readonly since: number; readonly waitMs: number } | undefined
 
   constructor(
     member: LocalMember,
-    name: string,
+    { name, directory }: Pick<ServerConfig, 'name' | 'directory'>,
     settings: BackupSettings,
     log: Logger,
     now: () => number = () => Date.now(),
   ) {
     this.member = member
     this.settings = settings
-    this.directory = new BackupDirectory(settings.directory, name, member.identity.cluster)
+    this.directory = new BackupDirectory(settings.directory, name, member.identity.cluster, now)
+    this.space = new BackupSpace(this.directory, { directory, store: () => member.store }, log)
     this.log = log
     this.now = now
     this.createdAt = now()
@@ -59,7 +69,7 @@ export class ScheduledBackups {
   async stop(): Promise<void> {
     clearInterval(this.timer)
     this.stopping.abort()
-    await this.running
+    await Promise.all([this.running, this.releasing])
   }
 
   /** When the next attempt is due, or when the one in progress was. Undefined until the directory has been read. */
@@ -68,7 +78,11 @@ export class ScheduledBackups {
   }
 
   /** The files that can be restored, newest first. A pending one has not been uploaded. */
-  async files(): Promise<(Backup & { readonly isPending?: true })[]> {
+  async files(): Promise<ListedBackup[]> {
+    return (this.listing ??= this.list().finally(() => (this.listing = undefined)))
+  }
+
+  private async list(): Promise<ListedBackup[]> {
     const staged = await this.directory.staged()
     return [
       ...staged.map((file) => Object.assign(file, { isPending: true } as const)),
@@ -76,10 +90,22 @@ export class ScheduledBackups {
     ]
   }
 
-  /** Saves a backup if one is due. Never rejects. */
+  /** Frees disk space if the member needs it, and saves a backup if one is due. Never rejects. */
   async check(): Promise<void> {
+    await (this.releasing ??= this.releaseSpace().finally(() => (this.releasing = undefined)))
+    if (this.stopping.signal.aborted) return
     this.running ??= this.backUpIfDue().finally(() => (this.running = undefined))
     await this.running
+  }
+
+  private async releaseSpace(): Promise<void> {
+    try {
+      await this.space.release()
+      this.isReleaseFailing = false
+    } catch (error) {
+      if (!this.isReleaseFailing) this.log.error(`cannot limit the disk space of backups: ${messageOf(error)}`)
+      this.isReleaseFailing = true
+    }
   }
 
   private async backUpIfDue(): Promise<void> {
@@ -116,7 +142,8 @@ export class ScheduledBackups {
     await directory.prepare()
     let name: string
     try {
-      const saved = await saveBackup(async () => this.readState(), directory.partial, signal)
+      const reserve = async (bytes: number): Promise<void> => this.space.reserve(bytes)
+      const saved = await saveBackup(async () => this.readState(), directory.partial, reserve, signal)
       await verifyBackup(directory.partial, saved, signal)
       const earlier = await directory.setAsideIfAhead(saved.revision)
       if (earlier !== undefined)
@@ -155,7 +182,12 @@ export class ScheduledBackups {
         if (member.isRolledBack) return fail('this member is being repaired')
         if (member.store.alarms.corrupt) return fail('the CORRUPT alarm is active')
         signal.removeEventListener('abort', abort)
-        resolve(new StoreDatabase(member.store))
+        // The member calls this, and an exception would stop it.
+        try {
+          resolve(new StoreDatabase(member.store))
+        } catch (error) {
+          reject(error)
+        }
       }
       signal.addEventListener('abort', abort)
       member.read(readable, ({ message }) => fail(`this member cannot reach a quorum (${message})`))

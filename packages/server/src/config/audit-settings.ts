@@ -24,7 +24,7 @@ export const auditLogSettings: readonly Setting[] = [
     flag: '--audit-log-file',
     argument: 'file',
     description:
-      'File to which this member appends one JSON line for each write, login and denied request that it serves (default: no audit log)',
+      'File to which this member appends one JSON line for each write, login and denied request that it serves. It may be /dev/stdout or a FIFO (default: no audit log)',
   },
   {
     flag: '--audit-log-reads',

@@ -40,7 +40,7 @@ export const backupSettings: readonly Setting[] = [
     flag: '--backup-keep',
     argument: 'count',
     parse: whole(1, 100_000),
-    description: `Number of backups to keep. Older ones are deleted only after a new one has succeeded (default: ${defaultKeep})`,
+    description: `Number of backups to keep. Older ones are deleted after a new one has succeeded, or earlier if disk space is short (default: ${defaultKeep})`,
   },
   {
     flag: '--backup-command',

@@ -1,0 +1,124 @@
+import { readdir, rm, stat, statfs } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Logger } from 'synod/internal/core'
+import type { Store } from 'synod/internal/store'
+import { size } from '../config/size.ts'
+import type { BackupDirectory } from './backup-directory.ts'
+
+/** The journal's part of the disk space that the manual asks for. On a small disk, half of the disk is reserved. */
+const journalBytes = 512 * 1024 * 1024
+
+interface StoredData {
+  readonly directory: string
+  store(): Pick<Store, 'sizeBytes' | 'revision'>
+}
+
+interface SizedFile {
+  readonly path: string
+  readonly bytes: number
+}
+
+interface Disk {
+  readonly device: number
+  readonly freeBytes: number
+  readonly totalBytes: number
+}
+
+/**
+ * Keeps backups from taking the disk space that the member needs, by deleting the oldest ones early. The reserve follows
+ * the store's size and not its quota, because many disks are smaller than the quota would need.
+ */
+export class BackupSpace {
+  private readonly backups: BackupDirectory
+  private readonly data: StoredData
+  private readonly log: Logger
+
+  constructor(backups: BackupDirectory, data: StoredData, log: Logger) {
+    this.backups = backups
+    this.data = data
+    this.log = log
+  }
+
+  /** Frees space for a new backup. If that is impossible, it deletes nothing and rejects. */
+  async reserve(bytes: number): Promise<void> {
+    const [disk, dataDisk] = [await this.diskOf(this.backups.path), await this.diskOf(this.data.directory)]
+    const reserved = sharesSpace(disk, dataDisk) ? await this.neededOn(dataDisk) : 0
+    const missing = bytes + reserved - disk.freeBytes
+    if (missing <= 0) return
+    const files = await this.expendable()
+    if (bytesOf(files) >= missing) return this.delete(files, missing)
+    const rest = reserved === 0 ? '' : `, and ${size(reserved)} must stay free for the member's data`
+    throw new Error(
+      `${this.backups.path} has ${size(disk.freeBytes)} free, but the backup needs ${size(bytes)}${rest}: enlarge the disk, or move --backup-dir to another`,
+    )
+  }
+
+  /** Gives space back to a store that has grown since the last backup. */
+  async release(): Promise<void> {
+    const dataDisk = await this.diskOf(this.data.directory)
+    if (dataDisk.freeBytes >= this.allowanceOn(dataDisk)) return
+    const missing = (await this.neededOn(dataDisk)) - dataDisk.freeBytes
+    if (missing <= 0 || !sharesSpace(await this.diskOf(this.backups.path), dataDisk)) return
+    const files = await this.expendable()
+    // If something else has filled the disk, deleting small backups would only add a second loss.
+    if (bytesOf(files) >= missing / 2) await this.delete(files, missing)
+  }
+
+  /** Some network file systems report no size. They count as unlimited. */
+  async diskOf(path: string): Promise<Disk> {
+    const { bavail, blocks, bsize } = await statfs(path)
+    const { dev: device } = await stat(path)
+    return { device, freeBytes: blocks === 0 ? Infinity : bavail * bsize, totalBytes: blocks * bsize }
+  }
+
+  /** The size that the data directory may reach, with its snapshots and journal. */
+  private allowanceOn({ totalBytes }: Disk): number {
+    return 3 * this.data.store().sizeBytes + Math.min(journalBytes, totalBytes / 2)
+  }
+
+  /** The next snapshot needs space even if the directory is larger than expected. */
+  private async neededOn(disk: Disk): Promise<number> {
+    const { directory } = this.data
+    const used = bytesOf(await sized(directory, await readdir(directory)))
+    return Math.max(this.allowanceOn(disk) - used, this.allowanceOn(disk) / 3)
+  }
+
+  /** Oldest first. The newest backup is always kept, and so are all if the cluster may have lost data. */
+  private async expendable(): Promise<SizedFile[]> {
+    const [newest, ...older] = await this.backups.saved()
+    if (newest === undefined || newest.revision > this.data.store().revision) return []
+    return sized(this.backups.path, older.map(({ name }) => name).toReversed())
+  }
+
+  private async delete(files: readonly SizedFile[], missing: number): Promise<void> {
+    let freed = 0
+    for (const { path, bytes } of files) {
+      if (freed >= missing) return
+      await rm(path, { force: true })
+      freed += bytes
+      this.log.warn(`deleted backup ${path} early to free disk space: enlarge the disk, or lower --backup-keep`)
+    }
+  }
+}
+
+/** Btrfs subvolumes and ZFS datasets are separate devices, but report the free space of their common pool. */
+function sharesSpace(one: Disk, other: Disk): boolean {
+  return one.device === other.device || Math.abs(one.freeBytes - other.freeBytes) < 1024 * 1024
+}
+
+function bytesOf(files: readonly SizedFile[]): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, 0)
+}
+
+/** Leaves out files that have been deleted meanwhile. One at a time, because the journal uses the same thread pool. */
+async function sized(directory: string, names: readonly string[]): Promise<SizedFile[]> {
+  const files: SizedFile[] = []
+  for (const path of names.map((name) => join(directory, name))) {
+    try {
+      files.push({ path, bytes: (await stat(path)).size })
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
+  }
+  return files
+}
