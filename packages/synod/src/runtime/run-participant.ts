@@ -25,6 +25,7 @@ import { checkAddresses, type AddressOptions } from './member-addresses.ts'
 import { nativeDigest } from './signatures.ts'
 import { startMember, type OpeningMember } from './start-member.ts'
 import type { Identity } from './transport/peer.ts'
+import { guardedLogger } from './guarded-logger.ts'
 
 /** The environment that `runParticipant` gives a protocol. It lacks signatures, because the caller holds the keys. */
 export type MachineEnvironment<Message, Durable> = ParticipantEnvironment<Message, Durable> &
@@ -118,7 +119,7 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
       directory: data,
       listen,
       tls: tls === undefined ? undefined : fixedTls(tls, nodes),
-      log,
+      log: guardedLogger(log),
       onHalt: (reason) => {
         search.close()
         stopped.resolve()
