@@ -31,6 +31,17 @@ export function readBookmark(db: DatabaseSync): Bookmark | undefined {
   }
 }
 
+/**
+ * Tells whether the release that has written the bookmark keeps the checksum of the pages up to date. Such a release ends
+ * `migrations` with a space, which earlier ones ignore, and remove with their first commit.
+ */
+export function lastWriterOf(db: DatabaseSync): 'keeps-checksum' | 'earlier-release' | 'unknown' {
+  if (db.prepare(`SELECT 1 FROM sqlite_master WHERE name = 'synod_state'`).get() === undefined) return 'unknown'
+  const migrations = String(db.prepare('SELECT * FROM synod_state').get()?.['migrations'])
+  if (migrations.endsWith(' ')) return 'keeps-checksum'
+  return /^[\d ]*$/.test(migrations) ? 'earlier-release' : 'unknown'
+}
+
 function incompatible(problem: string): StorageFailure {
   return new StorageFailure(`the SQLite database ${problem}`, { code: 'incompatible' })
 }
@@ -40,7 +51,7 @@ export function writeBookmark(db: DatabaseSync, { index, sum, migrations }: Book
     `CREATE TABLE IF NOT EXISTS synod_state (format INTEGER PRIMARY KEY, applied INTEGER, sum INTEGER, migrations TEXT);
      CREATE TABLE IF NOT EXISTS synod_records (key TEXT PRIMARY KEY, value TEXT)`,
   )
-  db.prepare('REPLACE INTO synod_state VALUES (?, ?, ?, ?)').run(format, index, sum, migrations.join(' '))
+  db.prepare('REPLACE INTO synod_state VALUES (?, ?, ?, ?)').run(format, index, sum, `${migrations.join(' ')} `)
 }
 
 /** Returns the records of `StorageProgress`. The database must have a bookmark. */

@@ -85,13 +85,15 @@ export class Connection {
     if (this.hasMigrated) this.readSchema()
   }
 
-  /** Writes all changes to the file, atomically with those of `last`. */
-  commit(last: (db: DatabaseSync) => void): void {
+  /** Calls `finish`, which may add changes of its own, and must commit the transaction. */
+  commit(finish: (db: DatabaseSync) => void): void {
+    this.check()
     if (!this.db.isTransaction) this.exec('BEGIN')
-    this.own('COMMIT', (statement) => {
-      last(this.db)
-      statement.get()
-    })
+    try {
+      finish(this.db)
+    } catch (error) {
+      throw (this.failure = failureOf(error))
+    }
   }
 
   /** Throws if the storage has failed. */

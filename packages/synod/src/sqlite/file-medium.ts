@@ -1,51 +1,65 @@
 import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
-import type { SnapshotSink, SnapshotSource } from '../core/index.ts'
-import { StorageFailure } from '../machine/index.ts'
+import { Malformed, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
+import { CheckedFile } from './checked-file.ts'
 import { Checkpointer, durability } from './checkpointer.ts'
 import { IncomingFile } from './incoming-file.ts'
 import type { Medium } from './medium.ts'
-import { openDatabase, orFail } from './node-sqlite.ts'
-import { OpenFiles, release } from './open-files.ts'
-import { PageSource } from './page-source.ts'
+import { damaged, failureOf, orFail } from './node-sqlite.ts'
+import { release } from './open-files.ts'
+import type { PageSource } from './page-source.ts'
+import { keepTemporaryFilesIn } from './temporary-files.ts'
 
 const databaseName = 'state.sqlite'
 
 /** Commits are not synced, since the journal has the commands. A power loss can only undo the last transactions. */
-const settings = `
-  PRAGMA journal_mode = WAL; ${durability}; PRAGMA wal_autocheckpoint = 0;
-  PRAGMA journal_size_limit = ${64 * 2 ** 20}; PRAGMA cache_size = -${32 * 1024};
-  SELECT count(*) FROM sqlite_master`
+const settings = `${durability}; PRAGMA journal_size_limit = ${64 * 2 ** 20}; PRAGMA cache_size = -${32 * 1024}`
+
+/** A database up to this size is verified before it serves anything. */
+const verifiedAtStart = 256 * 2 ** 20
+const verifiedPerStep = 2 ** 20
+/** The pause after a background scan, in calls of `verify`: five seconds, and nine times as long as the scan took. */
+const pause = { base: 100, perStep: 9 }
 
 interface Opened {
-  readonly db: DatabaseSync
-  readonly files: OpenFiles
+  readonly file: CheckedFile
   readonly checkpointer: Checkpointer
 }
 
 /** Keeps the database in the member's data directory. */
 export class FileMedium implements Medium {
   private readonly path: string
+  private readonly releaseTemporaryFiles: () => void
   private opened: Opened
   private sources: PageSource[] = []
   private incoming: IncomingFile | undefined
   /** This start has created the file, and has saved nothing in it. */
   private isUnused: boolean
+  private scanSteps = 0
+  private pauseLeft = 0
 
   constructor(directory: string) {
     this.path = resolve(directory, databaseName)
     this.isUnused = !existsSync(this.path)
     // SQLite would delete the WAL, which has the newest commits.
-    if (this.isUnused && (statSync(`${this.path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0)
-      throw new StorageFailure('it is missing, but its -wal file is there: put the database back', { code: 'corrupt' })
+    if (sizeOf(this.path) === 0 && sizeOf(`${this.path}-wal`) > 0)
+      throw damaged('it is missing, but its -wal file is there: put the database back')
     // SQLite would let every user read the file.
     closeSync(openSync(this.path, 'a', 0o600))
     this.opened = open(this.path)
+    try {
+      const { file } = this.opened
+      file.verify(file.hasChecksum ? verifiedAtStart : Infinity)
+      this.releaseTemporaryFiles = keepTemporaryFilesIn(dirname(this.path))
+    } catch (error) {
+      this.closeDatabase()
+      throw error
+    }
   }
 
   get db(): DatabaseSync {
-    return this.opened.db
+    return this.opened.file.db
   }
 
   /** Whether commands should wait for a checkpoint. */
@@ -53,20 +67,45 @@ export class FileMedium implements Medium {
     return this.opened.checkpointer.isDraining
   }
 
-  committed(): void {
+  commit(): void {
+    this.opened.file.commit()
     this.isUnused = false
+    this.checkNames()
     this.sources = this.sources.filter((source) => source.isOpen)
     if (this.sources.length === 0) this.opened.checkpointer.advance()
     else this.opened.checkpointer.pause()
   }
 
+  /** Runs one step of the background scan. It may replace `db`, unless a transaction is open. */
+  verify(): void {
+    this.opened.file.check()
+    if (!this.db.isTransaction) this.checkNames()
+    if (this.pauseLeft-- > 0) return
+    this.scanSteps++
+    if (!this.opened.file.verify(verifiedPerStep)) return
+    this.pauseLeft = pause.base + pause.perStep * this.scanSteps
+    this.scanSteps = 0
+  }
+
+  /** A crash would lose the commits in a deleted WAL, so they are moved to the database, which then gets a new WAL. */
+  private checkNames(): void {
+    const { file, checkpointer } = this.opened
+    if (file.files.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
+    if (!file.files.hasLostWal) return
+    for (const source of this.sources) source.close()
+    checkpointer.close()
+    file.checkpoint()
+    file.close()
+    this.opened = open(this.path)
+  }
+
   /** Makes all commits durable. */
   sync(done: (error: Error | undefined) => void): void {
-    this.opened.files.sync(done)
+    this.opened.file.files.sync(done)
   }
 
   snapshot(): SnapshotSource {
-    const source = new PageSource(this.opened.files)
+    const source = this.opened.file.snapshot()
     this.sources.push(source)
     return source
   }
@@ -76,25 +115,35 @@ export class FileMedium implements Medium {
     // A member deletes files with this suffix when it starts.
     const incoming = new IncomingFile(`${this.path}-aside`)
     this.incoming = incoming
-    let isAdjusted = false
-    const prepare = (): boolean => {
-      if (!isAdjusted) {
-        isAdjusted = true
-        incoming.edit(adjust)
+    let state: 'verifying' | 'adjusted' | Malformed = 'verifying'
+    /** Returns true if there is more to verify. */
+    const verify = (): boolean => {
+      if (state !== 'verifying') return false
+      try {
+        if (!incoming.verifyAndEdit(adjust)) return true
+        state = 'adjusted'
         // Otherwise closing the old database would copy its WAL on this thread.
         this.opened.checkpointer.request()
+      } catch (error) {
+        incoming.close()
+        const failure = failureOf(error)
+        if (failure.code !== 'corrupt') throw failure
+        // This member's own database is not at fault.
+        state = new Malformed(`the copy of ${failure.message}`)
       }
-      return incoming.sync() || this.opened.checkpointer.isBusy
+      return false
     }
     return {
       write: (bytes) => orFail(() => incoming.write(bytes)),
-      prepare: () => orFail(prepare),
-      finish: () =>
+      prepare: () => verify() || incoming.sync() || this.opened.checkpointer.isBusy,
+      finish: () => {
+        while (verify());
+        if (state instanceof Malformed) throw state
         orFail(() => {
-          prepare()
           incoming.finish()
           this.replaceWith(incoming.path)
-        }),
+        })
+      },
     }
   }
 
@@ -103,7 +152,7 @@ export class FileMedium implements Medium {
     // Holding the old file keeps the rename from freeing its blocks on this thread. Windows would refuse the rename.
     const old = process.platform === 'win32' ? undefined : openSync(this.path, 'r')
     this.isUnused = false
-    this.close()
+    this.closeDatabase()
     for (const suffix of ['-wal', '-shm']) rmSync(this.path + suffix, { force: true })
     syncDirectoryOf(this.path)
     renameSync(path, this.path)
@@ -114,27 +163,26 @@ export class FileMedium implements Medium {
 
   /** Discards the open transaction. A start that has failed leaves no empty database behind. */
   close(): void {
-    const { db, files, checkpointer } = this.opened
-    if (!db.isOpen) return
     this.incoming?.close()
+    this.closeDatabase()
+    this.releaseTemporaryFiles()
+  }
+
+  private closeDatabase(): void {
     for (const source of this.sources) source.close()
-    checkpointer.close()
-    db.close()
-    files.close()
+    this.opened.checkpointer.close()
+    this.opened.file.close()
     if (this.isUnused) for (const suffix of ['-wal', '-shm', '']) rmSync(this.path + suffix, { force: true })
   }
 }
 
 function open(path: string): Opened {
-  const db = openDatabase(path)
-  try {
-    db.exec(settings)
-    const files = new OpenFiles(path)
-    return { db, files, checkpointer: new Checkpointer(files) }
-  } catch (error) {
-    db.close()
-    throw error
-  }
+  const file = new CheckedFile(path, settings)
+  return { file, checkpointer: new Checkpointer(file.files) }
+}
+
+function sizeOf(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.size ?? 0
 }
 
 function syncDirectoryOf(path: string): void {

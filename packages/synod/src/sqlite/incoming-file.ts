@@ -1,14 +1,16 @@
 import { closeSync, fdatasync, fdatasyncSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
-import { openDatabase } from './node-sqlite.ts'
+import { CheckedFile } from './checked-file.ts'
 
 /** The file is synced in steps, because one large sync would delay the journal's. */
 const syncBytes = 16 * 2 ** 20
+const verifiedPerStep = 2 ** 20
 
 /** The file that receives a snapshot's pages. */
 export class IncomingFile {
   readonly path: string
   private readonly file: number
+  private database: CheckedFile | undefined
   private unsynced = 0
   private isSyncing = false
   private isClosed = false
@@ -27,19 +29,21 @@ export class IncomingFile {
     if (this.unsynced >= syncBytes) this.sync()
   }
 
-  /** Changes the complete database. The changes are as durable as a `write`. */
-  edit(change: (db: DatabaseSync) => void): void {
+  /**
+   * Verifies a part of the complete database. After the last part it makes the change, which is as durable as a `write`,
+   * and returns true.
+   */
+  verifyAndEdit(change: (db: DatabaseSync) => void): boolean {
     this.checkOpen()
-    const db = openDatabase(this.path)
-    try {
-      db.exec('PRAGMA synchronous = OFF')
-      change(db)
-      // Closing would also do this, but would ignore an error.
-      db.exec('PRAGMA wal_checkpoint(TRUNCATE)')
-    } finally {
-      db.close()
-    }
+    const database = (this.database ??= new CheckedFile(this.path, 'PRAGMA synchronous = OFF'))
+    if (!database.verify(verifiedPerStep)) return false
+    database.db.exec('BEGIN')
+    change(database.db)
+    database.commit()
+    database.checkpoint()
+    database.close()
     this.unsynced++
+    return true
   }
 
   private checkOpen(): void {
@@ -68,6 +72,7 @@ export class IncomingFile {
   }
 
   close(): void {
+    this.database?.close()
     if (!this.isClosed && !this.isSyncing) closeSync(this.file)
     this.isClosed = true
   }

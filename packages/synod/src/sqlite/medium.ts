@@ -3,13 +3,13 @@ import type { SnapshotSink, SnapshotSource } from '../core/index.ts'
 
 /** Where a database is kept: in a file, or in memory for a simulation. */
 export interface Medium {
-  /** The connection. Installing a snapshot replaces it. */
+  /** The connection. Installing a snapshot replaces it, and so may `commit`. */
   readonly db: DatabaseSync
-  /** Called after each commit. */
-  committed(): void
+  /** Commits the open transaction. */
+  commit(): void
   /** Returns the pages of the database as of the last commit. No transaction may be open. */
   snapshot(): SnapshotSource
-  /** `adjust` checks and edits the received database before it replaces the current one. */
+  /** `adjust` checks and edits the received database, in a transaction, before it replaces the current one. */
   install(adjust: (db: DatabaseSync) => void): SnapshotSink
   close(): void
 }

@@ -12,7 +12,9 @@ export class MemoryMedium implements Medium {
       throw new Error(`simulating sqlite() needs Node.js 26.1 or later, but this is Node.js ${process.version}`)
   }
 
-  committed(): void {}
+  commit(): void {
+    this.db.exec('COMMIT')
+  }
 
   snapshot(): SnapshotSource {
     let rest = this.db.serialize()
@@ -33,7 +35,9 @@ export class MemoryMedium implements Medium {
       finish: () => {
         const db = openDatabase(':memory:')
         db.deserialize(Buffer.concat(chunks))
+        db.exec('BEGIN')
         adjust(db)
+        db.exec('COMMIT')
         this.db.close()
         this.db = db
       },

@@ -8,8 +8,10 @@ export function nodeSqlite(): typeof NodeSqlite {
   throw new Error(`sqlite() needs Node.js 24.12 or later with node:sqlite, but this is Node.js ${process.version}`)
 }
 
-export function openDatabase(path: string): NodeSqlite.DatabaseSync {
-  return new (nodeSqlite().DatabaseSync)(path, { timeout: 5000, defensive: true })
+export function openDatabase(path: string, options: { readonly readOnly?: boolean } = {}): NodeSqlite.DatabaseSync {
+  const db = new (nodeSqlite().DatabaseSync)(path, { timeout: 5000, defensive: true, ...options })
+  if (path === ':memory:') db.exec('PRAGMA temp_store = MEMORY')
+  return db
 }
 
 /** SQLite's primary result codes that depend on the machine, and not on the statement. */
@@ -38,14 +40,18 @@ export function isLocalError(error: unknown): boolean {
 
 /** Whether SQLite has found the file damaged. */
 export function isCorruption(error: unknown): boolean {
-  return error instanceof Error && 'errcode' in error && damageCodes.has(Number(error.errcode))
+  return error instanceof Error && 'errcode' in error && damageCodes.has(Number(error.errcode) & 0xff)
 }
 
 export function failureOf(error: unknown): StorageFailure {
   if (error instanceof StorageFailure) return error
   const message = error instanceof Error ? error.message : String(error)
-  const code = isCorruption(error) ? 'corrupt' : 'disk'
-  return new StorageFailure(`the SQLite database failed: ${message}`, { code, cause: error })
+  if (isCorruption(error)) return damaged(message, error)
+  return new StorageFailure(`the SQLite database failed: ${message}`, { cause: error })
+}
+
+export function damaged(problem: string, cause?: unknown): StorageFailure {
+  return new StorageFailure(`the SQLite database is damaged: ${problem}`, { code: 'corrupt', cause })
 }
 
 /** Runs Synod's own SQL or file operations, where any error is a failure of the storage. */

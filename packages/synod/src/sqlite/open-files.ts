@@ -1,4 +1,5 @@
-import { close, closeSync, fdatasync, openSync, readSync } from 'node:fs'
+import { close, closeSync, fdatasync, fstatSync, openSync, readSync, statSync } from 'node:fs'
+import { damaged, failureOf } from './node-sqlite.ts'
 
 /** The state of the write-ahead log (WAL), from its index: https://sqlite.org/walformat.html */
 export interface WalState {
@@ -6,6 +7,8 @@ export interface WalState {
   readonly frames: number
   /** How many of them a checkpoint has copied to the database. */
   readonly copied: number
+  /** Changes each time the WAL starts over. */
+  readonly salt: number
 }
 
 /**
@@ -14,13 +17,15 @@ export interface WalState {
  */
 export class OpenFiles {
   readonly path: string
+  readonly pageBytes: number
   readonly database: number
   readonly wal: number
   private readonly walIndex: number
   private syncs = 0
   private isClosed = false
 
-  constructor(path: string) {
+  constructor(path: string, pageBytes: number) {
+    this.pageBytes = pageBytes
     this.path = path
     this.database = openSync(path, 'r')
     this.wal = openSync(`${path}-wal`, 'r+')
@@ -30,16 +35,41 @@ export class OpenFiles {
   walState(): WalState {
     const words = new Uint32Array(25)
     readFully(this.walIndex, words, 0)
-    return { frames: words[4] ?? 0, copied: words[24] ?? 0 }
+    return { frames: words[4] ?? 0, copied: words[24] ?? 0, salt: words[8] ?? 0 }
+  }
+
+  /**
+   * Whether the WAL was deleted. Once the application has opened and closed the database file, for example to copy it,
+   * an outside reader sees no lock, takes itself for the last user, and deletes the WAL after a checkpoint.
+   */
+  get hasLostWal(): boolean {
+    return !isNamed(this.wal, `${this.path}-wal`) || !isNamed(this.walIndex, `${this.path}-shm`)
+  }
+
+  get hasLostDatabase(): boolean {
+    return !isNamed(this.database, this.path)
   }
 
   /** Every commit is either in the WAL, or was synced to the database by a checkpoint. */
   sync(done: (error: Error | undefined) => void): void {
+    const written = this.walState()
     this.syncs++
     fdatasync(this.wal, (error) => {
       if (--this.syncs === 0 && this.isClosed) release(this.wal)
-      done(error ?? undefined)
+      done(error ?? this.lossOf(written))
     })
+  }
+
+  /** Syncing a deleted WAL succeeds, but saves nothing. */
+  private lossOf(written: WalState): Error | undefined {
+    try {
+      if (this.isClosed || !this.hasLostWal) return undefined
+      const { copied, salt } = this.walState()
+      if (salt !== written.salt || copied >= written.frames) return undefined
+      return new Error(`another program has deleted ${this.path}-wal: restart this member`)
+    } catch (error) {
+      return failureOf(error)
+    }
   }
 
   /** Called after the database is closed. */
@@ -51,11 +81,16 @@ export class OpenFiles {
   }
 }
 
+function isNamed(file: number, path: string): boolean {
+  return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino === fstatSync(file, { bigint: true }).ino
+}
+
 /** Closes a deleted file in the background, since that is when its blocks are freed. No data depends on the result. */
 export function release(file: number): void {
   close(file, () => undefined)
 }
 
 export function readFully(file: number, into: NodeJS.ArrayBufferView, position: number): void {
-  if (readSync(file, into, 0, into.byteLength, position) < into.byteLength) throw new Error('a file is truncated')
+  if (readSync(file, into, 0, into.byteLength, position) < into.byteLength)
+    throw damaged('its -wal or -shm file is truncated')
 }

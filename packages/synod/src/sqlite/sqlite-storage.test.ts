@@ -195,7 +195,7 @@ test('the stored row and the checksum, which members of different releases compa
   using db = new DatabaseSync(join(directory, 'state.sqlite'), { readOnly: true })
   const row =
     db.prepare('SELECT format, applied, sum, migrations, key, value FROM synod_state, synod_records').get() ?? {}
-  expect(Object.values(row)).toEqual([1, 7, 3805976389, '461960418', 'head', '7'])
+  expect(Object.values(row)).toEqual([1, 7, 3805976389, '461960418 ', 'head', '7'])
 })
 
 test('the checksum follows the data, and not the SQL or the commands that were rolled back', () => {

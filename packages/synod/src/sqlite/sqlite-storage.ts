@@ -10,7 +10,7 @@ import { FileMedium } from './file-medium.ts'
 import type { Inputs } from './functions.ts'
 import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
-import { failureOf, isCorruption, openDatabase, orFail } from './node-sqlite.ts'
+import { failureOf, openDatabase, orFail } from './node-sqlite.ts'
 import { tokensOf } from './sql-rules.ts'
 
 /** One version of a machine. */
@@ -104,6 +104,11 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
         }),
       save: (index, changes) => this.save(index, changes),
       isBusy: () => file.isBusy,
+      verify: () => {
+        this.connection.check()
+        orFail(() => file.verify())
+        this.followMedium()
+      },
       sync: (done) => file.sync(done),
     }
   }
@@ -114,8 +119,14 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
     connection.commit((db) => {
       writeBookmark(db, bookmark)
       writeRecords(db, changes)
+      this.medium.commit()
     })
-    orFail(() => this.medium.committed())
+    this.followMedium()
+  }
+
+  /** Reconnects if the medium has opened its database again. */
+  private followMedium(): void {
+    if (this.connection.db !== this.medium.db) this.connection = this.connect()
   }
 
   apply(command: Command, context: ApplyContext<Effect>): Result {
@@ -192,7 +203,7 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
       ...sink,
       finish: () => {
         sink.finish()
-        this.connection = this.connect()
+        this.followMedium()
       },
     }
   }
@@ -202,10 +213,8 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
     orFail(() => {
       const bookmark = readBookmark(db)
       this.checkMigrations(bookmark)
-      db.exec('BEGIN')
       writeBookmark(db, { sum: 0, migrations: [], ...bookmark, index })
       replaceRecords(db, records)
-      db.exec('COMMIT')
     })
   }
 
@@ -221,8 +230,8 @@ function openFile(directory: string): FileMedium {
   try {
     return new FileMedium(directory)
   } catch (error) {
-    const remedy = isCorruption(error) ? '. Replace this member, or restore a backup if no other member is healthy' : ''
     const { message, code } = failureOf(error)
+    const remedy = code === 'corrupt' ? '. Replace this member, or restore a backup if no other member is healthy' : ''
     throw new StorageFailure(`state.sqlite in ${directory}: ${message}${remedy}`, { code, cause: error })
   }
 }

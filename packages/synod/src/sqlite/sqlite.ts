@@ -62,6 +62,7 @@ export function sqlite<Command, Result, Effect = never, OldResult = never, OldEf
       `${String(definitions.find((one) => one.version === version)?.apply)}${migrations[version - 1]}`,
     migrationOf: (version) => migrations.slice(0, version).map(fingerprintOf).join(),
     kindOf: () => 'sqlite',
+    library: `SQLite ${process.versions['sqlite']}`,
     open({ directory, isByzantine }) {
       if (isByzantine)
         throw new TypeError(

@@ -1,0 +1,158 @@
+import type { DatabaseSync } from 'node:sqlite'
+import type { StorageFailure } from '../machine/index.ts'
+import { lastWriterOf } from './bookmark.ts'
+import { chunkBytes } from './medium.ts'
+import { damaged, failureOf, openDatabase } from './node-sqlite.ts'
+import { OpenFiles } from './open-files.ts'
+import { PageSource } from './page-source.ts'
+import { PageSum } from './page-sum.ts'
+import { Pages } from './pages.ts'
+
+/** The values of `application_id`, "Synd" and "sYND": `user_version` has the sum of this commit, or of the previous one. */
+const [current, previous] = [0x53796e64, 0x73594e44]
+
+/**
+ * A database file with a checksum of all its pages in its header. SQLite has none, and would serve a changed byte.
+ *
+ * A commit adds the hashes of the pages that it has written, and subtracts those of the pages that they replace, as
+ * read from the disk. Damage thus remains visible after SQLite has rewritten the page. The pages are known only after
+ * the commit, so a second commit stores the sum.
+ */
+export class CheckedFile {
+  readonly db: DatabaseSync
+  readonly files: OpenFiles
+  /** Its read transactions keep checkpoints from overwriting the pages that are being read. */
+  private readonly reader: DatabaseSync
+  private readonly pages: Pages
+  private readonly buffer = new Uint8Array(chunkBytes)
+  /** Undefined until the first scan, if the file has no checksum. */
+  private sum: number | undefined
+  private scan: PageSum
+  private failure: StorageFailure | undefined
+
+  constructor(path: string, settings: string) {
+    const opened: { close(): void }[] = []
+    try {
+      opened.push((this.db = openDatabase(path)))
+      this.db.exec(`PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; ${settings}`)
+      opened.push((this.reader = openDatabase(path, { readOnly: true })))
+      const [state, writer] = [this.pragma('application_id'), lastWriterOf(this.db)]
+      opened.push((this.files = new OpenFiles(path, this.pragma('page_size'))))
+      this.pages = new Pages(this.files)
+      this.scan = new PageSum(this.files.pageBytes)
+      if (writer === 'keeps-checksum' || (writer === 'unknown' && state === current)) this.resume(state)
+    } catch (error) {
+      for (const each of opened) each.close()
+      throw error
+    }
+  }
+
+  /** Reads the stored sum, and completes it after a crash between the two commits. */
+  private resume(state: number): void {
+    const { frames, copied } = this.files.walState()
+    // Another program has run a checkpoint since that crash, so the replaced pages are gone.
+    if (state === previous && copied === frames) return
+    this.sum = this.pragma('user_version')
+    if (state !== previous) return
+    this.pages.advance(this.pages.framesBeforeLastCommit())
+    this.storeSum(this.sum)
+  }
+
+  /** False for a new file, or one that an earlier release has written last, until `verify` has read all of it. */
+  get hasChecksum(): boolean {
+    return this.sum !== undefined
+  }
+
+  /** Commits the open transaction. */
+  commit(): void {
+    const sum = this.knownSum()
+    this.whileReading(() => {
+      this.db.exec(`${headerWith(previous, sum)}; COMMIT`)
+      this.storeSum(sum)
+    })
+  }
+
+  private knownSum(): number {
+    while (this.sum === undefined) this.verify(Infinity)
+    return this.sum
+  }
+
+  private storeSum(before: number): void {
+    const { pages, scan } = this
+    const buffer = this.buffer.subarray(0, this.files.pageBytes)
+    let sum = before
+    for (const [page, frame] of pages.laterFrames()) {
+      const change = scan.hash(page, pages.readFrame(frame, buffer)) - scan.hash(page, pages.read(page, buffer))
+      scan.adjust(page, change)
+      sum = (sum + change) | 0
+    }
+    this.sum = sum
+    this.db.exec(`BEGIN; ${headerWith(current, sum)}; COMMIT`)
+  }
+
+  /** Scans about this many more bytes. Returns true if that completes a scan of the file, and throws if it is damaged. */
+  verify(bytes: number): boolean {
+    return this.whileReading((count) => {
+      const { scan, files } = this
+      for (let read = 0; read < bytes && scan.pages < count; read += chunkBytes)
+        scan.append(this.pages.read(scan.pages, this.buffer.subarray(0, (count - scan.pages) * files.pageBytes)))
+      if (scan.pages < count) return false
+      this.sum ??= scan.sum
+      this.compare(scan.sum, this.sum)
+      this.scan = new PageSum(files.pageBytes)
+      return true
+    })
+  }
+
+  /** Returns the pages as of the last commit. The source throws instead of ending if they are damaged. */
+  snapshot(): PageSource {
+    const expected = this.knownSum()
+    return this.whileReading(() => new PageSource(this.files, this.pages.clone(), (sum) => this.compare(sum, expected)))
+  }
+
+  private compare(found: number, expected: number): void {
+    if (found !== expected) throw (this.failure = damaged('its pages do not match their checksum'))
+  }
+
+  /** Throws if damage was found, or a commit has failed. */
+  check(): void {
+    if (this.failure !== undefined) throw this.failure
+  }
+
+  /** After a failure the read transaction stays open, so that no checkpoint copies a commit that lacks its sum. */
+  private whileReading<Result>(work: (pageCount: number) => Result): Result {
+    this.check()
+    try {
+      this.reader.exec('BEGIN')
+      const count = this.pragma('page_count')
+      this.pages.advance()
+      const result = work(count)
+      this.reader.exec('COMMIT')
+      return result
+    } catch (error) {
+      throw (this.failure = failureOf(error))
+    }
+  }
+
+  private pragma(name: string): number {
+    return Number(this.reader.prepare(`PRAGMA ${name}`).get()?.[name])
+  }
+
+  /** Copies the whole WAL into the database. Closing would also do this, but would ignore an error. */
+  checkpoint(): void {
+    if (this.db.prepare('PRAGMA wal_checkpoint(TRUNCATE)').get()?.['busy'] !== 0)
+      throw new Error('a read by another program blocks the checkpoint')
+  }
+
+  /** The last connection runs a checkpoint unless it is read-only. Damaged files are left as they were found. */
+  close(): void {
+    const { db, reader } = this
+    if (!db.isOpen) return
+    for (const connection of this.failure === undefined ? [reader, db] : [db, reader]) connection.close()
+    this.files.close()
+  }
+}
+
+function headerWith(state: number, sum: number): string {
+  return `PRAGMA application_id = ${state}; PRAGMA user_version = ${sum}`
+}
