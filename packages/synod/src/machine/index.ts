@@ -1,6 +1,7 @@
 /** The replicated form of a user's state machine: sessions for exactly-once commands, effects, and state comparison. */
 export { collections } from './collections/collections.ts'
 export { table } from './collections/table.ts'
+export { isAmongDialects, withDialectsMark } from './dialects.ts'
 export { ContentSums, findDifference, isSame, tallyOf } from './digests.ts'
 export type { DigestSchedule, OwnDigest, Tally } from './digests.ts'
 export { kindsOf, wrongKindMessage } from './kinds.ts'

@@ -19,6 +19,8 @@ export interface OutcomeGuardParts {
   readonly isByzantine: boolean
   readonly member: () => GuardedMember
   readonly code?: CodeSums
+  /** Returns a text to append to the reason for a halt. */
+  readonly hint?: () => string
   /** Halts a member whose saved state is wrong, so that a restart cannot help. Default: the member's `halt`. */
   readonly quarantine?: (reason: Halt & { readonly code: 'diverged' }) => void
 }
@@ -217,7 +219,7 @@ export class OutcomeGuard {
 
   private stop(message: string, isSaved = false): void {
     this.hasStopped = true
-    const reason = { code: 'diverged', message } as const
+    const reason = { code: 'diverged', message: message + (this.parts.hint?.() ?? '') } as const
     if (isSaved && this.parts.quarantine !== undefined) this.parts.quarantine(reason)
     else this.parts.member().halt(reason)
   }

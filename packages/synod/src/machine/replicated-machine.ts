@@ -15,6 +15,7 @@ import {
   type StoredState,
 } from '../core/index.ts'
 import type { CodeSums } from './code-change.ts'
+import { withDialectsOf } from './dialects.ts'
 import { addReport, isDue, type DigestSchedule, type OwnDigest } from './digests.ts'
 import { HeadRecords, recordsOf } from './head-records.ts'
 import { kindsOf, plainKind, wrongKindMessage } from './kinds.ts'
@@ -94,6 +95,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   readonly code: CodeSums
   /** A checksum of the migration to each version that has one. */
   readonly migrations: Map<number, number> = new Map()
+  readonly library: string | undefined
   /** The log up to here should be replaced by a snapshot, because it needs `previous`, or has made a peer diverge. */
   obsoleteThrough: Index = 0
   /** The newest decided entry that asks for a digest. A replay skips the earlier ones. */
@@ -147,6 +149,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   ) {
     const machine = storageMachineOf(given)
     this.versions = machine.versions
+    this.library = machine.library
     this.kinds = kindsOf(machine)
     const sumOf = (version: number): number => options.checksum(encodeUtf8(machine.sourceOf?.(version) ?? ''))
     this.code = Object.fromEntries(machine.versions.map((version) => [version, sumOf(version)]))
@@ -366,7 +369,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     const command = decodeValue(text)
     const strict = this.version > 0 || (isStrict(text) && this.entry?.isLenient !== true)
     return this.transaction(this.version, time, strict, (context) =>
-      this.storage.apply(command, strict ? context : asLenient(context)),
+      this.storage.apply(command, strict ? withDialectsOf(text, context) : asLenient(context)),
     )
   }
 
@@ -470,7 +473,20 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   }
 
   snapshot(): SnapshotSource {
-    return this.snapshotWith({})
+    const source = this.snapshotWith({})
+    return {
+      next: (isBorrowed) => {
+        const chunk = this.guarded(() => source.next(isBorrowed))
+        // A snapshot of a failed storage must never end, or it would be published.
+        return this.hasHalted ? new Uint8Array(0) : chunk
+      },
+      close: () => source.close(),
+    }
+  }
+
+  /** Checks a part of the storage's files, and halts if they are damaged. Called periodically, inside the member. */
+  verify(): void {
+    this.guarded(() => this.storage.files?.verify?.())
   }
 
   /** A snapshot from which a new cluster can start. Sessions, digests and the clock belong to the old members. */

@@ -37,7 +37,8 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
   kindOf?(version: number): string
   /**
    * The name and version of a library on which the results of `apply` depend, such as `SQLite 3.50.4`. Members tell each
-   * other, and name a difference as a likely cause if their states diverge.
+   * other, and name a difference as a likely cause if their states diverge. Behavior that is known to differ between
+   * versions may follow in parentheses. Migrations wait while that part differs between members.
    */
   readonly library?: string
   /**

@@ -17,7 +17,7 @@ import type { ClockNotes } from './cluster-clock.ts'
 import { DistrustfulMachine } from './distrustful-machine.ts'
 import { Quarantine } from './divergence/quarantine.ts'
 import { migrationFeatures } from './migration-texts.ts'
-import { kindFeatures, versionsFeature } from './version-support.ts'
+import { kindFeatures, libraryFeatures, libraryHint, versionsFeature } from './version-support.ts'
 
 /** A member with any engine. */
 export type MachineMember = Member<unknown, unknown, MachineContext>
@@ -54,6 +54,7 @@ export function assembleReplica<State, Input, Result>(parts: ReplicaParts<State,
     isByzantine,
     member: () => member,
     code: machine.code,
+    hint: () => libraryHint(member.status.membership, settings.self, machine.library),
     quarantine: (reason) => quarantine.stop(reason),
   })
   const contents = new ContentSums()
@@ -96,6 +97,7 @@ export function assembleReplica<State, Input, Result>(parts: ReplicaParts<State,
         ...migrationFeatures(machine),
         versionsFeature(versions),
         ...kindFeatures(machine.kinds),
+        ...libraryFeatures(machine.library),
       ],
     })
   // Publish before the member opens, so that its contact never looks like that of a release without notes.

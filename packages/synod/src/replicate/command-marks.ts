@@ -1,7 +1,8 @@
 import { membersOf, Rejected, type Membership, type NodeId } from '../core/index.ts'
-import { asStrict, isRichText, strictFeature } from '../machine/index.ts'
+import { asStrict, isRichText, strictFeature, withDialectsMark } from '../machine/index.ts'
 import { readContact } from '../member/index.ts'
 import { nameIn } from './names.ts'
+import { hasDialects } from './version-support.ts'
 
 /** Returns a member that is known to run a release without strict commands. Under PBFT this rule must never change. */
 export function outdatedMemberOf(membership: Membership): NodeId | undefined {
@@ -17,6 +18,7 @@ export class CommandMarks {
   private readonly version: () => number
   private known: Membership | undefined
   private outdated: string | undefined
+  private hasDialects = false
 
   constructor(membership: () => Membership, version: () => number) {
     this.version = version
@@ -29,7 +31,9 @@ export class CommandMarks {
     if (membership !== this.known) {
       this.known = membership
       this.outdated = outdatedMemberOf(membership)
+      this.hasDialects = hasDialects(membership)
     }
+    if (this.hasDialects) return withDialectsMark(asStrict(text))
     // No earlier release can run a version, so a member that claims to be one has halted or is Byzantine.
     if (this.outdated === undefined || this.version() > 0) return asStrict(text)
     if (!isRichText(text)) return text

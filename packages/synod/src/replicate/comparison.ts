@@ -6,6 +6,7 @@ import { peersHave } from './features.ts'
 import type { MemberCalls, MemberHost } from './member-calls.ts'
 import { nameIn } from './names.ts'
 import { lacksNotes } from './rejections.ts'
+import { libraryHint } from './version-support.ts'
 
 type Compared = Omit<ReplicatedMachine<unknown, unknown, unknown>, 'observer'>
 
@@ -65,7 +66,11 @@ export class Comparison {
     if (doubt === undefined || !this.peersRespond) return undefined
     return doubt === 'repairing'
       ? 'this member is being repaired, and a majority has not confirmed its new state yet'
-      : 'a comparison has found different states, and a majority has not confirmed this member’s: start all members'
+      : `a comparison has found different states, and a majority has not confirmed this member’s: start all members${this.hint}`
+  }
+
+  private get hint(): string {
+    return libraryHint(this.host.member.status.membership, this.host.self, this.machine.library)
   }
 
   /** Earlier releases compare only by the count of commands, and other reports would displace theirs. */
@@ -112,7 +117,9 @@ export class Comparison {
       this.doubtedThrough = index - 1
       quarantine.suspect()
       const names = different.map(nameIn).join(', ')
-      this.log.error(`this member’s state at index ${index} differs from that of ${names}: waiting for a majority`)
+      this.log.error(
+        `this member’s state at index ${index} differs from that of ${names}: waiting for a majority${this.hint}`,
+      )
     }
     const isCurrent = quarantine.doubt === undefined || index > this.doubtedThrough
     if (isCurrent && logged === 'same' && 2 * (same.length + different.length) > voters) this.settledCommands = commands
@@ -196,7 +203,7 @@ export class Comparison {
   private stop(difference: string, isOnlyReplay: boolean): void {
     const message =
       `${difference}: check that \`apply\` is deterministic, leaves old states unchanged, and treats the commands in ` +
-      'the log as its previous version did'
+      `the log as its previous version did${this.hint}`
     this.host.enter(() => {
       if (!isOnlyReplay) return this.quarantine.stop({ code: 'diverged', message })
       this.quarantine.suspect()

@@ -358,7 +358,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * member. The file is replaced only once the new backup is complete and durable. Restore it with `restoreFromBackup`.
    *
    * Throws `Rejected` if no quorum responds, the signal's reason if it is aborted, and otherwise the error that ended
-   * the backup. None of these stops the member.
+   * the backup. None of these stops the member, unless the backup finds the member's own files damaged.
    */
   async backup(file: string, { signal }: CallOptions = {}): Promise<void> {
     const { machine, writeBackup } = this.parts
@@ -418,6 +418,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.feed.advance()
     if (this.ready) this.feed.caughtUp()
     this.transfers.advance()
+    if (this.parts.machine.stored !== undefined) this.parts.host.enter(() => this.parts.machine.verify())
     this.comparison.advance()
     this.rejections.advance()
     this.clock.advance()

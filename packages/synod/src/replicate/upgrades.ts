@@ -1,10 +1,10 @@
-import { present, Rejected, type Failure, type Logger } from '../core/index.ts'
+import { present, Rejected, type Failure, type Logger, type Membership } from '../core/index.ts'
 import type { ReplicatedMachine } from '../machine/index.ts'
 import type { ClusterClock } from './cluster-clock.ts'
 import type { MemberCalls, MemberHost } from './member-calls.ts'
 import { migrationConflict } from './migration-texts.ts'
 import { nameIn } from './names.ts'
-import { blockersOf, isMajorityKind, maySwitch } from './version-support.ts'
+import { blockersOf, differingLibraries, hasDialects, isMajorityKind, maySwitch } from './version-support.ts'
 
 export interface UpgradesParts {
   readonly host: MemberHost
@@ -31,6 +31,7 @@ export class Upgrades {
   private offered: readonly number[]
   private published: readonly number[]
   private nextAttempt = -Infinity
+  private libraries: { readonly of: Membership; readonly differing: string | undefined } | undefined
   private isProposing = false
   private readonly waiting = new Set<{ readonly until: number; readonly resolve: (failure?: Failure) => void }>()
 
@@ -81,12 +82,23 @@ export class Upgrades {
     if (offered !== this.published) host.enter(() => advertise(offered))
     this.published = offered
     this.release()
+    this.reportLibraries(host.member.status.committedMembership)
     if (this.isProposing || host.now() < this.nextAttempt) return
     const { membership, committedMembership } = host.member.status
     const version = offered.findLast(
       (one) => one > machine.version && maySwitch(membership, one) && maySwitch(committedMembership, one),
     )
     if (version !== undefined) void this.propose(version)
+  }
+
+  private reportLibraries(membership: Membership): void {
+    const before = this.libraries
+    if (before?.of === membership) return
+    const differing = differingLibraries(membership)
+    this.libraries = { of: membership, differing }
+    if (differing === undefined || differing === before?.differing) return
+    const also = hasDialects(membership) ? '. Migrations wait until then' : ''
+    this.parts.log.warn(`the members may compute different results until all are updated: ${differing}${also}`)
   }
 
   private async propose(version: number): Promise<void> {
@@ -100,6 +112,7 @@ export class Upgrades {
     const isAllowed =
       !(read instanceof Error) &&
       isDue &&
+      (machine.commands === 0 || !hasDialects(membership)) &&
       maySwitch(membership, version) &&
       isMajorityKind(membership, version, kind) &&
       !this.hasConflict(version)

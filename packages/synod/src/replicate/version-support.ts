@@ -72,9 +72,23 @@ export function libraryFeatures(library: string | undefined): string[] {
 }
 
 /** Returns undefined if the member has never started, or runs a Synod release that advertises no library. */
-export function libraryOf({ contacts }: Membership, member: NodeId): string | undefined {
+function libraryOf({ contacts }: Membership, member: NodeId): string | undefined {
   const { features } = readContact(contacts[member])
   return features.find((one) => one.startsWith(libraryPrefix))?.slice(libraryPrefix.length)
+}
+
+/** Lists each member's library, or returns undefined if no two are known to differ. */
+export function differingLibraries(membership: Membership): string | undefined {
+  const members = membersOf(membership).filter((member) => libraryOf(membership, member) !== undefined)
+  if (new Set(members.map((member) => libraryOf(membership, member))).size < 2) return undefined
+  return members.map((member) => `${nameIn(member)} has ${libraryOf(membership, member)}`).join('; ')
+}
+
+/** Whether the members' libraries differ in known behavior, and no member runs a release that would ignore this. */
+export function hasDialects(membership: Membership): boolean {
+  const started = membersOf(membership).filter((member) => advertised(membership, member) !== 'unknown')
+  const dialects = new Set(started.map((member) => libraryOf(membership, member)?.replace(/^[^(]*/, '')))
+  return dialects.size > 1 && !dialects.has(undefined)
 }
 
 /** Returns a sentence to append to a report of divergence, or '' if all members have the same library. */

@@ -104,6 +104,11 @@ export class CheckedFile {
     })
   }
 
+  verifyAll(): void {
+    this.scan = new PageSum(this.files.pageBytes)
+    this.verify(Infinity)
+  }
+
   /** Returns the pages as of the last commit. The source throws instead of ending if they are damaged. */
   snapshot(): PageSource {
     const expected = this.knownSum()

@@ -1,8 +1,11 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { assert, present } from '../core/index.ts'
 import type { StorageFailure } from '../machine/index.ts'
 import { ChangeChecksum } from './change-checksum.ts'
+import { statementErrorOf, type Disk } from './error-causes.ts'
 import { replaceFunctions, type Inputs } from './functions.ts'
-import { failureOf, isLocalError, nodeSqlite } from './node-sqlite.ts'
+import { failureOf, isCorruption, nodeSqlite } from './node-sqlite.ts'
+import { redoBytesMax, RedoLog } from './redo-log.ts'
 import { firstWordOf, refusalOfAccess, refusalOfClauses, refusalOfKind } from './sql-rules.ts'
 import type { Role, SpecialTables } from './sql-rules.ts'
 
@@ -15,6 +18,10 @@ const cachedMax = 500
 export class Connection {
   readonly db: DatabaseSync
   readonly checksum: ChangeChecksum
+  /** The names of the columns with REAL affinity, in any table. */
+  floatColumns: ReadonlySet<string> = new Set()
+  private readonly disk: Disk
+  private readonly redo = new RedoLog()
   private readonly cached: Record<Role | 'own', Map<string, StatementSync>> = {
     read: new Map(),
     apply: new Map(),
@@ -29,18 +36,24 @@ export class Connection {
   private refusal: string | undefined
   /** A failure may have rolled back earlier commands, so nothing runs after it, even if `apply` has caught it. */
   private failure: StorageFailure | undefined
+  /** SQLite has rolled back the transaction, or refuses to commit it. */
+  private isTransactionLost = false
   private sumBefore = 0
   private hasMigrated = false
 
-  constructor(db: DatabaseSync) {
-    const { SQLITE_OK, SQLITE_DENY } = nodeSqlite().constants
+  constructor(db: DatabaseSync, disk: Disk = {}) {
+    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = nodeSqlite().constants
     this.db = db
+    this.disk = disk
     this.checksum = new ChangeChecksum(db)
     replaceFunctions(db, () => this.inputs)
     db.setAuthorizer((action, ...names) => {
       if (this.role === undefined) return SQLITE_OK
       const [first = '', second = '', database = '', inside = ''] = names.map((name) => name?.toLowerCase())
       const refusal = refusalOfAccess({ action, first, second, database, inside }, this.role, this.tables)
+      // ANALYZE skips Synod's tables, since a new cluster's migration cannot be rejected. In a later migration it is
+      // refused, as earlier releases refuse it.
+      if (refusal !== undefined && action === SQLITE_ANALYZE && this.inputs.isInitial === true) return SQLITE_IGNORE
       this.refusal ??= refusal
       return refusal === undefined ? SQLITE_OK : SQLITE_DENY
     })
@@ -64,23 +77,33 @@ export class Connection {
     this.own(sql, (statement) => statement.get())
   }
 
-  /** Starts a change, which `keep` or `undo` ends. */
-  begin(): void {
+  private readonly openSavepoint = (): void => {
     if (!this.db.isTransaction) this.exec('BEGIN')
     this.exec('SAVEPOINT change')
     // `last_insert_rowid()` and `changes()` would otherwise tell whether this member has just restarted.
     this.exec('REPLACE INTO temp.synod_reset (rowid) VALUES (0)')
+  }
+
+  private readonly releaseSavepoint = (): void => this.exec('RELEASE change')
+
+  /** Starts a change, which `keep` or `undo` ends. */
+  begin(): void {
+    this.openSavepoint()
+    this.redo.mark()
+    this.redo.add(this.openSavepoint)
     this.sumBefore = this.checksum.sum
     this.hasMigrated = false
   }
 
   keep(): void {
-    this.exec('RELEASE change')
+    this.releaseSavepoint()
+    this.redo.add(this.releaseSavepoint)
   }
 
   undo(): void {
     this.exec('ROLLBACK TO change')
     this.exec('RELEASE change')
+    this.redo.rewind()
     this.checksum.sum = this.sumBefore
     if (this.hasMigrated) this.readSchema()
   }
@@ -91,6 +114,7 @@ export class Connection {
     if (!this.db.isTransaction) this.exec('BEGIN')
     try {
       finish(this.db)
+      this.redo.clear()
     } catch (error) {
       throw (this.failure = failureOf(error))
     }
@@ -101,7 +125,75 @@ export class Connection {
     if (this.failure !== undefined) throw this.failure
   }
 
-  run<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
+  /** Runs a read, or only prepares a statement. */
+  query<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
+    try {
+      return this.run(role, inputs, sql, use)
+    } catch (error) {
+      if (this.isTransactionLost) this.restoreTransaction(error)
+      throw error
+    }
+  }
+
+  /** Runs a statement of a command. `use` may be called again, and holds on to `bytes` of parameters. */
+  write<Result>(inputs: Inputs, sql: string, use: (statement: StatementSync) => Result, bytes: number): Result {
+    return this.repeatable(inputs, bytes, (given) => this.run('apply', given, sql, use))
+  }
+
+  /** Runs `work`, and adds it to the redo log. It is added even if `work` throws, because OR FAIL keeps earlier changes. */
+  private repeatable<Result>(
+    { now, random, isInitial = false }: Inputs,
+    bytes: number,
+    work: (inputs: Inputs) => Result,
+  ): Result {
+    const draws: number[] = []
+    const draw = (): number => {
+      const drawn = random()
+      if (draws.length * 8 <= redoBytesMax) draws.push(drawn)
+      return drawn
+    }
+    let thrown: string | undefined
+    const repeat = (): void => {
+      let at = 0
+      try {
+        work({
+          now,
+          isInitial,
+          random: () => present(draws[at++], 'a repeated statement draws the same random numbers'),
+        })
+      } catch (error) {
+        if (String(error) === thrown) return
+        throw error
+      }
+      assert(thrown === undefined, 'a repeated statement fails again')
+    }
+    try {
+      const result = work({ now, isInitial, random: draw })
+      this.redo.add(repeat, bytes + 8 * draws.length)
+      return result
+    } catch (error) {
+      thrown = String(error)
+      if (this.isTransactionLost) this.restoreTransaction(error)
+      else this.redo.add(repeat, bytes + 8 * draws.length)
+      throw error
+    }
+  }
+
+  private restoreTransaction(cause: unknown): void {
+    const { sum } = this.checksum
+    this.isTransactionLost = false
+    if (!this.redo.isComplete) throw (this.failure = failureOf(cause))
+    try {
+      if (this.db.isTransaction) this.exec('ROLLBACK')
+      this.readSchema()
+      this.redo.repeat()
+    } catch (error) {
+      throw (this.failure = failureOf(error))
+    }
+    this.checksum.sum = sum
+  }
+
+  private run<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
     return this.as(role, inputs, () => {
       const known = this.cached[role].get(sql)
       if (known !== undefined) return use(known)
@@ -115,6 +207,10 @@ export class Connection {
   /** Runs all statements of a migration, between `begin` and `keep` or `undo`. */
   migrate(sql: string, inputs: Inputs): void {
     this.hasMigrated = true
+    this.repeatable(inputs, 0, (given) => this.runScript(sql, given))
+  }
+
+  private runScript(sql: string, inputs: Inputs): void {
     this.as(undefined, inputs, () => this.checksum.unwatch())
     for (let rest = sql; firstWordOf(rest) !== undefined;) {
       const statement = this.as('migration', inputs, () => this.prepareFirst(rest, 'migration'))
@@ -128,6 +224,11 @@ export class Connection {
   private readSchema(): void {
     const names = (sql: string): Set<string> =>
       new Set(this.own(sql, (query) => query.all().map(({ name }) => String(name).toLowerCase())))
+    this.floatColumns = names(
+      `SELECT field.name FROM sqlite_master AS owner, pragma_table_xinfo(owner.name) AS field
+       WHERE owner.type = 'table' AND owner.rootpage > 0
+         AND (field.type LIKE '%REAL%' OR field.type LIKE '%FLOA%' OR field.type LIKE '%DOUB%')`,
+    )
     this.tables = {
       shadows: names(`SELECT name FROM pragma_table_list WHERE type = 'shadow'`),
       cascading: names(
@@ -157,12 +258,25 @@ export class Connection {
       return work()
     } catch (error) {
       this.checksum.sum = sum
-      if (isLocalError(error) || this.db.isTransaction !== wasInTransaction) throw (this.failure = failureOf(error))
+      this.role = undefined
+      const own = this.statementError(error, role)
+      this.isTransactionLost = wasInTransaction && (!this.db.isTransaction || isCorruption(error))
       refuse(this.refusal)
-      throw error
+      throw own
     } finally {
       this.role = undefined
     }
+  }
+
+  /** Throws if the error is a failure of the storage. */
+  private statementError(error: unknown, role: Role | undefined): unknown {
+    try {
+      const own = statementErrorOf(error, role, this.db, this.disk)
+      if (own !== undefined) return own
+    } catch (failure) {
+      throw (this.failure = failureOf(failure))
+    }
+    throw (this.failure = failureOf(error))
   }
 
   private remember(role: Role | 'own', sql: string, statement: StatementSync): StatementSync {

@@ -42,7 +42,14 @@ export interface Database extends ReadonlyDatabase {
 }
 
 /** Runs a statement on whichever connection is current, so that it outlives a restored snapshot. */
-export type Runner = <Result>(sql: string, use: (statement: NativeStatement) => Result) => Result
+export type Runner = <Result>(sql: string, use: (statement: NativeStatement) => Result, bound?: Bound) => Result
+
+/** The parameters of a statement that is run, and not only prepared. */
+export interface Bound {
+  readonly parameters: readonly unknown[]
+  /** The total length of the texts and blobs. */
+  readonly bytes: number
+}
 
 /** The part of Node.js's `StatementSync` that is used here. */
 interface NativeStatement {
@@ -57,26 +64,33 @@ export function databaseOn(runner: Runner): Database {
   return {
     prepare<Row>(sql: string, { readBigInts = false }: PrepareOptions = {}): Statement<Row> {
       runner(sql, () => undefined)
-      const call = <Result>(use: (statement: NativeStatement) => Result, asBigInts = readBigInts): Result =>
-        runner(sql, (statement) => {
+      const call = <Result>(
+        given: readonly unknown[],
+        use: (statement: NativeStatement, parameters: never[]) => Result,
+        asBigInts = readBigInts,
+      ): Result => {
+        const bound = copyOf(given)
+        const run = (statement: NativeStatement): Result => {
           statement.setReadBigInts(asBigInts)
           try {
-            return use(statement)
+            return use(statement, checked(bound.parameters, statement))
           } catch (error) {
             throw explained(error)
           }
-        })
+        }
+        return runner(sql, run, bound)
+      }
       // Node.js returns rows without a prototype.
       const plain = (row: object): Row => ({ ...row }) as Row
       return {
         get(...parameters) {
-          const row = call((statement) => statement.get(...checked(parameters, statement)))
+          const row = call(parameters, (statement, values) => statement.get(...values))
           return row && plain(row)
         },
-        all: (...parameters) => call((statement) => statement.all(...checked(parameters, statement))).map(plain),
+        all: (...parameters) => call(parameters, (statement, values) => statement.all(...values)).map(plain),
         run(...parameters) {
           // Node.js would throw for a large rowid, after the statement has run.
-          const result = call((statement) => statement.run(...checked(parameters, statement)), true)
+          const result = call(parameters, (statement, values) => statement.run(...values), true)
           const isNumber = !readBigInts && Number.isSafeInteger(Number(result.lastInsertRowid))
           const lastInsertRowid = isNumber ? Number(result.lastInsertRowid) : result.lastInsertRowid
           return { changes: Number(result.changes), lastInsertRowid }
@@ -84,6 +98,22 @@ export function databaseOn(runner: Runner): Database {
       }
     },
   }
+}
+
+/** The statement may have to be repeated after the caller has reused its buffers and objects. */
+function copyOf(given: readonly unknown[]): Bound {
+  let bytes = 0
+  const copy = (value: unknown): unknown => {
+    if (typeof value === 'string' || value instanceof Uint8Array) bytes += value.length
+    return value instanceof Uint8Array && value.length > 0 ? Buffer.from(value) : value
+  }
+  const parameters = given.map((value) => {
+    if (!isPlainObject(value)) return copy(value)
+    const named: Record<string, unknown> = { ...value }
+    for (const name of Object.keys(named)) named[name] = copy(named[name])
+    return named
+  })
+  return { parameters, bytes }
 }
 
 /** Node.js would bind NULL for a `Date` or an array, and its versions treat booleans and `undefined` differently. */

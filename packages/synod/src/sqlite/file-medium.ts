@@ -1,4 +1,4 @@
-import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync, statSync } from 'node:fs'
+import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { Malformed, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
@@ -21,6 +21,7 @@ const verifiedAtStart = 256 * 2 ** 20
 const verifiedPerStep = 2 ** 20
 /** The pause after a background scan, in calls of `verify`: five seconds, and nine times as long as the scan took. */
 const pause = { base: 100, perStep: 9 }
+const spareBytes = 256 * 2 ** 20
 
 interface Opened {
   readonly file: CheckedFile
@@ -50,7 +51,7 @@ export class FileMedium implements Medium {
     this.opened = open(this.path)
     try {
       const { file } = this.opened
-      file.verify(file.hasChecksum ? verifiedAtStart : Infinity)
+      if (file.verify(file.hasChecksum ? verifiedAtStart : Infinity)) this.pauseLeft = pause.base
       this.releaseTemporaryFiles = keepTemporaryFilesIn(dirname(this.path))
     } catch (error) {
       this.closeDatabase()
@@ -85,6 +86,15 @@ export class FileMedium implements Medium {
     if (!this.opened.file.verify(verifiedPerStep)) return
     this.pauseLeft = pause.base + pause.perStep * this.scanSteps
     this.scanSteps = 0
+  }
+
+  verifyAll(): void {
+    this.opened.file.verifyAll()
+  }
+
+  mayLackSpace(): boolean {
+    const { bavail, bsize } = statfsSync(this.path)
+    return bavail * bsize < spareBytes + 2 * (sizeOf(this.path) + sizeOf(`${this.path}-wal`))
   }
 
   /** A crash would lose the commits in a deleted WAL, so they are moved to the database, which then gets a new WAL. */

@@ -6,6 +6,8 @@ import { openDatabase } from './node-sqlite.ts'
 export interface Inputs extends Pick<ApplyContext, 'now' | 'random'> {
   /** Set for a read, which may use this machine's time zone. */
   readonly isLocal?: boolean
+  /** Set for the migrations of a new cluster. */
+  readonly isInitial?: boolean
 }
 
 /** For each date function, the positions of its time values. The arguments after them are modifiers. */

@@ -11,6 +11,10 @@ export interface Medium {
   snapshot(): SnapshotSource
   /** `adjust` checks and edits the received database, in a transaction, before it replaces the current one. */
   install(adjust: (db: DatabaseSync) => void): SnapshotSink
+  /** Reads the whole database, and throws if it is damaged. */
+  verifyAll?(): void
+  /** Whether a statement that rewrites the whole database could run out of space. */
+  mayLackSpace?(): boolean
   close(): void
 }
 

@@ -32,15 +32,19 @@ const damageCodes = new Set(Object.values({ corrupt: 11, notadb: 26 }))
 /** SQL can cause this on every member, by letting a full-text index and its content table disagree. */
 const corruptVirtualTable = 267
 
-/** Whether another member that runs the same statement might not get this error. */
-export function isLocalError(error: unknown): boolean {
-  if (!(error instanceof Error) || !('errcode' in error) || typeof error.errcode !== 'number') return false
-  return error.errcode !== corruptVirtualTable && localCodes.has(error.errcode & 0xff)
+/** Returns SQLite's extended result code, or 0 for any other error. */
+export function codeOf(error: unknown): number {
+  return error instanceof Error && 'errcode' in error ? Number(error.errcode) : 0
 }
 
-/** Whether SQLite has found the file damaged. */
+/** Whether another member that runs the same statement might not get this error. */
+export function isLocalError(error: unknown): boolean {
+  return codeOf(error) !== corruptVirtualTable && localCodes.has(codeOf(error) & 0xff)
+}
+
+/** Whether SQLite takes the file for damaged. */
 export function isCorruption(error: unknown): boolean {
-  return error instanceof Error && 'errcode' in error && damageCodes.has(Number(error.errcode) & 0xff)
+  return isLocalError(error) && damageCodes.has(codeOf(error) & 0xff)
 }
 
 export function failureOf(error: unknown): StorageFailure {

@@ -67,7 +67,8 @@ export function refusalOfClauses(sql: string): string | undefined {
     .join(' ')} `
   if (/ (INSERT OR|UPDATE OR|ON CONFLICT|RAISE \() ROLLBACK /.test(text))
     return 'the conflict resolution ROLLBACK would undo other commands: use ABORT, and let `apply` throw'
-  if (/(?<! NOT) DEFERRABLE INITIALLY DEFERRED /.test(text))
+  // SQLite takes a byte order mark for white space, as `\s` does.
+  if (/(?<!\sNOT\s*)\sDEFERRABLE\s+INITIALLY\s+DEFERRED /.test(text))
     return 'deferred foreign keys are not supported, because a violation could not be traced to its command'
   return undefined
 }

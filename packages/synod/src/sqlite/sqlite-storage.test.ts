@@ -1,68 +1,14 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { thorough } from '../../../../scripts/thorough.ts'
-import { crc32, type SnapshotSource } from '../core/index.ts'
-import { StorageFailure, type Storage } from '../machine/index.ts'
-import { sqlite, type Database, type ReadonlyDatabase, type SqliteMachine, type SqlParameters } from './index.ts'
+import { apply, context, copy, first, folder, followedBy, open, perform } from '../../test/fixtures/sqlite-store.ts'
+import { progress, run, save, schema, sumOf, tentatively, values } from '../../test/fixtures/sqlite-store.ts'
+import { StorageFailure } from '../machine/index.ts'
+import { sqlite, type Database, type SqlParameters } from './index.ts'
 
 // Goal: one member's database is deterministic, atomic and can be copied. Method: the `Storage` calls that Synod makes.
-
-type Command = (db: Database) => unknown
-type Store = Storage<ReadonlyDatabase, Command, unknown>
-
-const schema = `CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE, at DEFAULT CURRENT_TIMESTAMP); CREATE TABLE loose (v)`
-const apply = (db: Database, command: Command): unknown => command(db)
-const first = sqlite({ migrations: [schema], apply })
-const then = (migration: string): SqliteMachine<Command, unknown> =>
-  sqlite({ previous: first, migrations: [schema, migration], apply })
-const context = { now: Date.UTC(2001, 1, 3, 4, 5, 6, 700), random: () => 0.25, effect: () => undefined }
-const progress = (index: number) => ({ index, records: new Map([['head', `${index}`]]) })
-const save = (store: Store, index: number): void => store.files?.save(index, progress(index).records)
-
-function folder(): string {
-  const path = mkdtempSync(join(tmpdir(), 'synod-sqlite-'))
-  onTestFinished(() => rmSync(path, { recursive: true }))
-  return path
-}
-
-function open(directory?: string, machine: SqliteMachine<Command, unknown> = first): Store {
-  const store = machine.open({ directory, checksum: crc32, isByzantine: false })
-  onTestFinished(() => store.close())
-  return store
-}
-
-function tentatively(store: Store, change: () => unknown): unknown {
-  try {
-    const result = change()
-    store.commit()
-    return result
-  } catch (error) {
-    if (!(error instanceof StorageFailure)) store.rollback()
-    throw error
-  }
-}
-
-const perform = (store: Store, command: Command): unknown => tentatively(store, () => store.apply(command, context))
-const run = (store: Store, sql: string): unknown => perform(store, (db) => db.prepare(sql).all())
-const values = (store: Store): unknown[] =>
-  store.state
-    .prepare('SELECT v FROM t ORDER BY id')
-    .all()
-    .map(({ v }) => v)
-const sumOf = (store: Store): number | undefined => store.digest().step()?.sum
-
-function copy(source: SnapshotSource, to: Store, index: number, between = (): void => undefined): void {
-  const sink = to.install(1, progress(index))
-  for (let chunk = source.next(true); chunk !== undefined; chunk = source.next(true)) {
-    sink.write(chunk)
-    between()
-  }
-  source.close()
-  sink.finish()
-}
 
 test.each([
   ['CURRENT_TIMESTAMP', '2001-02-03 04:05:06'],
@@ -115,7 +61,7 @@ test('the error for a damaged file names its directory and the remedy', () => {
   const directory = folder()
   writeFileSync(join(directory, 'state.sqlite'), 'damaged'.repeat(100))
   expect(() => open(directory)).toThrow(`state.sqlite in ${directory}`)
-  expect(() => open(directory)).toThrow('Replace this member')
+  expect(() => open(directory)).toThrow('repairFromPeers')
 })
 
 test('a rowid beyond 2^53 is returned as a bigint', () => {
@@ -155,10 +101,12 @@ test.each([
   ['CREATE INDEX u ON t (date(v))', 'non-deterministic functions'],
   ['CREATE TABLE u (v REFERENCES t ON DELETE CASCADE); DROP TABLE t', 'ON DELETE actions'],
   ['BEGIN; CREATE TABLE u (v); COMMIT', 'atomic already'],
+  ['CREATE TABLE u (v REFERENCES t DEFERRABLE INITIALLY \ufeffDEFERRED)', 'deferred foreign keys'],
+  ['ALTER TABLE t RENAME TO synod_state', 'already another table'],
   ['VACUUM', 'begins with VACUUM'],
   ['CREATE TABEL u (v)', 'syntax error'],
 ])('the start fails with the migration %s', (sql, reason) => {
-  expect(() => open(undefined, then(sql))).toThrow(new RegExp(`^migration 2 failed: .*${reason}`))
+  expect(() => open(undefined, followedBy(sql))).toThrow(new RegExp(`^migration 2 failed: .*${reason}`))
 })
 
 test('a read cannot write, and neither can a handle that has outlived its command', () => {
@@ -176,7 +124,7 @@ test('a read cannot write, and neither can a handle that has outlived its comman
 })
 
 test('an async apply, a result that is not a value and a violated foreign key reject the command', () => {
-  const store = open(undefined, then('CREATE TABLE child (parent REFERENCES t)'))
+  const store = open(undefined, followedBy('CREATE TABLE child (parent REFERENCES t)'))
   store.reset(2)
   const late = async (db: Database): Promise<unknown> => db.prepare('INSERT INTO t (v) VALUES (1)').run()
   expect(() => perform(store, late)).toThrow('must not be async')
@@ -215,7 +163,7 @@ test('a migration that fails on the data changes nothing, and one that succeeds 
     CREATE UNIQUE INDEX u ON loose (v); ALTER TABLE loose RENAME TO strict; ANALYZE;
     CREATE VIRTUAL TABLE words USING fts5 (text); CREATE VIRTUAL TABLE areas USING rtree (id, low, high)`
   const directory = folder()
-  const store = open(directory, then(migration))
+  const store = open(directory, followedBy(migration))
   run(store, 'INSERT INTO loose VALUES (1), (1)')
   expect(() => tentatively(store, () => store.migrate(2, context))).toThrow('migration 2 failed: UNIQUE constraint')
   const sum = sumOf(store)
@@ -227,7 +175,7 @@ test('a migration that fails on the data changes nothing, and one that succeeds 
   save(store, 1)
   store.close()
   const query = `SELECT text, low FROM words, areas WHERE words MATCH 'tea'`
-  expect(open(directory, then(migration)).state.prepare(query).all()).toEqual([{ text: 'green tea', low: 2 }])
+  expect(open(directory, followedBy(migration)).state.prepare(query).all()).toEqual([{ text: 'green tea', low: 2 }])
 })
 
 test('after a crash, the data and the index are those of one save', () => {
@@ -276,6 +224,7 @@ test('a damaged page is a failure of the storage, even if apply catches the erro
     .prepare<{ at: number }>(`SELECT rootpage AS at FROM sqlite_master WHERE name = 'loose'`)
     .get()
   store.close()
+  const again = open(directory)
   const path = join(directory, 'state.sqlite')
   writeFileSync(path, readFileSync(path).fill(7, ((page?.at ?? 0) - 1) * 4096, (page?.at ?? 0) * 4096))
   const careless = (db: Database): unknown => {
@@ -285,7 +234,7 @@ test('a damaged page is a failure of the storage, even if apply catches the erro
       return 'ignored'
     }
   }
-  expect(() => perform(open(directory), careless)).toThrow(StorageFailure)
+  expect(() => perform(again, careless)).toThrow(StorageFailure)
 })
 
 test('a snapshot replaces another database, and takes the index of its installation', () => {

@@ -1,11 +1,12 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { crc32 } from 'node:zlib'
 import { assert, present, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
-import { checkSynchronous, checkValue, StorageFailure } from '../machine/index.ts'
+import { checkSynchronous, checkValue, isAmongDialects, StorageFailure } from '../machine/index.ts'
 import type { ApplyContext, DigestSource, Storage, StorageFiles, StorageProgress } from '../machine/index.ts'
 import { readBookmark, readRecords, replaceRecords, writeBookmark, writeRecords, type Bookmark } from './bookmark.ts'
 import { Connection } from './connection.ts'
 import { databaseOn, type Database, type ReadonlyDatabase } from './database.ts'
+import { refusalAmongDialects } from './dialect.ts'
 import { FileMedium } from './file-medium.ts'
 import type { Inputs } from './functions.ts'
 import type { Medium } from './medium.ts'
@@ -41,6 +42,8 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
   private versionBefore = 0
   /** Set while `apply` runs. */
   private context: ApplyContext<Effect> | undefined
+  /** Rejects the command even if `apply` catches it. An earlier release can replay a rejection, but no other outcome. */
+  private refusal: string | undefined
   /** The time of the last command. A read in a simulation has no other clock. */
   private lastTime = 0
   private isClosed = false
@@ -63,11 +66,16 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
     const inputsOfRead = file === undefined ? (): Inputs => ({ now: this.lastTime, random, isLocal: true }) : realInputs
     this.state = databaseOn((sql, use) => {
       if (this.isClosed) throw new Error('the database is closed, because its member has stopped')
-      return (this.version === 0 ? this.preview : this.connection).run('read', inputsOfRead(), sql, use)
+      return (this.version === 0 ? this.preview : this.connection).query('read', inputsOfRead(), sql, use)
     })
-    this.writer = databaseOn((sql, use) => {
+    this.writer = databaseOn((sql, use, bound) => {
       if (this.context === undefined) throw new Error('the database that `apply` receives works only until it returns')
-      return this.connection.run('apply', this.context, sql, use)
+      const { connection, context } = this
+      if (bound === undefined) return connection.query('apply', context, sql, use)
+      if (isAmongDialects(context))
+        this.refusal ??= refusalAmongDialects(sql, bound.parameters, connection.floatColumns)
+      if (this.refusal !== undefined) throw new Error(this.refusal)
+      return connection.write(context, sql, use, bound.bytes)
     })
   }
 
@@ -79,7 +87,7 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
     const { db } = this.medium
     const bookmark = orFail(() => readBookmark(db))
     this.checkMigrations(bookmark)
-    const connection = orFail(() => new Connection(db))
+    const connection = orFail(() => new Connection(db, this.medium))
     connection.checksum.sum = bookmark?.sum ?? 0
     this.version = bookmark?.migrations.length ?? 0
     return connection
@@ -140,10 +148,12 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
     try {
       const result = apply(this.writer, command, context as ApplyContext<unknown>)
       checkSynchronous(result, 'apply')
+      if (this.refusal !== undefined) throw new Error(this.refusal)
       if (result !== undefined) checkValue(result, 'result')
       return result as Result
     } finally {
       this.context = undefined
+      this.refusal = undefined
       // A failure of the storage counts even if `apply` has caught it.
       this.connection.check()
     }
@@ -231,7 +241,7 @@ function openFile(directory: string): FileMedium {
     return new FileMedium(directory)
   } catch (error) {
     const { message, code } = failureOf(error)
-    const remedy = code === 'corrupt' ? '. Replace this member, or restore a backup if no other member is healthy' : ''
+    const remedy = code === 'corrupt' ? '. Repair this member with `repairFromPeers`, or restore a backup' : ''
     throw new StorageFailure(`state.sqlite in ${directory}: ${message}${remedy}`, { code, cause: error })
   }
 }
@@ -253,6 +263,8 @@ function runMigrations(connection: Connection, migrations: readonly string[], do
 /** Returns an empty database of one version. It tries the later migrations too, so that a mistake fails the start. */
 function previewOf(migrations: readonly string[], version: number): Connection {
   const connection = new Connection(openDatabase(':memory:'))
+  // A migration must not take the names of these tables.
+  writeBookmark(connection.db, { index: 0, sum: 0, migrations: [] })
   const run = (from: number, to: number): void => {
     connection.begin()
     for (let at = from; at < to; at++) runMigrations(connection, migrations.slice(0, at + 1), at, initialInputs(at))
@@ -267,7 +279,7 @@ function previewOf(migrations: readonly string[], version: number): Connection {
 /** A new cluster's migrations run before its first command, which would bring a time and a seed. */
 function initialInputs(seed: number): Inputs {
   let draws = 0
-  return { now: 0, random: () => crc32(`${seed} ${draws++}`) / 2 ** 32 }
+  return { now: 0, random: () => crc32(`${seed} ${draws++}`) / 2 ** 32, isInitial: true }
 }
 
 function realInputs(): Inputs {

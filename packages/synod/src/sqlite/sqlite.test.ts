@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -6,9 +6,10 @@ import { thorough } from '../../../../scripts/thorough.ts'
 import { despiteSpawns, freePorts } from '../../../../verify/free-ports.ts'
 import { crc32, Rejected, Unknown } from '../core/index.ts'
 import type { StorageFiles, StorageMachine } from '../machine/index.ts'
+import { backupFromDirectory } from '../replicate/backup/offline.ts'
 import { replicate, type Replicated, type ReplicateOptions } from '../replicate/index.ts'
 import { simulateReplicas } from '../testing/replicas/simulate-replicas.ts'
-import { sqlite, type ReadonlyDatabase } from './index.ts'
+import { sqlite, type Database, type ReadonlyDatabase } from './index.ts'
 
 // Goal: a database on disk fits the member's log and snapshots. Method: members in this process, on real files.
 
@@ -140,6 +141,64 @@ test('a database without its journal, and a journal without its database, are re
   await expect(start('a', 'a')).rejects.toThrow('are missing or empty')
 })
 
+const marker = 0x12345678
+
+function damage(node: string): void {
+  const path = join(root, node, 'state.sqlite')
+  const bytes = readFileSync(path)
+  const value = Buffer.alloc(4)
+  value.writeInt32BE(marker)
+  bytes.writeInt32BE(marker + 1, bytes.indexOf(value))
+  writeFileSync(path, bytes)
+}
+
+async function startDamaged(more: Partial<Options> = {}): Promise<Member> {
+  const first = await start('a', 'a')
+  await insert(first, [marker, ...range(0, 20)])
+  await first.close()
+  const member = await start('a', 'a', more)
+  await member.read()
+  damage('a')
+  return member
+}
+
+test('a damaged member writes no backup, stops, and stays out', async () => {
+  const member = await startDamaged()
+  const file = join(root, 'backup')
+  await expect(member.backup(file)).rejects.toThrow('do not match their checksum')
+  expect(await member.closed).toMatchObject({ code: 'corrupt' })
+  await expect(start('a', 'a')).rejects.toMatchObject({ code: 'corrupt' })
+  await expect(backupFromDirectory({ data: join(root, 'a'), machine }, file)).rejects.toThrow('damaged')
+  expect(readdirSync(root)).toEqual(['a'])
+})
+
+thorough('a damaged member stops instead of giving a peer a copy', async () => {
+  const member = await startDamaged({ machine: withFiles(() => ({ verify: () => undefined })) })
+  await member.addMember('b', addressOf('b'), { votes: false })
+  await start('b', 'ab', { join: true })
+  expect(await member.closed).toMatchObject({ code: 'corrupt' })
+  expect(snapshotsOf('b')).toEqual([])
+})
+
+thorough('while SQLite versions behave differently, dependent commands are rejected and migrations wait', async () => {
+  const apply = (db: Database, n: number): unknown => db.prepare(`INSERT INTO t (n) VALUES ('' || ?)`).run(n).changes
+  const one = sqlite({ migrations, apply })
+  const two = sqlite({ previous: one, migrations: [...migrations, ''], apply })
+  const library = 'SQLite 3.0.0 (other)'
+  const [a, b] = await Promise.all([start('a', 'ab', { machine: two }), start('b', 'ab', { machine: one })])
+  await a.propose(0.5)
+  await b.close()
+  const other = await start('b', 'ab', { machine: { ...two, library } })
+  const outcome = async (): Promise<unknown> => a.propose(0.5).catch(String)
+  await expect.poll(outcome, { timeout: 20_000 }).toMatch(/^Rejected.*SQLite versions/)
+  await insert(a, range(0, 50))
+  expect(a.version).toBe(1)
+  await other.close()
+  await start('b', 'ab', { machine: two })
+  await expect.poll(() => a.version, { timeout: 20_000 }).toBe(2)
+  expect(await outcome()).toBe(1)
+})
+
 test('an error at startup has a code', async () => {
   const first = await start('a', 'a')
   await insert(first, [1])
@@ -179,11 +238,18 @@ for (const engine of ['raft', 'multi-paxos'] as const) {
   })
 }
 
-thorough('a member whose apply writes other data stops as diverged', async () => {
+thorough('a member whose apply writes other data stops as diverged, and names its other SQLite', async () => {
   const other = sqlite({ migrations, apply: (db, n: number) => db.prepare('INSERT INTO t (n) VALUES (?)').run(n + 1) })
-  const [a, , c] = await Promise.all([start('a', 'abc'), start('b', 'abc'), start('c', 'abc', { machine: other })])
+  const [a, , c] = await Promise.all([
+    start('a', 'abc'),
+    start('b', 'abc'),
+    start('c', 'abc', { machine: { ...other, library: 'SQLite 3.0.0' } }),
+  ])
   await insert(a, range(0, 8))
-  expect(await c.closed).toMatchObject({ code: 'diverged' })
+  expect(await c.closed).toMatchObject({
+    code: 'diverged',
+    message: expect.stringContaining('has SQLite 3.0.0, but a has SQLite'),
+  })
 })
 
 thorough('a simulated cluster migrates under faults, and the same seed gives the same rows', async () => {

@@ -1,5 +1,6 @@
 import type { ApplyContext, StorageMachine, Synchronous } from '../machine/index.ts'
 import type { Database, ReadonlyDatabase } from './database.ts'
+import { libraryName } from './dialect.ts'
 import { nodeSqlite } from './node-sqlite.ts'
 import { fingerprintOf, SqliteStorage, type Definition } from './sqlite-storage.ts'
 
@@ -62,7 +63,7 @@ export function sqlite<Command, Result, Effect = never, OldResult = never, OldEf
       `${String(definitions.find((one) => one.version === version)?.apply)}${migrations[version - 1]}`,
     migrationOf: (version) => migrations.slice(0, version).map(fingerprintOf).join(),
     kindOf: () => 'sqlite',
-    library: `SQLite ${process.versions['sqlite']}`,
+    library: libraryName(),
     open({ directory, isByzantine }) {
       if (isByzantine)
         throw new TypeError(

@@ -1,0 +1,163 @@
+import { cpSync, existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { expect, test } from 'vitest'
+import { copy, folder, followedBy, open, run, save, values, type Store } from '../../test/fixtures/sqlite-store.ts'
+import { Malformed } from '../core/index.ts'
+
+// Goal: damaged files are never taken for intact, nor intact ones for damaged. Method: edit a real database's files.
+
+const corrupt: unknown = expect.objectContaining({ name: 'StorageFailure', code: 'corrupt' })
+const frameBytes = 24 + 4096
+const fileIn = (directory: string, suffix = ''): string => join(directory, `state.sqlite${suffix}`)
+
+function flip<Bytes extends Buffer>(bytes: Bytes, text: string): Bytes {
+  const at = bytes.indexOf(text)
+  bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at)
+  return bytes
+}
+
+const damage = (path: string, text = 'coins'): void => writeFileSync(path, flip(readFileSync(path), text))
+
+function insert(store: Store, value: number): void {
+  run(store, `INSERT INTO t (v) VALUES (${value})`)
+  save(store, value)
+}
+
+/** Returns the directory of a closed database. */
+function filled(blobBytes = 10_000): string {
+  const directory = folder()
+  const store = open(directory)
+  run(store, `INSERT INTO loose VALUES ('coins'), (printf('%.${blobBytes}c', 'x'))`)
+  insert(store, 1)
+  store.close()
+  return directory
+}
+
+function afterCrash(directory: string): string {
+  const crashed = folder()
+  cpSync(directory, crashed, { recursive: true })
+  return crashed
+}
+
+function scan(store: Store): void {
+  for (let step = 0; step < 200; step++) store.files?.verify?.()
+}
+
+test('a changed byte in any part of the database fails every start', () => {
+  const machine = followedBy(`
+    CREATE TABLE u (v DEFAULT 'schema'); CREATE INDEX i ON u (upper(v)); CREATE VIRTUAL TABLE words USING fts5 (v);
+    INSERT INTO u VALUES ('coins'), (char(0) || 'hidden'); INSERT INTO words VALUES ('Virtual')`)
+  const directory = folder()
+  const store = open(directory, machine)
+  store.reset(2)
+  save(store, 1)
+  store.close()
+  const intact = readFileSync(fileIn(directory))
+  for (const text of ['coins', 'COINS', 'hidden', 'Virtual', 'virtual', 'schema', 'migrations', '461960418', 'head']) {
+    writeFileSync(fileIn(directory), flip(Buffer.from(intact), text))
+    for (let start = 0; start < 2; start++) expect(() => open(directory, machine), text).toThrow(corrupt)
+  }
+})
+
+test.each([3000, 4096])('a database that lacks its last %i bytes fails the start', (bytes) => {
+  const directory = filled()
+  truncateSync(fileIn(directory), statSync(fileIn(directory)).size - bytes)
+  expect(() => open(directory)).toThrow(corrupt)
+})
+
+test('an older WAL is refused, and is not copied into the database', () => {
+  const directory = filled()
+  const store = open(directory)
+  insert(store, 2)
+  const wal = readFileSync(fileIn(directory, '-wal'))
+  run(store, 'INSERT INTO loose VALUES (3)')
+  insert(store, 3)
+  store.close()
+  writeFileSync(fileIn(directory, '-wal'), wal)
+  expect(() => open(directory)).toThrow(corrupt)
+  rmSync(fileIn(directory, '-wal'))
+  expect(values(open(directory))).toEqual([1, 2, 3])
+})
+
+test('a crash after any frame of the WAL leaves a valid checksum, which still detects damage', () => {
+  const directory = filled()
+  const store = open(directory)
+  for (const value of [2, 3]) insert(store, value)
+  for (let size = statSync(fileIn(directory, '-wal')).size; size > 0; size -= frameBytes) {
+    const crashed = afterCrash(directory)
+    truncateSync(fileIn(crashed, '-wal'), size)
+    const damaged = afterCrash(crashed)
+    const again = open(crashed)
+    expect(values(again).at(-1)).toBe(again.files?.saved()?.index)
+    damage(fileIn(damaged))
+    expect(() => open(damaged)).toThrow(corrupt)
+  }
+})
+
+test('the background scan finds damage, even after a command has rewritten the page', () => {
+  const directory = filled()
+  const store = open(directory)
+  scan(store)
+  damage(fileIn(directory))
+  run(store, 'INSERT INTO loose VALUES (2)')
+  save(store, 2)
+  expect(() => scan(store)).toThrow(corrupt)
+})
+
+test('commits during the background scan are not taken for damage', () => {
+  const store = open(filled(3_000_000))
+  for (let value = 2; value < 110; value++) {
+    expect(() => store.files?.verify?.()).not.toThrow()
+    insert(store, value)
+  }
+})
+
+test('a snapshot of a damaged database does not end', () => {
+  const directory = filled()
+  const store = open(directory)
+  damage(fileIn(directory))
+  expect(() => copy(store.snapshot(), open(folder()), 1)).toThrow(corrupt)
+  expect(() => store.files?.verify?.()).toThrow(corrupt)
+})
+
+test('a damaged copy is refused, and the receiver keeps its database', () => {
+  const chunks = [flip(readFileSync(fileIn(filled())), 'coins')]
+  const store = open(folder())
+  insert(store, 7)
+  expect(() => copy({ next: () => chunks.pop(), close: () => undefined }, store, 8)).toThrow(Malformed)
+  scan(store)
+  expect(values(store)).toEqual([7])
+})
+
+test('a database that an earlier release has changed gets a new checksum', () => {
+  const directory = filled()
+  const earlier = new DatabaseSync(fileIn(directory))
+  earlier.exec('INSERT INTO t (v) VALUES (2); UPDATE synod_state SET migrations = trim(migrations)')
+  earlier.close()
+  const store = open(directory)
+  insert(store, 3)
+  store.close()
+  expect(values(open(afterCrash(directory)))).toEqual([1, 2, 3])
+  damage(fileIn(directory))
+  expect(() => open(directory)).toThrow(corrupt)
+})
+
+test('a deleted WAL does not count as synced, and the next commit saves its contents', async () => {
+  const directory = filled()
+  const store = open(directory)
+  const sync = async (): Promise<Error | undefined> => new Promise((done) => store.files?.sync(done))
+  insert(store, 2)
+  for (const suffix of ['-wal', '-shm']) rmSync(fileIn(directory, suffix))
+  expect((await sync())?.message).toContain('another program has deleted')
+  for (const value of [3, 4]) insert(store, value)
+  expect([await sync(), existsSync(fileIn(directory, '-wal'))]).toEqual([undefined, true])
+  expect(values(open(afterCrash(directory)))).toEqual([1, 2, 3, 4])
+})
+
+test('a database that is deleted while it is open is a failure', () => {
+  const directory = filled()
+  const store = open(directory)
+  rmSync(fileIn(directory))
+  expect(() => insert(store, 2)).toThrow('deleted or replaced')
+})

@@ -1,0 +1,90 @@
+import { DatabaseSync } from 'node:sqlite'
+import { expect, test } from 'vitest'
+import { context, folder, followedBy, open, perform, run, save } from '../../test/fixtures/sqlite-store.ts'
+import { sumOf, tentatively, values } from '../../test/fixtures/sqlite-store.ts'
+import { StorageFailure } from '../machine/index.ts'
+import { Connection } from './connection.ts'
+
+// Goal: an error that SQL can cause fails one statement, and the commands that share its transaction are kept.
+
+const largest = 2n ** 63n - 1n
+const counter = 'CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, v UNIQUE); INSERT INTO a (v) VALUES (0)'
+const brokenIndex = `CREATE VIRTUAL TABLE f USING fts5 (v, content = ''); INSERT INTO f (rowid, v) VALUES (1, 'a');
+  INSERT INTO f (f, rowid, v) VALUES ('delete', 7, 'z')`
+const ranked = `SELECT * FROM f ('a') ORDER BY rank`
+/** SQLite ignores the byte order mark, and ends the transaction. */
+const rollingBack = 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (1)'
+
+test.each([
+  ['INSERT INTO a (v) VALUES (1)', `${counter}; UPDATE sqlite_sequence SET seq = ${largest}`, 'AUTOINCREMENT'],
+  [`INSERT OR IGNORE INTO a VALUES (${largest}, 0), (NULL, 1)`, counter, 'AUTOINCREMENT'],
+  [ranked, brokenIndex, 'rebuild the index'],
+  [rollingBack, '', 'UNIQUE'],
+])('only its own command is rejected by %s', (sql, migration, reason) => {
+  const store = open(folder(), followedBy(migration))
+  store.reset(2)
+  run(store, 'INSERT INTO t (v) VALUES (1)')
+  expect(() => run(store, sql)).toThrow(reason)
+  run(store, 'INSERT INTO t (v) VALUES (2)')
+  save(store, 1)
+  expect(values(store)).toEqual([1, 2])
+})
+
+test('a migration that exhausts a sequence fails alone', () => {
+  const migration = `${counter}; UPDATE sqlite_sequence SET seq = ${largest}; INSERT OR IGNORE INTO a (v) SELECT v FROM t`
+  const store = open(folder(), followedBy(migration))
+  run(store, 'INSERT INTO t (v) VALUES (1)')
+  expect(() => tentatively(store, () => store.migrate(2, context))).toThrow('migration 2 failed: an AUTOINCREMENT')
+  save(store, 1)
+  expect(values(store)).toEqual([1])
+})
+
+test('a new cluster runs ANALYZE, even if the empty database was saved before', () => {
+  const store = open(folder(), followedBy('INSERT INTO t (v) VALUES (1); ANALYZE'))
+  save(store, 1)
+  store.reset(2)
+  expect(run(store, 'SELECT tbl FROM sqlite_stat1')).toEqual([{ tbl: 't' }])
+})
+
+test('a read that ruins the transaction fails alone, and the unsaved commands are restored exactly', () => {
+  const store = open(folder(), followedBy(brokenIndex))
+  store.reset(2)
+  run(store, 'INSERT INTO t (v) VALUES (1)')
+  save(store, 1)
+  perform(store, (db) => {
+    const named = { v: new Uint8Array(1) }
+    for (const byte of [1, 2]) db.prepare('INSERT INTO t (v) VALUES (:v)').run((named.v.fill(byte), named))
+    expect(() => db.prepare('INSERT OR FAIL INTO t (v) VALUES (2), (1)').run()).toThrow('UNIQUE')
+  })
+  expect(() => run(store, 'INSERT OR FAIL INTO t (v) VALUES (3), (1)')).toThrow('UNIQUE')
+  let draws = 0
+  const drawing = { ...context, random: () => ++draws / 10 }
+  tentatively(store, () => store.apply((db) => db.prepare('INSERT INTO t (v) VALUES (randomblob(2))').run(), drawing))
+  const before = [values(store), sumOf(store)]
+  expect(() => store.state.prepare(ranked).all()).toThrow('rebuild the index')
+  save(store, 2)
+  expect([values(store), sumOf(store)]).toEqual(before)
+})
+
+test('a full disk fails a read alone, but is a failure of the storage in a command', () => {
+  using db = new DatabaseSync(':memory:')
+  db.exec(counter)
+  const connection = new Connection(db, { mayLackSpace: () => true })
+  const runOutOfSpace = (): never => {
+    throw Object.assign(new Error('database or disk is full'), { errcode: 13 })
+  }
+  connection.begin()
+  expect(() => connection.query('read', context, 'SELECT 1', runOutOfSpace)).toThrow(/^database or disk is full/)
+  connection.check()
+  expect(() => connection.write(context, 'SELECT 1', runOutOfSpace, 0)).toThrow(StorageFailure)
+})
+
+test('temporary files go to the directory of a database that is open', () => {
+  using db = new DatabaseSync(':memory:')
+  const setting = (): unknown => db.prepare('PRAGMA temp_store_directory').get()?.['temp_store_directory']
+  for (const { directory, store } of [folder(), folder()].map((path) => ({ directory: path, store: open(path) }))) {
+    expect(setting()).toBe(directory)
+    store.close()
+  }
+  expect(setting()).toBeUndefined()
+})

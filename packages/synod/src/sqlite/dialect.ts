@@ -1,0 +1,93 @@
+import { openDatabase } from './node-sqlite.ts'
+
+/** Names this process's SQLite, followed in parentheses by its behavior where versions are known to differ. */
+export function libraryName(): string {
+  const db = openDatabase(':memory:')
+  const { version, float, text } = {
+    ...db.prepare(`SELECT sqlite_version() AS version, '' || (0.1 + 0.2) AS float, char(0) AS text`).get(),
+  }
+  db.close()
+  return `SQLite ${String(version)} (${float === '0.3' ? 15 : 17}-digit floats, text ${text === '' ? 'ends at' : 'keeps'} NUL)`
+}
+
+const token =
+  /--[^\n]*|\/\*[^]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|\|\||\?\d*|\d*\.\d+|\d+\.|[:@]?[\w$\u0080-\uffff]+|\S/g
+const makesText =
+  /^(concat(_ws)?|group_concat|string_agg|quote|jsonb?(_(set|insert|replace|quote|(group_)?(array|object)))?)$/
+const makesFloat = /^(avg|total|round|julianday|sqrt|pow|power|exp|ln|log|pi)$/
+const hidesFloat = /^(printf|format|count|typeof|date|time|datetime|strftime)$/
+const endsExpression = /^([,=]|select|from|where|set|on|and|or|by|having|when|then|else|returning|limit)$/
+
+/** The part of a statement between two parentheses. */
+interface Group {
+  /** The word before the opening parenthesis. */
+  readonly name: string
+  hasFloat: boolean
+  /** Its current expression. */
+  expression: { hasFloat?: boolean; hasConcatenation?: boolean }
+}
+
+/**
+ * Returns why a statement is refused while the members' SQLite versions behave differently. It looks only at the text
+ * and the parameters, so every version decides alike. The rules decide the outcome of commands in the log, so they must
+ * never change.
+ */
+export function refusalAmongDialects(
+  sql: string,
+  parameters: readonly unknown[],
+  floatColumns: ReadonlySet<string>,
+): string | undefined {
+  const [first] = parameters
+  const hasNames = typeof first === 'object' && first !== null && !(first instanceof Uint8Array)
+  const named = new Map<string, unknown>(hasNames ? Object.entries(first) : [])
+  const positional = parameters.slice(hasNames ? 1 : 0)
+  const tokens = (sql.match(token) ?? []).filter((text) => !/^(--|\/\*)/.test(text))
+  const hasNul = [...named.values(), ...positional].some((value) => typeof value === 'string' && value.includes('\0'))
+  if (hasNul || / char \( (\d+ , )*0 [,)]/i.test(tokens.join(' ')))
+    return refusal('text with a NUL character', 'store it as a blob')
+  let used = 0
+  const isFloat = (text: string): boolean => {
+    if (/^[:@$]/.test(text)) return isFloatValue(named.get(text) ?? named.get(text.slice(1)))
+    if (!text.startsWith('?'))
+      return /^(\d+[.e]|\.\d)/i.test(text) || floatColumns.has(text.replace(/^["`[](.*).$/, '$1').toLowerCase())
+    const position = text === '?' ? used + 1 : Number(text.slice(1))
+    used = Math.max(used, position)
+    return isFloatValue(positional[position - 1])
+  }
+  return convertsFloat(tokens, isFloat)
+    ? refusal('converting a floating-point number to text or JSON', 'format it with printf() or in JavaScript')
+    : undefined
+}
+
+/** Node.js binds every number as a float, but all versions write a small integer alike. */
+function isFloatValue(value: unknown): boolean {
+  return typeof value === 'number' && (!Number.isInteger(value) || Math.abs(value) >= 1e15)
+}
+
+function convertsFloat(tokens: readonly string[], isFloat: (token: string) => boolean): boolean {
+  const outer: Group[] = []
+  let group: Group = { name: '', hasFloat: false, expression: {} }
+  let before = ''
+  for (const text of tokens) {
+    const word = text.toLowerCase()
+    let yieldsFloat = isFloat(text)
+    if (word === '(') {
+      outer.push(group)
+      group = { name: before, hasFloat: false, expression: {} }
+    } else if (word === ')') {
+      const { name, hasFloat } = group
+      if (hasFloat && (name === 'cast' ? /^(text|blob)$/.test(before) : makesText.test(name))) return true
+      yieldsFloat = name === 'cast' ? before === 'real' : makesFloat.test(name) || (hasFloat && !hidesFloat.test(name))
+      group = outer.pop() ?? group
+    } else if (word === '||') group.expression.hasConcatenation = true
+    else if (endsExpression.test(word)) group.expression = {}
+    if (yieldsFloat) group.hasFloat = group.expression.hasFloat = true
+    if (group.expression.hasFloat === true && group.expression.hasConcatenation === true) return true
+    before = word
+  }
+  return false
+}
+
+function refusal(what: string, remedy: string): string {
+  return `${what} is refused while the members' SQLite versions treat it differently: ${remedy}, or finish updating Node.js on all members`
+}
