@@ -1,9 +1,10 @@
 import { cpSync, existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { copy, folder, followedBy, open, run, save, values, type Store } from '../../test/fixtures/sqlite-store.ts'
 import { Malformed } from '../core/index.ts'
+import { CheckedFile } from './checked-file.ts'
 
 // Goal: damaged files are never taken for intact, nor intact ones for damaged. Method: edit a real database's files.
 
@@ -110,6 +111,17 @@ test('commits during the background scan are not taken for damage', () => {
   for (let value = 2; value < 110; value++) {
     expect(() => store.files?.verify?.()).not.toThrow()
     insert(store, value)
+  }
+})
+
+test('the pages of a rolled-back command that exceeded the cache are not taken for damage', () => {
+  const file = new CheckedFile(fileIn(filled(200_000)), 'PRAGMA cache_size = 20')
+  onTestFinished(() => file.close())
+  const grow = 'INSERT INTO loose VALUES (randomblob(400000))'
+  for (const sql of [`SAVEPOINT s; ${grow}; ROLLBACK TO s; UPDATE loose SET v = upper(v)`, grow]) {
+    file.db.exec(`BEGIN; ${sql}`)
+    file.commit()
+    expect(file.verify(Infinity)).toBe(true)
   }
 })
 

@@ -10,6 +10,7 @@ import { Pages } from './pages.ts'
 
 /** The values of `application_id`, "Synd" and "sYND": `user_version` has the sum of this commit, or of the previous one. */
 const [current, previous] = [0x53796e64, 0x73594e44]
+const pageCountOffset = 28
 
 /**
  * A database file with a checksum of all its pages in its header. SQLite has none, and would serve a changed byte.
@@ -81,8 +82,13 @@ export class CheckedFile {
     const { pages, scan } = this
     const buffer = this.buffer.subarray(0, this.files.pageBytes)
     let sum = before
-    for (const [page, frame] of pages.laterFrames()) {
-      const change = scan.hash(page, pages.readFrame(frame, buffer)) - scan.hash(page, pages.read(page, buffer))
+    const frames = pages.laterFrames()
+    const countBefore = new DataView(pages.read(0, buffer).buffer).getUint32(pageCountOffset)
+    const count = Number(this.db.prepare('PRAGMA page_count').get()?.['page_count'])
+    for (const [page, frame] of frames) {
+      // A command that was rolled back may leave frames for pages beyond the end of the database.
+      const added = page < count ? scan.hash(page, pages.readFrame(frame, buffer)) : 0
+      const change = added - (page < countBefore ? scan.hash(page, pages.read(page, buffer)) : 0)
       scan.adjust(page, change)
       sum = (sum + change) | 0
     }
