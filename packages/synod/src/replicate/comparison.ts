@@ -99,7 +99,7 @@ export class Comparison {
     const contentOf = (report: Digest): number | null | undefined => this.contentOf(report)
     const difference = findDifference(valid, self, own, voters, contentOf)
     const tally = own && tallyOf(valid, self, own, voters, contentOf)
-    if (difference !== undefined && !this.waitsForVerdict())
+    if (difference !== undefined && !this.waitsBeforeStop(tally))
       this.stop(difference, tally?.logged === 'different' && !machine.hasSaved)
     else if (own !== undefined && tally !== undefined) this.host.enter(() => this.follow(own, tally, voters.length))
   }
@@ -162,11 +162,15 @@ export class Comparison {
     return true
   }
 
-  private waitsForVerdict(): boolean {
+  /** The peers prepare a snapshot for the repair only if they see this member's report. It serves nothing meanwhile. */
+  private waitsBeforeStop(tally: Tally | undefined): boolean {
     const now = this.host.now()
     this.differsSince ??= now
     this.compared = undefined
-    return this.machine.guard?.awaitsVerdict === true && now < this.differsSince + verdictTimeoutMs
+    const { voters } = this.host.member.status.committedMembership
+    const isUnreported = tally !== undefined && tally.logged === undefined && 2 * tally.different.length > voters.length
+    const awaitsReport = isUnreported && this.quarantine.doubt !== 'repairing' && this.peersRespond
+    return (awaitsReport || this.machine.guard?.awaitsVerdict === true) && now < this.differsSince + verdictTimeoutMs
   }
 
   /** A note is missing if a snapshot has passed over it, or if the report dates from before its member's upgrade. */

@@ -83,6 +83,8 @@ export class Events {
     const { applied, problem = this.stateProblem() } = this.host.member
     if (this.silentChecks > silentChecksMax) return { type: 'quorum-lost' }
     if (problem !== undefined) return { type: 'unhealthy', reason: problem }
+    // Whoever waits for `ready` before stopping the next member counts on this one's vote.
+    if (this.host.member.status.repairing) return undefined
     return applied >= (this.target ?? Infinity) && this.hasVersion() ? { type: 'ready' } : undefined
   }
 

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { isThorough, thorough } from '../../../../scripts/thorough.ts'
 import { backupFromDirectory, collections, repairFromPeers, restoreFromBackup, table } from '../../src/api/index.ts'
 import type { ReplicateOptions } from '../../src/api/index.ts'
@@ -88,7 +88,8 @@ test.each(repairs.slice(0, isThorough ? undefined : 1))(
     await a.propose(100)
 
     const kept = await repairFromPeers(options('c', 10))
-    const repaired = await start('c', 10)
+    // The member gets a snapshot, so it need not reproduce the command. PBFT takes snapshots only at its checkpoints.
+    const repaired = await start('c', engine === 'pbft' ? 10 : 20)
     expect(await repaired.propose(0)).toBe(111)
     await repaired.close()
     expect(readdirSync(options('c', 10).data)).not.toContain('repairing')
@@ -111,3 +112,18 @@ for (const kind of ['collections', 'sqlite'] as const) {
     expect(await totalIn(data)).toBe(20)
   })
 }
+
+thorough('a restore resets a time that has run ahead', async () => {
+  const cluster = await LocalCluster.create()
+  const machine = collections({ unused: table() }, (_tables, _command: null, { now }) => now)
+  const [future, file] = [Date.UTC(2200, 0), join(cluster.root, 'backup')]
+  const first = await cluster.start({ ...cluster.options('a', 'a'), machine })
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(future)
+  onTestFinished(() => clock.mockRestore())
+  expect(await first.propose(null)).toBe(future)
+  clock.mockRestore()
+  await first.backup(file)
+  const options = { ...cluster.options('b', 'b'), machine }
+  await restoreFromBackup(options, file)
+  expect(await (await cluster.start(options)).propose(null)).toBeLessThan(future)
+})
