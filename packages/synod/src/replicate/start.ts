@@ -8,6 +8,7 @@ import { defaultMemberOptions, type MemberOptions } from '../member/index.ts'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, startInterval } from '../runtime/index.ts'
 import type { LaunchedMember } from '../runtime/index.ts'
 import { fixedTls } from '../runtime/fixed-tls.ts'
+import { guardedLogger } from '../runtime/guarded-logger.ts'
 import { wrapPlatform } from './ambient/platform-wrappers.ts'
 import { assembleReplica, openingOf, type Assembly } from './assembly.ts'
 import { writeBackup } from './backup/backup-file.ts'
@@ -31,8 +32,8 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<Replicated<State, Command, Result>> {
   const { urls, listen } = checkOptions(options)
-  const { node, data, engine = defaultEngine, log = silent, electionTimeout = 1000, timeout = 30_000 } = options
-  const { perform, snapshotEntries = defaultMemberOptions.snapshots.entries } = options
+  const { node, data, engine = defaultEngine, electionTimeout = 1000, timeout = 30_000 } = options
+  const log = guardedLogger(options.log ?? silent)
   const keys = options.signing === undefined ? undefined : readKeys(options.signing, node)
   const firstKeys = Object.keys(urls).flatMap((name) => keys?.publicKeys[name] ?? [])
   let opened: ReplicatedMachine<State, Command, Result> | undefined
@@ -62,7 +63,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
         settings: {
           ...parts.settings,
           changes: { patience: timeout, learners: 16 },
-          snapshots: snapshotLimits(snapshotEntries),
+          snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
         },
         description: { name: node, clientUrls: [], peerUrls: [urls[node] ?? ''] },
       })
@@ -76,7 +77,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     host: hostOf(running),
     ...parts,
     writeBackup,
-    perform,
+    perform: options.perform,
     concurrentEffects: options.concurrentEffects,
     log,
     timeout,
