@@ -8,6 +8,13 @@ import { snapshot } from '../values.ts'
 const identity = { cluster: '00000000000000c1', self: 'a', diskId: 'disk-a', protocol: 'raft' }
 const peers = { confirmed: true, disks: { b: 'disk-b', c: 'disk-c' }, removed: ['x'], introducers: { b: 'there' } }
 const openings = { epoch: 5 }
+const watermarks = {
+  diskId: 'disk-a',
+  isReverted: true,
+  settledEpoch: 3,
+  runs: [{ epoch: 5, run: 0xfedcba98, position: 2 ** 33 }],
+  peers: new Map([['b', { diskId: 'disk-b', epoch: 2, run: 7, position: 4096 }]]),
+}
 const removed = { reason: 'removed by b' }
 const pieces = ['first piece', 'second piece']
 
@@ -31,6 +38,10 @@ export const formats: readonly Format[] = [
   fileFormat('openings', openings, {
     write: (disk) => directory(disk).writeOpenings(openings, check),
     read: (disk, done) => directory(disk).readOpenings(done),
+  }),
+  fileFormat('watermarks', watermarks, {
+    write: (disk) => directory(disk).writeWatermarks(watermarks, check),
+    read: (disk, done) => directory(disk).readWatermarks('disk-a', done),
   }),
   fileFormat('removed', removed, {
     write: (disk) => directory(disk).writeRemoved(removed, check),

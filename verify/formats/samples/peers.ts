@@ -55,6 +55,8 @@ const engine = {
   readMessage: (input: Reader) => input.text(),
 }
 
+const watermark = { diskId: 'disk-b', epoch: 5, run: 0xfedcba98, position: 2 ** 33 }
+
 const messages = codecSamples<PeerMessage<string>>(
   'message',
   {
@@ -85,6 +87,7 @@ const messages = codecSamples<PeerMessage<string>>(
       { id: 9, seconds: 60 },
       { id: 9, seconds: undefined },
     ],
+    watermark: [{ watermark }],
   },
   (message, out) => writePeerMessage(message, engine, out),
   (input) => readPeerMessage(input, engine),
@@ -140,6 +143,12 @@ const handshakes = [
     greeting(channel, { versions, hello, channel, process: 'p1' }),
   ),
   greeting('without a process', { versions, hello, channel: 'urgent' }),
+  greeting('with a watermark', {
+    versions,
+    hello: { ...hello, lastSeen: watermark },
+    channel: 'urgent',
+    process: 'p1',
+  }),
   answer('welcome', { version: 3 }),
   ...all<Refusal['code']>({
     'cluster-mismatch': true,

@@ -1,7 +1,8 @@
 import { createPublicKey } from 'node:crypto'
 import { existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { consentIn, Directory, mayReplaceContact } from 'synod/internal/member'
+import type { Scan } from 'synod/internal/journal'
+import { consentIn, Directory, mayReplaceContact, scanJournal } from 'synod/internal/member'
 import type { Identity } from 'synod/internal/member'
 import { defaultPbftOptions, fold, initialState, lose, pbftCodec } from 'synod/internal/protocols/pbft'
 import type { Durable, Group } from 'synod/internal/protocols/pbft'
@@ -9,7 +10,6 @@ import { Ed25519Verifier, nativeChecksum, nativeDigest, ReadOnlyDisk } from 'syn
 import { printError, printJson, printLine } from '../cli/output.ts'
 import { exitCodes, UsageError } from '../config/exit.ts'
 import { signersIn } from '../config/signers.ts'
-import { scanJournal } from './doctor/scan-journal.ts'
 import { verdictOn } from './verdict.ts'
 import type { Journal, Keys, Liar, Verdict } from './verdict.ts'
 
@@ -105,7 +105,9 @@ async function read(directory: string): Promise<Journal & { readonly isDamaged: 
     )
   }
   const names = readdirSync(directory).filter((name) => /^journal-\d+$/.test(name))
-  const scan = await scanJournal(disk, pbftCodec, names)
+  const scan = await new Promise<Scan<Durable> | Error>((done) =>
+    scanJournal({ disk, codec: pbftCodec, checksum: nativeChecksum }, names, done),
+  )
   if (scan instanceof Error) throw new UsageError(`${directory}: ${scan.message}`)
   // Replaying membership changes requires reading the members' consent from the requests.
   const state = initialState([])

@@ -56,6 +56,7 @@ export type {
   SnapshotSink,
   SnapshotSource,
   StateMachine,
+  Watermark,
 } from '../core/ports.ts'
 export { majority } from '../core/quorum.ts'
 export { choose, seeded, type RandomState } from '../core/random.ts'

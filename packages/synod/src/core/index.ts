@@ -56,6 +56,7 @@ export type {
   DiskErrorCode,
   Halt,
   Hello,
+  Watermark,
   Host,
   Introduction,
   Links,
@@ -102,3 +103,4 @@ export type { Advice, Rule, Rules } from './options.ts'
 export type { LeaseQuery, LeaseQueryLink } from './lease-query.ts'
 export { Slab } from './slab.ts'
 export { finish, sortedInSteps, type RunSteps, type Steps } from './steps.ts'
+export { noWatermark, readWatermark, writeWatermark } from './watermark.ts'

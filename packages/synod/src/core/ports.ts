@@ -56,6 +56,8 @@ export interface Halt {
     | 'assertion'
     /** This member's state differs from that of the majority. */
     | 'diverged'
+    /** The data directory is an older copy. The peers repair the member when it is started again. */
+    | 'reverted'
   readonly message: string
   readonly cause?: unknown
 }
@@ -241,6 +243,19 @@ export interface SnapshotSink {
   finish(): void
 }
 
+/**
+ * How far a member had synced its journal during one of its runs. Its peers remember the latest one, so that the member
+ * can tell when it was started on an older copy of its data directory.
+ */
+export interface Watermark {
+  readonly diskId: string
+  /** The number of the startup. An older copy of the directory repeats these numbers. */
+  readonly epoch: number
+  /** A random 32-bit number that distinguishes two runs with the same epoch. */
+  readonly run: number
+  readonly position: number
+}
+
 /** The handshake that a peer sends on every new connection. */
 export interface Hello {
   /** Cluster id, as 16 hexadecimal digits. */
@@ -256,6 +271,8 @@ export interface Hello {
    * address to respond.
    */
   readonly contact: string
+  /** The result of the sender's `Host.lastSeen` for the receiver. Earlier releases do not send it. */
+  readonly lastSeen?: Watermark | undefined
 }
 
 /**
@@ -304,6 +321,8 @@ export interface Host {
    * durable.
    */
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void
+  /** Returns the peer's latest watermark, which the links send to it in each handshake. */
+  lastSeen?(peer: NodeId): Watermark | undefined
   /** Called when a peer has refused this member's handshake. */
   refused(by: NodeId, refusal: Refusal): void
   /** Called each time a link to this peer is established. The member may then resend messages that were dropped. */

@@ -144,6 +144,24 @@ export function hasBothHeads(file: Uint8Array, head: SegmentHead, checksum: Chec
   return true
 }
 
+/**
+ * Whether the file has lost records because it was truncated. In a complete file, the copy of the head follows the last
+ * record. In such a file, a record extends into the place of that copy instead. `at` is the end of the last readable
+ * record that begins before that place.
+ */
+export function isCutShort(file: Uint8Array, head: SegmentHead, at: number, checksum: Checksum): boolean {
+  const end = file.length - head.length
+  if (at > end) return true
+  if (decodeHead(file.subarray(end), checksum)?.id === head.id) return false
+  const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
+  // The checksum of such a record may be impossible to verify, but no stale record has the right position.
+  for (; at + recordHeaderLength <= file.length; at += alignment) {
+    if (view.getUint32(at, true) !== recordMagic || getU53(view, at + 16) !== head.start + at - head.length) continue
+    if (at + recordLength(view.getUint32(at + 8, true), view.getUint32(at + 12, true)) > end) return true
+  }
+  return false
+}
+
 /** The bytes from the last page that begins with the magic to the end of the file. */
 function copyIn(file: Uint8Array): Uint8Array[] {
   for (let at = file.length - headAlignment; at >= headAlignment; at -= headAlignment) {

@@ -69,8 +69,10 @@ export class Journal<Durable> {
   /** A write or a sync is in progress. */
   busy = false
 
+  /** The journal is durable up to this position. */
+  synced = 0
+
   private offset = 0
-  private synced = 0
   private dirty = false
   /**
    * Startup found that the last segment's heads, or the bytes after its last known synced position, must be rewritten.
@@ -118,27 +120,31 @@ export class Journal<Durable> {
 
   /**
    * Reads the journal without changing anything on the disk. The caller restores the engine from the items, then calls
-   * `begin`.
+   * `begin`. `expected` is a position that is known to have been synced, or `Infinity` if the files are an older copy.
    */
   open(
     names: readonly string[],
     done: (outcome: Scan<Durable> | JournalUnreadable | UnknownFormat | DiskError) => void,
     run: RunSteps = (steps, then) => then(finish(steps)),
+    expected = 0,
   ): void {
     const ids = names.filter(isSegmentFileName).map((name) => Number(name.slice('journal-'.length)))
     readSegments(
       this.disk,
       ids.toSorted((a, b) => a - b),
-      (files) => (files instanceof DiskError ? done(files) : run(this.recover(files), done)),
+      (files) => (files instanceof DiskError ? done(files) : run(this.recover(files, expected), done)),
     )
   }
 
-  private *recover(files: readonly SegmentFile[]): Steps<Scan<Durable> | JournalUnreadable | UnknownFormat> {
+  private *recover(
+    files: readonly SegmentFile[],
+    expected: number,
+  ): Steps<Scan<Durable> | JournalUnreadable | UnknownFormat> {
     const readCheckpoint = (bytes: Uint8Array, version: number): Durable =>
       this.codec.readRecord(new Reader(bytes, undefined, undefined, version))
     let found: Scan<Durable>
     try {
-      found = yield* scanInSteps(files, this.codec, readCheckpoint, this.options.checksum)
+      found = yield* scanInSteps(files, this.codec, readCheckpoint, this.options.checksum, expected)
     } catch (error) {
       if (error instanceof UnknownFormat) return error
       throw error
@@ -168,7 +174,15 @@ export class Journal<Durable> {
         .flatMap((each) => unreadablePatches(each, headOf(each.id), this.options.checksum))
     this.unreadablePatches = { unused: patches(false), used: patches(true) }
     this.segments.restore(found.segments, files, found.fileBytes)
+    if (found.lostEnd !== undefined) this.abandonLastSegment(files)
     return found
+  }
+
+  /** The damaged files stay as they are, so that the loss is found again until the next segment has recorded it. */
+  private abandonLastSegment(files: readonly SegmentFile[]): void {
+    this.offset = Infinity
+    this.isHeadUnsynced = false
+    this.segments.skipTo(Math.max(...files.map(({ id }) => id)))
   }
 
   /**
@@ -361,7 +375,7 @@ export class Journal<Durable> {
   private advance(): void {
     if (!this.rolling || this.busy || this.segments.halted || !this.segments.nextReady) return
     const { record, index } = this.dependencies.checkpoint()
-    const head = this.head(this.segments.lastId + 1, record, index)
+    const head = this.head(this.segments.nextId, record, index)
     const bytes = encodeHead(head, this.options.checksum)
     const { body } = present(this.queue[0], 'a flush waits for the next segment')
     if (!this.segments.isReadyFor(2 * bytes.length + recordLength(body.length, body.payloadLength))) return

@@ -4,6 +4,7 @@ import {
   decodeBody,
   decodeRecordHeader,
   headAlignment,
+  isCutShort,
   isHeadOf,
   checkpointLost,
   readHead,
@@ -45,6 +46,11 @@ export interface Scan<Durable> {
   readonly unreadable: readonly (ByteRange & { readonly file: string })[]
   /** Size of the last segment's file. */
   readonly fileBytes: number
+  /**
+   * Set, with the reason, if the journal once went further than its files do. The last item is then a hole, and the
+   * next record goes into a new segment.
+   */
+  readonly lostEnd?: string | undefined
 }
 
 /**
@@ -65,13 +71,15 @@ interface Piece<Durable> extends ByteRange {
  * tail was torn, and is truncated: no message that depended on it was sent. Invalid data before the tail is corruption
  * (Alagappan et al., FAST'18). It is reported as a hole, the later records are still read, and the peers repair it.
  *
- * A range that the disk cannot read is always a hole, because it may have held records, even the last ones.
+ * A range that the disk cannot read is always a hole, because it may have held records, even the last ones. So is
+ * the end of a journal whose newest file is truncated or missing, or that does not reach the position `expected`.
  */
 export function* scanInSteps<Durable>(
   files: readonly SegmentFile[],
   codec: Pick<Codec<unknown, Durable>, 'readRecord'>,
   readCheckpoint: (bytes: Uint8Array, version: number) => Durable | undefined,
   checksum: Checksum,
+  expected = 0,
 ): Steps<Scan<Durable>> {
   const segments: SegmentHead[] = []
   const pieces: Piece<Durable>[] = []
@@ -106,7 +114,34 @@ export function* scanInSteps<Durable>(
     position = yield* scanSegment(file, head, codec, checksum, pieces, state)
   }
 
-  return cutTornTail(checkpoint, pieces, segments, state, position ?? 0, fileBytes)
+  const end = position ?? 0
+  const last = segments.at(-1)
+  const lostEnd = last && whyEndIsLost(files, last, end, expected, checksum)
+  if (expected !== Infinity) state.synced = Math.max(state.synced, expected)
+  // The true length is unknown. Any gap before the next segment shows the loss to later startups.
+  if (lostEnd !== undefined) state.synced = aligned(Math.max(state.synced, end) + 1)
+  return { ...cutTornTail(checkpoint, pieces, segments, state, end, fileBytes), lostEnd }
+}
+
+function whyEndIsLost(
+  files: readonly SegmentFile[],
+  last: SegmentHead,
+  end: number,
+  expected: number,
+  checksum: Checksum,
+): string | undefined {
+  if (expected === Infinity) return 'the data directory is an older copy'
+  const [own, next] = [last.id, last.id + 1].map((wanted) => files.find(({ id }) => id === wanted)?.bytes)
+  if (own !== undefined && isCutShort(own, last, last.length + end - last.start, checksum))
+    return `${segmentFileName(last.id)} is truncated to ${own.length} bytes`
+  // A file is prepared only when the segment before it is started.
+  if (files.some(({ id }) => id > last.id + 1)) {
+    const name = segmentFileName(last.id + 1)
+    if (next === undefined) return `${name} is missing`
+    if (next.length < 2 * headAlignment) return `${name} is truncated to ${next.length} bytes`
+  }
+  if (expected <= end) return undefined
+  return `at least ${expected - end} bytes are missing after the last record in ${segmentFileName(last.id)}`
 }
 
 /** Reads a journal without pauses. */

@@ -47,6 +47,7 @@ export class Segments {
   private nextBytes = 0
   /** The size that the next segment needs. It exceeds the usual size only if the checkpoint is very large. */
   private neededBytes = 0
+  private nextIdMin = 0
   private fileId = 0
   private fileName = segmentFileName(0)
   /** Released segments, oldest first, still under their names. */
@@ -64,6 +65,10 @@ export class Segments {
 
   get lastId(): number {
     return this.inUse.at(-1)?.id ?? 0
+  }
+
+  get nextId(): number {
+    return Math.max(this.lastId + 1, this.nextIdMin)
   }
 
   /** The last segment's file name. It is cached, because every write needs it. */
@@ -124,6 +129,12 @@ export class Segments {
     this.reusable = [...beyond, ...before].map(({ id }) => segmentFileName(id))
   }
 
+  /** Leaves out the numbers and the files between the last segment and `id`. A later startup reuses those files. */
+  skipTo(id: number): void {
+    this.nextIdMin = id
+    this.reusable = this.reusable.filter((name) => name < this.file || name >= segmentFileName(id))
+  }
+
   /** Whether the prepared file is large enough. If not, a larger one is made, and `ready` is called again. */
   isReadyFor(bytes: number): boolean {
     if (!this.nextReady || bytes <= this.nextBytes) return this.nextReady
@@ -173,7 +184,7 @@ export class Segments {
     if (this.maintaining || this.halted) return
     if (!this.nextReady) {
       this.maintaining = true
-      const name = segmentFileName(this.lastId + 1)
+      const name = segmentFileName(this.nextId)
       const done = (error: DiskError | undefined): void => this.prepared(error)
       const oldest = this.reusable[0]
       if (oldest === undefined || this.neededBytes > this.segmentBytes) this.allocate(name, undefined, done)
@@ -210,6 +221,11 @@ export class Segments {
   private reuse(old: string, name: string, done: (error: DiskError | undefined) => void): void {
     this.disk.size(old, (size) => {
       if (typeof size === 'object') return done(size)
+      if (size !== this.segmentBytes && old === name) {
+        // Replace the file in one step, because recovery concludes from the names whether a segment is missing.
+        this.reusable.shift()
+        return this.allocate(name, undefined, done)
+      }
       if (size !== this.segmentBytes) {
         this.disk.remove(old, (error) =>
           this.named(error, () => {

@@ -21,6 +21,8 @@ interface ApplyingMember<Message, Context> extends MemberCore<Context> {
   readonly leadership: Leadership
   readonly membership: MembershipManager
   readonly snapshots: Snapshots<Message>
+  readonly isReverted: boolean
+  checkOwnCommand(index: Index, sequence: number): void
 }
 
 /** How long decided entries wait for a slow disk. See `MemberOptions.acknowledgesFirst`. */
@@ -126,6 +128,9 @@ export class ApplyLoop<Message, Context> {
     const { member } = this
     // An earlier output may have halted the member, and left the state machine in the middle of an entry.
     if (member.phase === 'halted') return
+    if (output.type === 'decided' && output.command?.origin === member.options.self)
+      member.checkOwnCommand(output.index, output.command.sequence)
+    if (member.isReverted) return
     if (output.type === 'led') member.leadership.update()
     if (this.isInstalling) return this.installation.delay(output)
     // Peers get their read index during a long command. This member's own reads wait for `applied`.

@@ -22,6 +22,7 @@ import {
   type Ports,
   type Refusal,
   type StateMachine,
+  type Watermark,
 } from '../core/index.ts'
 import type { Journal } from '../journal/index.ts'
 import { ApplyLoop } from './apply-loop.ts'
@@ -33,6 +34,7 @@ import { openMember, type Opened } from './disk/opening.ts'
 import { Replay } from './disk/replay.ts'
 import { StartupSlices } from './disk/startup-slices.ts'
 import type { SyncWatch } from './disk/sync-watch.ts'
+import { Watermarks } from './disk/watermarks.ts'
 import { Effects } from './effects.ts'
 import { Failover } from './failover.ts'
 import { HealthCheck } from './health-check.ts'
@@ -48,6 +50,7 @@ import { channelOf, readPeerMessage, writePeerMessage, type PeerMessage } from '
 import { Proposals } from './proposals.ts'
 import { Reads } from './reads.ts'
 import type { MemberParts, Replica } from './replica.ts'
+import { epochOf, Sequences } from './sequences.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { Timers } from './timers.ts'
 import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
@@ -91,11 +94,15 @@ export class Member<Message, Durable, Context>
   readonly membership: MembershipManager
   readonly leadership: Leadership
   readonly leaseQueries: LeaseQueries = new LeaseQueries(this)
+  /** @internal Set once the directory has been read, if `MemberOptions.watermarks` is. */
+  watermarks: Watermarks | undefined
   private readonly health: HealthCheck
   private readonly failover: Failover = new Failover(this)
 
   private readonly out = new Writer(4096)
-  private sequence = 0
+  private readonly sequences = new Sequences((epoch, done) => this.disk.reserveEpoch(epoch, done))
+  /** The end of the log at startup. */
+  private restoredIndex: Index = 0
   /** Rejections are delivered at the end of the tick, never inside the call. */
   private refusals: (() => void)[] = []
   private wasRepairing = false
@@ -168,7 +175,12 @@ export class Member<Message, Durable, Context>
   }
 
   private get takesPart(): boolean {
-    return this.phase === 'running' || this.phase === 'stopping'
+    return (this.phase === 'running' || this.phase === 'stopping') && !this.isReverted
+  }
+
+  /** @internal The directory is an older copy. The member does nothing more, and halts once it has recorded that. */
+  get isReverted(): boolean {
+    return this.watermarks?.isReverted === true
   }
 
   private get halted(): boolean {
@@ -196,9 +208,11 @@ export class Member<Message, Durable, Context>
         this.diskId = outcome.identity.diskId
         this.applyLoop.startAfter(outcome.snapshot)
         this.replay.opened(this.status, this.applied)
-        this.sequence = outcome.epoch * 2 ** 32
-        this.reads.beginAt(this.sequence)
-        this.leaseQueries.beginAt(this.sequence)
+        this.restoredIndex = this.status.lastIndex
+        if (options.watermarks === true) this.watermarks = new Watermarks(this, outcome.history, outcome.epoch)
+        this.sequences.begin(outcome.epoch, options.watermarks === true ? ports.random() : 0)
+        this.reads.beginAt(this.sequences.first)
+        this.leaseQueries.beginAt(this.sequences.first)
         this.begun = () => this.beginJoining(outcome, done)
         journal.begin(outcome.epoch)
       },
@@ -305,7 +319,11 @@ export class Member<Message, Durable, Context>
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
     if (this.phase === 'opening' || this.halted)
       answer({ code: 'busy', message: `member ${this.options.self} is not ready` })
-    else this.membership.knownDisks.greeted(hello, answer)
+    else this.membership.knownDisks.greeted(hello, (refusal) => answer(refusal ?? this.watermarks?.greeted(hello)))
+  }
+
+  lastSeen(peer: NodeId): Watermark | undefined {
+    return this.watermarks?.lastSeen(peer)
   }
 
   introduce(): Introduction | undefined {
@@ -316,10 +334,12 @@ export class Member<Message, Durable, Context>
 
   connected(to: NodeId): void {
     if (!this.halted) this.membership.knownDisks.handshakeAccepted(to)
+    if (!this.halted) this.watermarks?.report()
     this.failover.connected(to)
   }
 
   disconnected(from: NodeId): void {
+    if (!this.halted) this.watermarks?.disconnected(from)
     this.failover.disconnected(from)
   }
 
@@ -379,6 +399,8 @@ export class Member<Message, Durable, Context>
         return this.leaseQueries.handleQuery(from, message)
       case 'leaseTime':
         return this.leaseQueries.settle(message.id, message.seconds)
+      case 'watermark':
+        return this.watermarks?.received(from, message.watermark)
     }
   }
 
@@ -411,6 +433,7 @@ export class Member<Message, Durable, Context>
     const { begun } = this
     this.begun = undefined
     begun?.()
+    if (!this.halted) this.watermarks?.journalSynced()
     this.applyLoop.run()
   }
 
@@ -474,6 +497,7 @@ export class Member<Message, Durable, Context>
 
   /** Returns false if the links have dropped the message. */
   transmit(to: NodeId, message: PeerMessage<Message>): boolean {
+    if (this.isReverted) return false
     const channel = channelOf(message, this.codec)
     beginFrame(this.out, this.ports.links.version?.(to, channel))
     writePeerMessage(message, this.codec, this.out)
@@ -484,7 +508,16 @@ export class Member<Message, Durable, Context>
 
   /** Returns a new sequence number. No number is ever reused, not even after a restart. */
   nextSequence(): number {
-    return this.sequence++
+    return this.sequences.take()
+  }
+
+  /**
+   * @internal Called before one of this member's commands is applied. It reveals a revert that no peer has noticed, for
+   * example because they run an earlier release.
+   */
+  checkOwnCommand(index: Index, sequence: number): void {
+    if (index <= this.restoredIndex || !this.sequences.isForeign(sequence)) return
+    this.watermarks?.revert(epochOf(sequence), `log entry ${index} comes from a later run of this member`)
   }
 
   // Stopping
@@ -514,7 +547,11 @@ export class Member<Message, Durable, Context>
     this.snapshots.saver?.save()
     // Record the commit index, so that the next start knows everything that was committed.
     this.engine.persistDecided?.()
-    this.effects.onceDurable(() => done?.())
+    this.effects.onceDurable(() => {
+      if (this.watermarks === undefined) return done?.()
+      this.watermarks.report()
+      this.watermarks.save(done)
+    })
     this.journal.flush()
   }
 

@@ -94,6 +94,12 @@ export interface MemberOptions {
    */
   readonly fastFailover?: boolean
   /**
+   * If true, the member records how far its journal reaches, on its own disk and at its peers. It then notices if its
+   * newest files are lost, or if it runs on an older copy of its directory. The server and `replicate()` set it.
+   * Default: false, so that earlier replay files keep their events.
+   */
+  readonly watermarks?: boolean
+  /**
    * If true, a follower without requests of its own stores and acknowledges new entries before it applies earlier ones.
    * It then applies them while the leader does, instead of while the leader waits. Default: false.
    */

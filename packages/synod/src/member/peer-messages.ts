@@ -1,5 +1,7 @@
 import {
   Malformed,
+  readWatermark,
+  writeWatermark,
   type Codec as ProtocolCodec,
   type Channel,
   type Command,
@@ -9,6 +11,7 @@ import {
   type ReadId,
   type Reader,
   type Term,
+  type Watermark,
   type Writer,
 } from '../core/index.ts'
 import { changeRefusals, readChanges, writeChanges, type ChangeRefusal } from './membership/membership-changes-codec.ts'
@@ -62,6 +65,8 @@ export type PeerMessage<Message> =
   | { readonly type: 'leaseQuery'; readonly term: Term; readonly id: number; readonly query: LeaseQuery }
   /** `seconds` is undefined if the query is declined. */
   | { readonly type: 'leaseTime'; readonly id: number; readonly seconds: number | undefined }
+  /** How far the sender has synced its journal. It is sent only to a peer whose handshake had a watermark. */
+  | { readonly type: 'watermark'; readonly watermark: Watermark }
 
 type Codec<Message> = Pick<ProtocolCodec<Message, never>, 'message' | 'readMessage'>
 
@@ -81,6 +86,7 @@ const kinds = [
   'unchanged',
   'leaseQuery',
   'leaseTime',
+  'watermark',
 ] as const
 const reasons = ['overloaded', 'no-space'] as const
 
@@ -139,6 +145,8 @@ export function writePeerMessage<Message>(message: PeerMessage<Message>, codec: 
       out.u53(message.id)
       out.flag(message.seconds !== undefined)
       return message.seconds === undefined ? undefined : out.u53(message.seconds)
+    case 'watermark':
+      return writeWatermark(message.watermark, out)
   }
 }
 
@@ -209,6 +217,8 @@ function readBody<Message>(input: Reader, codec: Codec<Message>): PeerMessage<Me
       return { type, term: input.u53(), id: input.u53(), query: readLeaseQuery(input) }
     case 'leaseTime':
       return { type, id: input.u53(), seconds: input.flag() ? input.u53() : undefined }
+    case 'watermark':
+      return { type, watermark: readWatermark(input) }
   }
 }
 

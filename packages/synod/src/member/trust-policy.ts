@@ -61,7 +61,13 @@ export const crashFaults: TrustPolicy = {
 }
 
 /** The other messages pass between a member and a leader that it trusts. */
-const byzantineMessages: ReadonlySet<PeerMessage<never>['type']> = new Set(['protocol', 'fetch', 'chunk', 'gone'])
+const byzantineMessages: ReadonlySet<PeerMessage<never>['type']> = new Set([
+  'protocol',
+  'fetch',
+  'chunk',
+  'gone',
+  'watermark',
+])
 
 function byzantineFaults(engine: Engine, distrust: Distrust): TrustPolicy {
   return {

@@ -7,6 +7,7 @@ import {
   type NodeId,
   present,
   type Refusal,
+  type Watermark,
 } from '../core/index.ts'
 
 /**
@@ -73,6 +74,12 @@ export class GuardedHost implements Host {
 
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
     this.enter(() => this.bound().greeted(hello, answer))
+  }
+
+  lastSeen(peer: NodeId): Watermark | undefined {
+    let watermark: Watermark | undefined
+    this.enter(() => (watermark = this.bound().lastSeen?.(peer)))
+    return watermark
   }
 
   refused(by: NodeId, refusal: Refusal): void {

@@ -54,7 +54,14 @@ export async function launchMember<Assembled extends WithMember>(
       const diskId = randomBytes(16).toString('hex')
       const assembled = await options.assemble({
         ports,
-        settings: { ...identity, diskId, electionTimeout, farewell: 2 * electionTimeout, fastFailover: true },
+        settings: {
+          ...identity,
+          diskId,
+          electionTimeout,
+          farewell: 2 * electionTimeout,
+          fastFailover: true,
+          watermarks: true,
+        },
         ...(keys !== undefined && { signatures: signaturesOf(keys, contacts), digests: { digest: nativeDigest } }),
       })
       const member: WithMember['member'] = assembled.member

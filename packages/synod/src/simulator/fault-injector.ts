@@ -1,5 +1,7 @@
 import { choose, present, type Milliseconds, type NodeId } from '../core/index.ts'
+import { chance, pick } from './plan/draws.ts'
 import type { Fault } from './plan/faults.ts'
+import type { SubjectRun } from './subject.ts'
 import type { LinkImpairment } from './virtual/virtual-link.ts'
 import type { VirtualNode } from './virtual/virtual-node.ts'
 import type { World } from './world.ts'
@@ -9,6 +11,10 @@ type HeldOnNode = Extract<Fault, { readonly node: NodeId; readonly for: Millisec
 
 /** Milliseconds between attempts to bring down a node whose misdirected write no later write has revealed yet. */
 const witnessAfter = 25
+/** Milliseconds before a supervisor starts a process again. */
+const restartAfter = 100
+
+type RevertRule = Pick<SubjectRun<never, never>, 'diskCopied'>
 
 /** Injects the faults of a plan into a world, and ends each at its time. */
 export class FaultInjector<Simulated extends SimulatedNode> {
@@ -21,8 +27,10 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   private readonly held = new Set<HeldOnNode>()
   /** Power cuts that wait for a number of disk operations. */
   private readonly armed = new Map<NodeId, { operations: number; readonly cut: () => void }[]>()
+  private readonly subject: RevertRule
 
-  constructor(world: World<Simulated>, end: Milliseconds) {
+  constructor(world: World<Simulated>, end: Milliseconds, subject: RevertRule = {}) {
+    this.subject = subject
     this.world = world
     this.end = end
     world.onDisk = (node) => this.diskWorked(node)
@@ -107,27 +115,20 @@ export class FaultInjector<Simulated extends SimulatedNode> {
           world.count('crash')
           world.kill(id)
         })
-      case 'powerCut': {
-        const cut = (): void =>
-          this.down(id, fault, () => {
-            world.count('powerCut')
-            world.powerCut(id)
-          })
-        if (fault.operations === 0) return cut()
-        const arm = { operations: node.operations + fault.operations, cut }
-        this.armed.set(id, [...(this.armed.get(id) ?? []), arm])
-        return this.after(fault, () =>
-          this.armed.set(
-            id,
-            (this.armed.get(id) ?? []).filter((other) => other !== arm),
-          ),
-        )
-      }
+      case 'powerCut':
+        return this.cutPower(fault, node)
       case 'wipe':
         return this.down(id, fault, () => {
           world.powerCut(id)
           disk.wipe()
         })
+      case 'truncation':
+        return this.down(id, fault, () => {
+          world.kill(id)
+          this.truncate(node)
+        })
+      case 'revert':
+        return this.revertLater(fault, node)
       case 'bitFlip':
         return this.flipBits(node, fault.flips)
       case 'unreadable':
@@ -158,6 +159,48 @@ export class FaultInjector<Simulated extends SimulatedNode> {
           disk.faults.syncTime = held.length > 0 ? Math.max(...held.map(({ syncTime }) => syncTime)) : undefined
         })
     }
+  }
+
+  private cutPower(fault: Extract<Fault, { type: 'powerCut' }>, node: VirtualNode<Simulated>): void {
+    const { world } = this
+    const { id } = node
+    const cut = (): void =>
+      this.down(id, fault, () => {
+        world.count('powerCut')
+        world.powerCut(id)
+      })
+    if (fault.operations === 0) return cut()
+    const arm = { operations: node.operations + fault.operations, cut }
+    this.armed.set(id, [...(this.armed.get(id) ?? []), arm])
+    this.after(fault, () =>
+      this.armed.set(
+        id,
+        (this.armed.get(id) ?? []).filter((other) => other !== arm),
+      ),
+    )
+  }
+
+  private revertLater(fault: Extract<Fault, { type: 'revert' }>, { id, disk }: VirtualNode<Simulated>): void {
+    const { world } = this
+    const copy = disk.copy()
+    const isTolerated = this.subject.diskCopied?.(id) ?? (() => true)
+    const attempt = (): void => {
+      if (world.now >= this.end || disk.suffered.has('wipe')) return
+      if (disk.unwitnessed !== undefined || !isTolerated()) return world.schedule.after(restartAfter, attempt)
+      this.down(id, { at: world.now, for: fault.for }, () => {
+        world.kill(id)
+        disk.revert(copy)
+      })
+    }
+    world.schedule.after(fault.age, attempt)
+  }
+
+  /** Restarts a member that has halted, unless a fault or another restart intervenes. */
+  supervise(node: VirtualNode<Simulated>): void {
+    const { id, life } = node
+    this.world.schedule.after(restartAfter, () => {
+      if (node.life === life) this.world.start(id)
+    })
   }
 
   private refuseDescriptors(fault: HeldOnNode, node: VirtualNode<Simulated>): void {
@@ -243,6 +286,18 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       while (end > 0 && bytes[end - 1] === 0) end--
       disk.spoil(name, choose(random, end))
     }
+  }
+
+  /** Deletes a file, or truncates it. Half of the time it is the segment before the spare one, which is the newest. */
+  private truncate({ disk }: VirtualNode<Simulated>): void {
+    const { random } = disk.world
+    const names = [...disk.files.keys()].filter((name) => /^(?:journal|snapshot|increment)-\d/.test(name)).toSorted()
+    if (names.length === 0) return
+    const newest = choose(random, 2) === 0 ? names.filter((name) => name.startsWith('journal-')).at(-2) : undefined
+    const name = newest ?? pick(random, names)
+    const length = choose(random, 1 + (disk.files.get(name)?.bytes.length ?? 0))
+    const kept = pick(random, [0, length, length >> 2, length - (length % 4096)])
+    disk.truncate(name, chance(random, 0.25) ? undefined : kept)
   }
 
   /** Flips bits of durable data. The process learns of it only when it reads them. */

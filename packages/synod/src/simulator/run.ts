@@ -165,7 +165,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     })
     this.watches = this.play.invariants.map(({ name, watch }) => ({ name, watch: watch() }))
     this.unreached = this.play.situations.map(({ name, watch }) => ({ name, watch: watch() }))
-    this.faultInjector = new FaultInjector(this.world, plan.duration)
+    this.faultInjector = new FaultInjector(this.world, plan.duration, this.play)
     this.clients = new Clients(this.world, this.play, subject.pace * 20, observer)
     this.administrator = new Administrator(this.world, this.play, plan)
     this.world.onEvent = (node) => this.check(node)
@@ -310,6 +310,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     if (at.halted !== undefined) {
       const { code, message } = at.halted
       if (!this.play.mayHalt(id, code)) this.broke('no halt without a cause', `${id} stopped by itself: ${message}`)
+      if (code === 'reverted') this.faultInjector.supervise(at)
       return
     }
     if (at.member === undefined) return

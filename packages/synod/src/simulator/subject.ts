@@ -50,6 +50,8 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   settings(stream: RandomState, nodes: readonly NodeId[]): unknown
   /** Returns the settings with which the nodes react to closed connections. See `SwarmOptions.fastFailover`. */
   withFastFailover?(settings: unknown): unknown
+  /** Returns the settings with which the nodes notice lost files and reverted disks. See `SwarmOptions.watermarks`. */
+  withWatermarks?(settings: unknown): unknown
   /** Generates one client operation, which must be a JSON value. */
   operation(stream: RandomState): unknown
   /** Generates admin operations. Without it, the membership never changes. */
@@ -132,6 +134,11 @@ export interface SubjectRun<Simulated extends SimulatedNode, Node> {
    * nothing that they read from this node has changed since its last event.
    */
   changed?(id: NodeId): boolean
+  /**
+   * Called when a `revert` fault copies a node's disk. The returned function is polled, and the disk goes back to the
+   * copy as soon as it returns true. Default: at once.
+   */
+  diskCopied?(id: NodeId): () => boolean
   /** Returns whether a node is allowed to halt with this code. Any other halt is a violation. */
   mayHalt(id: NodeId, code: string): boolean
   /**

@@ -30,6 +30,11 @@ export interface SwarmOptions {
    * affects only subjects with `withFastFailover`. Default: false, so that a seed keeps the plan of earlier releases.
    */
   readonly fastFailover?: boolean
+  /**
+   * If true, members keep watermarks as they do in production, and the plan may truncate files and revert disks. It
+   * affects only subjects with `withWatermarks`. Default: false, so that a seed keeps the plan of earlier releases.
+   */
+  readonly watermarks?: boolean
 }
 
 const names = 'abcdefghijklmnopqrstuvwxyz'
@@ -60,6 +65,8 @@ const kinds: Readonly<Record<FaultType, number>> = {
   unreadable: 3,
   noDescriptors: 4,
   flapping: 8,
+  truncation: 2,
+  revert: 2,
 }
 
 export const faultTypes = Object.keys(kinds) as FaultType[]
@@ -69,6 +76,7 @@ export const faultTypes = Object.keys(kinds) as FaultType[]
  * (docs/concepts/guarantees.md). Each node therefore gets only one of these kinds of faults.
  */
 const needsPower: ReadonlySet<FaultType> = new Set(['powerCut'])
+const needsWatermarks: ReadonlySet<FaultType> = new Set(['truncation', 'revert'])
 const ofDisks: ReadonlySet<FaultType> = new Set([
   ...hardOnDisks,
   'powerCut',
@@ -99,8 +107,11 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const { without = [] } = options
   const settings = subject.settings(draws.for('swarm: settings'), nodes)
   const fastSettings = options.fastFailover === true ? subject.withFastFailover?.(settings) : undefined
+  const markedSettings = options.watermarks === true ? subject.withWatermarks?.(fastSettings ?? settings) : undefined
   const drawn = without === 'all' ? [] : drawFaults(subject, draws, nodes, duration)
-  const whole = drawn.filter(({ type }) => type !== 'flapping' || fastSettings !== undefined)
+  const whole = drawn
+    .filter(({ type }) => type !== 'flapping' || fastSettings !== undefined)
+    .filter(({ type }) => !needsWatermarks.has(type) || markedSettings !== undefined)
   // The administrator's operations are the same whichever faults are left out.
   const errands =
     without === 'all' || without.includes('errands')
@@ -113,7 +124,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     protocol: subject.name,
     seed,
     nodes,
-    settings: fastSettings ?? settings,
+    settings: markedSettings ?? fastSettings ?? settings,
     latency: pick<Duration>(times, [
       { kind: 'uniform', min: 0.1, max: rounded(subject.pace * between(times, 0.001, 0.02)) },
       { kind: 'exponential', min: 0.1, mean: rounded(subject.pace * between(times, 0.001, 0.01)) },
@@ -310,6 +321,9 @@ function drawFault(
       return [{ type, ...onNode, syncTime: rounded(pace * between(stream, 0.02, 2)) }]
     case 'blackout':
       return [{ type, ...spell, except: frail }]
+    case 'revert':
+      return [{ type, ...onNode, age: Math.round(pace * 8 * exponential(stream)) }]
+    case 'truncation':
     case 'stall':
     case 'crash':
     case 'wipe':

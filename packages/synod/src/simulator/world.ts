@@ -424,7 +424,8 @@ export class World<Simulated extends SimulatedNode> {
     const { cluster } = member.options
     const { protocol } = member.codec
     const contact = node.contacts[from] ?? ''
-    const hello = { cluster, from, to, diskId, protocol, contact: contact === '' ? '{"v":1}' : contact }
+    const lastSeen = member.lastSeen?.(to)
+    const hello = { cluster, from, to, diskId, protocol, contact: contact === '' ? '{"v":1}' : contact, lastSeen }
     this.schedule.after(there.latency(), () => {
       if (!current()) return
       this.enter(peer, lives[1], traced.start, node.number, () =>

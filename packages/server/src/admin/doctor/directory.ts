@@ -1,18 +1,13 @@
 import { readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { engines } from 'synod/internal/assembly'
-import { defaultEngine, isEngineName } from 'synod/internal/assembly/traits'
-import type { Codec } from 'synod/internal/core'
 import { Directory } from 'synod/internal/member'
 import type { Identity } from 'synod/internal/member'
 import { lockOwner, nativeChecksum, ReadOnlyDisk } from 'synod/internal/runtime'
-import { messageOf } from '../../config/exit.ts'
 import { hasFileModes, isOpenToOthers } from '../../config/file-modes.ts'
-import { size } from '../../config/size.ts'
 import { findEtcdRun, findUnfinishedRestore } from '../../snapshots/directory-markers.ts'
 import { ok, problem, unknown, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
-import { scanJournal } from './scan-journal.ts'
+import { checkStoredData } from './stored-data.ts'
 
 export interface DataDirectory {
   readonly path: string
@@ -99,16 +94,15 @@ export function checkRights({ path, exists }: DataDirectory): Finding {
   return ok(check, found)
 }
 
-/** Reports the directory's member, cluster and engine, and whether its journal is intact. */
+/** Reports the directory's member, cluster and engine, and whether its files are intact. */
 export async function checkContents(directory: DataDirectory, engine: string): Promise<Finding[]> {
   if (!directory.exists) return []
   const unfinished = findUnfinishedRestore(directory.path)
   if (unfinished !== undefined) return [problem('identity', unfinished.found, unfinished.advice)]
-  const disk = new ReadOnlyDisk(directory.path)
-  const files = new Directory(disk, nativeChecksum)
+  const files = new Directory(new ReadOnlyDisk(directory.path), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
   if (identity instanceof Error) return [problem('identity', identity.message, 'follow the advice in this message')]
-  if (identity === undefined) return [ok('identity', 'the directory holds no member data yet')]
+  if (identity === undefined) return [withoutIdentity(directory.path)]
   const { cluster, self, protocol } = identity
   const found = `member ${self} of cluster ${cluster}, engine ${protocol}`
   const removed = await new Promise<{ readonly reason: string } | Error | undefined>((done) => files.readRemoved(done))
@@ -128,52 +122,13 @@ export async function checkContents(directory: DataDirectory, engine: string): P
       : problem('identity', `${found}, not ${engine}`, `start it with --engine=${protocol}`)
   const etcdRun = findEtcdRun(directory.path)
   const leftovers = etcdRun === undefined ? [] : [warning('data', etcdRun.found, etcdRun.advice)]
-  return [other, ...leftovers, await checkJournal(directory, disk, protocol)]
+  return [other, ...leftovers, ...(await checkStoredData(directory, protocol))]
 }
 
-async function checkJournal({ path, owner }: DataDirectory, disk: ReadOnlyDisk, engine: string): Promise<Finding> {
-  const names = readdirSync(path).filter((name) => /^journal-\d+$/.test(name))
-  const bytes = size(names.reduce((sum, name) => sum + sizeOf(join(path, name)), 0))
-  const files = `${names.length} files, ${bytes}`
-  if (owner !== undefined)
-    return unknown('journal', `${files}; not verified, because a running member is writing to it`)
-  const { codec, traits } = engines[isEngineName(engine) ? engine : defaultEngine]
-  try {
-    return await readJournal(disk, codec, names, files)
-  } catch (error) {
-    return problem('journal', `${files}; ${messageOf(error)}`, traits.signsMessages ? replaced : wiped)
-  }
-}
-
-const wiped = 'if the other members have a quorum, remove this member, delete the directory, and add the member again'
-const replaced = 'add a member with a new key, then remove this one (docs/operate/pbft.md)'
-
-async function readJournal(
-  disk: ReadOnlyDisk,
-  codec: Codec<unknown, unknown>,
-  names: readonly string[],
-  files: string,
-): Promise<Finding> {
-  const scan = await scanJournal(disk, codec, names)
-  if (scan instanceof Error) throw scan
-  const bad = scan.unreadable.map(({ file, from, to }) => `${file} from ${from} to ${to}`).join(', ')
-  if (bad !== '') {
-    const found = `${files}; the disk cannot read ${bad}`
-    return warning(
-      'journal',
-      found,
-      'replace the disk. If the other members have a quorum, start this one: its peers repair it, and until then it neither votes nor serves. Or remove it and add it again on the new disk. Without peers, restore it from a backup',
-    )
-  }
-  const holes = scan.items.filter(({ type }) => type === 'hole').length
-  if (holes > 0) {
-    const found = `${files}; ${holes} synced ${holes === 1 ? 'range' : 'ranges'} cannot be read`
-    return warning(
-      'journal',
-      found,
-      'start the member: its peers repair it, and until then it neither votes nor serves. Without peers, restore it from a backup. Check the disk',
-    )
-  }
-  const torn = scan.torn > 0 ? `; the last ${scan.torn} bytes are an unacknowledged write torn by a crash` : ''
-  return ok('journal', `${files}, intact${torn}`)
+/** The file `openings` is first written after `identity`. */
+function withoutIdentity(path: string): Finding {
+  if (!isThere(join(path, 'openings')) || isThere(join(path, 'new-cluster')))
+    return ok('identity', 'the directory holds no member data yet')
+  const advice = 'restore that file from a copy, or remove the member and add it again with an empty directory'
+  return problem('identity', 'the directory has data but no "identity" file', advice)
 }

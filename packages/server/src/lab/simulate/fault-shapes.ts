@@ -50,6 +50,8 @@ function faultFields(nodes: readonly string[]): FaultFields {
     powerCut: { ...onNode, operations: integer(0, longest) },
     blackout: { ...period, except: list(node) },
     wipe: onNode,
+    truncation: onNode,
+    revert: { ...onNode, age: time },
     bitFlip: { ...onNode, flips: integer(1, 1000) },
     misdirectedWrite: onNode,
     failingSync: onNode,

@@ -25,6 +25,7 @@ import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
 import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from './durability-invariants.ts'
 import type { HistoryJudge } from './judge-history.ts'
 import { removedStopped } from '../raft/situations.ts'
+import { Reverts } from './reverts.ts'
 import { StoreClients } from './store-client.ts'
 import { storeService } from './store-service.ts'
 import type { MemberEnvironment } from './recording.ts'
@@ -151,6 +152,12 @@ export function withFastFailover(settings: unknown): StoreSettings {
   return { ...drawn, member: { ...drawn.member, fastFailover: true } }
 }
 
+/** Turns on the members' watermarks, as in production. */
+export function withWatermarks(settings: unknown): StoreSettings {
+  const drawn = settings as StoreSettings
+  return { ...drawn, member: { ...drawn.member, watermarks: true } }
+}
+
 /** Checks an invariant among the honest nodes alone: nothing is promised about a liar's state. */
 function amongHonest<Node extends MayRepair>(
   { name, watch }: Invariant<Node>,
@@ -193,6 +200,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly besides: WatchesAndLocks | undefined
   private probes = new Map<NodeId, 'under way' | 'ok'>()
   private readonly liars: ReadonlySet<NodeId>
+  private readonly reverts: Reverts
 
   constructor(
     tested: TestedEngine<Message, Durable, Node>,
@@ -210,6 +218,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     ]
     this.invariants = this.liars.size === 0 ? invariants : invariants.map((one) => amongHonest(one, this.liars))
     this.plan = plan
+    this.reverts = new Reverts(stage.world)
     this.settings = plan.settings as StoreSettings
     this.stage = stage
     this.judgeHistory = judgeHistory
@@ -228,6 +237,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   member(id: NodeId, ports: Ports, diskId: string): StoreMember<Message, Durable> {
     const observed = this.observed.get(id) ?? this.tested.observe(id, this.plan.settings)
     this.observed.set(id, observed)
+    // The invariants would report what the fault itself has removed, so they keep their last view of such a member.
+    const running = this.reverts.isUnnoticed(id) ? this.tested.observe(id, this.plan.settings) : observed
     const { engine } = this.tested
     // With a step size of 1, every deletion of several keys runs in steps.
     const machine = new ReplicatedStore(undefined, 1, engine.traits.enforcesStoreBudget ? new Budget() : undefined)
@@ -240,7 +251,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     }
     const options = this.settings.member
     const member: StoreMember<Message, Durable> = assembleMember({
-      engine: { ...engine, create: (env) => observed.engine(env, () => member.journal.durable - 1) },
+      engine: { ...engine, create: (env) => running.engine(env, () => member.journal.durable - 1) },
       ports,
       machine,
       digests: engine.traits.signsMessages ? virtualDigests : undefined,
@@ -254,6 +265,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       },
     })
     machine.observe(agreement, ...(this.besides?.began(id, member, machine) ?? []))
+    this.reverts.started(id, member)
     return member
   }
 
@@ -332,6 +344,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.clients.abandoned(client)
   }
 
+  diskCopied(id: NodeId): () => boolean {
+    return this.reverts.diskCopied(id)
+  }
+
   mayHalt(id: NodeId, code: string): boolean {
     if (this.liars.has(id)) return true
     const node = this.stage.world.node(id)
@@ -344,6 +360,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       case 'removed':
         return this.changes.isRemoved(id, this.decided.newest)
       case 'corrupt':
+      case 'reverted':
       case 'incompatible':
         return isDamaged
       default:
@@ -392,6 +409,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   /** A member with a bad block that it cannot know about is excluded, because it halts when it writes there. */
   takesPart(id: NodeId): boolean {
     const { member, disk } = this.stage.world.node(id)
+    if (this.reverts.isUnnoticed(id) || member?.isReverted === true) return false
     return member?.phase === 'running' && !member.status.repairing && !disk.hasMissedBlock
   }
 

@@ -7,7 +7,7 @@ export function logEngineDetails(settings: object): SubjectDetails {
   return {
     settings: {
       ...settings,
-      member: { ...defaultMemberOptions, fastFailover: true },
+      member: { ...defaultMemberOptions, fastFailover: true, watermarks: true },
       disksNamed: true,
       watchesAndLocks: true,
     },

@@ -80,8 +80,8 @@ describe('a swarm over Raft and its store', () => {
 
   thorough('every fault takes effect in some run', () => {
     const fired = new Set(outcomes.flatMap(({ outcome }) => [...outcome.fired.keys()]))
-    // Links flap only with `fastFailover`, which log-engine/fast-failover.test.ts covers.
-    const names: Record<Exclude<FaultName, 'flapping'>, true> = {
+    // These three need options, which fast-failover.test.ts and reverts.test.ts in log-engine/ cover.
+    const names: Record<Exclude<FaultName, 'flapping' | 'truncation' | 'revert'>, true> = {
       partition: true,
       loss: true,
       duplication: true,

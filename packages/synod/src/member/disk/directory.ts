@@ -1,4 +1,5 @@
 import { DiskError, Malformed, Reader, Writer, type Checksum, type Disk, type NodeId } from '../../core/index.ts'
+import { readStoredWatermarks, writeStoredWatermarks, type StoredWatermarks } from './watermark-file.ts'
 
 /**
  * The metadata files in a member's data directory:
@@ -6,6 +7,7 @@ import { DiskError, Malformed, Reader, Writer, type Checksum, type Disk, type No
  * - `identity` is written once, when the directory is formatted.
  * - `peers` has what this member knows about the others beyond the membership.
  * - `openings` counts the member's startups.
+ * - `watermarks` has how far this member's journal and those of its peers have reached.
  * - `removed` is written when the member is removed.
  *
  * Each file is replaced atomically: it is written under a temporary name, synced and renamed, and then the directory is
@@ -13,7 +15,7 @@ import { DiskError, Malformed, Reader, Writer, type Checksum, type Disk, type No
  *
  * | bytes | content |
  * |---|---|
- * | 8 | magic, "SYNODDIR", "SYNODPRS", "SYNODOPN" or "SYNODRMV" |
+ * | 8 | magic, "SYNODDIR", "SYNODPRS", "SYNODOPN", "SYNODWMK" or "SYNODRMV" |
  * | 4 | format version |
  * | 4 | CRC-32 of what follows |
  * | | the fields, as `Writer` writes them |
@@ -66,6 +68,7 @@ const openingsVersion = 5
 const identityFile = 'identity'
 const peersFile = 'peers'
 const openingsFile = 'openings'
+const watermarksFile = 'watermarks'
 const removedFile = 'removed'
 
 /** A metadata file is unusable. The message names the file and says what to do. */
@@ -120,6 +123,22 @@ export class Directory {
     const out = new Writer()
     out.u32(epoch)
     this.replace(openingsFile, 'SYNODOPN', out, done)
+  }
+
+  /** A file that was written for another disk ID counts as missing. */
+  readWatermarks(
+    diskId: string,
+    done: (outcome: StoredWatermarks | undefined | DirectoryUnusable | DiskError) => void,
+  ): void {
+    this.read(watermarksFile, 'SYNODWMK', readStoredWatermarks, (stored) =>
+      done(stored instanceof Error || stored?.diskId === diskId ? stored : undefined),
+    )
+  }
+
+  writeWatermarks(stored: StoredWatermarks, done: (error: DiskError | undefined) => void): void {
+    const out = new Writer()
+    writeStoredWatermarks(stored, out)
+    this.replace(watermarksFile, 'SYNODWMK', out, done)
   }
 
   readRemoved(done: (outcome: Removed | undefined | DirectoryUnusable | DiskError) => void): void {

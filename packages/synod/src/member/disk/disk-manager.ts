@@ -78,6 +78,11 @@ export class DiskManager<Durable> {
     if (this.space.hasSpaceHere) this.member.engine.persistDecided?.()
   }
 
+  /** Records that the running member uses another epoch, so that the next start does not. */
+  reserveEpoch(epoch: number, done: () => void): void {
+    this.directory.writeOpenings({ epoch }, (error) => (error === undefined ? done() : this.member.diskFailed(error)))
+  }
+
   /** Whether the journal can accept entries from this peer. If the disk is full, the peer is notified. */
   admitsEntries(from: NodeId): boolean {
     const { member } = this

@@ -19,6 +19,7 @@ import { isSnapshot } from '../snapshots/snapshot-files.ts'
 import { fetchingFile } from '../snapshots/snapshot-fetcher.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
 import type { TrustPolicy } from '../trust-policy.ts'
+import { expectedPosition, historyBefore, lastEpoch, type StoredWatermarks } from './watermark-file.ts'
 
 const firstSegment = 'journal-0000000001'
 
@@ -44,13 +45,24 @@ export interface Opened {
   readonly epoch: number
 }
 
+/** What startup has read before it loads the snapshot. */
+interface Found {
+  readonly identity: Identity
+  readonly peers: Peers | undefined
+  readonly watermarks: StoredWatermarks | undefined
+  readonly scan: Scan<unknown>
+}
+
+/** An open directory, with the member's earlier runs. */
+type Recovered = Opened & { readonly history: StoredWatermarks }
+
 /**
  * Opens a member's data directory. It formats an empty directory, and rejects one that belongs to another cluster or
  * member. It then restores the engine from the journal and loads the snapshot into the state machine.
  */
 export function openMember<Message, Durable>(
   opening: Opening<Message, Durable>,
-  done: (outcome: Opened | Halt) => void,
+  done: (outcome: Recovered | Halt) => void,
 ): void {
   const { ports, directory } = opening
   ports.disk.list((names) => {
@@ -121,7 +133,7 @@ function formatAgain<Message, Durable>(
   opening: Opening<Message, Durable>,
   names: readonly string[],
   mismatch: Halt,
-  done: (outcome: Opened | Halt) => void,
+  done: (outcome: Recovered | Halt) => void,
 ): void {
   const { directory, ports } = opening
   directory.readPeers((peers) => {
@@ -164,7 +176,7 @@ function broken(error: DiskError | DirectoryUnusable): Halt {
 function formatDirectory<Message, Durable>(
   opening: Opening<Message, Durable>,
   names: readonly string[],
-  done: (outcome: Opened | Halt) => void,
+  done: (outcome: Recovered | Halt) => void,
 ): void {
   if (names.some(isSnapshot) || names.some((name) => isSegmentFileName(name) && name !== firstSegment)) {
     const message =
@@ -193,7 +205,7 @@ function formatDirectory<Message, Durable>(
 function writeFormat<Message, Durable>(
   opening: Opening<Message, Durable>,
   names: readonly string[],
-  done: (outcome: Opened | Halt) => void,
+  done: (outcome: Recovered | Halt) => void,
 ): void {
   const { options, directory, journal, engine, ports } = opening
   journal.format(engine.bootstrap(options.membership), (error) => {
@@ -215,39 +227,55 @@ function readDirectory<Message, Durable>(
   opening: Opening<Message, Durable>,
   identity: Identity,
   names: readonly string[],
-  done: (outcome: Opened | Halt) => void,
+  done: (outcome: Recovered | Halt) => void,
 ): void {
-  const { directory, journal, snapshots, run } = opening
+  const { directory, snapshots, options, ports } = opening
   snapshots.files.add(names)
   directory.readPeers((peers) => {
     if (peers instanceof Error) return done(broken(peers))
-    const scanned = (found: Scan<Durable> | JournalUnreadable | UnknownFormat | DiskError): void => {
-      if (found instanceof DiskError) return done(broken(found))
-      if (found instanceof UnknownFormat) return done({ code: 'incompatible', message: found.message, cause: found })
-      if (found instanceof JournalUnreadable) {
-        // Unreadable hard state is as bad as a wiped disk: the member may have voted, and does not know for whom.
-        const message = `${found.message}: the member has lost its record of votes; remove it and add it again with an empty directory`
-        return done({ code: 'corrupt', message, cause: found })
-      }
-      run(replayJournal(opening, found), () => finishOpening(opening, identity, peers, done))
-    }
-    journal.open(names, scanned, run)
+    const proceed = (watermarks?: StoredWatermarks): void =>
+      readJournal(opening, { identity, peers, watermarks }, names, done)
+    if (options.watermarks !== true) return proceed()
+    directory.readWatermarks(identity.diskId, (watermarks) => {
+      if (watermarks instanceof DiskError) return done(broken(watermarks))
+      if (!(watermarks instanceof Error)) return proceed(watermarks)
+      ports.log.warn('the file "watermarks" is damaged, and will be written again: check the disk')
+      proceed()
+    })
   })
+}
+
+function readJournal<Message, Durable>(
+  opening: Opening<Message, Durable>,
+  files: Omit<Found, 'scan'>,
+  names: readonly string[],
+  done: (outcome: Recovered | Halt) => void,
+): void {
+  const { journal, run } = opening
+  const scanned = (found: Scan<Durable> | JournalUnreadable | UnknownFormat | DiskError): void => {
+    if (found instanceof DiskError) return done(broken(found))
+    if (found instanceof UnknownFormat) return done({ code: 'incompatible', message: found.message, cause: found })
+    if (found instanceof JournalUnreadable) {
+      // Unreadable hard state is as bad as a wiped disk: the member may have voted, and does not know for whom.
+      const message = `${found.message}: the member has lost its record of votes; remove it and add it again with an empty directory`
+      return done({ code: 'corrupt', message, cause: found })
+    }
+    run(replayJournal(opening, found), () => finishOpening(opening, { ...files, scan: found }, done))
+  }
+  journal.open(names, scanned, run, expectedPosition(files.watermarks))
 }
 
 function finishOpening<Message, Durable>(
   opening: Opening<Message, Durable>,
-  identity: Identity,
-  peers: Peers | undefined,
-  done: (outcome: Opened | Halt) => void,
+  { identity, peers, watermarks, scan }: Found,
+  done: (outcome: Recovered | Halt) => void,
 ): void {
   const { snapshots, ports, engine, trust } = opening
   loadSnapshot(opening, (snapshot) => {
     if (snapshot instanceof DiskError) return done(broken(snapshot))
     if (snapshot !== undefined && 'code' in snapshot) return done(snapshot)
     if (engine.status.repairing && isAlone(opening, peers)) {
-      const message =
-        'the journal has lost records that were synced, and this is the only member, so no peer can repair it. Restore the data directory from a copy. To discard all data and create a new cluster instead, move the directory away and start with an empty one'
+      const message = `the journal has lost records that were synced${scan.lostEnd === undefined ? '' : ` (${scan.lostEnd})`}, and this is the only member, so no peer can repair it. Restore the data directory from a copy. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
       return done({ code: 'corrupt', message })
     }
     if (engine.status.unrepairable) {
@@ -263,7 +291,12 @@ function finishOpening<Message, Durable>(
         `the disk has lost records that were synced: this member ${does} until its peers have repaired it`,
       )
     }
-    countOpening(opening, (epoch) => done(typeof epoch === 'number' ? { identity, peers, snapshot, epoch } : epoch))
+    countOpening(opening, lastEpoch(watermarks), (epoch) => {
+      if (typeof epoch !== 'number') return done(epoch)
+      const start = { diskId: identity.diskId, epoch, position: scan.position }
+      const history = historyBefore(watermarks, start, scan.items.at(-1)?.type === 'hole')
+      done({ identity, peers, snapshot, epoch, history })
+    })
   })
 }
 
@@ -283,6 +316,7 @@ function* replayJournal<Message, Durable>(
   found: Scan<Durable>,
 ): Steps<void> {
   for (const range of found.unreadable) ports.log.error('part of the journal is unreadable: replace the disk', range)
+  if (found.lostEnd !== undefined) ports.log.error(`the end of the journal is lost: ${found.lostEnd}`)
   for (const item of found.items) {
     yield
     if (item.type === 'checkpoint') engine.restore(item.record)
@@ -337,11 +371,12 @@ function filesMissing(storedIndex: number, { index }: SnapshotId): Halt {
  */
 function countOpening<Message, Durable>(
   { directory, journal }: Opening<Message, Durable>,
+  usedEpoch: number,
   done: (outcome: number | Halt) => void,
 ): void {
   directory.readOpenings((openings) => {
     if (openings instanceof Error) return done(broken(openings))
-    const epoch = Math.max(journal.epoch, (openings?.epoch ?? 0) + 1)
+    const epoch = Math.max(journal.epoch, (openings?.epoch ?? 0) + 1, usedEpoch + 1)
     directory.writeOpenings({ epoch }, (error) => done(error === undefined ? epoch : broken(error)))
   })
 }

@@ -14,6 +14,8 @@ import { loadFiles } from '../snapshots/load-snapshot.ts'
 import type { MemberParts } from '../replica.ts'
 import { SnapshotFiles, snapshotName, type Position } from '../snapshots/snapshot-files.ts'
 import { trustPolicyOf } from '../trust-policy.ts'
+import { Directory } from './directory.ts'
+import { expectedPosition } from './watermark-file.ts'
 
 /** The files of a member that is not running, and what is needed to read them. */
 export interface StoppedMember<Message, Durable> {
@@ -37,6 +39,16 @@ export interface Salvaged extends SalvagedLog {
   readonly damage: readonly string[]
 }
 
+/** No state can be rebuilt from the files. */
+export class NothingToSalvage extends Malformed {
+  readonly damage: readonly string[]
+
+  constructor(damage: readonly string[]) {
+    super(`nothing can be recovered: ${damage.join('; ')}`)
+    this.damage = damage
+  }
+}
+
 /** One way to rebuild the state. */
 interface Source {
   readonly snapshot: Position
@@ -51,11 +63,9 @@ export function salvageMember<Message, Durable>(
   member: StoppedMember<Message, Durable>,
   done: (outcome: Salvaged | Error) => void,
 ): void {
-  const { disk, codec, checksum } = member
-  disk.list((names) => {
+  member.disk.list((names) => {
     if (names instanceof DiskError) return done(names)
-    const journal = new Journal(disk, codec, { segmentBytes: 0, checksum, random: () => 0 }, neverWritten)
-    journal.open(names, (scan) => {
+    scanJournal(member, names, (scan) => {
       if (scan instanceof UnknownFormat || scan instanceof DiskError) return done(scan)
       const damage: string[] = scan instanceof Error ? [scan.message] : []
       const fromJournal = scan instanceof Error ? undefined : readLog(member, scan, damage)
@@ -73,31 +83,55 @@ export function salvageMember<Message, Durable>(
   })
 }
 
+/** Reads a stopped member's journal as its next start would. `names` lists the files of its directory. */
+export function scanJournal<Durable>(
+  { disk, codec, checksum }: Pick<StoppedMember<unknown, Durable>, 'disk' | 'codec' | 'checksum'>,
+  names: readonly string[],
+  done: Parameters<Journal<Durable>['open']>[1],
+): void {
+  const directory = new Directory(disk, checksum)
+  const journal = new Journal(disk, codec, { segmentBytes: 0, checksum, random: () => 0 }, neverWritten)
+  directory.readIdentity((identity) => {
+    if (identity instanceof DiskError) return done(identity)
+    if (identity instanceof Error || identity === undefined) return journal.open(names, done)
+    directory.readWatermarks(identity.diskId, (watermarks) => {
+      if (watermarks instanceof DiskError) return done(watermarks)
+      journal.open(names, done, undefined, watermarks instanceof Error ? 0 : expectedPosition(watermarks))
+    })
+  })
+}
+
 function reachOf({ snapshot, log }: Source): Index {
   return snapshot.index + log.commands.length
 }
 
 function readLog<Message, Durable>(
   member: StoppedMember<Message, Durable>,
-  { items }: Scan<Durable>,
+  { items, lostEnd }: Scan<Durable>,
   damage: string[],
 ): Source {
+  const whole = replay(member, items)
+  if (!whole.isIncomplete) return whole
+  damage.push(`the journal has lost records that were synced${lostEnd === undefined ? '' : ` (${lostEnd})`}`)
+  // A Byzantine engine discards its whole log when it is told of a loss.
+  const hole = items.findIndex(({ type }) => type === 'hole')
+  return whole.rebuildsAfterLoss && hole >= 0 ? replay(member, items.slice(0, hole)) : whole
+}
+
+function replay<Message, Durable>(
+  member: StoppedMember<Message, Durable>,
+  items: Scan<Durable>['items'],
+): Source & { readonly isIncomplete: boolean; readonly rebuildsAfterLoss: boolean } {
   const engine = member.engine(new Effects({ ...noEffects, self: '' }))
   if (engine.salvage === undefined || !('status' in engine)) throw new TypeError('this engine cannot salvage its log')
-  let isCutShort = false
   for (const item of items) {
     if (item.type === 'checkpoint') engine.restore(item.record)
     else if (item.type === 'records') for (const record of item.records) engine.restore(record)
-    else if (!trustPolicyOf(engine).rebuildsAfterLoss) engine.lost('records')
-    else {
-      // A Byzantine engine discards its whole log when it is told of a loss.
-      isCutShort = true
-      break
-    }
+    else engine.lost('records')
   }
   const log = engine.salvage()
-  if (isCutShort || engine.status.repairing) damage.push('the journal has lost records that were synced')
-  return { snapshot: engine.status.snapshot ?? { index: 0, term: 0 }, log }
+  const { snapshot = { index: 0, term: 0 }, repairing } = engine.status
+  return { snapshot, log, isIncomplete: repairing, rebuildsAfterLoss: trustPolicyOf(engine).rebuildsAfterLoss }
 }
 
 function loadFirst<Message, Durable>(
@@ -107,7 +141,7 @@ function loadFirst<Message, Durable>(
   done: (outcome: Salvaged | Error) => void,
 ): void {
   const { files, fromJournal, damage } = found
-  if (source === undefined) return done(new Malformed(`nothing can be recovered: ${damage.join('; ')}`))
+  if (source === undefined) return done(new NothingToSalvage(damage))
   const { snapshot, log } = source
   const salvaged = { ...log, snapshotIndex: snapshot.index, damage }
   if (snapshot.index <= (member.stored?.index ?? 0)) return done(salvaged)

@@ -80,7 +80,15 @@ test('the highest version that both know is chosen', () => {
 test('unknown trailing fields are ignored', () => {
   const said = {
     versions: { lowest: 1, highest: 2 },
-    hello: { cluster: '0'.repeat(16), from: 'a', to: 'b', diskId: 'd', protocol: 'raft', contact: '{"v":1}' },
+    hello: {
+      cluster: '0'.repeat(16),
+      from: 'a',
+      to: 'b',
+      diskId: 'd',
+      protocol: 'raft',
+      contact: '{"v":1}',
+      lastSeen: { diskId: 'e', epoch: 1, run: 2, position: 3 },
+    },
     channel: 'bulk',
     process: 'p',
   } as const

@@ -4,16 +4,18 @@ import {
   type Hello,
   Malformed,
   Reader,
+  readWatermark,
   type Refusal,
   type VersionRange,
   Writer,
+  writeWatermark,
 } from '../../core/index.ts'
 
 /**
  * The handshake between two peers. The side that dials sends a greeting, and the other side answers it once:
  *
  * - greeting: `'SYNP'`, u32 lowest version, u32 highest version, u32 length, and a body with cluster, from, to, diskId,
- *   channel, contact, protocol and process
+ *   channel, contact, protocol, process and the receiver's watermark
  * - answer: `'SYNA'`, u32 chosen version (0 for a refusal), u32 length, and a body that is empty or has the refusal's
  *   code and message
  *
@@ -83,7 +85,10 @@ export function encodeGreeting(greeting: Greeting): Uint8Array {
   body.u8(channels.indexOf(greeting.channel))
   body.text(greeting.hello.contact)
   body.text(greeting.hello.protocol)
-  if (greeting.process !== undefined) body.text(greeting.process)
+  if (greeting.process !== undefined) {
+    body.text(greeting.process)
+    if (greeting.hello.lastSeen !== undefined) writeWatermark(greeting.hello.lastSeen, body)
+  }
   return message('SYNP', [greeting.versions.lowest, greeting.versions.highest], body)
 }
 
@@ -141,8 +146,11 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const contact = input.text()
   const protocol = id(input, 'engine')
   const greeting = { versions: head.versions, hello: { cluster, from, to, diskId, protocol, contact }, channel }
-  const isOver = input.at === head.length - greetingHead
-  return isOver ? greeting : { ...greeting, process: id(input, 'process') }
+  const isOver = (): boolean => input.at === head.length - greetingHead
+  if (isOver()) return greeting
+  const process = id(input, 'process')
+  const hello = isOver() ? greeting.hello : { ...greeting.hello, lastSeen: readWatermark(input) }
+  return { ...greeting, hello, process }
 }
 
 /** Returns undefined if more bytes are needed. Throws `Malformed` as soon as the bytes cannot be an answer. */

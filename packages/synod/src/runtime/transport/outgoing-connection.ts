@@ -165,7 +165,8 @@ export class OutgoingConnection {
       this.state = 'greeting'
       this.startTimeout(handshakeTimeout, `no handshake response within ${handshakeTimeout} ms`)
       const { cluster, id, diskId, protocol } = this.context.identity
-      const hello = { cluster, from: id, to: this.peer.id, diskId, protocol, contact: this.context.contact() }
+      const lastSeen = this.context.host.lastSeen(this.peer.id)
+      const hello = { cluster, from: id, to: this.peer.id, diskId, protocol, contact: this.context.contact(), lastSeen }
       socket.write(
         encodeGreeting({ versions: formatVersions, hello, channel: this.channel, process: this.context.process }),
       )

@@ -62,6 +62,14 @@ export type Fault =
     })
   /** The process can open no more files. */
   | (OnNode & { readonly type: 'noDescriptors' })
+  /** The process is killed, and one of its journal or snapshot files is truncated or deleted. */
+  | (OnNode & { readonly type: 'truncation' })
+  | (OnNode & {
+      /** The disk is copied at `at`. Later the process is killed, and after `for` it starts on that copy. */
+      readonly type: 'revert'
+      /** The minimum age of the copy. The fault also waits until the subject can tolerate it. */
+      readonly age: Milliseconds
+    })
 
 /** The `type` of a `Fault`, such as `partition` or `crash`. */
 export type FaultType = Fault['type']
@@ -101,7 +109,14 @@ export interface LastingFault {
 export type FaultName = FaultType | 'tornWrite' | 'lostWrite' | 'skew'
 
 /** Faults that destroy durable data. They are injected only on nodes that the subject allows to lose data. */
-export const hardOnDisks: ReadonlySet<FaultType> = new Set(['wipe', 'bitFlip', 'misdirectedWrite', 'unreadable'])
+export const hardOnDisks: ReadonlySet<FaultType> = new Set([
+  'wipe',
+  'bitFlip',
+  'misdirectedWrite',
+  'unreadable',
+  'truncation',
+  'revert',
+])
 
 /** Returns the nodes on which these faults may destroy durable data. */
 export function lossyNodes(faults: readonly Fault[]): NodeId[] {

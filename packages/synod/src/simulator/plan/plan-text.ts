@@ -36,6 +36,10 @@ export function faultText(fault: Fault, nodes: Plan['nodes']): string {
       return `power cut everywhere${held}${fault.except.length === 0 ? '' : `; ${fault.except.join(', ')} stopped without losing data`}`
     case 'wipe':
       return `${fault.node}'s disk is replaced with an empty one${held}`
+    case 'truncation':
+      return `crash of ${fault.node}${held}, and one of its files is truncated or deleted`
+    case 'revert':
+      return `${fault.node}'s disk is copied; after ${grouped(fault.age)} ms or more it crashes${held}, and starts on the copy`
     case 'bitFlip':
       return `${counted(fault.flips, 'byte')} flipped on ${fault.node}'s disk${held}`
     case 'unreadable':

@@ -165,7 +165,7 @@ export class VirtualDisk implements Disk {
       return noSpace('write', name)
     }
     const isNew = inode === undefined
-    inode ??= { bytes: new Uint8Array(0), synced: new Uint8Array(0), writes: [], recent: [], unreadable: new Map() }
+    inode ??= durableInode(new Uint8Array(0))
     if (!this.opens(inode)) return noDescriptor('write', name)
     if (isNew) this.link(name, inode)
     const copy = this.copies.of(bytes)
@@ -285,6 +285,27 @@ export class VirtualDisk implements Disk {
     this.unwitnessed = undefined
   }
 
+  /** @internal Shortens a file, or deletes it if `length` is undefined. No process may be running. */
+  truncate(name: string, length: number | undefined): void {
+    const inode = present(this.names.get(name), 'the file to truncate exists')
+    this.suffer('truncation')
+    if (length === undefined) return this.change({ type: 'remove', name })
+    Object.assign(inode, durableInode(inode.bytes.subarray(0, length)))
+  }
+
+  /** @internal Returns the contents of all files, for `revert`. */
+  copy(): ReadonlyMap<string, Uint8Array> {
+    return new Map([...this.names].map(([name, { bytes }]) => [name, bytes.slice()]))
+  }
+
+  /** @internal Replaces all files with those of an earlier copy. No process may be running. */
+  revert(copy: ReadonlyMap<string, Uint8Array>): void {
+    this.suffer('revert')
+    this.names = new Map([...copy].map(([name, bytes]) => [name, durableInode(bytes)]))
+    this.syncedNames = new Map(this.names)
+    this.changes = []
+  }
+
   /** Silently inverts `length` bytes of durable data. Throws if the file does not exist. */
   corrupt(name: string, offset: number, length = 1): void {
     const inode = this.names.get(name)
@@ -402,6 +423,10 @@ export class VirtualDisk implements Disk {
     this.changes.push(change)
     applyChange(this.names, change)
   }
+}
+
+function durableInode(bytes: Uint8Array): Inode {
+  return { bytes: bytes.slice(), synced: bytes.slice(), writes: [], recent: [], unreadable: new Map() }
 }
 
 function applyChange(names: Map<string, Inode>, change: NameChange): void {

@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest'
+import { Bench, values, write } from '../../test/fixtures/journal/journal-bench.ts'
+import { segmentFileName } from './segments.ts'
+
+// Goal: a journal whose newest file is short or missing never looks like one that simply ends there.
+
+const count = 20
+
+function written(): { bench: Bench; newest: string } {
+  const bench = new Bench()
+  bench.formatted()
+  const { journal } = bench.opened()
+  write(bench, journal, 1, count, 900)
+  return { bench, newest: segmentFileName(journal.segments.lastId) }
+}
+
+test('truncating the newest segment at any length either loses no record or leaves a hole', () => {
+  const { bench, newest } = written()
+  const intact = bench.disk.copy()
+  const ends = new Set<unknown>()
+  for (let length = 0; length < 16_384; length += 60) {
+    bench.disk.revert(intact)
+    bench.disk.truncate(newest, length)
+    ends.add(values(bench.scan().items).at(-1))
+  }
+  expect(ends).toEqual(new Set(['hole', count]))
+})
+
+test.each([undefined, 0, 4096, 6000])(
+  'the loss is found again after a power failure at any step (length %s)',
+  (length) => {
+    for (let steps = 0; steps < 12; steps++) {
+      const { bench, newest } = written()
+      bench.disk.truncate(newest, length)
+      bench.disk.revert(bench.disk.copy())
+      const interrupted = bench.journal()
+      expect(bench.scan(interrupted).lostEnd).toContain(newest)
+      interrupted.begin(interrupted.epoch)
+      for (let step = 0; step < steps; step++) bench.steps.shift()?.()
+      bench.powerCut()
+      write(bench, bench.opened().journal, 21, 22)
+      const { items, lostEnd } = bench.scan()
+      expect(values(items).slice(-3)).toEqual(['hole', 21, 22])
+      expect(lostEnd).toBeUndefined()
+    }
+  },
+)
+
+test.each([undefined, 0, 9000])('a damaged spare segment is not a loss (length %s)', (length) => {
+  const { bench } = written()
+  bench.disk.truncate([...bench.disk.files.keys()].toSorted().at(-1) ?? '', length)
+  write(bench, bench.opened().journal, 21, 40, 900)
+  expect(values(bench.scan().items)).toEqual(Array.from({ length: 40 }, (_, i) => i + 1))
+})

@@ -1,0 +1,83 @@
+import { readWatermark, writeWatermark } from '../../core/index.ts'
+import type { NodeId, Reader, Watermark, Writer } from '../../core/index.ts'
+
+/** One run of this member, from a start to the next. */
+export type Run = Omit<Watermark, 'diskId'>
+
+/** The contents of the file `watermarks`. */
+export interface StoredWatermarks {
+  /** Earlier releases leave the file behind when they format the directory again. It is then ignored. */
+  readonly diskId: string
+  /** The directory is known to be an older copy, and its journal has not recorded that yet. */
+  readonly isReverted: boolean
+  /** Epochs up to this one are never used again, and unknown runs among them do not indicate a revert. */
+  readonly settledEpoch: number
+  /** The latest runs, oldest first, each with the position that its journal reached. */
+  readonly runs: readonly Run[]
+  readonly peers: ReadonlyMap<NodeId, Watermark>
+}
+
+const runsMax = 64
+
+/** The position that the journal must reach. No journal of a reverted directory is long enough. */
+export function expectedPosition(stored: StoredWatermarks | undefined): number {
+  return stored?.isReverted === true ? Infinity : (stored?.runs.at(-1)?.position ?? 0)
+}
+
+/** The highest epoch that is known to have been used. */
+export function lastEpoch(stored: StoredWatermarks | undefined): number {
+  return Math.max(stored?.settledEpoch ?? 0, stored?.runs.at(-1)?.epoch ?? 0)
+}
+
+/**
+ * Returns the history that precedes the run `epoch`, whose journal continues at `position`. If the journal has lost its
+ * end, the repair covers everything that earlier runs did, so the history starts over.
+ */
+export function historyBefore(
+  stored: StoredWatermarks | undefined,
+  { diskId, epoch, position }: Omit<Watermark, 'run'>,
+  isEndLost: boolean,
+): StoredWatermarks {
+  const empty = { diskId, isReverted: false, settledEpoch: epoch - 1, runs: [], peers: stored?.peers ?? new Map() }
+  const last = stored?.runs.at(-1)
+  if (stored === undefined || last === undefined || isEndLost) return empty
+  const runs = [...stored.runs.slice(0, -1), { ...last, position }]
+  const settledEpoch = Math.max(stored.settledEpoch, runs.at(-runsMax - 1)?.epoch ?? 0)
+  return { ...empty, settledEpoch, runs: runs.slice(-runsMax) }
+}
+
+/** Whether a peer's watermark shows writes that this directory does not have. */
+export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: StoredWatermarks): boolean {
+  // A different disk is refused by `KnownDisks`.
+  if (seen.diskId !== diskId) return false
+  const known = runs.find(({ epoch, run }) => epoch === seen.epoch && run === seen.run)
+  return known === undefined ? seen.epoch > settledEpoch : seen.position > known.position
+}
+
+export function writeStoredWatermarks(stored: StoredWatermarks, out: Writer): void {
+  out.text(stored.diskId)
+  out.flag(stored.isReverted)
+  out.u32(stored.settledEpoch)
+  out.u32(stored.runs.length)
+  for (const { epoch, run, position } of stored.runs) {
+    out.u32(epoch)
+    out.u32(run)
+    out.u53(position)
+  }
+  out.u32(stored.peers.size)
+  for (const [id, watermark] of stored.peers) {
+    out.text(id)
+    writeWatermark(watermark, out)
+  }
+}
+
+export function readStoredWatermarks(input: Reader): StoredWatermarks {
+  const run = (): Run => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })
+  return {
+    diskId: input.text(),
+    isReverted: input.flag(),
+    settledEpoch: input.u32(),
+    runs: Array.from({ length: input.count(16) }, run),
+    peers: new Map(Array.from({ length: input.count(24) }, () => [input.text(), readWatermark(input)])),
+  }
+}

@@ -1,0 +1,171 @@
+import { noWatermark } from '../../core/index.ts'
+import type { Hello, Milliseconds, NodeId, Refusal, Watermark } from '../../core/index.ts'
+import type { MemberCore } from '../member-core.ts'
+import { Directory } from './directory.ts'
+import { isBeyond, type Run, type StoredWatermarks } from './watermark-file.ts'
+
+interface WatermarkedMember extends MemberCore {
+  readonly journal: { readonly synced: number; readonly segments: { readonly lastId: number } }
+  readonly membership: { readonly knownDisks: { diskOf(id: NodeId): string | undefined } }
+}
+
+const reportInterval: Milliseconds = 250
+const saveInterval: Milliseconds = 5000
+/** Epochs are limited, and a Byzantine peer must not use them up. A larger gap takes several starts. */
+const skippedEpochsMax = 1024
+
+/**
+ * Detects a data directory that has gone back in time, as after a virtual machine was reverted. Such a directory is
+ * consistent in itself, but has forgotten votes and acknowledgements.
+ *
+ * Each member regularly tells its peers how far it has synced its journal. A peer repeats the latest of these
+ * watermarks in its handshake, so the member checks it before it accepts any message from that peer. A reverted member
+ * records that fact and halts. Its next start treats the end of the journal as lost, which the engine repairs.
+ *
+ * The member's own watermark is saved too, and reveals a journal that has lost its newest files. No write waits for any
+ * of this.
+ */
+export class Watermarks {
+  /** The contents of the file, once this run has written it. */
+  saved: StoredWatermarks | undefined
+  /** Once this is set, the member must not handle or send any message, nor apply any entry. */
+  isReverted = false
+
+  private readonly member: WatermarkedMember
+  private readonly directory: Directory
+  private readonly history: StoredWatermarks
+  private readonly run: Omit<Run, 'position'>
+  private readonly peers: Map<NodeId, Watermark>
+  /** The peers whose handshake has passed the check, with the position that each was last told. */
+  private readonly told = new Map<NodeId, number>()
+  /** The peers whose watermark is beyond this directory, with its epoch. */
+  private readonly witnesses = new Map<NodeId, number>()
+  private settledEpoch: number
+  private segment = 0
+  private isSaving = false
+  /** The callbacks of the saves that wait for the one in progress. */
+  private waiting: (() => void)[] = []
+
+  constructor(member: WatermarkedMember, history: StoredWatermarks, epoch: number) {
+    const { ports, timers } = member
+    this.member = member
+    this.directory = new Directory(ports.disk, ports.checksum)
+    this.history = history
+    this.run = { epoch, run: Math.floor(ports.random() * 2 ** 32) }
+    this.peers = new Map(history.peers)
+    this.settledEpoch = history.settledEpoch
+    timers.on('report-watermark', () => this.report())
+    timers.on('save-watermarks', () => this.save())
+  }
+
+  private get current(): StoredWatermarks {
+    const { history, isReverted, settledEpoch, member } = this
+    const runs = [...history.runs, { ...this.run, position: member.journal.synced }]
+    const peers = new Map([...this.peers].filter(([id, watermark]) => this.isKnownDisk(id, watermark)))
+    return { diskId: history.diskId, isReverted, settledEpoch, runs, peers }
+  }
+
+  // This member's watermark
+
+  /** Called after each sync of the journal. */
+  journalSynced(): void {
+    const { journal, timers } = this.member
+    if (journal.segments.lastId === this.segment) this.saveLater()
+    else this.save()
+    this.segment = journal.segments.lastId
+    if (timers.deadline('report-watermark') === undefined) this.report()
+  }
+
+  /** Tells the peers that are not up to date. A run that is not saved yet would look like a revert after a crash. */
+  report(): void {
+    if (this.saved === undefined) return
+    const { member } = this
+    const watermark = { diskId: this.history.diskId, ...this.run, position: member.journal.synced }
+    for (const [id, position] of this.told) {
+      if (position === watermark.position) continue
+      if (member.transmit(id, { type: 'watermark', watermark })) this.told.set(id, watermark.position)
+      if (position > 0) member.timers.ensure('report-watermark', reportInterval)
+    }
+  }
+
+  /** Checks an otherwise acceptable handshake. A peer of an earlier release sends no watermark, and is sent none. */
+  greeted({ from, lastSeen }: Hello): Refusal | undefined {
+    const { options, trust } = this.member
+    this.told.delete(from)
+    if (lastSeen === undefined) return undefined
+    if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
+      this.told.set(from, 0)
+      this.report()
+      return undefined
+    }
+    const evidence = `member ${from} has seen later writes of this member`
+    this.witnesses.set(from, lastSeen.epoch)
+    if (trust.believes(new Set(this.witnesses.keys()))) this.revert(Math.max(...this.witnesses.values()), evidence)
+    return { code: 'busy', message: `member ${options.self} runs on an older copy of its data directory: ${evidence}` }
+  }
+
+  /** Records that the directory is an older copy of one that reached `epoch`, and then halts the member. */
+  revert(epoch: number, evidence: string): void {
+    if (this.isReverted) return
+    this.isReverted = true
+    this.settledEpoch = Math.min(epoch, this.run.epoch + skippedEpochsMax)
+    const message =
+      `the data directory is an older copy, as after a virtual machine or a volume was reverted: ${evidence}. ` +
+      'Start the member again, and its peers will repair it'
+    this.save(() => this.member.halt({ code: 'reverted', message }))
+  }
+
+  // The peers' watermarks
+
+  lastSeen(peer: NodeId): Watermark {
+    return this.peers.get(peer) ?? noWatermark
+  }
+
+  received(from: NodeId, watermark: Watermark): void {
+    if (!this.isKnownDisk(from, watermark)) return
+    const known = this.lastSeen(from)
+    const isNewRun = watermark.diskId !== known.diskId || watermark.epoch > known.epoch
+    if (!isNewRun && (watermark.run !== known.run || watermark.position <= known.position)) return
+    this.peers.set(from, watermark)
+    this.saveLater(isNewRun ? reportInterval : saveInterval)
+  }
+
+  /** The peer has probably stopped, so its watermark is final. It may come back as an earlier release. */
+  disconnected(peer: NodeId): void {
+    if (this.told.delete(peer)) this.saveLater(reportInterval)
+  }
+
+  private isKnownDisk(id: NodeId, { diskId }: Watermark): boolean {
+    return diskId === this.member.membership.knownDisks.diskOf(id)
+  }
+
+  // The file
+
+  private saveLater(delay: Milliseconds = saveInterval): void {
+    this.member.timers.ensureWithin('save-watermarks', delay)
+  }
+
+  /** Calls `done` once the file is durable, or could not be written for lack of space or file descriptors. */
+  save(done: () => void = () => this.report()): void {
+    this.waiting.push(done)
+    if (!this.isSaving) this.write()
+  }
+
+  private write(): void {
+    const { member, current, waiting } = this
+    this.waiting = []
+    this.isSaving = true
+    member.timers.clear('save-watermarks')
+    this.directory.writeWatermarks(current, (error) => {
+      this.isSaving = false
+      if (error === undefined) this.saved = current
+      else if (error.lacks === undefined) return member.diskFailed(error)
+      else {
+        member.ports.log.warn(`cannot save the watermarks (no ${error.lacks} available): will retry`)
+        this.saveLater()
+      }
+      if (this.waiting.length > 0) this.write()
+      for (const done of waiting) done()
+    })
+  }
+}

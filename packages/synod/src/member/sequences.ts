@@ -1,0 +1,46 @@
+import { assert } from '../core/index.ts'
+
+const perEpoch = 2 ** 32
+/** A run begins within this distance from the start of its epoch, and reserves the next one this far from its end. */
+const margin = 2 ** 30
+
+export function epochOf(sequence: number): number {
+  return Math.floor(sequence / perEpoch)
+}
+
+/**
+ * Numbers a member's commands and requests. Each startup has its own epoch, so no number is ever used twice.
+ *
+ * An older copy of the data directory repeats an epoch. A run therefore begins at a random number within its epoch,
+ * which lets it recognize the commands of the run that it has forgotten.
+ */
+export class Sequences {
+  first = 0
+  private next = 0
+  /** The numbers below this one belong to epochs that are recorded on disk. */
+  private limit = perEpoch
+  private readonly reserve: (epoch: number, done: () => void) => void
+
+  /** `reserve` durably records that an epoch is in use. It is called when a long run is about to exhaust its own. */
+  constructor(reserve: (epoch: number, done: () => void) => void) {
+    this.reserve = reserve
+  }
+
+  /** `random` is in [0, 1). */
+  begin(epoch: number, random: number): void {
+    this.first = epoch * perEpoch + Math.floor(random * margin)
+    this.next = this.first
+    this.limit = (epoch + 1) * perEpoch
+  }
+
+  take(): number {
+    if (this.next === this.limit - margin) this.reserve(epochOf(this.limit), () => (this.limit += perEpoch))
+    assert(this.next < this.limit, 'a sequence number belongs to an epoch that is recorded on disk')
+    return this.next++
+  }
+
+  /** Whether neither this run nor one with an earlier epoch has used the number. */
+  isForeign(sequence: number): boolean {
+    return sequence >= this.next || (sequence < this.first && epochOf(sequence) === epochOf(this.first))
+  }
+}

@@ -1,0 +1,132 @@
+import { describe, expect, test } from 'vitest'
+import { present, type NodeId } from '../../src/core/index.ts'
+import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
+import type { EngineParts } from '../../src/testing/member-world.ts'
+import { raftParts } from '../../src/testing/raft-world.ts'
+import { TallyWorld } from '../../src/testing/tally-world.ts'
+import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
+
+// Goal: a member whose directory has gone back in time knows it before it votes or acknowledges a write.
+// Method: whole members in the simulator, whose disks are reverted or lose files.
+
+type Cluster = TallyWorld<unknown, unknown>
+
+const timing = { electionTimeoutMin: 300, heartbeatInterval: 50, maxMessageBytes: 2048 }
+
+function started(parts: EngineParts<unknown, unknown>, members: readonly NodeId[]): Cluster {
+  const cluster = new TallyWorld(members, parts, { options: { watermarks: true, fastFailover: true } })
+  cluster.startAll()
+  cluster.puts(1, 3)
+  cluster.run(300)
+  return cluster
+}
+
+const raft = (members = ['a', 'b', 'c']): Cluster => started(raftParts(timing), members)
+const pbft = (): Cluster => started(pbftParts({}), ['a', 'b', 'c', 'd'])
+
+function multiPaxos(): Cluster {
+  const options = { ...defaultMultiPaxosOptions, ...timing }
+  return started({ codec: multiPaxosCodec, engine: (env) => new MultiPaxos(env, options) }, ['a', 'b', 'c'])
+}
+
+function restart(cluster: Cluster, id: NodeId, meanwhile = (): void => undefined): void {
+  cluster.kill(id)
+  meanwhile()
+  cluster.start(id)
+  cluster.run(500)
+}
+
+/** Copies a follower's disk, and returns the function that goes back to the copy. */
+function copied(cluster: Cluster): { id: NodeId; revert: () => void } {
+  const id = present(cluster.followers().at(-1), 'a follower')
+  const { disk } = cluster.node(id)
+  const copy = disk.copy()
+  return { id, revert: () => disk.revert(copy) }
+}
+
+function expectRepair(cluster: Cluster, id: NodeId): void {
+  expect(cluster.node(id).halted?.code).toBe('reverted')
+  restart(cluster, id)
+  const isRepaired = (): boolean => cluster.logs.some((line) => line.startsWith(`${id} info repair complete`))
+  expect(cluster.run(20_000, isRepaired)).toBe(true)
+  restart(cluster, id)
+  cluster.puts(5, 5, () => id)
+  expect(cluster.read(id)).toEqual([1, 2, 3, 4, 5])
+}
+
+describe.each([
+  ['Raft', () => raft()],
+  ['Multi-Paxos', multiPaxos],
+  ['PBFT', pbft],
+])('%s', (_, start) => {
+  test.each([0, 1, 3])('a member on a copy from %d starts ago halts, and its next start repairs it', (starts) => {
+    const cluster = start()
+    const { id, revert } = copied(cluster)
+    for (let i = 0; i < starts; i++) restart(cluster, id)
+    cluster.puts(4, 4, () => id)
+    cluster.run(300)
+    restart(cluster, id, revert)
+    expectRepair(cluster, id)
+  })
+})
+
+test('a revert is noticed after the member has restarted alone, and its peers have lost power', () => {
+  const cluster = raft()
+  const { id, revert } = copied(cluster)
+  cluster.puts(4, 4)
+  cluster.run(6000)
+  for (const each of cluster.members) cluster.powerCut(each)
+  revert()
+  for (let i = 0; i < 10; i++) restart(cluster, id)
+  for (const each of cluster.members) if (each !== id) restart(cluster, each)
+  expectRepair(cluster, id)
+})
+
+test('if no peer remembers the lost run, its command in the log reveals it and acknowledges nothing', () => {
+  const cluster = raft()
+  const { id, revert } = copied(cluster)
+  restart(cluster, id)
+  cluster.puts(4, 4, () => id)
+  // As with peers of an earlier release.
+  for (const each of cluster.members) cluster.present(each).lastSeen = () => undefined
+  cluster.kill(id)
+  revert()
+  cluster.start(id)
+  expect(cluster.put(id, 4)).toBeInstanceOf(Error)
+  expect(cluster.node(id).halted?.message).toContain('comes from a later run of this member')
+})
+
+test('one Byzantine peer cannot halt a member with a false watermark', () => {
+  const cluster = pbft()
+  const seen = present(cluster.present('b').lastSeen('d'), 'a watermark')
+  cluster.present('b').lastSeen = () => ({ ...seen, epoch: 2 ** 32 - 1 })
+  restart(cluster, 'd')
+  expect(cluster.put('d', 4)).toBe(4)
+})
+
+test('a peer that missed more starts than the member remembers does not report a revert', () => {
+  const cluster = raft()
+  cluster.kill('a')
+  for (let i = 0; i < 70; i++) restart(cluster, 'b')
+  restart(cluster, 'a')
+  expect(cluster.put('b', 4)).toBe(4)
+})
+
+test('a damaged watermark file is replaced', () => {
+  const cluster = raft()
+  restart(cluster, 'a', () => cluster.node('a').disk.corrupt('watermarks', 20))
+  restart(cluster, 'a')
+  expect(cluster.logs.filter((line) => line.includes('"watermarks" is damaged'))).toHaveLength(1)
+  expect(cluster.put('a', 4)).toBe(4)
+})
+
+test('a single member halts if its newest segment is missing together with the spare one', () => {
+  const cluster = raft(['a'])
+  const { segments } = cluster.present('a').journal
+  while (segments.lastId === 1) cluster.puts(4, 4)
+  cluster.run(10)
+  restart(cluster, 'a', () => {
+    for (const name of ['journal-0000000002', 'journal-0000000003']) cluster.node('a').disk.truncate(name, undefined)
+  })
+  expect(cluster.node('a').halted?.message).toContain('missing after the last record in journal-0000000001')
+})
