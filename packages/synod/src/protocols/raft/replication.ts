@@ -328,11 +328,17 @@ function afterConflict(raft: RaftContext, { conflictTerm, conflictIndex }: Rejec
   return termAt(raft.state, after - 1) === conflictTerm ? after : conflictIndex
 }
 
-/** Whether an append was lost: it is unacknowledged, and was sent a full heartbeat before the round just answered. */
-function isLost(raft: RaftContext, { inflight }: Progress, answered: number): boolean {
+/**
+ * Whether an append was lost: it is unacknowledged after a full heartbeat, and the follower has answered a later round.
+ *
+ * A distant follower never answers the latest round in time. No later append reveals the loss of a probe, so any round
+ * that began well after the probe counts. A member under repair ignores probes until it knows its term.
+ */
+function isLost(raft: RaftContext, { mode, inflight }: Progress, answered: number): boolean {
   const oldest = inflight[0]
   const { heartbeatRounds } = raft.state
-  return oldest !== undefined && answered >= heartbeatRounds.latest && oldest.round < heartbeatRounds.previous
+  if (oldest === undefined || oldest.round >= heartbeatRounds.previous) return false
+  return answered >= (mode === 'probe' ? oldest.round + 2 : heartbeatRounds.latest)
 }
 
 /**

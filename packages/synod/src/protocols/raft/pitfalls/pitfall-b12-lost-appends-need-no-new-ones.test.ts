@@ -27,6 +27,28 @@ test('a probe that was lost is sent again', () => {
   for (const id of ['a', 'b', 'c']) expect(world.state(id).commitIndex).toBe(1)
 })
 
+test('a lost probe is sent again if a round trip takes longer than the heartbeat interval', () => {
+  const world = new World({ members: ['a', 'b', 'c'] })
+  world.elect('a')
+  for (const id of ['a', 'b', 'c']) world.crash(id)
+  world.start('a')
+  world.start('b')
+  world.fire('a', 'election')
+  world.deliver()
+  world.start('c')
+  expect(world.state('a').progress['c']).toMatchObject({ mode: 'probe', inflight: { length: 1 } })
+  // Each heartbeat is delivered only after the next one was sent.
+  for (let i = 0; i < 6; i++) {
+    const earlier = world.packets.splice(0)
+    world.fire('a', 'heartbeat')
+    const latest = world.packets
+    world.packets = earlier
+    world.deliver()
+    world.packets = latest
+  }
+  expect(world.state('c').commitIndex).toBe(2)
+})
+
 test('acknowledgements that were lost are made up for by the next one', () => {
   const world = new World({ members: ['a', 'b', 'c'], raft: { maxInflightMessages: 4 } })
   world.elect('a')
