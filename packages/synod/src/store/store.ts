@@ -434,6 +434,11 @@ export class Store {
     this.reclaiming.keepFrom(revision, this.compacted)
   }
 
+  /** Whether `reclaim` has work left. */
+  get isReclaiming(): boolean {
+    return this.reclaiming.isInProgress
+  }
+
   /** Schedules `reclaim` to free the changes that compaction has made obsolete. */
   startReclaiming(): void {
     this.reclaiming.begin(this.compacted)

@@ -3,6 +3,7 @@ import { putOf } from 'synod/internal/store'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { OneNode } from '../../../test/fixtures/one-node.ts'
 import type { Json } from '../../../test/conformance/transcript.ts'
+import { StoreDatabase } from '../../snapshots/store-database.ts'
 
 // Goal: a full store raises an alarm, and clears it when there is space again. Method: one node with a small quota,
 // whose keeper is ticked by the test.
@@ -176,6 +177,45 @@ test('compacted memory is reclaimed even if no further command arrives', async (
   expect(store.sizeBytes).toBeLessThan(1000)
   await tick()
   expect(await alarms()).toEqual([])
+})
+
+test('compacted revisions that a backup keeps in memory are exempt from the quota, up to a limit', async () => {
+  const { store } = node.etcd.member
+  const backup = new StoreDatabase(store)
+  for (let i = 0; i < 100 && (await put(9000)) === 'ok'; i++) await compact()
+  expect(store.sizeBytes).toBeGreaterThan(1.9 * quotaBackendBytes)
+  expect(store.sizeBytes).toBeLessThanOrEqual(2 * quotaBackendBytes)
+  expect(node.complaints.join()).toContain('are compacted, and are freed when the backups')
+  await tick()
+  expect(await alarms()).toHaveLength(1)
+  backup.close()
+  // The first tick starts to reclaim, and the second finds the space.
+  await tick()
+  await tick()
+  expect(await put(9000)).toBe('ok')
+})
+
+test('during a backup, the quota applies to readable revisions, and a compaction clears the alarm', async () => {
+  const { store } = node.etcd.member
+  const backup = new StoreDatabase(store)
+  await fill()
+  expect(store.sizeBytes).toBeLessThanOrEqual(quotaBackendBytes)
+  await compact()
+  await tick()
+  expect(await put(9000)).toBe('ok')
+  backup.close()
+})
+
+test('memory is reclaimed if a backup ends while a large compaction is being measured', async () => {
+  const { store } = node.etcd.member
+  while (store.sizeBytes < 9_000_000) store.apply(putOf(Uint8Array.of(107), new Uint8Array(0)))
+  const backup = new StoreDatabase(store)
+  await compact()
+  expect(await put(1)).toEqual(noSpace)
+  backup.close()
+  node.etcd.space.tick()
+  for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+  expect(store.sizeBytes).toBeLessThan(1000)
 })
 
 test('the alarm stays if little was freed, so that it does not flap', async () => {

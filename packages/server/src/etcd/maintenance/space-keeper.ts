@@ -7,6 +7,7 @@ import { tooManyRequests } from '../failures.ts'
 import type { Status } from '../failures.ts'
 import type { LocalMember } from '../local-member.ts'
 import { MemoryRelease } from './memory-release.ts'
+import { QuotaUsage } from './quota-usage.ts'
 
 type Write = PutRequest | TxnRequest | LeaseGrantOperation
 type Limits = Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'>
@@ -41,13 +42,14 @@ export class SpaceKeeper {
   private readonly limits: Limits
   private readonly self: bigint
   private readonly release = new MemoryRelease()
+  private readonly usage: QuotaUsage
   private timer: NodeJS.Timeout | undefined
   /** The scheduled tick in which reclaiming continues. */
   private nextTurn: NodeJS.Immediate | undefined
   private log: Logger | undefined
   /** An alarm is being raised or cleared. */
   private proposing = false
-  /** The store's size when this member last raised the alarm. The alarm clears only if the store has shrunk since. */
+  /** The quota usage when this member last raised the alarm. The alarm clears only if it has fallen since. */
   private full = Infinity
   /** The bytes copied by `ignore_value` puts since the last tick. */
   private copiedBytes = 0
@@ -55,6 +57,7 @@ export class SpaceKeeper {
   constructor(member: LocalMember, limits: Limits) {
     this.member = member
     this.limits = limits
+    this.usage = new QuotaUsage(member, limits.quotaBytes)
     this.self = BigInt(`0x${member.identity.self}`)
   }
 
@@ -82,13 +85,21 @@ export class SpaceKeeper {
     const forbidden = store.checkAlarms(request)
     if (forbidden !== undefined) return forbidden === errors.noSpace ? this.noSpace() : forbidden
     const copied = request.type === 'leaseGrant' ? 0 : copiedBy(store, request)
-    const overQuota = checkQuota(request, store.sizeBytes + copied, this.limits.quotaBytes) !== undefined
+    const overQuota = this.exceedsQuota(request, copied)
     if (!overQuota && (this.memoryShortage() === undefined || !takesSpace(request))) {
       return copied > 0 && isPermitted() ? this.refuseCopies(copied) : undefined
     }
     // A request that would not even fit in an empty store does not mean that the store is full, so raise no alarm.
     if (checkQuota(request, copied, this.limits.quotaBytes) === undefined && isPermitted()) this.raise()
     return this.noSpace()
+  }
+
+  private exceedsQuota(request: Write, copied: number): boolean {
+    const { quotaBytes } = this.limits
+    if (checkQuota(request, this.usage.bytes + copied, quotaBytes) === undefined) return false
+    // There may have been a compaction since the last tick.
+    this.usage.measure()
+    return checkQuota(request, this.usage.bytes + copied, quotaBytes) !== undefined
   }
 
   private refuseCopies(bytes: number): Status | undefined {
@@ -127,7 +138,12 @@ export class SpaceKeeper {
     const raisers = store.alarms.list.filter(({ alarm }) => alarm === alarmTypes.noSpace)
     const others = raisers.filter(({ member }) => member !== this.self).map(({ member }) => member.toString(16))
     if (others.length > 0) return `member ${others.join(', ')} raised the alarm: its log says which limit was reached`
-    return `the store uses ${size(store.sizeBytes)} of its quota of ${size(this.limits.quotaBytes)}: delete keys and compact`
+    const { compactedBytes } = this.usage
+    const advice =
+      compactedBytes > 0
+        ? `${size(compactedBytes)} are compacted, and are freed when the backups, snapshots and reads in progress have ended`
+        : 'delete keys and compact'
+    return `the store uses ${size(store.sizeBytes)} of its quota of ${size(this.limits.quotaBytes)}: ${advice}`
   }
 
   private raise(): void {
@@ -138,7 +154,7 @@ export class SpaceKeeper {
     // The leader may have to decide when to clear the alarm, and does not know this member's memory limit.
     const quotaBytes =
       shortage === undefined ? this.limits.quotaBytes : Math.max(1, Math.min(this.limits.quotaBytes, store.sizeBytes))
-    this.full = store.sizeBytes
+    this.full = shortage === undefined ? this.usage.bytes : store.sizeBytes
     this.propose({ alarm: alarmTypes.noSpace, member: this.self, quotaBytes }, true)
   }
 
@@ -157,19 +173,19 @@ export class SpaceKeeper {
   /** Nothing can be reclaimed while the revision log has readers. A later tick continues then. */
   private reclaim(): void {
     const { store } = this.member
-    const goesOn = store.reclaim(pagesPerTurn) && !store.log.pinned
+    const goesOn = this.usage.measure() || (store.reclaim(pagesPerTurn) && !store.log.pinned)
     this.nextTurn = goesOn ? setImmediate(() => this.reclaim()) : undefined
   }
 
   /** This member's own alarm is checked against its current quota, which may have been raised at a restart. */
   private hasRoom({ member, quotaBytes }: Alarm): boolean {
-    const { store, replica } = this.member
+    const { replica } = this.member
     const byHand = quotaBytes === 0
     const mine = member === this.self
     if (byHand || (!mine && !replica.status.leading)) return false
     if (this.memoryShortage(1 - freeShare) !== undefined) return false
     const quota = mine ? this.limits.quotaBytes : quotaBytes
-    return store.sizeBytes < this.full && store.sizeBytes <= quota * (1 - freeShare)
+    return this.usage.bytes < this.full && this.usage.bytes <= quota * (1 - freeShare)
   }
 
   private propose(alarm: Alarm, on: boolean): void {

@@ -23,6 +23,10 @@ export class Reclaiming {
     this.forget = forget
   }
 
+  get isInProgress(): boolean {
+    return this.next !== undefined
+  }
+
   begin(compacted: number): void {
     if (this.next !== undefined) {
       this.after = compacted

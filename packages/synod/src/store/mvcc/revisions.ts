@@ -199,6 +199,11 @@ export class RevisionLog {
     return this.size + this.reclaimedSize - this.obsolete.size
   }
 
+  /** The size of the obsolete changes that are not reclaimed yet. A lower bound until `measure` has finished. */
+  get measuredObsoleteSize(): number {
+    return Math.max(0, this.obsolete.size - this.reclaimedSize)
+  }
+
   /** After a compaction, reads the log up to the compacted revision, so that `readableSize` need not. */
   *measure(compacted: number): Steps<void> {
     if (this.obsolete.compacted === compacted) return
