@@ -8,7 +8,13 @@ import { wantsUser } from '../../cli/client.ts'
 import type { Client, ClientOptions } from '../../cli/client.ts'
 import { withLocalClient } from '../../cli/local-client.ts'
 import type { LocalClient } from '../../cli/local-client.ts'
-import { askStatus, isHeardByPeers, lostQuorumAdvice, quorumOf } from '../../cli/cluster/member-status.ts'
+import {
+  askStatus,
+  isHeardByPeers,
+  lostQuorumAdvice,
+  quorumOf,
+  stalledRepairAdvice,
+} from '../../cli/cluster/member-status.ts'
 import type { MemberStatus } from '../../cli/cluster/member-status.ts'
 import { Rejected } from '@synod/client/internal/cluster'
 import { hexadecimal, hasSameMembers } from '../../config/identity.ts'
@@ -175,15 +181,17 @@ function nameOf(id: bigint): string {
 
 /** Reports how many more members can fail before writes stop. */
 function quorum(answers: readonly Answer[], members: readonly Member[]): Finding {
-  const { voters, running, needed, isLost } = quorumOf(answers, members)
+  const { voters, running, repairing, needed, isLost } = quorumOf(answers, members)
   const traits = reportedTraits(answers.find(({ said }) => said !== undefined)?.said?.engine)
-  const spare = running - needed
-  const found = `${running} of ${voters} voters are running, ${needed} are needed`
+  const spare = running - repairing - needed
+  const damaged = repairing === 0 ? '' : ` (${repairing} cannot vote until repaired)`
+  const found = `${running} of ${voters} voters are running${damaged}, ${needed} are needed`
   if (isLost) return problem('quorum', `${found}: writes fail`, lostQuorumAdvice)
-  if (spare < 0) {
+  if (running < needed) {
     const seen = `only ${running} of ${voters} voters are reachable from here, but there is a leader, which needs ${needed}`
     return warning('quorum', seen, 'run this again, from a machine that can reach all members')
   }
+  if (spare < 0) return problem('quorum', found, stalledRepairAdvice)
   const survives = `${spare} more ${spare === 1 ? 'failure' : 'failures'} can be tolerated`
   if (voters === 1) {
     return warning(
@@ -200,6 +208,7 @@ function quorum(answers: readonly Answer[], members: readonly Member[]): Finding
       `start the missing members${traits.changesNeedConsent ? '' : replace}`,
     )
   }
+  if (repairing > 0) return warning('quorum', `${found}: ${survives}`, 'stop no member until the repair is complete')
   if (voters % 2 === 0 && traits.trustsPeers) {
     const odd = `${voters} voters tolerate no more failures than ${voters - 1}`
     return warning('quorum', `${found}: ${survives}; ${odd}`, 'add or remove one voter')

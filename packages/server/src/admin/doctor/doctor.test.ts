@@ -391,6 +391,19 @@ describe("a cluster, based on its members' status", () => {
     expect([leaderWith([]), leaderWith(['etcdserver: no leader'])]).toEqual(['ok', 'warning'])
   })
 
+  test.each([
+    [1, 'warning', '(1 cannot vote until repaired), 2 are needed: 0 more failures', 'stop no member'],
+    [2, 'problem', '(2 cannot vote until repaired), 2 are needed', 'disaster-recovery.md'],
+  ])('voters under repair do not count toward the quorum: %i of 3', (count, expected, text, advice) => {
+    const errors = ['being repaired from its peers: it has no vote, so stop no other member']
+    const answers = [3n, 2n, 1n].map((id, i) => account(id, i < count ? { errors } : {}))
+    expect(found(judgeCluster(answers, members), 'quorum')).toMatchObject({
+      status: expected,
+      found: expect.stringContaining(text),
+      advice: expect.stringContaining(advice),
+    })
+  })
+
   test('an even number of voters causes a warning', () => {
     const fourth = { id: 4n, name: 'm4', peerUrls: [], clientUrls: [], isLearner: false }
     expect(trouble([...all, account(4n)], [...members, fourth])).toEqual(['warning quorum'])

@@ -7,7 +7,14 @@ import { exitCodes } from '../../config/exit.ts'
 import { hexadecimal } from '../../config/identity.ts'
 import { withLocalClient } from '../local-client.ts'
 import type { LocalClient } from '../local-client.ts'
-import { askStatus, isHeardByPeers, lostQuorumAdvice, phiOfTheDead, quorumOf } from './member-status.ts'
+import {
+  askStatus,
+  isHeardByPeers,
+  lostQuorumAdvice,
+  phiOfTheDead,
+  quorumOf,
+  stalledRepairAdvice,
+} from './member-status.ts'
 import type { MemberStatus } from './member-status.ts'
 import { printJson, printLine, table } from '../output.ts'
 import { size } from '../../config/size.ts'
@@ -156,7 +163,11 @@ function notes(reports: readonly Report[], members: readonly Member[]): string[]
 
 /** Members that were not asked may be running, so the advice is conditional. */
 function quorumNote(reports: readonly Report[], members: readonly Member[]): string[] {
-  const { isLost, running, voters, needed } = quorumOf(reports, members)
+  if (new Set(reports.flatMap(({ said }) => said?.header.clusterId ?? [])).size > 1)
+    return ['these members belong to different clusters: run `synod doctor` with the same --endpoints']
+  const { isLost, running, repairing, voters, needed } = quorumOf(reports, members)
+  if (repairing > 0 && voters - repairing < needed)
+    return [`no quorum, because ${repairing} of ${voters} voters cannot vote until repaired: ${stalledRepairAdvice}`]
   if (!isLost || reports.every(({ said }) => said === undefined)) return []
   const hint = reports.length < members.length ? ' (--cluster asks all members)' : ''
   return [

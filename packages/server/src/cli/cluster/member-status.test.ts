@@ -34,6 +34,20 @@ test('status does not suggest --cluster when it has asked every member', async (
   expect(stdout).toMatch(/no quorum found: .* needed$/m)
 })
 
+test('status and doctor say when repairs leave too few voters', async () => {
+  const { replica, url } = await startedNode()
+  replica.repairing = true
+  for (const command of ['status', 'doctor']) {
+    const { stdout } = await runHere([command, '--endpoints', url])
+    expect(stdout).toMatch(/cannot vote until repaired.*disaster-recovery\.md/)
+  }
+})
+
+test('status says when the endpoints belong to different clusters', async () => {
+  const urls = [(await startedNode()).url, (await startedNode({ initialClusterToken: 'other' })).url]
+  expect((await runHere(['status', '--endpoints', urls.join(',')])).stdout).toContain('different clusters')
+})
+
 test('member list warns that it may be stale, and a serializable get works', async () => {
   const synod = await survivor()
   expect(await synod('member list --user root:pw')).toMatchObject({

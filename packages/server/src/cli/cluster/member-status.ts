@@ -3,6 +3,7 @@ import type { Endpoint } from '@synod/client/internal/cluster'
 import { reportedTraits } from 'synod/internal/assembly/traits'
 import { rpc } from '../../proto/codec.ts'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
+import { repairingError } from '../../proto/status-errors.ts'
 import { grpcErrorOnly } from '../local-client.ts'
 import type { LocalClient } from '../local-client.ts'
 
@@ -23,6 +24,10 @@ export const lostQuorumAdvice: string =
   'from a surviving directory with `synod snapshot save FILE --data-dir DIR` or `synod start --force-new-cluster` ' +
   '(docs/operate/disaster-recovery.md)'
 
+export const stalledRepairAdvice: string =
+  'a repair needs the other members, so start any that are down. If all are running and this persists, the damaged ' +
+  'members are waiting for each other: recover from the one with the newest data (docs/operate/disaster-recovery.md)'
+
 export async function askStatus(client: LocalClient, endpoint: Endpoint): Promise<MemberStatus> {
   const { url } = endpoint
   const [said, isRunning] = await Promise.all([
@@ -42,6 +47,8 @@ export interface QuorumState {
   readonly voters: number
   /** Voters that are known to be running. */
   readonly running: number
+  /** Running voters that have no vote until their peers have repaired them. */
+  readonly repairing: number
   readonly needed: number
   /** Too few voters are known to be running, and no member's report suggests otherwise. */
   readonly isLost: boolean
@@ -56,10 +63,19 @@ export function quorumOf(statuses: readonly MemberStatus[], members: readonly Me
       statuses.some(({ url = '', refuses }) => refuses === true && clientUrls.includes(url)) ||
       isHeardByPeers(id, statuses),
   ).length
+  const repairing = voters.filter(({ id }) =>
+    reports.some(({ header, errors }) => header.memberId === id && errors.includes(repairingError)),
+  ).length
   const needed = reportedTraits(reports[0]?.engine).quorum(voters.length)
   // Only an elected leader steps down when it has no quorum.
   const hasLeader = reports.some(
     ({ leader, engine }) => leader !== 0n && reportedTraits(engine).leadership === 'elected',
   )
-  return { voters: voters.length, running, needed, isLost: voters.length > 0 && running < needed && !hasLeader }
+  return {
+    voters: voters.length,
+    running,
+    repairing,
+    needed,
+    isLost: voters.length > 0 && running < needed && !hasLeader,
+  }
 }

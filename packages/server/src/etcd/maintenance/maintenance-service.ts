@@ -3,6 +3,7 @@ import { errors, isAlarmType } from 'synod/internal/store'
 import type { StateHash } from 'synod/internal/store'
 import { etcdClusterVersion, etcdVersion, synodVersion } from '../../config/version.ts'
 import { alarmText } from '../../proto/alarm-text.ts'
+import { repairingError } from '../../proto/status-errors.ts'
 import { decode } from '../../proto/codec.ts'
 import { enums } from '../../proto/schema.ts'
 import { noBytes } from '@synod/client/internal/messages'
@@ -36,7 +37,7 @@ function sendStatus(etcd: Parts, call: Unary): void {
   const { sizeBytes, sizeInUseBytes } = etcd.member.store
   const shortage = etcd.space.memoryShortage()
   const memory = shortage === undefined ? [] : [`memory: ${shortage}`]
-  const repair = standing.repairing ? ['being repaired from its peers: it has no vote, so stop no other member'] : []
+  const repair = standing.repairing ? [repairingError] : []
   const response = etcd.responses.encode('StatusResponse', {
     version: etcdVersion,
     // JSON omits a zero. etcd's sizes are never zero, so scripts expect both fields and divide by them.
