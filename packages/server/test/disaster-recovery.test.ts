@@ -1,6 +1,7 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { checkStoredData } from '../src/admin/doctor/stored-data.ts'
 import { thorough } from '../../../scripts/thorough.ts'
 import type { EngineName } from 'synod/internal/assembly/traits'
 import { runHere, temporaryFolder } from './fixtures/processes.ts'
@@ -233,6 +234,13 @@ test('recovery refuses a directory that is in use, empty, of another engine or d
   const bytes = readFileSync(journal)
   const lastPut = bytes.lastIndexOf(Buffer.from('\u0001\0\0\0c'))
   writeFileSync(journal, bytes.fill(0xff, lastPut, lastPut + 8))
+  expect(await checkStoredData({ path: directory, owner: undefined }, 'raft')).toMatchObject([
+    {
+      status: 'problem',
+      found: expect.stringContaining('cannot be read'),
+      advice: expect.stringContaining('--skip-damaged'),
+    },
+  ])
   expect(await save(directory)).toMatchObject({ code: 1, stderr: expect.stringMatching(/intact up to revision 3/) })
   await expect(survivor.start({ ...flags, ...force })).rejects.toThrow(/is damaged.*--skip-damaged/)
   expect(await save(directory, '--skip-damaged')).toMatchObject({
@@ -240,6 +248,9 @@ test('recovery refuses a directory that is in use, empty, of another engine or d
     stdout: expect.stringMatching(/Recovered 2 keys/),
     stderr: expect.stringMatching(/committed writes may be missing/),
   })
+
+  rmSync(join(directory, 'identity'))
+  expect((await save(directory)).stderr).toMatch(/has a member's data, but no "identity" file/)
 
   survivor.wipe()
   await expect(survivor.start({ ...flags, ...force })).rejects.toThrow(/does not exist/)

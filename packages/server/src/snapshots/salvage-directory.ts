@@ -31,6 +31,10 @@ export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
   if (identity instanceof Error) throw new CommandError(`--data-dir ${directory}: ${identity.message}`)
   if (identity === undefined) {
+    if (existsSync(join(directory, 'openings'))) {
+      const remedy = "Restore that file from a copy of this directory, or use another member's directory or a backup"
+      throw new CommandError(`--data-dir ${directory} has a member's data, but no "identity" file. ${remedy}`)
+    }
     const advice = existsSync(join(directory, 'member', 'snap', 'db'))
       ? 'It is an etcd data directory: see docs/operate/migrate-from-etcd.md'
       : 'Name the directory of the surviving member, which has the files "identity" and "journal-…"'

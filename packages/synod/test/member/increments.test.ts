@@ -159,7 +159,7 @@ test('an incremental snapshot of a different state is rejected', () => {
   bench.disk.rename('increment-3-1-2-1', 'increment-2-1-1-1', silent)
   bench.disk.rename('increment-4-1-3-1', 'increment-4-1-2-1', silent)
   bench.run()
-  expect(bench.restart(4)).toMatchObject({ message: 'its contents do not match its name' })
+  expect(bench.restart(4)).toMatchObject({ message: 'increment-2-1-1-1: its contents do not match its name' })
 })
 
 test('incremental snapshots continue if there is no space for a full one', () => {

@@ -66,8 +66,22 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
     world.run(2000)
     expect(world.node('a').halted).toMatchObject({
       code: 'corrupt',
-      message: expect.stringMatching(/this is the only member.*Restore the data directory from a copy/),
+      message: expect.stringMatching(/this is the only member.*restore a backup, or save the data that is left/),
     })
+  })
+
+  it('names a damaged snapshot file, and does not blame its journal', () => {
+    const world = alone(engine)
+    const { disk } = world.node('a')
+    world.start('a')
+    world.run(2000)
+    for (let i = 0; i < 200; i++) put(world, 'a')
+    world.run(2000)
+    world.kill('a')
+    for (const name of disk.files.keys()) if (name.startsWith('snapshot-')) disk.corrupt(name, 32, 8)
+    world.start('a')
+    world.run(2000)
+    expect(world.node('a').halted?.message).toMatch(/^the snapshot cannot be used \(snapshot-\d+-\d+: .*only member/)
   })
 
   it('starts again when nothing is lost', () => {

@@ -9,10 +9,10 @@ import { messageOf } from '../../config/exit.ts'
 import { size } from '../../config/size.ts'
 import { ok, problem, unknown, warning, type Finding } from './finding.ts'
 
-const wiped = 'if the other members have a quorum, remove this member, delete the directory, and add the member again'
+const rescued = 'restore a backup, or save what is left with `synod snapshot save FILE --data-dir DIR --skip-damaged`'
+const wiped = `if the other members have a quorum, remove this member, delete the directory, and add the member again. Otherwise ${rescued}`
 const replaced = 'add a member with a new key, then remove this one (docs/operate/pbft.md)'
-const repaired =
-  'start the member: its peers repair it, and until then it neither votes nor serves. Without peers, restore it from a backup. Check the disk'
+const repaired = `check the disk, and start the member: its peers repair it, and until then it neither votes nor serves. Without peers, ${rescued}`
 
 /** Verifies the files that the member's next start will read. `owner` is the process that uses them, if any. */
 export async function checkStoredData(
@@ -23,7 +23,7 @@ export async function checkStoredData(
   const segments = names.filter((name) => /^journal-\d+$/.test(name))
   // A running member may just have removed a file.
   const sizes = segments.map((name) => statSync(join(path, name), { throwIfNoEntry: false })?.size ?? 0)
-  const files = `${segments.length} files, ${size(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
+  const files = `${segments.length} ${segments.length === 1 ? 'file' : 'files'}, ${size(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
   if (owner !== undefined)
     return [unknown('journal', `${files}; not verified, because a running member is writing to it`)]
   const engine = engines[isEngineName(engineName) ? engineName : defaultEngine]
@@ -80,7 +80,7 @@ async function checkMetadata(disk: ReadOnlyDisk): Promise<Finding[]> {
 function checkJournal(scan: Scan<unknown>, files: string, loss: string | undefined): Finding {
   const bad = scan.unreadable.map(({ file, from, to }) => `${file} from ${from} to ${to}`).join(', ')
   if (bad !== '') {
-    return warning(
+    return (loss === undefined ? warning : problem)(
       'journal',
       `${files}; the disk cannot read ${bad}`,
       'replace the disk. If the other members have a quorum, start this one: its peers repair it, and until then it neither votes nor serves. Or remove it and add it again on the new disk. Without peers, restore it from a backup',
@@ -90,12 +90,14 @@ function checkJournal(scan: Scan<unknown>, files: string, loss: string | undefin
   const ranges = `${holes} synced ${holes === 1 ? 'range' : 'ranges'} cannot be read`
   if (loss !== undefined) {
     const isInside = holes > 0 && scan.lostEnd === undefined
-    return isInside
-      ? warning('journal', `${files}; ${ranges}`, repaired)
-      : problem('journal', `${files}; ${loss}`, repaired)
+    return problem('journal', `${files}; ${isInside ? ranges : loss}`, repaired)
   }
   if (holes > 0)
-    return warning('journal', `${files}; ${ranges}`, 'the log is complete without that data. Check the disk')
+    return warning(
+      'journal',
+      `${files}; ${ranges}`,
+      'the log is complete without that data. This is expected after a repair; otherwise check the disk',
+    )
   const torn = scan.torn > 0 ? `; the last ${scan.torn} bytes are an unacknowledged write torn by a crash` : ''
   return ok('journal', `${files}, intact${torn}`)
 }

@@ -22,6 +22,8 @@ import type { TrustPolicy } from '../trust-policy.ts'
 import { expectedPosition, historyBefore, lastEpoch, type StoredWatermarks } from './watermark-file.ts'
 
 const firstSegment = 'journal-0000000001'
+const rescueAdvice =
+  'restore a backup, or save the data that is left (docs/operate/troubleshooting.md#a-member-has-halted)'
 
 /** The parts of a member that startup needs. */
 export interface Opening<Message, Durable> {
@@ -257,7 +259,7 @@ function readJournal<Message, Durable>(
     if (found instanceof UnknownFormat) return done({ code: 'incompatible', message: found.message, cause: found })
     if (found instanceof JournalUnreadable) {
       // Unreadable hard state is as bad as a wiped disk: the member may have voted, and does not know for whom.
-      const message = `${found.message}: the member has lost its record of votes; remove it and add it again with an empty directory`
+      const message = `${found.message}: the member has lost its record of votes. If the other members have a quorum, remove it and add it again with an empty directory. Otherwise ${rescueAdvice}`
       return done({ code: 'corrupt', message, cause: found })
     }
     run(replayJournal(opening, found), () => finishOpening(opening, { ...files, scan: found }, done))
@@ -271,11 +273,12 @@ function finishOpening<Message, Durable>(
   done: (outcome: Recovered | Halt) => void,
 ): void {
   const { snapshots, ports, engine, trust } = opening
-  loadSnapshot(opening, (snapshot) => {
+  loadSnapshot(opening, (snapshot, damage) => {
     if (snapshot instanceof DiskError) return done(broken(snapshot))
     if (snapshot !== undefined && 'code' in snapshot) return done(snapshot)
     if (engine.status.repairing && isAlone(opening, peers)) {
-      const message = `the journal has lost records that were synced${scan.lostEnd === undefined ? '' : ` (${scan.lostEnd})`}, and this is the only member, so no peer can repair it. Restore the data directory from a copy. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
+      const lostRecords = `the journal has lost records that were synced${scan.lostEnd === undefined ? '' : ` (${scan.lostEnd})`}`
+      const message = `${damage ?? lostRecords}, and this is the only member, so no peer can repair it: ${rescueAdvice}. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
       return done({ code: 'corrupt', message })
     }
     if (engine.status.unrepairable) {
@@ -333,15 +336,15 @@ function* replayJournal<Message, Durable>(
 
 function loadSnapshot<Message, Durable>(
   opening: Opening<Message, Durable>,
-  done: (outcome: SnapshotId | undefined | DiskError | Halt) => void,
+  done: (outcome: SnapshotId | undefined | DiskError | Halt, damage?: string) => void,
 ): void {
   const { engine, snapshots, ports } = opening
   const { snapshot, compacted } = engine.status
   const lost = (why: string): void => {
-    ports.log.error('the snapshot cannot be used', { snapshot, why })
+    ports.log.error('the snapshot cannot be used', { why, snapshot })
     snapshots.forget()
     engine.lost('snapshot')
-    done(undefined)
+    done(undefined, `the snapshot cannot be used (${why})`)
   }
   if (snapshots.isSetAside) return lost('the state was set aside for a repair')
   if (snapshot === undefined || snapshot.index === 0)
@@ -351,7 +354,8 @@ function loadSnapshot<Message, Durable>(
     if (outcome instanceof Malformed) return lost(outcome.message)
     if (!(outcome instanceof DiskError)) return done(outcome)
     if (outcome.code === 'not-found' && snapshots.isStored) return done(filesMissing(snapshots.storedIndex, snapshot))
-    if (outcome.code === 'not-found' || outcome.code === 'unreadable') return lost(outcome.message)
+    if (outcome.code === 'not-found' || outcome.code === 'unreadable')
+      return lost(snapshots.files.describeGap(snapshot) ?? outcome.message)
     done(outcome)
   })
 }

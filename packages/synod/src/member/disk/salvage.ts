@@ -151,7 +151,10 @@ function loadFirst<Message, Durable>(
     if (outcome instanceof DiskError && outcome.code !== 'not-found' && outcome.code !== 'unreadable')
       return done(outcome)
     // The member never relied on a snapshot that its journal does not name.
-    if (source === fromJournal) damage.push(`the snapshot at index ${snapshot.index} is unusable (${outcome.message})`)
+    if (source === fromJournal)
+      damage.push(
+        `the snapshot at index ${snapshot.index} is unusable (${files.describeGap(snapshot) ?? outcome.message})`,
+      )
     loadFirst(member, found, older, done)
   })
 }

@@ -55,6 +55,7 @@ test('a truncated file does not replace the state', () => {
       const file = fileOf(pieces)
       const result = load(file.subarray(0, cut % file.length), portions)
       expect(result).toMatchObject({ finished: false, outcome: expect.any(Malformed) })
+      expect(String(result.outcome)).toContain('snapshot-7-1: ')
     }),
   )
 })

@@ -32,9 +32,11 @@ export function loadFiles(
     malformed ??= attempt(() => sink.write(part))
   }
   const read = (at: number): void => {
-    readSnapshot(disk, names[at] ?? '', checksum, piece, (snapshot) => {
+    const name = names[at] ?? ''
+    readSnapshot(disk, name, checksum, piece, (snapshot) => {
+      if (snapshot instanceof Malformed) return done(new Malformed(`${name}: ${snapshot.message}`, { cause: snapshot }))
       if (snapshot instanceof Error) return done(snapshot)
-      if (!leadsTo(names[at] ?? '', snapshot)) malformed ??= new Malformed('its contents do not match its name')
+      if (!leadsTo(name, snapshot)) malformed ??= new Malformed(`${name}: its contents do not match its name`)
       if (malformed === undefined && at + 1 < names.length) return read(at + 1)
       finish(snapshot)
     })

@@ -10,6 +10,14 @@ test("a snapshot's files are found in reading order, past an incremental one who
   expect(files.of({ index: 30, term: 2 })).toBeUndefined()
 })
 
+test('a gap is reported at the oldest file that is left', () => {
+  const files = new SnapshotFiles()
+  files.add(['increment-30-2-20-1', 'increment-20-1-10-1', 'snapshot-10-1'])
+  expect(files.describeGap({ index: 30, term: 2 })).toBeUndefined()
+  files.delete('snapshot-10-1')
+  expect(files.describeGap({ index: 30, term: 2 })).toBe('the file that precedes increment-20-1-10-1 is missing')
+})
+
 test('a deleted incremental snapshot is forgotten, and another one for the same state is kept', () => {
   const files = new SnapshotFiles()
   files.add(['snapshot-5-1', 'snapshot-10-1', 'increment-20-1-10-1', 'increment-20-1-5-1', 'increment-20-1-10-1'])

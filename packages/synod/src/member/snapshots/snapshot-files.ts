@@ -86,6 +86,17 @@ export class SnapshotFiles {
     return this.filesOf(snapshotName(snapshot))
   }
 
+  /** Says which file an incremental snapshot lacks. Returns undefined if it is complete, or has no file at all. */
+  describeGap(snapshot: Position): string | undefined {
+    return this.of(snapshot) === undefined ? this.gapBefore(snapshotName(snapshot)) : undefined
+  }
+
+  private gapBefore(state: string): string | undefined {
+    const [increment] = this.increments.get(state) ?? []
+    if (increment === undefined) return undefined
+    return this.gapBefore(increment.before) ?? `the file that precedes ${increment.name} is missing`
+  }
+
   private filesOf(state: string): string[] | undefined {
     if (this.names.has(state)) return [state]
     for (const { name, before } of this.increments.get(state) ?? []) {

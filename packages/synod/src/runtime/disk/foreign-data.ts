@@ -46,8 +46,9 @@ export function findForeignData(directory: string): ForeignData | undefined {
 
 /** The entries of a directory without a member that neither Synod nor a file system has put there. */
 export function strayEntries(directory: string): string[] {
-  if (hasMember(directory)) return []
-  const expected = /^(\.|lost\+found$|\$RECYCLE\.BIN$|System Volume Information$|(identity|peers|openings|journal)\b)/
+  // A member that has lost its identity file does not start empty: it halts.
+  if (hasMember(directory) || existsSync(join(directory, 'openings'))) return []
+  const expected = /^(\.|lost\+found$|\$RECYCLE\.BIN$|System Volume Information$|(identity|peers|journal)\b)/
   return entriesOf(directory).flatMap(({ name }) => (expected.test(name) ? [] : name))
 }
 

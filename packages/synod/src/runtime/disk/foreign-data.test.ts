@@ -1,0 +1,14 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { strayEntries } from './foreign-data.ts'
+
+test('the files of a member that has lost its identity file are not stray', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-stray-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  writeFileSync(join(directory, 'snapshot-7-1'), '')
+  expect(strayEntries(directory)).toEqual(['snapshot-7-1'])
+  writeFileSync(join(directory, 'openings'), '')
+  expect(strayEntries(directory)).toEqual([])
+})
