@@ -214,7 +214,8 @@ export class Member<Message, Durable, Context>
         this.reads.beginAt(this.sequences.first)
         this.leaseQueries.beginAt(this.sequences.first)
         this.begun = () => this.beginJoining(outcome, done)
-        journal.begin(outcome.epoch)
+        if (this.watermarks === undefined) journal.begin(outcome.epoch)
+        else this.watermarks.closePreviousRun(() => journal.begin(outcome.epoch))
       },
     )
   }

@@ -82,6 +82,22 @@ test('a revert is noticed after the member has restarted alone, and its peers ha
   expectRepair(cluster, id)
 })
 
+test('the records of starts that crash at once do not hide a revert', () => {
+  const cluster = raft()
+  const { id, revert } = copied(cluster)
+  cluster.puts(4, 4)
+  cluster.run(300)
+  cluster.kill(id)
+  revert()
+  for (let i = 0; i < 20; i++) {
+    cluster.start(id)
+    cluster.run(100, () => cluster.present(id).journal.appended > 0)
+    cluster.kill(id)
+  }
+  restart(cluster, id)
+  expectRepair(cluster, id)
+})
+
 test('if no peer remembers the lost run, its command in the log reveals it and acknowledges nothing', () => {
   const cluster = raft()
   const { id, revert } = copied(cluster)

@@ -26,6 +26,8 @@ const skippedEpochsMax = 1024
  * of this.
  */
 export class Watermarks {
+  /** What this run found at its start. */
+  readonly history: StoredWatermarks
   /** The contents of the file, once this run has written it. */
   saved: StoredWatermarks | undefined
   /** Once this is set, the member must not handle or send any message, nor apply any entry. */
@@ -33,7 +35,6 @@ export class Watermarks {
 
   private readonly member: WatermarkedMember
   private readonly directory: Directory
-  private readonly history: StoredWatermarks
   private readonly run: Omit<Run, 'position'>
   private readonly peers: Map<NodeId, Watermark>
   /** The peers whose handshake has passed the check, with the position that each was last told. */
@@ -43,6 +44,7 @@ export class Watermarks {
   private settledEpoch: number
   private segment = 0
   private isSaving = false
+  private isFailing = false
   /** The callbacks of the saves that wait for the one in progress. */
   private waiting: (() => void)[] = []
 
@@ -66,6 +68,17 @@ export class Watermarks {
   }
 
   // This member's watermark
+
+  /**
+   * Saves where the previous run ended, before this one writes to the journal. After a crash, its records would
+   * otherwise count as those of the previous run. A history that starts over is saved later, because the old file is
+   * the evidence of the loss until the journal has recorded it.
+   */
+  closePreviousRun(done: () => void): void {
+    if (this.history.runs.length === 0) return done()
+    this.segment = this.member.journal.segments.lastId
+    this.save(done)
+  }
 
   /** Called after each sync of the journal. */
   journalSynced(): void {
@@ -161,9 +174,11 @@ export class Watermarks {
       if (error === undefined) this.saved = current
       else if (error.lacks === undefined) return member.diskFailed(error)
       else {
-        member.ports.log.warn(`cannot save the watermarks (no ${error.lacks} available): will retry`)
+        if (!this.isFailing)
+          member.ports.log.warn(`cannot save the watermarks (no ${error.lacks} available): will retry`)
         this.saveLater()
       }
+      this.isFailing = error !== undefined
       if (this.waiting.length > 0) this.write()
       for (const done of waiting) done()
     })
