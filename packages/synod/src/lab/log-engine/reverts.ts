@@ -2,11 +2,15 @@ import type { NodeId } from '../../core/index.ts'
 import type { Member } from '../../member/index.ts'
 
 type WatchedMember = Pick<Member<never, never, never>, 'watermarks'> & {
-  readonly journal: { readonly epoch: number; readonly position: number }
+  readonly journal: { readonly epoch: number; readonly position: number; readonly durable: number }
 }
 
 interface Machines {
   readonly nodes: ReadonlyMap<NodeId, { readonly halted: { readonly code: string } | undefined }>
+  readonly schedule: { after(delay: number, event: () => void): void }
+  isUp(id: NodeId): boolean
+  kill(id: NodeId): void
+  start(id: NodeId): void
 }
 
 /**
@@ -32,6 +36,22 @@ export class Reverts {
     if (id !== this.unnoticed) return false
     if (this.members.get(id)?.watermarks?.saved?.isReverted === true) this.unnoticed = undefined
     return this.unnoticed !== undefined
+  }
+
+  /**
+   * Called after each event. If the copy has also lost the end of its journal, the member begins its repair without
+   * halting first. It is restarted, because the invariants can follow it again only from a start.
+   */
+  changed(id: NodeId): void {
+    const member = id === this.unnoticed ? this.members.get(id) : undefined
+    if (member?.watermarks?.history.runs.length !== 0 || member.journal.durable === 0) return
+    this.unnoticed = undefined
+    const { world } = this
+    world.schedule.after(0, () => {
+      if (!world.isUp(id)) return
+      world.kill(id)
+      world.start(id)
+    })
   }
 
   /** See `SubjectRun.diskCopied`. */

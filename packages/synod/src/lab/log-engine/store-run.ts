@@ -297,6 +297,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   }
 
   changed(id: NodeId): boolean {
+    this.reverts.changed(id)
     const observed = this.observed.get(id)
     if (observed?.changed() === false) return false
     if (observed !== undefined && this.plan.errands.length > 0) this.decided.look(observed.known)
