@@ -64,6 +64,22 @@ test('doctor, the offline backup and a single member all report a short or missi
   }
 })
 
+test('doctor, the offline backup and the member all refuse the journal of another directory', async () => {
+  const { cluster, copy } = await started(1)
+  const { cluster: other } = await started(1)
+  const member = cluster.member(1)
+  const { directory } = member
+  await put(cluster, 'own')
+  await put(other, 'a longer journal'.repeat(1000))
+  await Promise.all([member.stop(20_000), other.member(1).stop(20_000)])
+  const name = 'journal-0000000001'
+  cpSync(join(other.member(1).directory, name), join(directory, name))
+  const cause = `${name} belongs to another data directory`
+  expect(JSON.stringify(await checkContents(lookAt(directory), 'raft'))).toContain(cause)
+  expect(await runHere(['snapshot', 'save', `${copy}.db`, '--data-dir', directory])).toMatchObject({ code: 1 })
+  await expect(member.start()).rejects.toThrow(cause)
+})
+
 thorough('a member that is started on an older copy halts, and the next start repairs it', async () => {
   const { cluster, copy } = await started(3)
   const member = cluster.member(1)

@@ -10,6 +10,7 @@ const peers = { confirmed: true, disks: { b: 'disk-b', c: 'disk-c' }, removed: [
 const openings = { epoch: 5 }
 const watermarks = {
   diskId: 'disk-a',
+  journalSeed: 0x89abcdef,
   isReverted: true,
   settledEpoch: 3,
   runs: [{ epoch: 5, run: 0xfedcba98, position: 2 ** 33 }],

@@ -2,7 +2,7 @@
  * The journal: a write-ahead log on a disk that the caller provides. Its recovery distinguishes a torn tail from
  * corruption.
  */
-export { formatVersion, UnknownFormat } from './format.ts'
+export { formatVersion, seedOf, UnknownFormat } from './format.ts'
 export type { SegmentFile } from './format.ts'
 export { Journal, JournalUnreadable } from './journal.ts'
 export { scan } from './recovery.ts'

@@ -19,7 +19,13 @@ import { isSnapshot } from '../snapshots/snapshot-files.ts'
 import { fetchingFile } from '../snapshots/snapshot-fetcher.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
 import type { TrustPolicy } from '../trust-policy.ts'
-import { expectedPosition, historyBefore, lastEpoch, type StoredWatermarks } from './watermark-file.ts'
+import {
+  checkJournalOwner,
+  expectedPosition,
+  historyBefore,
+  lastEpoch,
+  type StoredWatermarks,
+} from './watermark-file.ts'
 
 const firstSegment = 'journal-0000000001'
 const rescueAdvice =
@@ -254,7 +260,8 @@ function readJournal<Message, Durable>(
   done: (outcome: Recovered | Halt) => void,
 ): void {
   const { journal, run } = opening
-  const scanned = (found: Scan<Durable> | JournalUnreadable | UnknownFormat | DiskError): void => {
+  const scanned = (scan: Scan<Durable> | JournalUnreadable | UnknownFormat | DiskError): void => {
+    const found = scan instanceof Error ? scan : (checkJournalOwner(files.watermarks, scan) ?? scan)
     if (found instanceof DiskError) return done(broken(found))
     if (found instanceof UnknownFormat) return done({ code: 'incompatible', message: found.message, cause: found })
     if (found instanceof JournalUnreadable) {
@@ -296,8 +303,7 @@ function finishOpening<Message, Durable>(
     }
     countOpening(opening, lastEpoch(watermarks), (epoch) => {
       if (typeof epoch !== 'number') return done(epoch)
-      const start = { diskId: identity.diskId, epoch, position: scan.position }
-      const history = historyBefore(watermarks, start, scan.items.at(-1)?.type === 'hole')
+      const history = historyBefore(watermarks, { diskId: identity.diskId, epoch }, scan)
       done({ identity, peers, snapshot, epoch, history })
     })
   })

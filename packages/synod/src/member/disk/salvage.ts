@@ -15,7 +15,7 @@ import type { MemberParts } from '../replica.ts'
 import { SnapshotFiles, snapshotName, type Position } from '../snapshots/snapshot-files.ts'
 import { trustPolicyOf } from '../trust-policy.ts'
 import { Directory } from './directory.ts'
-import { expectedPosition } from './watermark-file.ts'
+import { checkJournalOwner, expectedPosition } from './watermark-file.ts'
 
 /** The files of a member that is not running, and what is needed to read them. */
 export interface StoppedMember<Message, Durable> {
@@ -96,7 +96,10 @@ export function scanJournal<Durable>(
     if (identity instanceof Error || identity === undefined) return journal.open(names, done)
     directory.readWatermarks(identity.diskId, (watermarks) => {
       if (watermarks instanceof DiskError) return done(watermarks)
-      journal.open(names, done, undefined, watermarks instanceof Error ? 0 : expectedPosition(watermarks))
+      const stored = watermarks instanceof Error ? undefined : watermarks
+      const scanned: typeof done = (scan) =>
+        done(scan instanceof Error ? scan : (checkJournalOwner(stored, scan) ?? scan))
+      journal.open(names, scanned, undefined, expectedPosition(stored))
     })
   })
 }

@@ -1,5 +1,6 @@
-import { readWatermark, writeWatermark } from '../../core/index.ts'
+import { present, readWatermark, writeWatermark } from '../../core/index.ts'
 import type { NodeId, Reader, Watermark, Writer } from '../../core/index.ts'
+import { JournalUnreadable, seedOf, segmentFileName, type Scan } from '../../journal/index.ts'
 
 /** One run of this member, from a start to the next. */
 export type Run = Omit<Watermark, 'diskId'>
@@ -8,6 +9,8 @@ export type Run = Omit<Watermark, 'diskId'>
 export interface StoredWatermarks {
   /** Earlier releases leave the file behind when they format the directory again. It is then ignored. */
   readonly diskId: string
+  /** The random seed of segment 1, which identifies this directory's journal. */
+  readonly journalSeed: number
   /** The directory is known to be an older copy, and its journal has not recorded that yet. */
   readonly isReverted: boolean
   /** Epochs up to this one are never used again, and unknown runs among them do not indicate a revert. */
@@ -24,21 +27,39 @@ export function expectedPosition(stored: StoredWatermarks | undefined): number {
   return stored?.isReverted === true ? Infinity : (stored?.runs.at(-1)?.position ?? 0)
 }
 
+/** Returns an error if a segment was copied from another directory. It holds another member's votes and log. */
+export function checkJournalOwner(
+  stored: StoredWatermarks | undefined,
+  { segments }: Scan<unknown>,
+): JournalUnreadable | undefined {
+  const foreign = stored && segments.find((head) => seedOf(1, head) !== stored.journalSeed)
+  return foreign && new JournalUnreadable(`${segmentFileName(foreign.id)} belongs to another data directory`)
+}
+
 /** The highest epoch that is known to have been used. */
 export function lastEpoch(stored: StoredWatermarks | undefined): number {
   return Math.max(stored?.settledEpoch ?? 0, stored?.runs.at(-1)?.epoch ?? 0)
 }
 
 /**
- * Returns the history that precedes the run `epoch`, whose journal continues at `position`. If the journal has lost its
+ * Returns the history that precedes the run `epoch`, which continues the scanned journal. If the journal has lost its
  * end, the repair covers everything that earlier runs did, so the history starts over.
  */
 export function historyBefore(
   stored: StoredWatermarks | undefined,
-  { diskId, epoch, position }: Omit<Watermark, 'run'>,
-  isEndLost: boolean,
+  { diskId, epoch }: Pick<Watermark, 'diskId' | 'epoch'>,
+  { segments, items, position }: Scan<unknown>,
 ): StoredWatermarks {
-  const empty = { diskId, isReverted: false, settledEpoch: epoch - 1, runs: [], peers: stored?.peers ?? new Map() }
+  const journalSeed = seedOf(1, present(segments[0], 'an open journal has a segment'))
+  const isEndLost = items.at(-1)?.type === 'hole'
+  const empty = {
+    diskId,
+    journalSeed,
+    isReverted: false,
+    settledEpoch: epoch - 1,
+    runs: [],
+    peers: stored?.peers ?? new Map(),
+  }
   const last = stored?.runs.at(-1)
   if (stored === undefined || last === undefined || isEndLost) return empty
   const runs = [...stored.runs.slice(0, -1), { ...last, position }]
@@ -56,6 +77,7 @@ export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: Stored
 
 export function writeStoredWatermarks(stored: StoredWatermarks, out: Writer): void {
   out.text(stored.diskId)
+  out.u32(stored.journalSeed)
   out.flag(stored.isReverted)
   out.u32(stored.settledEpoch)
   out.u32(stored.runs.length)
@@ -75,6 +97,7 @@ export function readStoredWatermarks(input: Reader): StoredWatermarks {
   const run = (): Run => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })
   return {
     diskId: input.text(),
+    journalSeed: input.u32(),
     isReverted: input.flag(),
     settledEpoch: input.u32(),
     runs: Array.from({ length: input.count(16) }, run),

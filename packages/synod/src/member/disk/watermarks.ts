@@ -64,7 +64,7 @@ export class Watermarks {
     const { history, isReverted, settledEpoch, member } = this
     const runs = [...history.runs, { ...this.run, position: member.journal.synced }]
     const peers = new Map([...this.peers].filter(([id, watermark]) => this.isKnownDisk(id, watermark)))
-    return { diskId: history.diskId, isReverted, settledEpoch, runs, peers }
+    return { ...history, isReverted, settledEpoch, runs, peers }
   }
 
   // This member's watermark
