@@ -173,6 +173,17 @@ thorough('a restore refuses a damaged file and a directory in use, and a recover
   expect(readFileSync(file)).toEqual(good)
 })
 
+thorough('a recovery names the damaged database, and not its temporary copy', async () => {
+  const cluster = await LocalCluster.create()
+  const options = { ...cluster.options('a', 'a'), machine: inDatabase }
+  await (await cluster.start(options)).close()
+  writeFileSync(join(options.data, 'state.sqlite'), 'damaged'.repeat(1000))
+  await expect(backupFromDirectory(options, join(cluster.root, 'backup'))).rejects.toMatchObject({
+    code: 'corrupt',
+    message: expect.stringContaining(`state.sqlite in ${options.data}:`),
+  })
+})
+
 thorough('a cluster is recovered from one PBFT member, and restored with the same engine and another one', async () => {
   const cluster = await LocalCluster.create()
   const file = join(cluster.root, 'backup')

@@ -6,7 +6,7 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { engines, neverStarted } from '../../assembly/index.ts'
 import { isEngineName, type EngineName } from '../../assembly/traits/index.ts'
 import { Malformed, present, withStatus, type Halt, type LogEngine, type SnapshotSink } from '../../core/index.ts'
-import { notesIn, OutcomeGuard, ReplicatedMachine } from '../../machine/index.ts'
+import { notesIn, OutcomeGuard, ReplicatedMachine, StorageFailure } from '../../machine/index.ts'
 import { Directory, salvageMember, type Identity, type Salvaged } from '../../member/index.ts'
 import { lockDirectory, nativeChecksum, nativeDigest, NodeDisk, ReadOnlyDisk } from '../../runtime/index.ts'
 import { withInputs } from '../ambient/command-scope.ts'
@@ -48,7 +48,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
       const directory = join(scratch, 'data')
       await copyFiles(options.data, directory, resolve(scratch))
       const isByzantine = !engines[member.protocol].traits.trustsPeers
-      const machine = new ReplicatedMachine(options.machine, { directory, isByzantine, checksum: nativeChecksum })
+      const machine = openCopy(options, directory, isByzantine)
       try {
         result = await rebuild(machine, member, directory, options)
         const source = machine.backup()
@@ -62,6 +62,20 @@ export async function recover<State, Command, Result, Piece, Effect>(
     lock.release()
   }
   return present(result, 'the state was rebuilt')
+}
+
+/** A failure names the member's directory, because the copy is gone by the time anyone reads the message. */
+function openCopy<State, Command, Result, Piece, Effect>(
+  { machine, data }: DirectoryBackupOptions<State, Command, Result, Piece, Effect>,
+  directory: string,
+  isByzantine: boolean,
+): ReplicatedMachine<State, Command, Result> {
+  try {
+    return new ReplicatedMachine(machine, { directory, isByzantine, checksum: nativeChecksum })
+  } catch (cause) {
+    if (!(cause instanceof StorageFailure) || cause.code !== 'corrupt') throw cause
+    throw new StorageFailure(cause.message.split(directory).join(data), { code: cause.code, cause })
+  }
 }
 
 export async function memberIn(data: string): Promise<Member> {

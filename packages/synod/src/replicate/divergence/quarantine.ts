@@ -9,7 +9,7 @@ type Doubt = 'repairing' | 'unconfirmed'
 type Verdict = Halt & { readonly code: keyof typeof verdictFiles }
 
 const remedy =
-  'This member stays stopped until you repair it with `repairFromPeers`. If no majority of the members is intact, ' +
+  'This member stays stopped. If a majority of the members is intact, repair it with `repairFromPeers`. Otherwise, ' +
   'restore a backup, which `backupFromDirectory` can write from the member of your choice'
 const reasonBytesMax = 4096
 

@@ -125,6 +125,15 @@ test.each(engines)('the clock and random functions agree in commands, migrations
   })
 })
 
+test('a scenario that names an unknown member fails with the names of the members', async () => {
+  await simulateReplicas({ ...calm, machine: adding(1) }, async (replicas) => {
+    const message = 'member x does not exist: the members are a, b, c'
+    expect(() => replicas.skewClock('x', 1)).toThrow(message)
+    for (const call of ['replica', 'crash', 'start', 'deploy'] as const)
+      expect(() => replicas[call]('x')).toThrow(message)
+  })
+})
+
 const year = 365 * 86_400_000
 const timed = collections({ unused: table() }, (_tables, _command: null, { now }) => now - Date.UTC(2030, 0, 1))
 

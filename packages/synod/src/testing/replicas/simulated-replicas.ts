@@ -161,10 +161,16 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
 
   /** Returns a member's replica. Without an argument, the seed chooses one of the running members. */
   replica(member?: NodeId): Replicated<State, Command, Result> {
+    if (member !== undefined) this.checkMember(member)
     const running = this.members.filter((each) => this.world.isUp(each))
     const choices = member === undefined && running.length > 0 ? running : [member ?? this.members[0]]
     const chosen = choices[choose(this.dice, choices.length)] ?? ''
     return present(this.replicas.get(chosen), `there is a member ${chosen}`)
+  }
+
+  private checkMember(member: NodeId): void {
+    if (!this.members.includes(member))
+      throw new TypeError(`member ${member} does not exist: the members are ${this.members.join(', ')}`)
   }
 
   /** Returns a random integer below `alternatives`, determined by the seed. */
@@ -179,11 +185,13 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
 
   /** Sets a member's wall clock ahead of the true time by this many milliseconds, or behind it if they are negative. */
   skewClock(member: NodeId, milliseconds: number): void {
-    this.clockErrors.set(this.world.node(member).id, milliseconds)
+    this.checkMember(member)
+    this.clockErrors.set(member, milliseconds)
   }
 
   /** Kills a member. Unless `power` is false, its machine also loses power, and with it unsynced writes. */
   crash(member: NodeId, power = true): void {
+    this.checkMember(member)
     if (!this.world.isUp(member)) return
     if (power) this.world.powerCut(member)
     else this.world.kill(member)
@@ -192,6 +200,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
 
   /** Restarts a member. Does nothing if it is running. */
   start(member: NodeId): void {
+    this.checkMember(member)
     if (this.world.isUp(member)) return
     this.world.start(member)
     this.look(member, this.world.node(member).life)
