@@ -36,7 +36,7 @@ test('the originals are back after a command that throws', () => {
 })
 
 test('a library’s pool, and a command without a seed, get real random bytes', () => {
-  const pool = (): unknown => withInputs(inputs, () => randomFillSync(new Uint8Array(256)))
+  const pool = (): unknown => withInputs(inputs, () => randomFillSync(new Uint8Array(16 * 5)))
   const unseeded = (): unknown => withInputs({ ...inputs, seed: undefined }, () => randomUUID())
   expect(pool()).not.toEqual(pool())
   expect(unseeded()).not.toEqual(unseeded())

@@ -16,9 +16,10 @@ export interface NodeModules {
 
 /**
  * Libraries such as nanoid fill a pool of at least this size, and hand it out later. If a command filled it, all members
- * would go on to generate the same IDs outside of `apply`.
+ * would go on to generate the same IDs outside of `apply`. The smallest pool of nanoid holds 16 IDs, and keys and
+ * salts have up to 64 bytes.
  */
-const poolBytesMin = 256
+const poolBytesMin = 65
 
 const wrappers = new WeakSet<object>()
 
