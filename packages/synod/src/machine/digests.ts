@@ -1,4 +1,5 @@
 import { encodeUtf8, type Checksum, type NodeId } from '../core/index.ts'
+import { extraSumsDiffer, type ExtraSums } from './extra-sums.ts'
 import type { ContentNote } from './notes.ts'
 import type { Digest } from './operations.ts'
 import type { DigestSource } from './storage.ts'
@@ -41,10 +42,12 @@ export function addReport(schedule: DigestSchedule, report: Digest, commands: nu
 
 /** A digest that this member has computed. */
 export interface OwnDigest extends Omit<Digest, 'member'> {
-  /** The checksum of the state in memory, as in a `ContentNote`. Only for a machine with its own `snapshot`. */
+  /** As in a `ContentNote`. Only where equal states can have different sums: with an own `snapshot`, or with SQLite. */
   readonly content?: number | null
+  readonly extra?: ExtraSums | undefined
 }
 
+type Report = Digest & Pick<OwnDigest, 'extra'>
 type Sums = Omit<OwnDigest, 'index'>
 
 /** A state with many references to the same objects is not worth inspecting beyond this multiple of its snapshot. */
@@ -103,8 +106,16 @@ export class ContentSums {
   }
 
   /** Returns undefined if no note for this report is known. */
-  of({ member, index, sum }: Digest): number | null | undefined {
-    return this.notes.get(member)?.find((note) => note.index === index && note.sum === sum)?.content
+  of(report: Digest): number | null | undefined {
+    return this.noteFor(report)?.content
+  }
+
+  withExtraSums(report: Digest): Report {
+    return { ...report, extra: this.noteFor(report)?.extra }
+  }
+
+  private noteFor({ member, index, sum }: Digest): ContentNote | undefined {
+    return this.notes.get(member)?.find((note) => note.index === index && note.sum === sum)
   }
 }
 
@@ -112,10 +123,12 @@ export class ContentSums {
 interface Compared {
   readonly sum: number
   readonly content?: number | null | undefined
+  readonly extra?: ExtraSums | undefined
 }
 
-/** Two states are equal if their snapshots or their contents are. */
+/** Two states are equal if their snapshots or their contents are, and no extra checksum differs. */
 export function isSame(a: Compared, b: Compared): boolean {
+  if (extraSumsDiffer(a.extra, b.extra)) return false
   return a.sum === b.sum || (typeof a.content === 'number' && a.content === b.content)
 }
 
@@ -130,7 +143,7 @@ function isDifferent(a: Compared, b: Compared): boolean {
  * here.
  */
 export function findDifference(
-  reports: readonly Digest[],
+  reports: readonly Report[],
   self: NodeId,
   own: OwnDigest | undefined,
   voters: readonly NodeId[],
@@ -140,7 +153,7 @@ export function findDifference(
   for (const index of new Set(reports.map((report) => report.index))) {
     const said = reports
       .filter((one) => one.index === index)
-      .map((one) => ({ member: one.member, sum: one.sum, content: contentOf(one) }))
+      .map((one) => ({ member: one.member, sum: one.sum, extra: one.extra, content: contentOf(one) }))
     const isFresh = own?.index === index
     const mine = isFresh ? { content: null, ...own } : said.find(({ member }) => member === self)
     if (mine === undefined) continue
@@ -166,7 +179,7 @@ export interface Tally {
 
 /** The arguments are those of `findDifference`. */
 export function tallyOf(
-  reports: readonly Digest[],
+  reports: readonly Report[],
   self: NodeId,
   own: OwnDigest,
   voters: readonly NodeId[],
@@ -176,7 +189,7 @@ export function tallyOf(
   const compare = (member: NodeId): Tally['logged'] => {
     const report = reports.find((one) => one.member === member && one.index === own.index)
     if (report === undefined) return undefined
-    const other = { sum: report.sum, content: contentOf(report) }
+    const other = { ...report, content: contentOf(report) }
     if (isSame(mine, other)) return 'same'
     return isDifferent(mine, other) ? 'different' : undefined
   }

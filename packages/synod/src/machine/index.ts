@@ -23,3 +23,4 @@ export type { ApplyContext, DigestSource, Storage, StorageMachine, StorageOption
 export { checkSynchronous, type Synchronous } from './synchronous.ts'
 export { asStrict, strictFeature } from './strict-commands.ts'
 export { checkValue, decodeValue, encodeValue, isRichText } from './values.ts'
+export type { ExtraSums, ExtraSumsKeeper } from './extra-sums.ts'

@@ -1,4 +1,5 @@
 import { Malformed, type Index } from '../core/index.ts'
+import type { ExtraSums } from './extra-sums.ts'
 import { readOperation, type Operation } from './operations.ts'
 
 /**
@@ -29,6 +30,8 @@ export const clockFeature = 'clock'
 /** Asks every member to report a digest of its state after this entry. */
 interface CompareNote {
   readonly type: 'compare'
+  /** Set if the author lacks the running checksum among its `ExtraSums`. Every member then resets its own. */
+  readonly reset?: true
 }
 
 /** A member that responds to a `CompareNote` lists this among its features. */
@@ -50,6 +53,7 @@ export interface ContentNote {
   readonly sum: number
   /** null if the state has parts that cannot be inspected. */
   readonly content: number | null
+  readonly extra?: ExtraSums | undefined
 }
 
 /** A member that reads and writes notes lists this among the features in its contact. */
@@ -96,14 +100,28 @@ export function parseNote(text: string): Note | undefined {
 
 function isNote(value: unknown): value is Note {
   if (typeof value !== 'object' || value === null) return false
-  const { type, voters, rejected, applied, index, sum, content, id, time, seed } = value as Readonly<
-    Record<string, unknown>
-  >
+  const {
+    type,
+    voters,
+    rejected,
+    applied,
+    index,
+    sum,
+    content,
+    extra = [],
+    id,
+    time,
+    seed,
+  } = value as Readonly<Record<string, unknown>>
   if (type === 'compare') return true
   if (type === 'inputs') return isIntegers([time]) && typeof seed === 'string'
   if (type === 'clock') return isIntegers(time === undefined ? [id] : [id, time])
   if (type === 'votes') return isIntegers([voters]) && isIntegers(rejected) && isIntegers(applied)
-  return type === 'content' && isIntegers([index, sum, content === null ? 0 : content])
+  return (
+    type === 'content' &&
+    Array.isArray(extra) &&
+    isIntegers([index, sum, ...[content, ...(extra as unknown[])].filter((one) => one !== null)])
+  )
 }
 
 function isIntegers(value: unknown): boolean {

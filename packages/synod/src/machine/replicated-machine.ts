@@ -17,6 +17,7 @@ import {
 import type { CodeSums } from './code-change.ts'
 import { withDialectsOf } from './dialects.ts'
 import { addReport, isDue, type DigestSchedule, type OwnDigest } from './digests.ts'
+import { extraSumsKeeperOf, type ExtraSums } from './extra-sums.ts'
 import { HeadRecords, recordsOf } from './head-records.ts'
 import { kindsOf, plainKind, wrongKindMessage } from './kinds.ts'
 import { parseNote, type InputsNote } from './notes.ts'
@@ -138,7 +139,13 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   clock = 0
   /** The digest computation in progress, which may be for an earlier state. */
   private digestWork:
-    | { readonly index: Index; readonly commands: number; readonly source: DigestSource; hasBegun: boolean }
+    | {
+        readonly index: Index
+        readonly commands: number
+        readonly source: DigestSource
+        readonly extra: ExtraSums | undefined
+        hasBegun: boolean
+      }
     | undefined
   private readonly storage: Storage<unknown, unknown, unknown, unknown>
 
@@ -320,7 +327,17 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   /** Begins a digest of the current state, for `stepDigest`. */
   beginDigest(index: Index): void {
     this.endDigest()
-    this.digestWork = { index, commands: this.commands, source: this.storage.digest(), hasBegun: false }
+    const extra = extraSumsKeeperOf(this.storage)?.extraSums()
+    this.digestWork = { index, commands: this.commands, source: this.storage.digest(), extra, hasBegun: false }
+  }
+
+  get hasExtraSums(): boolean {
+    return extraSumsKeeperOf(this.storage) !== undefined
+  }
+
+  /** Whether a part of the state cannot be compared until a `compare` note resets its checksum. */
+  get lacksRunningSum(): boolean {
+    return extraSumsKeeperOf(this.storage)?.lacksRunningSum === true
   }
 
   /** Halts for a failure of the storage or an unsupported version, and rethrows any other error. */
@@ -337,7 +354,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
         return undefined
       case 'command': {
         const { session, sequence, lowest, text, time } = operation
-        if (session === 0) this.readInputs(text)
+        if (session === 0) this.readNote(text)
         return this.sessions.once(session, sequence, lowest, () => this.command(text, time))
       }
       case 'performed':
@@ -352,10 +369,10 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     }
   }
 
-  private readInputs(text: string): void {
-    if (this.entry?.done !== 0) return
+  private readNote(text: string): void {
     const note = parseNote(text)
-    if (note?.type === 'inputs') this.entry.inputs = note
+    if (note?.type === 'inputs' && this.entry?.done === 0) this.entry.inputs = note
+    if (note?.type === 'compare' && note.reset === true) extraSumsKeeperOf(this.storage)?.resetRunningSum()
   }
 
   private inputsAt(version: number, now: number): CommandInputs {
@@ -602,7 +619,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     const digest = work.source.step()
     if (digest === undefined) return undefined
     this.endDigest()
-    return { ...digest, index: work.index, commands: work.commands }
+    return { ...digest, ...(work.extra && { extra: work.extra }), index: work.index, commands: work.commands }
   }
 
   private endDigest(): void {

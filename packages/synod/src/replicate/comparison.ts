@@ -95,7 +95,9 @@ export class Comparison {
     const { voters } = member.status.committedMembership
     this.compared = machine.digests.reports
     const discardedAt = this.quarantine.doubt === 'repairing' ? this.doubtedThrough : (machine.guard?.overruledAt ?? 0)
-    const valid = this.compared.filter((report) => report.member !== self || report.index > discardedAt)
+    const valid = this.compared
+      .filter((report) => report.member !== self || report.index > discardedAt)
+      .map((report) => this.contents.withExtraSums(report))
     const contentOf = (report: Digest): number | null | undefined => this.contentOf(report)
     const difference = findDifference(valid, self, own, voters, contentOf)
     const tally = own && tallyOf(valid, self, own, voters, contentOf)
@@ -132,7 +134,9 @@ export class Comparison {
   }
 
   private get needsComparison(): boolean {
-    const { commands, version, stored, isDigesting } = this.machine
+    const { commands, version, stored, isDigesting, lacksRunningSum } = this.machine
+    // The comparisons that others ask for do not reset the checksum.
+    if (lacksRunningSum && this.peersRespond) return true
     // Before the first command, a state in memory is rebuilt at each start, so its definition may still change.
     const hasState = commands > 0 || (stored !== undefined && version > 0) || this.quarantine.doubt !== undefined
     return hasState && commands !== this.settledCommands && !isDigesting
@@ -150,7 +154,8 @@ export class Comparison {
     this.isAsking = true
     // A member that lags may find in the log the comparison that it needs.
     const isDue = (await this.catchUp()) && this.needsComparison && this.peersRespond
-    if (isDue) await this.calls.submit(noteOperation({ type: 'compare' }))
+    if (isDue)
+      await this.calls.submit(noteOperation({ type: 'compare', ...(this.machine.lacksRunningSum && { reset: true }) }))
     this.isAsking = false
   }
 
@@ -177,6 +182,7 @@ export class Comparison {
   private contentOf(report: Digest): number | null | undefined {
     const content = this.contents.of(report)
     if (content !== undefined) return content
+    if (this.machine.hasExtraSums) return this.peersRespond ? undefined : null
     const expectsNote = this.machine.hasSnapshotFormat && !lacksNotes(this.host.member.status.membership, report.member)
     return expectsNote ? undefined : null
   }
@@ -196,10 +202,10 @@ export class Comparison {
   }
 
   /** If the report is lost, this member asks for another comparison. */
-  private async report({ index, sum, length, content }: OwnDigest): Promise<void> {
+  private async report({ index, sum, length, content, extra }: OwnDigest): Promise<void> {
     // A member that lags may be about to learn that it has applied a rejected command. It must not report that state.
     if (!(await this.catchUp())) return
-    if (content !== undefined) void this.calls.submit(noteOperation({ type: 'content', index, sum, content }))
+    if (content !== undefined) void this.calls.submit(noteOperation({ type: 'content', index, sum, content, extra }))
     await this.calls.submit({ type: 'digest', digest: { member: this.host.self, index, sum, length } })
   }
 

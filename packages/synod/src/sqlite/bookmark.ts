@@ -9,9 +9,19 @@ export interface Bookmark {
   readonly sum: number
   /** The fingerprints of the migrations that have run. */
   readonly migrations: readonly number[]
+  /** The checksum of the rows of the latest change of version. Null if an earlier release has written the database since. */
+  readonly migrationSum: number | null
+  /** The running checksum of what `sum` omits. It is null in the same case, until all members reset it. */
+  readonly extraSum: number | null
+  /** See `ChangeChecksum.correction`. It is known and reset together with `extraSum`. */
+  readonly correction: number
 }
 
+export const emptyBookmark: Bookmark = { index: 0, sum: 0, migrations: [], migrationSum: 0, extraSum: 0, correction: 0 }
+
 const format = 1
+/** The keys of further rows. Earlier releases use only the first row, and leave these out of date. */
+const [migrationSumKey, extraSumKey, correctionKey] = [101, 102, 103]
 
 /** Returns undefined if the database is empty. */
 export function readBookmark(db: DatabaseSync): Bookmark | undefined {
@@ -24,7 +34,14 @@ export function readBookmark(db: DatabaseSync): Bookmark | undefined {
   const { applied, sum, migrations } = row
   if (row['format'] !== format)
     throw incompatible(`has format version ${String(row['format'])}, but this release supports version ${format}`)
+  const sumAt = (key: number): number | null => {
+    const found = db.prepare('SELECT sum FROM synod_state WHERE format = ?').get(key)?.['sum']
+    return typeof found === 'number' && lastWriterOf(db) === 'keeps-checksum' ? found : null
+  }
   return {
+    migrationSum: sumAt(migrationSumKey),
+    extraSum: sumAt(extraSumKey),
+    correction: sumAt(correctionKey) ?? 0,
     index: Number(applied),
     sum: Number(sum),
     migrations: String(migrations).split(' ').filter(Boolean).map(Number),
@@ -46,12 +63,17 @@ function incompatible(problem: string): StorageFailure {
   return new StorageFailure(`the SQLite database ${problem}`, { code: 'incompatible' })
 }
 
-export function writeBookmark(db: DatabaseSync, { index, sum, migrations }: Bookmark): void {
+export function writeBookmark(db: DatabaseSync, bookmark: Bookmark): void {
+  const { index, sum, migrations, migrationSum, extraSum, correction } = bookmark
   db.exec(
     `CREATE TABLE IF NOT EXISTS synod_state (format INTEGER PRIMARY KEY, applied INTEGER, sum INTEGER, migrations TEXT);
      CREATE TABLE IF NOT EXISTS synod_records (key TEXT PRIMARY KEY, value TEXT)`,
   )
-  db.prepare('REPLACE INTO synod_state VALUES (?, ?, ?, ?)').run(format, index, sum, `${migrations.join(' ')} `)
+  const put = db.prepare('REPLACE INTO synod_state VALUES (?, ?, ?, ?)')
+  put.run(format, index, sum, `${migrations.join(' ')} `)
+  put.run(migrationSumKey, null, migrationSum, null)
+  put.run(extraSumKey, null, extraSum, null)
+  put.run(correctionKey, null, correction, null)
 }
 
 /** Returns the records of `StorageProgress`. The database must have a bookmark. */

@@ -1,9 +1,12 @@
-import type { DatabaseSync, SQLOutputValue } from 'node:sqlite'
-import { crc32 } from 'node:zlib'
+import type { DatabaseSync } from 'node:sqlite'
+import { groupsOf, hashed, hashedWhole, hasNul, isEmptyBlob, wholeValue } from './row-hash.ts'
+import { columnsOf, identifier, tablesOf } from './tables.ts'
 
-/** SQLite limits the number of arguments of a function. */
-const columnsPerCall = 100
-const types = ['object', 'bigint', 'number', 'string']
+export interface RowSums {
+  readonly sum: number
+  readonly wholeSum: number
+  readonly correction: number
+}
 
 /**
  * A running checksum of the data, kept by temporary triggers: each inserted row adds its hash, and each deleted row
@@ -11,14 +14,45 @@ const types = ['object', 'bigint', 'number', 'string']
  */
 export class ChangeChecksum {
   sum = 0
+  /** Covers the rows of which `sum` omits a part, since the database was opened. */
+  wholeSum = 0
+  /** Adding this to `sum` makes it independent of how this Node.js version hashes an empty blob. */
+  correction = 0
   private readonly db: DatabaseSync
 
   constructor(db: DatabaseSync) {
     this.db = db
     db.function('synod_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
-      this.add(Number(sign) * values.reduce(hashed, 0))
+      const hash = Number(sign) * values.reduce(hashed, 0)
+      this.add(hash)
+      if (!values.some(isEmptyBlob)) return null
+      const whole = Number(sign) * values.reduce(hashedWhole, 0)
+      this.wholeSum = (this.wholeSum + whole) >>> 0
+      this.correction = (this.correction + whole - hash) >>> 0
       return null
     })
+    db.function('synod_whole_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
+      this.wholeSum = (this.wholeSum + Number(sign) * values.reduce(hashedWhole, 0)) >>> 0
+      return null
+    })
+  }
+
+  mark(): RowSums {
+    return { sum: this.sum, wholeSum: this.wholeSum, correction: this.correction }
+  }
+
+  rewind({ sum, wholeSum, correction }: RowSums): void {
+    this.sum = sum
+    this.wholeSum = wholeSum
+    this.correction = correction
+  }
+
+  /** Like `rewind`, after a statement has failed. `wholeSum` still counts the rows that it keeps, as with OR FAIL. */
+  rewindStatement(before: RowSums): void {
+    const added = totalOf(this) - totalOf(before)
+    this.rewind(before)
+    if (added !== 0 && this.db.prepare('SELECT changes() AS kept').get()?.['kept'] !== 0)
+      this.wholeSum = (this.wholeSum + added) >>> 0
   }
 
   add(hash: number): void {
@@ -27,22 +61,19 @@ export class ChangeChecksum {
 
   /** Creates the triggers for the current schema. Virtual tables cannot have any. */
   watch(): void {
-    const tables = this.db.prepare(
-      `SELECT name, wr FROM pragma_table_list
-       WHERE schema = 'main' AND type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'synod_*'`,
-    )
-    for (const { name, wr } of tables.all()) this.watchTable(String(name), wr === 0)
+    for (const { name, type, hasRowid } of tablesOf(this.db)) if (type === 'table') this.watchTable(name, hasRowid)
   }
 
   private watchTable(table: string, hasRowid: boolean): void {
-    const names = this.db.prepare('SELECT name FROM pragma_table_info(?)').all(table)
-    const columns = [...(hasRowid ? ['_rowid_'] : []), ...names.map(({ name }) => identifier(String(name)))]
+    const columns = [...(hasRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table)]
     const calls = (row: 'new' | 'old'): string => {
+      const sign = row === 'new' ? 1 : -1
+      const fields = columns.map((column) => `${row}.${column}`)
       let sql = ''
-      for (let at = 0; at < columns.length; at += columnsPerCall) {
-        const values = columns.slice(at, at + columnsPerCall).map((column) => `${row}.${column}`)
-        sql += `SELECT synod_row(${row === 'new' ? 1 : -1}, ${crc32(table) + at}, ${values.join()});`
-      }
+      for (const { seed, values } of groupsOf(table, fields))
+        sql += `SELECT synod_row(${sign}, ${seed}, ${values.join()});
+                SELECT synod_whole_row(${sign}, ${seed}, ${values.map(wholeValue).join()})
+                WHERE ${values.map(hasNul).join(' OR ')};`
       return sql
     }
     // After the largest rowid, SQLite picks rowids at random.
@@ -62,18 +93,6 @@ export class ChangeChecksum {
   }
 }
 
-function hashed(hash: number, value: SQLOutputValue): number {
-  const data = value instanceof Uint8Array ? value : beforeNul(String(value))
-  // The multiplication separates the values, and keeps two changes from cancelling each other in the sum.
-  return Math.imul(crc32(data, hash) ^ types.indexOf(typeof value), 0x9e3779b1) >>> 0
-}
-
-/** Some versions of Node.js pass only this part of a text, and members on different versions must agree. */
-function beforeNul(text: string): string {
-  const end = text.indexOf('\0')
-  return end < 0 ? text : text.slice(0, end)
-}
-
-function identifier(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
+function totalOf({ sum, wholeSum, correction }: RowSums): number {
+  return (sum + wholeSum + correction) >>> 0
 }

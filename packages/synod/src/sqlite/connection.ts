@@ -1,13 +1,15 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { assert, present } from '../core/index.ts'
 import type { StorageFailure } from '../machine/index.ts'
-import { ChangeChecksum } from './change-checksum.ts'
+import { ChangeChecksum, type RowSums } from './change-checksum.ts'
 import { statementErrorOf, type Disk } from './error-causes.ts'
 import { replaceFunctions, type Inputs } from './functions.ts'
+import { MigrationChecksum } from './migration-checksum.ts'
 import { failureOf, isCorruption, nodeSqlite } from './node-sqlite.ts'
 import { redoBytesMax, RedoLog } from './redo-log.ts'
 import { firstWordOf, refusalOfAccess, refusalOfClauses, refusalOfKind } from './sql-rules.ts'
 import type { Role, SpecialTables } from './sql-rules.ts'
+import { VirtualChecksum } from './virtual-checksum.ts'
 
 const cachedMax = 500
 
@@ -20,6 +22,8 @@ export class Connection {
   readonly checksum: ChangeChecksum
   /** The names of the columns with REAL affinity, in any table. */
   floatColumns: ReadonlySet<string> = new Set()
+  private readonly virtual: VirtualChecksum
+  private readonly migrated: MigrationChecksum
   private readonly disk: Disk
   private readonly redo = new RedoLog()
   private readonly cached: Record<Role | 'own', Map<string, StatementSync>> = {
@@ -38,18 +42,23 @@ export class Connection {
   private failure: StorageFailure | undefined
   /** SQLite has rolled back the transaction, or refuses to commit it. */
   private isTransactionLost = false
-  private sumBefore = 0
+  private sumsBefore: RowSums = { sum: 0, wholeSum: 0, correction: 0 }
   private hasMigrated = false
 
   constructor(db: DatabaseSync, disk: Disk = {}) {
     const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = nodeSqlite().constants
+    const { SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = nodeSqlite().constants
+    const writes = new Set([SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE])
     this.db = db
     this.disk = disk
     this.checksum = new ChangeChecksum(db)
+    this.virtual = new VirtualChecksum(db)
+    this.migrated = new MigrationChecksum(db)
     replaceFunctions(db, () => this.inputs)
     db.setAuthorizer((action, ...names) => {
       if (this.role === undefined) return SQLITE_OK
       const [first = '', second = '', database = '', inside = ''] = names.map((name) => name?.toLowerCase())
+      if (this.role === 'migration' && writes.has(action)) this.migrated.written(first)
       const refusal = refusalOfAccess({ action, first, second, database, inside }, this.role, this.tables)
       // ANALYZE skips Synod's tables, since a new cluster's migration cannot be rejected. In a later migration it is
       // refused, as earlier releases refuse it.
@@ -59,17 +68,28 @@ export class Connection {
     })
     db.exec('CREATE TEMP TABLE synod_reset (unused)')
     this.checksum.watch()
+    this.virtual.watch()
     this.readSchema()
+  }
+
+  /** A running checksum of the changes through this connection that `checksum.sum` omits. Null if it has missed some. */
+  extraSum(): number | null {
+    const virtual = this.orFail(() => this.virtual.read())
+    return virtual === null ? null : (this.checksum.wholeSum + virtual) >>> 0
+  }
+
+  private orFail<Result>(work: () => Result): Result {
+    this.check()
+    try {
+      return work()
+    } catch (error) {
+      throw (this.failure = failureOf(error))
+    }
   }
 
   /** Runs Synod's own SQL. */
   private own<Result>(sql: string, use: (statement: StatementSync) => Result): Result {
-    if (this.failure !== undefined) throw this.failure
-    try {
-      return use(this.cached.own.get(sql) ?? this.remember('own', sql, this.db.prepare(sql)))
-    } catch (error) {
-      throw (this.failure = failureOf(error))
-    }
+    return this.orFail(() => use(this.cached.own.get(sql) ?? this.remember('own', sql, this.db.prepare(sql))))
   }
 
   private exec(sql: string): void {
@@ -91,7 +111,7 @@ export class Connection {
     this.openSavepoint()
     this.redo.mark()
     this.redo.add(this.openSavepoint)
-    this.sumBefore = this.checksum.sum
+    this.sumsBefore = this.checksum.mark()
     this.hasMigrated = false
   }
 
@@ -101,11 +121,14 @@ export class Connection {
   }
 
   undo(): void {
+    if (this.hasMigrated) this.orFail(() => this.virtual.unwatch())
     this.exec('ROLLBACK TO change')
     this.exec('RELEASE change')
     this.redo.rewind()
-    this.checksum.sum = this.sumBefore
-    if (this.hasMigrated) this.readSchema()
+    this.checksum.rewind(this.sumsBefore)
+    if (!this.hasMigrated) return
+    this.readSchema()
+    this.orFail(() => this.virtual.watch())
   }
 
   /** Calls `finish`, which may add changes of its own, and must commit the transaction. */
@@ -113,6 +136,7 @@ export class Connection {
     this.check()
     if (!this.db.isTransaction) this.exec('BEGIN')
     try {
+      this.virtual.commit()
       finish(this.db)
       this.redo.clear()
     } catch (error) {
@@ -180,17 +204,18 @@ export class Connection {
   }
 
   private restoreTransaction(cause: unknown): void {
-    const { sum } = this.checksum
+    const sums = this.checksum.mark()
     this.isTransactionLost = false
     if (!this.redo.isComplete) throw (this.failure = failureOf(cause))
     try {
       if (this.db.isTransaction) this.exec('ROLLBACK')
       this.readSchema()
+      this.virtual.rollback()
       this.redo.repeat()
     } catch (error) {
       throw (this.failure = failureOf(error))
     }
-    this.checksum.sum = sum
+    this.checksum.rewind(sums)
   }
 
   private run<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
@@ -204,21 +229,28 @@ export class Connection {
     })
   }
 
-  /** Runs all statements of a migration, between `begin` and `keep` or `undo`. */
-  migrate(sql: string, inputs: Inputs): void {
+  /** Runs all statements of a migration, between `begin` and `keep` or `undo`. Returns a checksum of its rows. */
+  migrate(sql: string, inputs: Inputs): number {
     this.hasMigrated = true
     this.repeatable(inputs, 0, (given) => this.runScript(sql, given))
+    return this.orFail(() => this.migrated.finish())
   }
 
   private runScript(sql: string, inputs: Inputs): void {
     this.as(undefined, inputs, () => this.checksum.unwatch())
+    this.orFail(() => {
+      this.virtual.unwatch()
+      this.migrated.begin()
+    })
     for (let rest = sql; firstWordOf(rest) !== undefined;) {
       const statement = this.as('migration', inputs, () => this.prepareFirst(rest, 'migration'))
       this.as('migration', inputs, () => statement.all())
       rest = rest.slice(statement.sourceSQL.length)
       this.readSchema()
+      this.orFail(() => this.migrated.afterStatement())
     }
     this.as(undefined, inputs, () => this.checksum.watch())
+    this.orFail(() => this.virtual.watch())
   }
 
   private readSchema(): void {
@@ -249,7 +281,7 @@ export class Connection {
 
   private as<Result>(role: Role | undefined, inputs: Inputs, work: () => Result): Result {
     this.check()
-    const { sum } = this.checksum
+    const sums = this.checksum.mark()
     const wasInTransaction = this.db.isTransaction
     this.role = role
     this.inputs = inputs
@@ -257,10 +289,11 @@ export class Connection {
     try {
       return work()
     } catch (error) {
-      this.checksum.sum = sum
       this.role = undefined
       const own = this.statementError(error, role)
       this.isTransactionLost = wasInTransaction && (!this.db.isTransaction || isCorruption(error))
+      if (this.isTransactionLost) this.checksum.rewind(sums)
+      else this.orFail(() => this.checksum.rewindStatement(sums))
       refuse(this.refusal)
       throw own
     } finally {

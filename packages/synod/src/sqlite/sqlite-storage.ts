@@ -3,7 +3,9 @@ import { crc32 } from 'node:zlib'
 import { assert, present, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { checkSynchronous, checkValue, isAmongDialects, StorageFailure } from '../machine/index.ts'
 import type { ApplyContext, DigestSource, Storage, StorageFiles, StorageProgress } from '../machine/index.ts'
-import { readBookmark, readRecords, replaceRecords, writeBookmark, writeRecords, type Bookmark } from './bookmark.ts'
+import type { ExtraSums, ExtraSumsKeeper } from '../machine/index.ts'
+import { emptyBookmark, readBookmark, readRecords, replaceRecords, writeBookmark, writeRecords } from './bookmark.ts'
+import type { Bookmark } from './bookmark.ts'
 import { Connection } from './connection.ts'
 import { databaseOn, type Database, type ReadonlyDatabase } from './database.ts'
 import { refusalAmongDialects } from './dialect.ts'
@@ -26,7 +28,9 @@ export function fingerprintOf(migration: string): number {
 }
 
 /** One member's database. */
-export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyDatabase, Command, Result, Effect> {
+export class SqliteStorage<Command, Result, Effect>
+  implements Storage<ReadonlyDatabase, Command, Result, Effect>, ExtraSumsKeeper
+{
   readonly state: ReadonlyDatabase
   readonly files: StorageFiles | undefined
   private readonly migrations: readonly string[]
@@ -40,6 +44,10 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
   /** The number of migrations that the database has had. */
   private version = 0
   private versionBefore = 0
+  private migrationSum: number | null = 0
+  private migrationSumBefore: number | null = 0
+  /** The bookmark's `extraSum` is this plus the connection's. */
+  private extraBase: number | null = 0
   /** Set while `apply` runs. */
   private context: ApplyContext<Effect> | undefined
   /** Rejects the command even if `apply` catches it. An earlier release can replay a rejection, but no other outcome. */
@@ -85,11 +93,14 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
 
   private connect(): Connection {
     const { db } = this.medium
-    const bookmark = orFail(() => readBookmark(db))
+    const bookmark = orFail(() => readBookmark(db)) ?? emptyBookmark
     this.checkMigrations(bookmark)
     const connection = orFail(() => new Connection(db, this.medium))
-    connection.checksum.sum = bookmark?.sum ?? 0
-    this.version = bookmark?.migrations.length ?? 0
+    connection.checksum.sum = bookmark.sum
+    connection.checksum.correction = bookmark.correction
+    this.migrationSum = bookmark.migrationSum
+    this.extraBase = bookmark.extraSum
+    this.version = bookmark.migrations.length
     return connection
   }
 
@@ -123,9 +134,10 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
 
   private save(index: number, changes: ReadonlyMap<string, string | undefined>): void {
     const { connection } = this
-    const bookmark = { index, sum: connection.checksum.sum, migrations: this.fingerprints.slice(0, this.version) }
+    const { sum, correction } = connection.checksum
+    const bookmark = { index, sum, correction, migrations: this.fingerprints.slice(0, this.version) }
     connection.commit((db) => {
-      writeBookmark(db, bookmark)
+      writeBookmark(db, { ...bookmark, migrationSum: this.migrationSum, extraSum: this.extraSum() })
       writeRecords(db, changes)
       this.medium.commit()
     })
@@ -161,17 +173,20 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
 
   migrate(version: number, context: ApplyContext<Effect>): void {
     this.begin()
+    this.migrationSum = 0
     this.migrateTo(version, context)
   }
 
   private begin(): void {
     if (this.version === 0) this.reset(this.oldest)
     this.versionBefore = this.version
+    this.migrationSumBefore = this.migrationSum
     this.connection.begin()
   }
 
   private migrateTo(version: number, inputs: Inputs): void {
-    runMigrations(this.connection, this.migrations.slice(0, version), this.version, inputs)
+    const sum = runMigrations(this.connection, this.migrations.slice(0, version), this.version, inputs)
+    if (this.migrationSum !== null) this.migrationSum = (this.migrationSum + sum) >>> 0
     this.version = version
   }
 
@@ -183,6 +198,7 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
   rollback(): void {
     this.connection.undo()
     this.version = this.versionBefore
+    this.migrationSum = this.migrationSumBefore
   }
 
   reset(version: number): void {
@@ -196,8 +212,33 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
   }
 
   digest(): DigestSource {
-    const { sum } = this.connection.checksum
-    return { step: () => ({ sum, length: 0 }) }
+    const { sum, correction } = this.connection.checksum
+    const digest = { sum, length: 0, content: this.lacksRunningSum ? null : (sum + correction) >>> 0 }
+    return { step: () => digest }
+  }
+
+  extraSums(): ExtraSums {
+    return [this.migrationSum, this.extraSum()]
+  }
+
+  private extraSum(): number | null {
+    const sum = this.connection.extraSum()
+    if (sum !== null && this.extraBase !== null) return (this.extraBase + sum) >>> 0
+    this.extraBase = null
+    return null
+  }
+
+  get lacksRunningSum(): boolean {
+    return this.extraBase === null
+  }
+
+  resetRunningSum(): void {
+    // An open transaction keeps the medium from reopening the database, which would bring back the saved sum.
+    this.connection.begin()
+    this.connection.keep()
+    const sum = this.connection.extraSum()
+    this.extraBase = sum === null ? null : -sum
+    this.connection.checksum.correction = 0
   }
 
   snapshot(): SnapshotSource {
@@ -223,7 +264,7 @@ export class SqliteStorage<Command, Result, Effect> implements Storage<ReadonlyD
     orFail(() => {
       const bookmark = readBookmark(db)
       this.checkMigrations(bookmark)
-      writeBookmark(db, { sum: 0, migrations: [], ...bookmark, index })
+      writeBookmark(db, { ...emptyBookmark, ...bookmark, index })
       replaceRecords(db, records)
     })
   }
@@ -246,25 +287,27 @@ function openFile(directory: string): FileMedium {
   }
 }
 
-/** Runs the migrations after the first `done`. */
-function runMigrations(connection: Connection, migrations: readonly string[], done: number, inputs: Inputs): void {
+/** Runs the migrations after the first `done`, and returns a checksum of their rows. */
+function runMigrations(connection: Connection, migrations: readonly string[], done: number, inputs: Inputs): number {
+  let sum = 0
   for (const [at, sql] of migrations.entries()) {
     if (at < done) continue
     try {
-      connection.migrate(sql, inputs)
+      sum += connection.migrate(sql, inputs)
     } catch (error) {
       if (error instanceof StorageFailure || !(error instanceof Error)) throw error
       throw new Error(`migration ${at + 1} failed: ${error.message}`, { cause: error })
     }
     connection.checksum.add(fingerprintOf(sql))
   }
+  return sum
 }
 
 /** Returns an empty database of one version. It tries the later migrations too, so that a mistake fails the start. */
 function previewOf(migrations: readonly string[], version: number): Connection {
   const connection = new Connection(openDatabase(':memory:'))
   // A migration must not take the names of these tables.
-  writeBookmark(connection.db, { index: 0, sum: 0, migrations: [] })
+  writeBookmark(connection.db, emptyBookmark)
   const run = (from: number, to: number): void => {
     connection.begin()
     for (let at = from; at < to; at++) runMigrations(connection, migrations.slice(0, at + 1), at, initialInputs(at))

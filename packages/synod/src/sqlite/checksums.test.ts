@@ -1,0 +1,158 @@
+import { syncBuiltinESMExports } from 'node:module'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import zlib from 'node:zlib'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { context, folder, followedBy, open, run, save, sumOf } from '../../test/fixtures/sqlite-store.ts'
+import { perform, tentatively, type Store } from '../../test/fixtures/sqlite-store.ts'
+import { present } from '../core/index.ts'
+import { isSame, type ExtraSumsKeeper } from '../machine/index.ts'
+
+// Goal: the checksums of two members differ if their rows do, and not because of commits, restarts or Node.js versions.
+
+const keeperOf = (store: Store) => store as Store & ExtraSumsKeeper
+const digestOf = (store: Store) => ({
+  ...present(store.digest().step(), 'one step'),
+  extra: keeperOf(store).extraSums(),
+})
+
+function migrated(migration: string, directory?: string, now = 0): Store {
+  const store = open(directory, followedBy(migration))
+  run(store, 'INSERT INTO t (v) VALUES (1)')
+  tentatively(store, () => store.migrate(2, { ...context, now }))
+  return store
+}
+
+const virtual = (module: string): string => `CREATE VIRTUAL TABLE x USING ${module}`
+/** `$n` stands for a number that differs between members. */
+const writes = [
+  ['', `UPDATE t SET v = 'a' || char(0) || $n`],
+  [virtual('fts5 (v)'), `INSERT INTO x VALUES ('word' || $n)`],
+  [`${virtual('fts4 (v)')}; INSERT INTO x VALUES ('a')`, `UPDATE x SET v = 'word' || $n`],
+  [virtual(`fts5 (v, content = '')`), `INSERT INTO x (rowid, v) VALUES ($n, 'a')`],
+  [`${virtual('rtree (id, a, b)')}; INSERT INTO x VALUES (1, 0, 9)`, 'UPDATE x SET b = $n'],
+  [virtual('rtree (id, a, b, +v)'), 'INSERT INTO x VALUES (1, 0, 1, $n)'],
+  [virtual('geopoly (v)'), 'INSERT INTO x VALUES (geopoly_regular(0, $n, 1, 4), 1)'],
+]
+
+test.each(writes)('a difference is found after the migration "%s" and the command %s', (migration, sql) => {
+  const after = (n: number) => {
+    const store = migrated(migration)
+    run(store, sql.replace('$n', `${n}`))
+    return digestOf(store)
+  }
+  expect([isSame(after(1), after(1)), isSame(after(1), after(2))]).toEqual([true, false])
+})
+
+test.each([
+  ...writes.map((statements) => statements.join('; ')),
+  'UPDATE T SET v = $n',
+  'DELETE FROM t WHERE v = $n',
+  'CREATE TABLE u AS SELECT $n AS v; ALTER TABLE loose RENAME TO old; ALTER TABLE u RENAME TO loose',
+  'CREATE TRIGGER g AFTER DELETE ON t BEGIN INSERT INTO loose VALUES ($n); END; DELETE FROM t',
+])('a difference is found after the migration %s', (sql) => {
+  const after = (n: number) => digestOf(migrated(sql.replace('$n', 'unixepoch()'), undefined, 1000 * n))
+  expect([isSame(after(1), after(1)), isSame(after(1), after(2))]).toEqual([true, false])
+})
+
+test.each([
+  ['FAIL', false],
+  ['ABORT', true],
+])('only the rows that INSERT OR %s keeps after an error are compared', (resolution, expected) => {
+  const after = (n: number) => {
+    const store = open()
+    const sql = `INSERT OR ${resolution} INTO t (v) VALUES (${n}), (${n})`
+    perform(store, (db) => {
+      expect(() => db.prepare(sql).run()).toThrow('UNIQUE')
+    })
+    return digestOf(store)
+  }
+  expect(isSame(after(1), after(2))).toBe(expected)
+})
+
+const indexes = `${virtual('rtree (id, a, b, +v)')}; CREATE VIRTUAL TABLE f USING fts5 (v)`
+const fill = (order: string): string[] => [
+  `WITH RECURSIVE n (i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 400)
+   INSERT INTO x SELECT i, i * 37 % 101, 200 + i, 'row ' || i FROM n ORDER BY i ${order}`,
+  `INSERT INTO f (rowid, v) SELECT id, v FROM x ORDER BY id ${order}`,
+  `INSERT INTO loose VALUES (char(0)), (x'')`,
+  'UPDATE x SET a = -a WHERE id % 3 = 0',
+  'UPDATE x SET v = NULL WHERE id % 2 = 0',
+  `UPDATE f SET v = '' WHERE rowid % 2 = 0`,
+  'DELETE FROM x WHERE id > 20',
+  'DELETE FROM f WHERE rowid > 20',
+]
+
+test('the checksums depend neither on the layout of indexes, nor on commits, restarts and lost transactions', () => {
+  const [steady, directory] = [migrated(indexes), folder()]
+  for (const sql of fill('ASC')) run(steady, sql)
+  let store = migrated(indexes, directory)
+  for (const [at, sql] of fill('DESC').entries()) {
+    run(store, sql)
+    // SQLite ignores the byte order mark, and ends the transaction.
+    expect(() => run(store, 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (char(0)), (1)')).toThrow('UNIQUE')
+    store.apply((db) => db.prepare('DELETE FROM x').run(), context)
+    store.rollback()
+    save(store, at + 1)
+    if (at !== 3) continue
+    store.close()
+    store = open(directory, followedBy(indexes))
+  }
+  expect(digestOf(store)).toEqual(digestOf(steady))
+})
+
+test('a migration that is rolled back leaves the checksums unchanged', () => {
+  const store = open(undefined, followedBy(`${indexes}; INSERT INTO f VALUES ('a')`))
+  run(store, 'INSERT INTO t (v) VALUES (char(0))')
+  const before = digestOf(store)
+  store.migrate(2, context)
+  store.rollback()
+  expect(digestOf(store)).toEqual(before)
+})
+
+test('an empty blob neither causes nor hides a difference on Node.js 24', () => {
+  const { crc32 } = zlib
+  const use = (replacement: typeof crc32): void => {
+    zlib.crc32 = replacement
+    syncBuiltinESMExports()
+  }
+  onTestFinished(() => use(crc32))
+  const after = (id: number, isNode24: boolean) => {
+    use((data, sum) => (isNode24 && typeof data !== 'string' && data.byteLength === 0 ? 0 : crc32(data, sum)))
+    const store = open()
+    run(store, `INSERT INTO t (id, v) VALUES (${id}, x'')`)
+    return digestOf(store)
+  }
+  expect(after(1, true).sum).not.toBe(after(1, false).sum)
+  expect([isSame(after(1, true), after(1, false)), isSame(after(1, true), after(2, true))]).toEqual([true, false])
+})
+
+test('after an earlier release has written the database, the running checksum is compared from its reset on', () => {
+  const directory = folder()
+  const [steady, before] = [migrated(indexes), migrated(indexes, directory)]
+  run(steady, `INSERT INTO f VALUES ('a')`)
+  save(before, 1)
+  before.close()
+  const earlier = new DatabaseSync(join(directory, 'state.sqlite'))
+  earlier.exec(`INSERT INTO f VALUES ('a'); UPDATE synod_state SET migrations = trim(migrations)`)
+  earlier.close()
+  const upgraded = open(directory, followedBy(indexes))
+  expect(isSame(digestOf(upgraded), digestOf(steady))).toBe(true)
+  for (const store of [steady, upgraded]) keeperOf(store).resetRunningSum()
+  expect(isSame(digestOf(upgraded), digestOf(steady))).toBe(true)
+  run(upgraded, `UPDATE f SET v = 'b'`)
+  expect([sumOf(upgraded), isSame(digestOf(upgraded), digestOf(steady))]).toEqual([sumOf(steady), false])
+})
+
+test('a change that is too large for a session makes the checksum unknown, and stops nothing', () => {
+  const sessions = vi.spyOn(DatabaseSync.prototype, 'createSession')
+  onTestFinished(() => sessions.mockRestore())
+  const store = migrated(indexes, folder())
+  vi.spyOn(sessions.mock.results.at(-1)?.value, 'changeset').mockImplementation(() => {
+    throw new Error('out of memory')
+  })
+  save(store, 1)
+  expect(keeperOf(store).lacksRunningSum).toBe(true)
+  keeperOf(store).resetRunningSum()
+  expect(keeperOf(store).extraSums()[1]).toBe(0)
+})

@@ -1,0 +1,59 @@
+import type { DatabaseSync } from 'node:sqlite'
+import { groupsOf, hashedWhole, wholeValue } from './row-hash.ts'
+import { columnsOf, identifier, shadowsAmong, tablesOf } from './tables.ts'
+
+/**
+ * A checksum of the tables that a migration creates, renames or writes to. It reads them afterwards, because triggers
+ * would change how SQLite runs the statements, and thus the rowids that earlier releases assign.
+ */
+export class MigrationChecksum {
+  private readonly db: DatabaseSync
+  /** The tables that the migration has left alone so far, in lower case. */
+  private untouched = new Set<string>()
+  private sum = 0
+
+  constructor(db: DatabaseSync) {
+    this.db = db
+    db.function('synod_scan', { varargs: true, useBigIntArguments: true }, (...values) => {
+      this.sum = (this.sum + values.reduce(hashedWhole, 0)) >>> 0
+      return null
+    })
+  }
+
+  begin(): void {
+    this.untouched = this.names()
+  }
+
+  written(table: string): void {
+    this.untouched.delete(table)
+  }
+
+  /** Another table may take the name of one that is gone. */
+  afterStatement(): void {
+    const names = this.names()
+    for (const name of this.untouched) if (!names.has(name)) this.untouched.delete(name)
+  }
+
+  private names(): Set<string> {
+    const rows = this.db.prepare(`SELECT name FROM sqlite_master WHERE type = 'table'`).all()
+    return new Set(rows.map(({ name }) => String(name).toLowerCase()))
+  }
+
+  finish(): number {
+    const tables = tablesOf(this.db)
+    const isTouched = (name: string): boolean => !this.untouched.has(name.toLowerCase())
+    this.sum = 0
+    for (const { name, type, hasRowid } of tables) if (type === 'table' && isTouched(name)) this.scan(name, hasRowid)
+    for (const { name, owner, kind, columns } of shadowsAmong(tables))
+      if (isTouched(owner)) this.scan(kind === 'node' ? owner : name, false, columns)
+    return this.sum
+  }
+
+  private scan(table: string, withRowid: boolean, count = Infinity): void {
+    const columns = [...(withRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table).slice(0, count)]
+    const calls = groupsOf(table, columns.map(wholeValue)).map(
+      ({ seed, values }) => `count(synod_scan(${seed}, ${values.join()}))`,
+    )
+    this.db.exec(`SELECT ${calls.join()} FROM main.${identifier(table)} NOT INDEXED`)
+  }
+}

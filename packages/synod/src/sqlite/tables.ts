@@ -1,0 +1,46 @@
+import type { DatabaseSync } from 'node:sqlite'
+
+export interface Table {
+  readonly name: string
+  /** `table`, `virtual`, or `shadow` for one in which a virtual table keeps its data. */
+  readonly type: string
+  readonly hasRowid: boolean
+}
+
+/** Lists the user's tables. */
+export function tablesOf(db: DatabaseSync): Table[] {
+  const query = db.prepare(
+    `SELECT name, type, wr FROM pragma_table_list
+     WHERE schema = 'main' AND type <> 'view' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'synod_*'`,
+  )
+  return query.all().map(({ name, type, wr }) => ({ name: String(name), type: String(type), hasRowid: wr === 0 }))
+}
+
+/** Returns the quoted names of the columns that are neither hidden nor generated. */
+export function columnsOf(db: DatabaseSync, table: string): string[] {
+  const rows = db.prepare('SELECT name FROM pragma_table_info(?)').all(table)
+  return rows.map(({ name }) => identifier(String(name)))
+}
+
+/** A shadow table whose data, or a part of it, is independent of how a SQLite version arranges its indexes. */
+export interface Shadow {
+  readonly name: string
+  /** The virtual table. */
+  readonly owner: string
+  /** A full-text table's rows, their numbers of tokens, or the nodes of an R*Tree. */
+  readonly kind: 'content' | 'docsize' | 'node'
+  /** Only this many columns are compared. A third one in `docsize` refers to the layout of the index. */
+  readonly columns: number
+}
+
+export function shadowsAmong(tables: readonly Table[]): Shadow[] {
+  return tables.flatMap(({ name, type }) => {
+    const kind = (['content', 'docsize', 'node'] as const).find((suffix) => name.endsWith(`_${suffix}`))
+    if (type !== 'shadow' || kind === undefined) return []
+    return { name, owner: name.slice(0, -kind.length - 1), kind, columns: kind === 'docsize' ? 2 : Infinity }
+  })
+}
+
+export function identifier(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
+}

@@ -1,0 +1,32 @@
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { expect, vi } from 'vitest'
+import { thorough } from '../../../../scripts/thorough.ts'
+import { sqlite } from '../../src/sqlite/index.ts'
+import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
+
+thorough('a busy cluster compares virtual tables again after an earlier release has written a database', async () => {
+  const cluster = await LocalCluster.create()
+  const start = async (node: string, local: string) =>
+    cluster.start({
+      ...cluster.options(node, 'abc'),
+      machine: sqlite({
+        migrations: ['CREATE VIRTUAL TABLE t USING fts5 (v)'],
+        apply: (db, text: string) => db.prepare('INSERT INTO t VALUES (?)').run(text + local),
+      }),
+    })
+  const [a, before] = await Promise.all([start('a', ''), start('c', ''), start('b', '')])
+  await before.propose('word')
+  await before.close()
+  const file = new DatabaseSync(join(cluster.options('c', 'abc').data, 'state.sqlite'))
+  file.exec('UPDATE synod_state SET migrations = trim(migrations)')
+  file.close()
+  const c = await start('c', 's')
+  let reason: unknown
+  void c.closed.then((given) => (reason = given))
+  const diverges = async (): Promise<void> => {
+    await a.propose('word')
+    expect(reason).toMatchObject({ code: 'diverged' })
+  }
+  await vi.waitFor(diverges, { timeout: 20_000, interval: 200 })
+})
