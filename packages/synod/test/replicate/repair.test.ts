@@ -49,7 +49,8 @@ async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engi
     snapshotEntries,
     ...(engine === 'pbft' && { signing: { key: pairs[among.indexOf(node)]?.keys.privateKey ?? '', publicKeys } }),
   })
-  const start = async (node: string, local: number) => cluster.start(options(node, local))
+  const start = async (node: string, local: number, more: Partial<Options> = {}) =>
+    cluster.start({ ...options(node, local), ...more })
   /** Restores a directory as a cluster of one, in which a replay of `local` would add nothing. */
   const totalIn = async (data: string): Promise<unknown> => {
     const alone = { ...(await LocalCluster.create()).options('a', 'a'), machine: machine(0) }
@@ -88,8 +89,11 @@ test.each(repairs.slice(0, isThorough ? undefined : 1))(
     await a.propose(100)
 
     const kept = await repairFromPeers(options('c', 10))
+    const [error, ignore] = [vi.fn<() => void>(), () => undefined]
+    const log = { debug: ignore, info: ignore, warn: ignore, error }
     // The member gets a snapshot, so it need not reproduce the command. PBFT takes snapshots only at its checkpoints.
-    const repaired = await start('c', engine === 'pbft' ? 10 : 20)
+    const repaired = await start('c', engine === 'pbft' ? 10 : 20, { log })
+    expect(error).not.toHaveBeenCalled()
     expect(await repaired.propose(0)).toBe(111)
     await repaired.close()
     expect(readdirSync(options('c', 10).data)).not.toContain('repairing')

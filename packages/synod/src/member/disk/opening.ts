@@ -297,9 +297,9 @@ function finishOpening<Message, Durable>(
       // An engine that rebuilds its log may be offered a snapshot whose file is here but was never verified.
       if (trust.rebuildsAfterLoss && snapshot === undefined) snapshots.forget()
       const does = trust.rebuildsAfterLoss ? 'does not vote' : 'neither votes nor serves'
-      ports.log.error(
-        `the disk has lost records that were synced: this member ${does} until its peers have repaired it`,
-      )
+      const meanwhile = `this member ${does} until its peers have repaired it`
+      if (snapshots.isSetAside) ports.log.warn(`the state was set aside: ${meanwhile}`)
+      else ports.log.error(`the disk has lost records that were synced: ${meanwhile}`)
     }
     countOpening(opening, lastEpoch(watermarks), (epoch) => {
       if (typeof epoch !== 'number') return done(epoch)
@@ -347,7 +347,7 @@ function loadSnapshot<Message, Durable>(
   const { engine, snapshots, ports } = opening
   const { snapshot, compacted } = engine.status
   const lost = (why: string): void => {
-    ports.log.error('the snapshot cannot be used', { why, snapshot })
+    if (!snapshots.isSetAside) ports.log.error('the snapshot cannot be used', { why, snapshot })
     snapshots.forget()
     engine.lost('snapshot')
     done(undefined, `the snapshot cannot be used (${why})`)
