@@ -162,10 +162,14 @@ export function findDifference(
     if (others.some((one) => isMajority(others.filter((other) => isSame(one, other)))))
       return `its state at index ${index} differs from the majority’s`
     const mayAgree = votes.some((one) => isMajority(votes.filter((other) => !isDifferent(one, other))))
-    if (isFresh && !mayAgree && voters.length > 0 && votes.length === voters.length)
-      return `no majority of the members has the same state at index ${index}`
+    if (isFresh && !mayAgree && voters.length > 0 && votes.length === voters.length) return noMajorityAt(index)
   }
   return undefined
+}
+
+/** The result of `findDifference` that makes every member halt. */
+export function noMajorityAt(index: number): string {
+  return `no majority of the members has the same state at index ${index}`
 }
 
 /** How the reports for one index relate to this member's own digest. */

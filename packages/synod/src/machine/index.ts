@@ -2,7 +2,7 @@
 export { collections } from './collections/collections.ts'
 export { table } from './collections/table.ts'
 export { isAmongDialects, withDialectsMark } from './dialects.ts'
-export { ContentSums, findDifference, isSame, tallyOf } from './digests.ts'
+export { ContentSums, findDifference, noMajorityAt, isSame, tallyOf } from './digests.ts'
 export type { DigestSchedule, OwnDigest, Tally } from './digests.ts'
 export { kindsOf, wrongKindMessage } from './kinds.ts'
 export { Reply, reply } from './machine.ts'

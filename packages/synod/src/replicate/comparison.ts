@@ -1,5 +1,12 @@
 import type { Index, Logger } from '../core/index.ts'
-import { compareFeature, findDifference, noteOperation, StorageFailure, tallyOf } from '../machine/index.ts'
+import {
+  compareFeature,
+  findDifference,
+  noMajorityAt,
+  noteOperation,
+  StorageFailure,
+  tallyOf,
+} from '../machine/index.ts'
 import type { ContentSums, Digest, OwnDigest, ReplicatedMachine, Tally } from '../machine/index.ts'
 import type { Quarantine } from './divergence/quarantine.ts'
 import { peersHave } from './features.ts'
@@ -24,6 +31,10 @@ const verdictTimeoutMs = 3000
 const intervalMs = 1000
 /** A digest that reads the whole state adds a millisecond to the interval for this many characters. */
 const lengthPerMs = 250
+
+const replayRemedy =
+  'This member had another state there before it restarted: start it with the previous code and Synod release. If ' +
+  'neither has changed, use `repairFromPeers`, or `backupFromDirectory` if no majority is intact'
 
 /**
  * Compares this member's state with those of the others, and halts the member if it differs from the majority. That
@@ -101,7 +112,7 @@ export class Comparison {
     const contentOf = (report: Digest): number | null | undefined => this.contentOf(report)
     const difference = findDifference(valid, self, own, voters, contentOf)
     const tally = own && tallyOf(valid, self, own, voters, contentOf)
-    if (difference !== undefined && !this.waitsBeforeStop(tally))
+    if (difference !== undefined && !this.waitsBeforeStop(difference, tally))
       this.stop(difference, tally?.logged === 'different' && !machine.hasSaved)
     else if (own !== undefined && tally !== undefined) this.host.enter(() => this.follow(own, tally, voters.length))
   }
@@ -168,11 +179,14 @@ export class Comparison {
   }
 
   /** The peers prepare a snapshot for the repair only if they see this member's report. It serves nothing meanwhile. */
-  private waitsBeforeStop(tally: Tally | undefined): boolean {
+  private waitsBeforeStop(difference: string, tally: Tally | undefined): boolean {
     const now = this.host.now()
     this.differsSince ??= now
     this.compared = undefined
     const { voters } = this.host.member.status.committedMembership
+    // The quorum ends with this stop, so the peers must first learn from a heartbeat that the last report is committed.
+    const stopsAll = this.own !== undefined && difference === noMajorityAt(this.own.index) && this.peersRespond
+    if (stopsAll && now < this.differsSince + this.host.member.options.electionTimeout) return true
     const isUnreported = tally !== undefined && tally.logged === undefined && 2 * tally.different.length > voters.length
     const awaitsReport = isUnreported && this.quarantine.doubt !== 'repairing' && this.peersRespond
     return (awaitsReport || this.machine.guard?.awaitsVerdict === true) && now < this.differsSince + verdictTimeoutMs
@@ -217,7 +231,7 @@ export class Comparison {
     this.host.enter(() => {
       if (!isOnlyReplay) return this.quarantine.stop({ code: 'diverged', message })
       this.quarantine.suspect()
-      this.host.member.halt({ code: 'diverged', message })
+      this.host.member.halt({ code: 'diverged', message: `${message}. ${replayRemedy}` })
     })
   }
 }

@@ -63,13 +63,31 @@ test('two members that differ serve nothing until the third decides', async () =
   })
 })
 
+test.each(engines)('all members stop if no majority agrees: $engine', async (on) => {
+  await simulateReplicas({ ...calm, ...on, seeds: 6, machine: adding(1) }, async (replicas) => {
+    for (const [i, member] of replicas.members.entries()) replicas.deploy(member, adding(i))
+    const all = replicas.members.map((member) => replicas.replica(member))
+    for (const replica of all) await replica.read()
+    await replicas.replica().propose(0)
+    await Promise.all(
+      all.map(async ({ closed }) => {
+        expect((await closed)?.message).toContain('no majority of the members has the same state')
+        replicas.fault = undefined
+      }),
+    )
+  })
+})
+
 test('after a replay with the wrong code, the previous code runs again', async () => {
   await simulateReplicas({ ...calm, members: ['a'], machine: adding(1) }, async (replicas) => {
     await replicas.replica().propose(0)
     await replicas.sleep(2000)
     for (let start = 0; start < 2; start++) {
       replicas.deploy('a', adding(2))
-      expect(await replicas.replica('a').closed).toMatchObject({ code: 'diverged' })
+      expect(await replicas.replica('a').closed).toMatchObject({
+        code: 'diverged',
+        message: expect.stringContaining('start it with the previous code'),
+      })
       replicas.fault = undefined
     }
     replicas.deploy('a')
