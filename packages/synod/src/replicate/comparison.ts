@@ -55,6 +55,8 @@ export class Comparison {
   private differsSince: number | undefined
   /** The number of commands in the newest state that needs no further comparison. */
   private settledCommands: number | undefined
+  /** The number of commands in the newest state that a majority is known to share. */
+  private sharedCommands = 0
   /** When this member last had no reason to ask for a comparison. */
   private waitingSince: number
   private isAsking = false
@@ -78,6 +80,12 @@ export class Comparison {
     return doubt === 'repairing'
       ? 'this member is being repaired, and a majority has not confirmed its new state yet'
       : `a comparison has found different states, and a majority has not confirmed this member’s: start all members${this.hint}`
+  }
+
+  /** Whether a comparison with the peers is still to confirm the state after this number of commands. */
+  isPendingFor(commands: number): boolean {
+    const { voters } = this.host.member.status.committedMembership
+    return commands > this.sharedCommands && this.peersRespond && voters.some((voter) => voter !== this.host.self)
   }
 
   private get hint(): string {
@@ -123,6 +131,7 @@ export class Comparison {
     const { same, different, logged } = tally
     const mayLie = this.host.member.engine.distrust === undefined ? 0 : Math.floor((voters - 1) / 3)
     if (2 * same.length > voters) {
+      this.sharedCommands = commands
       // The repair of the others must get this state, and not the commands that they could not reproduce.
       if (different.length > 0) machine.obsoleteThrough = Math.max(machine.obsoleteThrough, index)
       if (quarantine.doubt !== undefined && index > this.doubtedThrough) this.confirm()

@@ -28,6 +28,9 @@ import { Proposer } from './proposer.ts'
 import { Rejections } from './rejections.ts'
 import { Upgrades } from './upgrades.ts'
 
+/** How long a backup waits for a comparison. A large immutable state is compared too rarely to insist on one. */
+const backupComparisonMs = 5000
+
 /** Options for a call that can be cancelled. */
 export interface CallOptions {
   /** Stops the call from waiting. A command that was already sent may still be applied. */
@@ -110,7 +113,12 @@ export interface ReplicatedParts<State, Command, Result> {
   /** `https` if the members use TLS. */
   readonly scheme: 'http' | 'https'
   /** Undefined in a simulation. */
-  readonly writeBackup?: (file: string, open: () => Promise<SnapshotSource>, signal?: AbortSignal) => Promise<void>
+  readonly writeBackup?: (
+    file: string,
+    open: () => Promise<SnapshotSource>,
+    signal: AbortSignal | undefined,
+    approve: () => Promise<void>,
+  ) => Promise<void>
   /** Describes a new member if members sign their messages. Throws a `TypeError` if its key is unusable. */
   readonly signingNewcomer?: ((name: string, url: string, publicKey: string | undefined) => Newcomer) | undefined
 }
@@ -129,7 +137,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   private readonly comparison: Comparison
   private readonly effects: Effects<never> | undefined
   private readonly end = withResolvers<Halt | undefined>()
-  /** Reads that wait for the next call of `advance`. */
+  /** Calls that wait for the next call of `advance`. */
   private readonly paused: (() => void)[] = []
   private closing: Promise<void> | undefined
   private hasWarned = false
@@ -363,14 +371,33 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   async backup(file: string, { signal }: CallOptions = {}): Promise<void> {
     const { machine, writeBackup } = this.parts
     if (writeBackup === undefined) throw new TypeError('a simulated member cannot write a backup')
+    let commands = 0
     const open = async (): Promise<SnapshotSource> => {
       const reading = this.linearizable(() => (signal?.aborted === true ? undefined : beginBackup(machine)))
       const read = await abortable(reading, signal, abortedBefore)
       if (read instanceof Error || read.state === undefined) throw signal?.aborted === true ? signal.reason : read
       if (read.state instanceof Error) throw read.state
+      commands = machine.commands
       return read.state
     }
-    await writeBackup(file, open, signal)
+    await writeBackup(file, open, signal, async () => this.approveBackup(commands, signal))
+  }
+
+  /** A member that has just diverged does not know it yet, and must not replace a good backup with its state. */
+  private async approveBackup(commands: number, signal: AbortSignal | undefined): Promise<void> {
+    const { host, log } = this.parts
+    const until = host.now() + backupComparisonMs
+    while (this.comparison.isPendingFor(commands)) {
+      signal?.throwIfAborted()
+      const { refusal } = this.calls
+      if (refusal !== undefined) throw refusal
+      if (host.now() >= until) {
+        const { problem } = this.comparison
+        if (problem !== undefined) throw new Rejected(problem, { code: 'no-leader' })
+        return log.warn('the backup contains recent commands whose results the members have not compared yet')
+      }
+      await new Promise<void>((resume) => this.paused.push(resume))
+    }
   }
 
   /** Returns this member's counters and gauges, for export to your monitoring system. */

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { isThorough, thorough } from '../../../../scripts/thorough.ts'
@@ -59,7 +59,7 @@ async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engi
     await using restored = await cluster.start(alone)
     return await restored.propose(0)
   }
-  return { options, start, totalIn }
+  return { options, start, totalIn, file: join(cluster.root, 'scheduled') }
 }
 
 const repairs = [
@@ -116,6 +116,19 @@ for (const kind of ['collections', 'sqlite'] as const) {
     expect(await totalIn(data)).toBe(20)
   })
 }
+
+thorough('a member that has just diverged does not replace a good backup', async () => {
+  const { start, file } = await setUp('collections', 'raft')
+  const [a, c] = await Promise.all([start('a', 10), start('c', 20), start('b', 10)])
+  for (let i = 0; i < 4; i++) await c.propose(1)
+  await c.backup(file)
+  const good = readFileSync(file)
+  await c.propose('local')
+  await expect(c.backup(file)).rejects.toThrow(/this member has stopped/)
+  expect(readFileSync(file)).toEqual(good)
+  await a.backup(file)
+  expect(readFileSync(file)).not.toEqual(good)
+})
 
 thorough('a restore resets a time that has run ahead', async () => {
   const cluster = await LocalCluster.create()

@@ -13,12 +13,13 @@ const partialName = 'backup'
 
 /**
  * Writes a backup in a new directory beside `file`, and replaces `file` only once it is complete and durable. `open` may
- * keep its own files in that directory, which is removed in any case.
+ * keep its own files in that directory, which is removed in any case. If `approve` throws, the backup is discarded.
  */
 export async function writeBackup(
   file: string,
   open: (scratch: string) => Promise<SnapshotSource>,
   signal?: AbortSignal,
+  approve?: () => Promise<void>,
 ): Promise<void> {
   const scratch = await mkdtemp(`${file}.partial-`).catch((error: NodeJS.ErrnoException) => {
     const why = error.code === 'ENOENT' ? `the directory ${dirname(file)} does not exist` : error.message
@@ -31,6 +32,7 @@ export async function writeBackup(
     } finally {
       source.close()
     }
+    await approve?.()
     await rename(join(scratch, partialName), file)
   } finally {
     await rm(scratch, { recursive: true, force: true })
