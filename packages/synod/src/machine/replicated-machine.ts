@@ -15,11 +15,12 @@ import {
   type StoredState,
 } from '../core/index.ts'
 import type { CodeSums } from './code-change.ts'
+import { checkKind, checkNotTooOld, checkUsable, Unsupported } from './compatibility.ts'
 import { withDialectsOf } from './dialects.ts'
 import { addReport, isDue, type DigestSchedule, type OwnDigest } from './digests.ts'
 import { extraSumsKeeperOf, type ExtraSums } from './extra-sums.ts'
 import { HeadRecords, recordsOf } from './head-records.ts'
-import { kindsOf, plainKind, wrongKindMessage } from './kinds.ts'
+import { kindsOf } from './kinds.ts'
 import { parseNote, type InputsNote } from './notes.ts'
 import { OpenBackups } from './open-backups.ts'
 import { readOperationAt, type Operation } from './operations.ts'
@@ -39,7 +40,7 @@ import {
 } from './storage.ts'
 import { asLenient, isStrict } from './strict-commands.ts'
 import { checkValue, decodeValue, encodeValue } from './values.ts'
-import { clockMax, randomOf, unsupportedMessage } from './versions.ts'
+import { clockMax, randomOf } from './versions.ts'
 
 /** Represents an operation or a read on the member that accepted it. Exactly one of the methods is called, once. */
 export interface MachineContext {
@@ -182,7 +183,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     const progress = files.saved()
     if (progress !== undefined) {
       const head = this.readSaved(progress)
-      this.checkUsable(head)
+      checkUsable(this, head)
       this.replace(head)
     }
     return {
@@ -393,7 +394,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   /** A migration is guarded like a command, so one that has failed is not revived by a replay with fixed code. */
   private upgrade(version: number, time: number, kind: string): void {
     const hasFailed = this.commands > 0 && this.guard?.isRejected(this.commands + 1) === true
-    if (!hasFailed) this.checkKind('the log', version, kind)
+    if (!hasFailed) checkKind(this, 'the log', version, kind)
     if (this.commands === 0) return this.beginAt(version, time)
     const isKnown = this.kinds.get(version) === kind
     if (!isKnown && !hasFailed) throw new Unsupported(version, this.versions)
@@ -414,16 +415,12 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
 
   /** A cluster without commands has nothing to migrate, so its members need not know any earlier version. */
   private beginAt(version: number, time: number): void {
-    this.checkNotTooOld(version)
+    checkNotTooOld(this, version)
     this.setVersion(version)
     this.clock = Math.min(time, clockMax)
     if (!this.isSupported) return
     this.storage.reset(version)
     this.observer?.changed(this.state)
-  }
-
-  private checkNotTooOld(version: number): void {
-    if (this.versions.every((known) => known < version)) throw new Unsupported(version, this.versions)
   }
 
   /** Runs a tentative change of the storage as the next command, and then commits it or rolls it back. */
@@ -563,25 +560,8 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
   /** Returns undefined if the snapshot has no state, because it precedes the first command and the first version. */
   private sinkFor(head: Head, progress: StorageProgress): SnapshotSink | undefined {
     const { version = 0 } = head
-    this.checkUsable(head)
+    checkUsable(this, head)
     return this.versions.includes(version) ? this.storage.install(version, progress) : undefined
-  }
-
-  private checkUsable({ version = 0, commands, kind }: Head): void {
-    this.checkKind('the snapshot', version, version === 0 && commands > 0 ? plainKind : kind)
-    if (this.versions.includes(version)) return
-    if (commands > 0) throw new Unsupported(version, this.versions)
-    this.checkNotTooOld(version)
-  }
-
-  /** For a version that this code lacks, the version is the better explanation, unless no version has that kind. */
-  private checkKind(what: string, version: number, kind: string | undefined): void {
-    const kinds = [...this.kinds.values()]
-    const own = this.kinds.get(version) ?? kinds.findLast((one) => one === kind) ?? kinds.at(-1)
-    if (kind === undefined || own === undefined || own === kind) return
-    const message = wrongKindMessage(what, kind, own)
-    const also = this.kinds.has(version) ? '' : `. Also, ${unsupportedMessage(version, this.versions)}`
-    throw new Unsupported(version, this.versions, message + also)
   }
 
   /** An unsupported snapshot is not `Malformed`: the member would discard it as damaged. */
@@ -634,15 +614,6 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     this.endDigest()
     this.backups.interrupt('this member has stopped during the backup')
     this.storage.close()
-  }
-}
-
-/** The log or a snapshot needs a version or a kind of machine that this code does not have. */
-class Unsupported extends Error {
-  readonly code = 'incompatible'
-
-  constructor(version: number, versions: readonly number[], message = unsupportedMessage(version, versions)) {
-    super(message)
   }
 }
 
