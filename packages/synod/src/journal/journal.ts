@@ -5,6 +5,7 @@ import {
   encodeRecord,
   formatVersion,
   hasBothHeads,
+  headAlignment,
   recordLength,
   seedOf,
   UnknownFormat,
@@ -174,7 +175,9 @@ export class Journal<Durable> {
         .flatMap((each) => unreadablePatches(each, headOf(each.id), this.options.checksum))
     this.unreadablePatches = { unused: patches(false), used: patches(true) }
     this.segments.restore(found.segments, files, found.fileBytes)
-    if (found.lostEnd !== undefined) this.abandonLastSegment(files)
+    // In a file that was truncated within a block, the copy of the head would share a block with records.
+    const isRagged = found.fileBytes % headAlignment !== 0 && found.fileBytes !== this.options.segmentBytes
+    if (found.lostEnd !== undefined || isRagged) this.abandonLastSegment(files)
     return found
   }
 

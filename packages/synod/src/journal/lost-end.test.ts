@@ -52,3 +52,17 @@ test.each([undefined, 0, 9000])('a damaged spare segment is not a loss (length %
   write(bench, bench.opened().journal, 21, 40, 900)
   expect(values(bench.scan().items)).toEqual(Array.from({ length: 40 }, (_, i) => i + 1))
 })
+
+test.each([false, true])(
+  'a segment that was truncated within a block is not written again (bad block: %s)',
+  (isBad) => {
+    const { bench, newest } = written()
+    bench.disk.truncate(newest, 16_001)
+    if (isBad) bench.disk.spoil(newest, 9000)
+    const { journal } = bench.opened()
+    write(bench, journal, 21, 21)
+    expect(bench.failures).toEqual([])
+    expect(journal.segments.file).not.toBe(newest)
+    expect(values(bench.scan().items).slice(-2)).toEqual([isBad ? 'hole' : 20, 21])
+  },
+)

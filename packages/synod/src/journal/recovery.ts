@@ -260,7 +260,7 @@ function* scanSegment<Durable>(
   if (hidden !== undefined) {
     const from = head.start + at - head.length
     const offset = at
-    at = Math.min(hidden.to, end)
+    at = aligned(Math.min(hidden.to, end))
     pieces.push({ from, to: head.start + at - head.length, records: undefined, offset, isUnreadable: true })
   }
   return head.start + at - head.length
