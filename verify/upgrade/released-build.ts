@@ -31,7 +31,8 @@ export function unpackRelease(folder: string): void {
   execFileSync('tar', ['-xf', archive], { cwd: folder })
   cpSync(join(repository, replicaProgram), join(folder, replicaProgram))
   const manifest = readFileSync(join(folder, 'packages/server/package.json'), 'utf8')
-  for (const name of Object.keys((JSON.parse(manifest) as { dependencies: object }).dependencies)) {
+  const { dependencies, devDependencies } = JSON.parse(manifest) as Record<string, object | undefined>
+  for (const name of Object.keys({ ...packages, ...dependencies, ...devDependencies })) {
     const own = packages[name]
     const source = own === undefined ? join(repository, 'node_modules', name) : join(folder, own)
     symlinkSync(source, join(folder, 'node_modules', name))

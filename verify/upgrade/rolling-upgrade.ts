@@ -46,6 +46,11 @@ export async function upgrade(cluster: Cluster, old: string, report: (step: stri
     await Promise.all(members.map(async (member) => member.stop('SIGKILL')))
     await Promise.all(members.map(async (member) => member.start(repository)))
     await check('all members were killed and restarted')
+    for (const member of members.slice(0, 1)) {
+      await member.stop('SIGTERM')
+      await member.start(old)
+      await check(`${member.name} is back on the last release`)
+    }
     for (const member of members) assert.equal(member.timesLogged('damaged frame'), 0, `${member.name} dropped frames`)
   } finally {
     await Promise.all([writers.stop(), ...members.map(async (member) => member.kill('SIGKILL'))])
