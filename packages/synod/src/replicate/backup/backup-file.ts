@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { mkdtemp, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setImmediate as nextTick, setTimeout as sleep } from 'node:timers/promises'
@@ -10,6 +11,8 @@ const noPosition: SnapshotId = { index: 0, term: 0, membership: simpleMembership
 /** One large sync would delay those of the journal. */
 const bytesPerSync = 4 * 1024 * 1024
 const partialName = 'backup'
+const memberFile =
+  /^(?:identity|peers|openings|watermarks|removed|outcomes|diverged|damaged|state\.sqlite(?:-wal|-shm)?|journal-\d{10}|snapshot-\d+-\d+)$/
 
 /**
  * Writes a backup in a new directory beside `file`, and replaces `file` only once it is complete and durable. `open` may
@@ -21,6 +24,8 @@ export async function writeBackup(
   signal?: AbortSignal,
   approve?: () => Promise<void>,
 ): Promise<void> {
+  if (memberFile.test(basename(file)) && existsSync(join(dirname(file), 'identity')))
+    throw new Error(`cannot write the backup ${file}: it would replace a member's own file. Choose another path`)
   const scratch = await mkdtemp(`${file}.partial-`).catch((error: NodeJS.ErrnoException) => {
     const why = error.code === 'ENOENT' ? `the directory ${dirname(file)} does not exist` : error.message
     throw new Error(`cannot write the backup ${file}: ${why}`, { cause: error })
