@@ -3,7 +3,7 @@ import { connect as dial, createServer } from 'node:net'
 import type { AddressInfo, Socket } from 'node:net'
 import { pipeline } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { isThorough, thorough } from '../../../scripts/thorough.ts'
+import { thorough } from '../../../scripts/thorough.ts'
 import { noLeader } from '../../server/test/fixtures/one-node.ts'
 import type { OneNode } from '../../server/test/fixtures/one-node.ts'
 import { startedNode } from '../../server/test/fixtures/started-node.ts'
@@ -66,29 +66,27 @@ for (const [what, token, puts, why] of [
   ['a revision that went back', 'old', 'e/a=new', /went back from 3 to 2/],
   ['other writes at the same revisions', 'old', 'x=1 e/a=new x=2', /revision 3 has changed/],
 ] as const) {
-  test.runIf(isThorough || token === 'new')(
-    `after ${what}, a watch fails, and mirrors and leaders reload`,
-    async () => {
-      const old = await clusterWith('old', 'x=1 e/a=old')
-      const address = await addressOf(old)
-      // Each has its own client, so that none learns of the change from another.
-      const mirror = await client(address.url).mirror({ prefix: 'e/' })
-      const leaders = client(address.url).leaders('e')
-      const watch = client(address.url).watch('e/a', { from: 1 })
-      await Promise.all([leaders.next(), watch.next()])
-      const leader = leaders.next()
-      await watching(old, 3)
-      const recovered = await clusterWith(token, puts)
-      address.moveTo(recovered)
-      const error: unknown = await watch.next().catch((reason: unknown) => reason)
-      expect(error).toBeInstanceOf(Compacted)
-      expect(String(error)).toMatch(why)
-      expect((await leader).value).toBe('new')
-      await expect.poll(() => mirror.get('e/a')?.value, { timeout: 20_000 }).toBe('new')
-      await client(recovered.url).put('e/b', 'later')
-      await expect.poll(() => mirror.get('e/b')?.value).toBe('later')
-    },
-  )
+  const declare = token === 'new' ? test : thorough
+  declare(`after ${what}, a watch fails, and mirrors and leaders reload`, async () => {
+    const old = await clusterWith('old', 'x=1 e/a=old')
+    const address = await addressOf(old)
+    // Each has its own client, so that none learns of the change from another.
+    const mirror = await client(address.url).mirror({ prefix: 'e/' })
+    const leaders = client(address.url).leaders('e')
+    const watch = client(address.url).watch('e/a', { from: 1 })
+    await Promise.all([leaders.next(), watch.next()])
+    const leader = leaders.next()
+    await watching(old, 3)
+    const recovered = await clusterWith(token, puts)
+    address.moveTo(recovered)
+    const error: unknown = await watch.next().catch((reason: unknown) => reason)
+    expect(error).toBeInstanceOf(Compacted)
+    expect(String(error)).toMatch(why)
+    expect((await leader).value).toBe('new')
+    await expect.poll(() => mirror.get('e/a')?.value, { timeout: 20_000 }).toBe('new')
+    await client(recovered.url).put('e/b', 'later')
+    await expect.poll(() => mirror.get('e/b')?.value).toBe('later')
+  })
 }
 
 for (const [what, token] of [

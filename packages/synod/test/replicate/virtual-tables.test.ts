@@ -1,11 +1,10 @@
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { expect, vi } from 'vitest'
-import { thorough } from '../../../../scripts/thorough.ts'
+import { expect, vi, test } from 'vitest'
 import { sqlite } from '../../src/sqlite/index.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
-thorough('a busy cluster compares virtual tables again after an earlier release has written a database', async () => {
+test('a busy cluster compares virtual tables again after an earlier release has written a database', async () => {
   const cluster = await LocalCluster.create()
   const start = async (node: string, local: string) =>
     cluster.start({
