@@ -7,6 +7,7 @@ test('a run recognizes the numbers of another run with the same or a later epoch
   const own = sequences.take()
   const foreign = [own - 2 ** 32, own - 1, own, own + 1, own + 2 ** 32].map((one) => sequences.isForeign(one))
   expect(foreign).toEqual([false, true, false, true, true])
+  expect(sequences.isForeign(2 ** 50 + 1)).toBe(false)
 })
 
 test('a long run enters the next epoch only after it has recorded it', () => {

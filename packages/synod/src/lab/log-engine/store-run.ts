@@ -350,7 +350,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   }
 
   mayHalt(id: NodeId, code: string): boolean {
-    if (this.liars.has(id)) return true
+    // An adversary that took its own forgeries for a revert would stop attacking.
+    if (this.liars.has(id) && code !== 'reverted') return true
     const node = this.stage.world.node(id)
     const { suffered, isDamaged } = node.disk
     switch (code) {
