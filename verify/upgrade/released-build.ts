@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 
 export const repository: string = join(import.meta.dirname, '../..')
 
@@ -23,7 +23,7 @@ export function hasRelease(): boolean {
 
 /** Extracts the source of the release into the folder. It runs there with the third-party packages installed here. */
 export function unpackRelease(folder: string): void {
-  mkdirSync(join(folder, 'node_modules/@synod'), { recursive: true })
+  mkdirSync(folder, { recursive: true })
   const archive = join(folder, 'source.tar')
   execFileSync('git', ['archive', '--output', archive, release, 'package.json', ...Object.values(packages)], {
     cwd: repository,
@@ -35,6 +35,8 @@ export function unpackRelease(folder: string): void {
   for (const name of Object.keys({ ...packages, ...dependencies, ...devDependencies })) {
     const own = packages[name]
     const source = own === undefined ? join(repository, 'node_modules', name) : join(folder, own)
-    symlinkSync(source, join(folder, 'node_modules', name))
+    const link = join(folder, 'node_modules', name)
+    mkdirSync(dirname(link), { recursive: true })
+    symlinkSync(source, link)
   }
 }

@@ -140,7 +140,9 @@ test('a backup that fails leaves the previous file and the member intact', async
   midway = () => JSON.parse('a bug')
   await expect(a.backup(file)).rejects.toThrow(SyntaxError)
   await expect(a.backup(join(cluster.root, 'missing', 'backup'))).rejects.toThrow('missing does not exist')
-  await expect(a.backup(join(cluster.options('a', 'a').data, 'identity'))).rejects.toThrow("replace a member's own file")
+  await expect(a.backup(join(cluster.options('a', 'a').data, 'identity'))).rejects.toThrow(
+    "replace a member's own file",
+  )
   expect([await a.read(), readFileSync(file).equals(good), readdirSync(cluster.root)]).toEqual([
     0,
     true,
