@@ -66,8 +66,7 @@ for (const [what, token, puts, why] of [
   ['a revision that went back', 'old', 'e/a=new', /went back from 3 to 2/],
   ['other writes at the same revisions', 'old', 'x=1 e/a=new x=2', /revision 3 has changed/],
 ] as const) {
-  const declare = token === 'new' ? test : thorough
-  declare(`after ${what}, a watch fails, and mirrors and leaders reload`, async () => {
+  test(`after ${what}, a watch fails, and mirrors and leaders reload`, async () => {
     const old = await clusterWith('old', 'x=1 e/a=old')
     const address = await addressOf(old)
     // Each has its own client, so that none learns of the change from another.
