@@ -98,6 +98,17 @@ test('the records of starts that crash at once do not hide a revert', () => {
   expectRepair(cluster, id)
 })
 
+test('a member remembers the watermarks of its peers through restarts in quick succession', () => {
+  const cluster = raft()
+  cluster.kill('b')
+  cluster.run(6000)
+  const seen = cluster.present('a').lastSeen('b')
+  cluster.kill('c')
+  for (let i = 0; i < 2; i++) restart(cluster, 'a')
+  expect(seen?.epoch).toBe(1)
+  expect(cluster.present('a').lastSeen('b')).toEqual(seen)
+})
+
 test('if no peer remembers the lost run, its command in the log reveals it and acknowledges nothing', () => {
   const cluster = raft()
   const { id, revert } = copied(cluster)

@@ -63,7 +63,9 @@ export class Watermarks {
   private get current(): StoredWatermarks {
     const { history, isReverted, settledEpoch, member } = this
     const runs = [...history.runs, { ...this.run, position: member.journal.synced }]
-    const peers = new Map([...this.peers].filter(([id, watermark]) => this.isKnownDisk(id, watermark)))
+    // Removed peers are dropped, but the known disks are not restored until the directory is open.
+    const isOpening = member.phase === 'opening'
+    const peers = new Map([...this.peers].filter(([id, watermark]) => isOpening || this.isKnownDisk(id, watermark)))
     return { ...history, isReverted, settledEpoch, runs, peers }
   }
 
