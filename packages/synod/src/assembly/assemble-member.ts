@@ -1,5 +1,11 @@
 import { simpleMembership, type Membership, type NodeId, type Ports, type StateMachine } from '../core/index.ts'
-import { ConsentingMember, defaultMemberOptions, Member, type MemberOptions } from '../member/index.ts'
+import {
+  ConsentingMember,
+  defaultMemberOptions,
+  Member,
+  type MemberHooks,
+  type MemberOptions,
+} from '../member/index.ts'
 import type { Engine, EngineSettings, EngineTiming } from './engine.ts'
 
 /** Which member of which cluster this is, and how it starts if its directory is empty. */
@@ -27,6 +33,7 @@ export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSet
   readonly engine: Pick<Engine<Message, Durable>, 'codec' | 'create'> & Partial<Engine<Message, Durable>>
   readonly ports: Ports
   readonly machine: StateMachine<Context>
+  readonly hooks?: MemberHooks<Context>
   readonly settings: MemberSettings
   /** Default: the member's election timeout, and a heartbeat interval of a tenth of it. */
   readonly timing?: EngineTiming
@@ -56,6 +63,7 @@ export function assembleMember<Message, Durable, Context>(
     ports,
     machine,
     options,
+    hooks: parts.hooks,
     codec: engine.codec,
     engine: (env) =>
       engine.create(env, {

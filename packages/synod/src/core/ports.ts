@@ -163,9 +163,14 @@ export interface StateMachine<Context> {
    * Like `apply`, but may stop early. If it returns true, the member calls `proceed` until that returns false, and
    * makes no other call in between.
    */
-  applyInSteps?(index: Index, operations: Uint8Array, contexts: readonly Context[] | undefined): boolean
+  applyInSteps?(
+    index: Index,
+    operations: Uint8Array,
+    contexts: readonly Context[] | undefined,
+    control?: ApplyControl,
+  ): boolean
   /** Continues a command that `applyInSteps` has started. Returns true if more remains. */
-  proceed?(): boolean
+  proceed?(control?: ApplyControl): boolean
   /** Serves a linearizable read. Called once everything up to the read's index is applied. */
   read(context: Context): void
   /** Called when a request has failed. */
@@ -187,6 +192,20 @@ export interface StateMachine<Context> {
   readonly increments?: Increments | undefined
   /** Set this if the machine keeps its state in files of its own. Not supported with a Byzantine engine. */
   readonly stored?: StoredState | undefined
+}
+
+/** What a state machine can wait for: its peers' verdict on a command, its storage, or reclaimed memory. */
+export type Blocker = 'verdict' | 'storage' | 'memory'
+
+/** Tells a state machine when to pause in the middle of a command, and lets it wait without being polled. */
+export interface ApplyControl {
+  /** Whether the machine has blocked the event loop for long enough, and should continue in the next step. */
+  readonly isSliceOver: boolean
+  /**
+   * Call this before returning true if the machine cannot continue yet. The member calls `proceed` only after the
+   * returned function was called, and never inside that call. A late or repeated call does nothing.
+   */
+  block(on: Blocker): () => void
 }
 
 /**

@@ -254,6 +254,7 @@ export class ReplicatedMachine<State, Command, Result> implements StateMachine<M
     index: Index,
     operations: Uint8Array,
     contexts: readonly MachineContext[] | undefined,
+    _control?: unknown,
     isLenient = false,
   ): boolean {
     if (index <= (this.stored?.index ?? 0)) {

@@ -1,4 +1,12 @@
-import { assert, type Index, type LogEngine, type Milliseconds, type SnapshotId, type Term } from '../core/index.ts'
+import {
+  assert,
+  type Blocker,
+  type Index,
+  type LogEngine,
+  type Milliseconds,
+  type SnapshotId,
+  type Term,
+} from '../core/index.ts'
 import { ApplyTime } from './apply-time.ts'
 import type { Effects, Output } from './effects.ts'
 import type { LeaseQueries } from './lease-queries.ts'
@@ -41,6 +49,7 @@ export class ApplyLoop<Message, Context> {
   readonly installation: SnapshotInstallation
   readonly time: ApplyTime
   private readonly member: ApplyingMember<Message, Context>
+  private wake: (() => void) | undefined
   private lastTerm: Term = 0
   /** Set during a pause for an acknowledgement. */
   private awaitedSync: { isDone: boolean } | undefined
@@ -61,6 +70,19 @@ export class ApplyLoop<Message, Context> {
     })
     member.timers.on('install', () => this.installation.retry())
     member.timers.on('apply', () => this.proceed())
+  }
+
+  get isSliceOver(): boolean {
+    return this.time.isSliceOver
+  }
+
+  block(_on: Blocker): () => void {
+    const wake = (): void => {
+      if (this.wake !== wake) return
+      this.wake = undefined
+      this.member.timers.set('apply', 0)
+    }
+    return (this.wake = wake)
   }
 
   get isInLongCommand(): boolean {
@@ -176,12 +198,12 @@ export class ApplyLoop<Message, Context> {
     if (command !== undefined) {
       const contexts = command.origin === options.self ? proposals.decided(command) : undefined
       this.time.start()
-      const isUnfinished = machine.applyInSteps?.(index, command.bytes, contexts)
+      const isUnfinished = machine.applyInSteps?.(index, command.bytes, contexts, this)
       if (isUnfinished === undefined) machine.apply(index, command.bytes, contexts)
       this.time.stop()
       if (isUnfinished === true) {
         this.longCommand.begin({ index, term })
-        return timers.set('apply', 1)
+        return this.wake === undefined ? timers.set('apply', 1) : undefined
       }
     }
     this.applied = index
@@ -194,9 +216,9 @@ export class ApplyLoop<Message, Context> {
     this.awaitedSync = undefined
     this.time.beginSlice()
     this.time.start()
-    const isUnfinished = this.longCommand.isUnfinished && machine.proceed?.() === true
+    const isUnfinished = this.longCommand.isUnfinished && machine.proceed?.(this) === true
     this.time.stop()
-    if (isUnfinished) return timers.set('apply', 1)
+    if (isUnfinished) return this.wake === undefined ? timers.set('apply', 1) : undefined
     const { command, delayed } = this.longCommand.end()
     if (command === undefined) return
     this.applied = command.index

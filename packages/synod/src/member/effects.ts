@@ -49,6 +49,8 @@ export interface EffectsDependencies<Message, Durable> {
   setTimer(timer: string, delay: Milliseconds): void
   clearTimer(timer: string): void
   random(): number
+  /** Called inside the handler, before the decision is queued. */
+  decided?(index: Index, command: Command): void
 }
 
 /**
@@ -98,6 +100,7 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
   }
 
   decide(index: Index, term: Term, command: Command | undefined): void {
+    if (command !== undefined) this.dependencies.decided?.(index, command)
     this.outputs.push({ type: 'decided', index, term, command })
   }
 

@@ -49,7 +49,7 @@ import type { MemberOptions } from './options.ts'
 import { channelOf, readPeerMessage, writePeerMessage, type PeerMessage } from './peer-messages.ts'
 import { Proposals } from './proposals.ts'
 import { Reads } from './reads.ts'
-import type { MemberParts, Replica } from './replica.ts'
+import type { MemberHooks, MemberParts, Replica } from './replica.ts'
 import { epochOf, Sequences } from './sequences.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { Timers } from './timers.ts'
@@ -99,6 +99,7 @@ export class Member<Message, Durable, Context>
   private readonly health: HealthCheck
   private readonly failover: Failover = new Failover(this)
 
+  private readonly hooks: MemberHooks<Context>
   private readonly out = new Writer(4096)
   private readonly sequences = new Sequences((epoch, done) => this.disk.reserveEpoch(epoch, done))
   /** The end of the log at startup. */
@@ -113,9 +114,10 @@ export class Member<Message, Durable, Context>
   private begun: (() => void) | undefined
   private stopped: (() => void) | undefined
 
-  constructor({ ports, options, codec, machine, engine, digests }: MemberParts<Message, Durable, Context>) {
+  constructor({ ports, options, codec, machine, engine, digests, hooks = {} }: MemberParts<Message, Durable, Context>) {
     super()
     this.ports = ports
+    this.hooks = hooks
     this.options = options
     this.codec = codec
     this.machine = machine
@@ -142,11 +144,14 @@ export class Member<Message, Durable, Context>
       setTimer: (timer, delay) => this.timers.set(this.timers.engine.name(timer), delay),
       clearTimer: (timer) => this.timers.clear(this.timers.engine.name(timer)),
       random: () => ports.random(),
+      decided: (index, command) => hooks.decided?.(index, command),
     })
     // The deprecated `standing` is declared for programs of an earlier release, whose engines all have it.
     this.engine = withStatus(engine(this.effects)) as typeof this.engine
     this.trust = trustPolicyOf(this.engine, digests)
     this.proposals = new Proposals(this)
+    this.proposals.preface = hooks.preface?.bind(hooks)
+    this.syncWatch.onDuration = hooks.synced?.bind(hooks)
     this.reads = new Reads(this)
     this.applyLoop = new ApplyLoop(this)
     this.snapshots = new Snapshots(this)
@@ -194,6 +199,18 @@ export class Member<Message, Durable, Context>
    * participates. It receives undefined if the member halted instead.
    */
   open(done: (opened: Opened | undefined) => void): void {
+    if (this.hooks.prepare === undefined) return this.recover(done)
+    this.hooks.prepare((outcome) => {
+      if ('code' in outcome) {
+        this.halt(outcome)
+        return done(undefined)
+      }
+      this.snapshots.store.isSetAside = outcome.isSetAside
+      this.recover(done)
+    })
+  }
+
+  private recover(done: (opened: Opened | undefined) => void): void {
     const { ports, options, journal, engine, codec, trust } = this
     const { directory } = this.disk
     const snapshots = this.snapshots.store
@@ -226,6 +243,7 @@ export class Member<Message, Durable, Context>
     this.snapshots.compaction.removeSuperseded(opened.snapshot)
     peerSet.begin(opened.peers?.introducers ?? {})
     if (this.halted) return done(undefined)
+    this.hooks.opened?.()
     done(opened)
     knownDisks.restore(opened.peers)
     if (knownDisks.isConfirmed) this.join()

@@ -67,7 +67,7 @@ export class Proposals<Context> {
   /** The timings of the last decided command. The object is reused. */
   readonly timings: CommandTimings = { opened: 0, proposed: 0, decided: 0, operations: 0, bytes: 0 }
   /** Returns an operation with which each new command begins, for data that its other operations share. */
-  preface: (() => { readonly operation: Uint8Array; readonly context: Context }) | undefined
+  preface: (() => { readonly operation: Uint8Array; readonly context: Context } | undefined) | undefined
   /** Batches that are not proposed yet or are known to be lost, oldest first. */
   private readonly queue: Batch<Context>[] = []
   /** Proposed commands by sequence, in the order in which they were proposed. */

@@ -78,7 +78,7 @@ export class DistrustfulMachine implements StateMachine<MachineContext> {
     }
     const isLenient = this.hasEarlierRelease(decided?.membership)
     if (decided !== undefined && this.mayPropose(decided, index, operations, isLenient))
-      return this.machine.applyInSteps(index, operations, contexts, isLenient)
+      return this.machine.applyInSteps(index, operations, contexts, undefined, isLenient)
     for (const context of contexts ?? [])
       this.machine.fail(
         context,
