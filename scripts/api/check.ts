@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { reportOf } from './report.ts'
-import type { EntryPoint } from './surface.ts'
+import { adapted, type EntryPoint } from './surface.ts'
 
 /** The text of each report, by its path. */
 function reportsOf(entries: readonly EntryPoint[]): Map<string, string> {
@@ -37,7 +37,7 @@ export function staleReports(entries: readonly EntryPoint[]): string[] {
 export function missingComments(entries: readonly EntryPoint[]): string[] {
   return entries.flatMap(({ specifier, exports }) =>
     exports
-      .filter(({ declaration, deprecated }) => (deprecated ?? declaration.comment) === '')
+      .filter(({ declaration, deprecated }) => (deprecated ?? adapted(declaration).comment) === '')
       .map(({ name, deprecated }) => {
         const problem = deprecated === undefined ? 'has no doc comment' : 'is deprecated without saying what to use'
         return `${name} in ${specifier} ${problem}`

@@ -14,6 +14,14 @@ export interface Declaration {
   readonly comment: string
   /** The top-level declarations that the signature refers to. */
   readonly mentions: Set<Declaration>
+  /** Set if it is declared in `api/legacy`. */
+  readonly isAdapter?: boolean
+}
+
+/** An adapter only adds released names to a declaration of the same name, so the manual describes that one. */
+export function adapted(declaration: Declaration): Declaration {
+  if (declaration.isAdapter !== true) return declaration
+  return [...declaration.mentions].find(({ name }) => name === declaration.name) ?? declaration
 }
 
 /** A name that users can import. */
@@ -102,6 +110,7 @@ class SurfaceReader {
       source: sources.join('\n'),
       comment: checker.getDocumentationCommentOfSymbol(symbol),
       mentions: new Set(),
+      isAdapter: symbol.declarations.every(({ path }) => path.includes('/api/legacy/')),
     }
     this.declarations.set(symbol, declaration)
     for (const used of checker.getSymbolAtLocation(statements.flatMap(identifiersIn))) {

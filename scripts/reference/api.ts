@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { type Declaration, type EntryPoint, type Export, signatureOf } from '../api/surface.ts'
+import { adapted, type Declaration, type EntryPoint, type Export, signatureOf } from '../api/surface.ts'
 import { anchorOf } from '../links.ts'
 import { blocks, fenced, fromComment, list, type Pages } from './markdown.ts'
 
@@ -37,6 +37,7 @@ function documented({ exports }: EntryPoint): Export[] {
   const rank = ({ declaration }: Export): number => Number(!/function|class/.test(kindOf(declaration)))
   return exports
     .filter(({ deprecated }) => deprecated === undefined)
+    .map(({ name, declaration, deprecated }) => ({ name, declaration: adapted(declaration), deprecated }))
     .toSorted((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en'))
 }
 
@@ -69,7 +70,7 @@ function entryPage(entry: EntryPoint, homes: Homes): string {
 
 function section(home: Home, homes: Homes): string {
   const { declaration } = home
-  const related = [...declaration.mentions].flatMap((mentioned) => homes.get(mentioned) ?? [])
+  const related = [...declaration.mentions].flatMap((mentioned) => homes.get(adapted(mentioned)) ?? [])
   const signature = [home, ...related].reduce(
     (text, one) => text.replaceAll(new RegExp(`\\b${one.declaration.name}\\b`, 'g'), one.name),
     // The members of a union have no names to list them by, so their comments stay in the code.
@@ -96,7 +97,7 @@ function membersOf(declaration: Declaration, homes: Homes): string[] {
       .exec(source)?.[1]
       ?.split(', ')
       .map((base) => base.replace(/<.*/, '')) ?? []
-  const hidden = [...declaration.mentions].filter((one) => bases.includes(one.name) && !homes.has(one))
+  const hidden = [...declaration.mentions].filter((one) => bases.includes(one.name) && !homes.has(adapted(one)))
   return [...own, ...hidden.flatMap((base) => membersOf(base, homes))]
 }
 

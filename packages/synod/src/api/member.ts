@@ -5,12 +5,11 @@
  * @module
  */
 export type { EngineEnvironment } from '../member/effects.ts'
-export { Member } from '../member/member.ts'
 export type { Contact } from '../member/membership/contact.ts'
 export type { ChangeAnswer, MembershipChanged } from '../member/membership/membership-changes.ts'
 export type { MemberDescription } from '../member/membership/self-description.ts'
 export { defaultMemberOptions, type ChangeLimits, type MemberOptions } from '../member/options.ts'
 export type { ParticipantEnvironment, ParticipantObserver } from '../member/participant.ts'
 export type { Phase } from '../member/member-core.ts'
-export type { MemberParts, Replica } from '../member/replica.ts'
+export { Member, type MemberParts, type Replica } from './legacy/adapters/member.ts'
 export * from './legacy/member.ts'

@@ -5,6 +5,7 @@ import {
   Member,
   type MemberHooks,
   type MemberOptions,
+  type MemberParts,
 } from '../member/index.ts'
 import type { Engine, EngineSettings, EngineTiming } from './engine.ts'
 
@@ -43,6 +44,14 @@ export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSet
 export function assembleMember<Message, Durable, Context>(
   parts: AssemblyParts<Message, Durable, Context>,
 ): Member<Message, Durable, Context> {
+  const MemberClass = parts.engine.traits?.changesNeedConsent === true ? ConsentingMember : Member
+  return new MemberClass(memberPartsOf(parts))
+}
+
+/** Completes the settings with the defaults, and derives the engine's settings from them. */
+export function memberPartsOf<Message, Durable, Context>(
+  parts: AssemblyParts<Message, Durable, Context>,
+): MemberParts<Message, Durable, Context> {
   const { engine, ports, machine, settings, signatures, digests } = parts
   const { proposals, changes, snapshots } = defaultMemberOptions
   const options: MemberOptions = {
@@ -58,8 +67,7 @@ export function assembleMember<Message, Durable, Context>(
   // Half an election timeout is still ample to keep candidates apart, and replaces a hung leader sooner.
   const timing = fastFailover ? { electionTimeoutMax: 1.5 * given.electionTimeoutMin, ...given } : given
   const snapshotEntries = options.snapshots.entries
-  const MemberClass = engine.traits?.changesNeedConsent === true ? ConsentingMember : Member
-  return new MemberClass({
+  return {
     ports,
     machine,
     options,
@@ -76,5 +84,5 @@ export function assembleMember<Message, Durable, Context>(
         digests,
       }),
     ...(digests !== undefined && { digests }),
-  })
+  }
 }

@@ -2,7 +2,7 @@ import type {
   Codec,
   Digest,
   Digests,
-  GivenEngine,
+  LogEngine,
   Milliseconds,
   NodeId,
   Signs,
@@ -22,7 +22,7 @@ export interface Engine<Message = unknown, Durable = unknown> {
     this: void,
     env: EngineEnvironment<Message, Durable> & TakesSnapshots,
     settings: EngineSettings,
-  ): GivenEngine<unknown, Message, Durable>
+  ): LogEngine<unknown, Message, Durable>
   /** Returns the snapshot ID and the first journal record of a member whose cluster starts from a restored state. */
   restored(
     this: void,

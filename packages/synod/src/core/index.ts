@@ -42,6 +42,7 @@ export type {
   TimerName,
 } from './contract.ts'
 export { isNodeId } from './contract.ts'
+export { byzantineFaults, crashFaults, type FaultModel } from './fault-model.ts'
 export { standingOf, withStatus } from './deprecated.ts'
 export type { GivenEngine } from './deprecated.ts'
 export { exp, ln, lnErfc } from './portable-math.ts'

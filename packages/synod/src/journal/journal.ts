@@ -313,11 +313,6 @@ export class Journal<Durable> {
     return this.position - this.segments.start
   }
 
-  /** @deprecated Use `dependencies`. */
-  get holder(): JournalDependencies<Durable> {
-    return this.dependencies
-  }
-
   /** Records never go into a segment of an earlier version. The next segment's head keeps the earlier release out. */
   private fits(body: Writer): boolean {
     if (this.segments.inUse.at(-1)?.version !== formatVersion) return false

@@ -17,9 +17,4 @@ export class MemberCounters {
     if (leader !== undefined && leader !== this.leader) this.leaderChanges++
     this.leader = leader
   }
-
-  /** @deprecated Use `leaderChanged`. */
-  led(status: Pick<EngineStatus, 'leader'>): void {
-    this.leaderChanged(status)
-  }
 }

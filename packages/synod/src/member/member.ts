@@ -5,7 +5,6 @@ import {
   openFrame,
   Rejected,
   sealFrame,
-  withStatus,
   Writer,
   type Codec,
   type DiskError,
@@ -27,7 +26,6 @@ import {
 import type { Journal } from '../journal/index.ts'
 import { ApplyLoop } from './apply-loop.ts'
 import { DeferredMessages } from './deferred-messages.ts'
-import { DeprecatedMember } from './deprecated-member.ts'
 import { DiskManager } from './disk/disk-manager.ts'
 import { noSpace } from './disk/disk-space.ts'
 import { openMember, type Opened } from './disk/opening.ts'
@@ -63,14 +61,11 @@ import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
  * each tick, `flush` batches the results: one command for all operations of the tick, one journal write with one sync,
  * and the frames for the peers.
  */
-export class Member<Message, Durable, Context>
-  extends DeprecatedMember<Message, Durable, Context>
-  implements Host, Replica<Context>
-{
+export class Member<Message, Durable, Context> implements Host, Replica<Context> {
   readonly ports: Ports
   readonly options: MemberOptions
   readonly codec: Codec<Message, Durable>
-  readonly engine: LogEngine<unknown, Message, Durable> & Pick<Replica<Context>, 'standing'>
+  readonly engine: LogEngine<unknown, Message, Durable>
   readonly machine: StateMachine<Context>
   readonly journal: Journal<Durable>
   readonly syncWatch: SyncWatch
@@ -115,7 +110,6 @@ export class Member<Message, Durable, Context>
   private stopped: (() => void) | undefined
 
   constructor({ ports, options, codec, machine, engine, digests, hooks = {} }: MemberParts<Message, Durable, Context>) {
-    super()
     this.ports = ports
     this.hooks = hooks
     this.options = options
@@ -146,8 +140,7 @@ export class Member<Message, Durable, Context>
       random: () => ports.random(),
       decided: (index, command) => hooks.decided?.(index, command),
     })
-    // The deprecated `standing` is declared for programs of an earlier release, whose engines all have it.
-    this.engine = withStatus(engine(this.effects)) as typeof this.engine
+    this.engine = engine(this.effects)
     this.trust = trustPolicyOf(this.engine, digests)
     this.proposals = new Proposals(this)
     this.proposals.preface = hooks.preface?.bind(hooks)

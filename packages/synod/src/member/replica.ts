@@ -6,11 +6,10 @@ import type {
   Index,
   Milliseconds,
   EngineStatus,
-  GivenEngine,
+  LogEngine,
   MembershipChange,
   NodeId,
   Ports,
-  Standing,
   StateMachine,
   TakesSnapshots,
 } from '../core/index.ts'
@@ -23,7 +22,7 @@ import type { MemberDescription } from './membership/self-description.ts'
 /** The argument of `Member`'s constructor: ports, engine, codec, state machine and options. */
 export interface MemberParts<Message, Durable, Context> {
   readonly ports: Ports
-  readonly engine: (env: EngineEnvironment<Message, Durable> & TakesSnapshots) => GivenEngine<unknown, Message, Durable>
+  readonly engine: (env: EngineEnvironment<Message, Durable> & TakesSnapshots) => LogEngine<unknown, Message, Durable>
   readonly codec: Codec<Message, Durable>
   readonly machine: StateMachine<Context>
   readonly options: MemberOptions
@@ -78,8 +77,4 @@ export interface Replica<Context> {
    * Publishes this member's name and client URLs in the membership, and retries until the cluster has accepted them.
    */
   publish(description: MemberDescription): void
-  /** @deprecated Use `status`. */
-  readonly standing: Standing
-  /** @deprecated Use `isRemoved`. */
-  readonly departing: boolean
 }

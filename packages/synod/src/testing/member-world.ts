@@ -1,6 +1,6 @@
-import { assembleMember } from '../assembly/index.ts'
+import { memberPartsOf } from '../assembly/index.ts'
 import { simpleMembership, type Codec, type Digests, type NodeId, type StateMachine } from '../core/index.ts'
-import { defaultMemberOptions, type Member, type MemberOptions, type MemberParts } from '../member/index.ts'
+import { defaultMemberOptions, Member, type MemberOptions, type MemberParts } from '../member/index.ts'
 import { World, type WorldOptions } from '../simulator/index.ts'
 
 /** Options for `MemberWorld`. */
@@ -50,8 +50,17 @@ export const tinyMemberOptions: Partial<MemberOptions> = {
 }
 
 /** A simulated cluster of production members, with any engine and any state machine. */
-export class MemberWorld<Message, Durable, Context> extends World<Member<Message, Durable, Context>> {
-  constructor(options: MemberWorldOptions<Message, Durable, Context>, parts: EngineParts<Message, Durable>) {
+export class MemberWorld<
+  Message,
+  Durable,
+  Context,
+  Running extends Member<Message, Durable, Context> = Member<Message, Durable, Context>,
+> extends World<Running> {
+  constructor(
+    options: MemberWorldOptions<Message, Durable, Context>,
+    parts: EngineParts<Message, Durable>,
+    create = (given: MemberParts<Message, Durable, Context>): Running => new Member(given) as Running,
+  ) {
     const { nodes } = options
     const asInitial = { membership: simpleMembership(nodes) }
     const asAdded = { membership: simpleMembership([]), introducers: Object.fromEntries(nodes.map((id) => [id, ''])) }
@@ -59,27 +68,29 @@ export class MemberWorld<Message, Durable, Context> extends World<Member<Message
       ...options,
       member: (self, ports, diskId) => {
         const own = { self, diskId, ...(nodes.includes(self) ? asInitial : asAdded) }
-        return assembleMember({
-          engine: { codec: parts.codec, create: (env) => parts.engine(env) },
-          digests: parts.digests,
-          ports,
-          machine: options.machine(self),
-          settings: { ...smallMemberOptions, cluster: '00000000000000c1', ...options.options, ...own },
-        })
+        return create(
+          memberPartsOf({
+            engine: { codec: parts.codec, create: (env) => parts.engine(env) },
+            digests: parts.digests,
+            ports,
+            machine: options.machine(self),
+            settings: { ...smallMemberOptions, cluster: '00000000000000c1', ...options.options, ...own },
+          }),
+        )
       },
     })
   }
 
   /** Returns the node's member, or undefined if it was killed or has never started. */
-  member(id: NodeId): Member<Message, Durable, Context> | undefined {
+  member(id: NodeId): Running | undefined {
     return this.node(id).member
   }
 
   /** Returns a running member that believes that it leads, or undefined if there is none. */
   leader(): NodeId | undefined {
     for (const [id, node] of this.nodes) {
-      const standing = node.halted === undefined ? this.member(id)?.status : undefined
-      if (standing?.leading === true) return id
+      const status = node.halted === undefined ? this.member(id)?.status : undefined
+      if (status?.leading === true) return id
     }
     return undefined
   }

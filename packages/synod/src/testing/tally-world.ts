@@ -1,10 +1,14 @@
 import type { Failure, MembershipChange, NodeId } from '../core/index.ts'
-import type { Member, MembershipChanged } from '../member/index.ts'
+import type { Member, MemberParts, MembershipChanged } from '../member/index.ts'
 import { MemberWorld, type EngineParts, type MemberWorldOptions } from './member-world.ts'
 import { TallyMachine, tallyOperation, type TallyContext } from './tally-machine.ts'
 
 /** Members with a tally as state machine, and clients that wait for their answers. */
-export class TallyWorld<Message, Durable> extends MemberWorld<Message, Durable, TallyContext> {
+export class TallyWorld<
+  Message,
+  Durable,
+  Running extends Member<Message, Durable, TallyContext> = Member<Message, Durable, TallyContext>,
+> extends MemberWorld<Message, Durable, TallyContext, Running> {
   readonly members: readonly NodeId[]
   readonly machines: Map<NodeId, TallyMachine>
   readonly logs: string[]
@@ -13,6 +17,7 @@ export class TallyWorld<Message, Durable> extends MemberWorld<Message, Durable, 
     members: readonly NodeId[],
     parts: EngineParts<Message, Durable>,
     options: Partial<MemberWorldOptions<Message, Durable, TallyContext>> = {},
+    create?: (parts: MemberParts<Message, Durable, TallyContext>) => Running,
   ) {
     const machines = new Map<NodeId, TallyMachine>()
     const logs: string[] = []
@@ -27,7 +32,7 @@ export class TallyWorld<Message, Durable> extends MemberWorld<Message, Durable, 
       log: (id: NodeId, level: string, message: string) => void logs.push(`${id} ${level} ${message}`),
       ...options,
     }
-    super(made, parts)
+    super(made, parts, create)
     this.members = members
     this.machines = machines
     this.logs = logs
@@ -77,7 +82,7 @@ export class TallyWorld<Message, Durable> extends MemberWorld<Message, Durable, 
     return answer
   }
 
-  present(id: NodeId): Member<Message, Durable, TallyContext> {
+  present(id: NodeId): Running {
     const member = this.member(id)
     if (member === undefined) throw new Error(`${id} is not running`)
     return member

@@ -4,7 +4,7 @@ export { /** @deprecated Internal, with no public replacement. */ type SegmentFi
 export { /** @deprecated Internal, with no public replacement. */ type SegmentHead } from '../../journal/format.ts'
 export { /** @deprecated Internal, with no public replacement. */ type ByteRange } from '../../journal/format.ts'
 export { /** @deprecated Internal, with no public replacement. */ type ByteRange as Stretch } from '../../journal/format.ts'
-export { /** @deprecated Internal. `Member` and `runParticipant` manage their own journal. */ Journal } from '../../journal/journal.ts'
+export { /** @deprecated Internal. `Member` and `runParticipant` manage their own journal. */ Journal } from './adapters/journal.ts'
 export { /** @deprecated Internal, with no public replacement. */ JournalUnreadable } from '../../journal/journal.ts'
 export { /** @deprecated Internal, with no public replacement. */ type JournalDependencies } from '../../journal/journal.ts'
 export { /** @deprecated Internal, with no public replacement. */ type JournalDependencies as JournalHolder } from '../../journal/journal.ts'

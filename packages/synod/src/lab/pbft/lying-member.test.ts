@@ -192,7 +192,8 @@ test('a removed voter is refused only once the proof of its removal is durable',
   const cluster = new PbftCluster(five)
   cluster.startAll()
   cluster.put('a', 1)
-  const { knownDisks, journal } = cluster.present('a')
+  const { membership, journal } = cluster.present('a')
+  const { knownDisks } = membership
   const remember = knownDisks.membersRemoved.bind(knownDisks)
   const unsynced: number[] = []
   knownDisks.membersRemoved = (ids) => {

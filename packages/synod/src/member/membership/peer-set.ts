@@ -204,12 +204,10 @@ export class PeerSet {
     this.member.timers.ensure('removed-peers', this.member.options.farewell)
   }
 
-  /** Links that were written for the first release have this method under the name `estrange`. */
   private requireHandshake(peer: NodeId): void {
     const { links } = this.member.ports
-    if (links.requireHandshake !== undefined) return links.requireHandshake(peer)
-    assert(links.estrange !== undefined, 'links can require a handshake')
-    links.estrange(peer)
+    assert(links.requireHandshake !== undefined, 'links can require a handshake')
+    links.requireHandshake(peer)
   }
 }
 

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { engines, neverStarted } from '../../assembly/index.ts'
 import { isEngineName, type EngineName } from '../../assembly/traits/index.ts'
-import { Malformed, present, withStatus, type Halt, type LogEngine, type SnapshotSink } from '../../core/index.ts'
+import { Malformed, present, type Halt, type LogEngine, type SnapshotSink } from '../../core/index.ts'
 import { notesIn, OutcomeGuard, ReplicatedMachine, StorageFailure } from '../../machine/index.ts'
 import { Directory, salvageMember, type Identity, type Salvaged } from '../../member/index.ts'
 import { lockDirectory, nativeChecksum, nativeDigest, NodeDisk, ReadOnlyDisk } from '../../runtime/index.ts'
@@ -187,7 +187,7 @@ async function readLog(machine: Machine, member: Member, data: string): Promise<
         disk: new ReadOnlyDisk(data),
         checksum: nativeChecksum,
         codec,
-        engine: (env) => (engine = withStatus(create(env, neverStarted({ digest: nativeDigest })))),
+        engine: (env) => (engine = create(env, neverStarted({ digest: nativeDigest }))),
         install: (index) => reportingErrors(machine.install(index)),
         stored: machine.stored,
       },

@@ -1,5 +1,5 @@
-import type { Disk, DiskError, Ports } from '../../core/index.ts'
-import { fetchingFile } from './snapshot-fetcher.ts'
+import type { Disk, DiskError, Ports } from '../../../core/index.ts'
+import { fetchingFile } from '../../../member/snapshots/snapshot-fetcher.ts'
 
 /**
  * Wraps ports so that a faulty peer cannot fill the disk with an endless snapshot. Bytes beyond `bytesMax` are dropped,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { World } from '../../simulator/index.ts'
+import { World } from '../../../simulator/index.ts'
 import { withFetchLimit } from './fetch-limit.ts'
-import { fetchingFile } from './snapshot-fetcher.ts'
+import { fetchingFile } from '../../../member/snapshots/snapshot-fetcher.ts'
 
 test('a peer that sends an endless snapshot does not fill the disk', () => {
   let stored: readonly number[] = []

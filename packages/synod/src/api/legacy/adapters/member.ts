@@ -1,23 +1,22 @@
-import { formerNames, type WithFormerNames } from '../core/former-names.ts'
-import { standingOf, type EngineStatus, type SnapshotId, type Standing } from '../core/index.ts'
-import type { ApplyLoop } from './apply-loop.ts'
-import type { DeferredMessages } from './deferred-messages.ts'
-import type { Directory } from './disk/directory.ts'
-import type { DiskManager } from './disk/disk-manager.ts'
-import type { DiskSpace } from './disk/disk-space.ts'
-import type { SyncWatch } from './disk/sync-watch.ts'
-import type { Output } from './effects.ts'
-import type { LongCommand } from './long-command.ts'
-import type { MemberCounters } from './member-counters.ts'
-import type { KnownDisks } from './membership/known-disks.ts'
-import type { MembershipChanges } from './membership/membership-changes.ts'
-import type { MembershipManager } from './membership/membership-manager.ts'
-import type { PeerSet } from './membership/peer-set.ts'
-import type { Removal } from './membership/removal.ts'
-import type { SelfDescription } from './membership/self-description.ts'
-import type { LogCompaction } from './snapshots/log-compaction.ts'
-import type { SnapshotInstallation } from './snapshots/snapshot-installation.ts'
-import type { Snapshots } from './snapshots/snapshots.ts'
+import { formerNames, type WithFormerNames } from '../../../core/former-names.ts'
+import { present, standingOf, withStatus } from '../../../core/index.ts'
+import type { GivenEngine, Links, LogEngine, Ports, SnapshotId, Standing, TakesSnapshots } from '../../../core/index.ts'
+import * as current from '../../../member/index.ts'
+import type { DeferredMessages } from '../../../member/deferred-messages.ts'
+import type { Directory } from '../../../member/disk/directory.ts'
+import type { DiskSpace } from '../../../member/disk/disk-space.ts'
+import type { SyncWatch } from '../../../member/disk/sync-watch.ts'
+import type { Output } from '../../../member/effects.ts'
+import type { LongCommand } from '../../../member/long-command.ts'
+import type { KnownDisks } from '../../../member/membership/known-disks.ts'
+import type { MembershipChanges } from '../../../member/membership/membership-changes.ts'
+import type { PeerSet } from '../../../member/membership/peer-set.ts'
+import type { Removal } from '../../../member/membership/removal.ts'
+import type { SelfDescription } from '../../../member/membership/self-description.ts'
+import type { LogCompaction } from '../../../member/snapshots/log-compaction.ts'
+import type { SnapshotInstallation } from '../../../member/snapshots/snapshot-installation.ts'
+import type { Journal } from './journal.ts'
+import { overlay } from './overlay.ts'
 
 /** For each part of a member, the names that its fields and methods had in the first release. */
 const renamed = {
@@ -46,6 +45,8 @@ const renamed = {
 type Renamed = typeof renamed
 
 const alias = {
+  counters: formerNames({ led: 'leaderChanged' }),
+  journal: formerNames({ holder: 'dependencies' }),
   news: formerNames(renamed.news),
   acquaintances: formerNames(renamed.acquaintances),
   circle: formerNames(renamed.circle),
@@ -56,19 +57,53 @@ const alias = {
   upkeep: formerNames(renamed.upkeep),
 }
 
-/** The deprecated names of `Member`, which programs written for earlier releases use. */
-export abstract class DeprecatedMember<Message, Durable, Context> {
-  abstract readonly status: EngineStatus
-  abstract readonly isRemoved: boolean
-  abstract readonly counters: MemberCounters
-  abstract readonly deferredMessages: DeferredMessages<Message>
-  abstract readonly applyLoop: ApplyLoop<Message, Context>
-  abstract readonly disk: DiskManager<Durable>
-  abstract readonly membership: MembershipManager
-  abstract readonly snapshots: Snapshots<Message>
-  abstract readonly syncWatch: SyncWatch
-  abstract hasSpace(): boolean
-  abstract afterEngineCall(): void
+export interface MemberParts<Message, Durable, Context> extends Omit<
+  current.MemberParts<Message, Durable, Context>,
+  'engine'
+> {
+  readonly engine: (
+    env: current.EngineEnvironment<Message, Durable> & TakesSnapshots,
+  ) => GivenEngine<unknown, Message, Durable>
+}
+
+export interface Replica<Context> extends current.Replica<Context> {
+  /** @deprecated Use `status`. */
+  readonly standing: Standing
+  /** @deprecated Use `isRemoved`. */
+  readonly departing: boolean
+}
+
+export class MemberCounters extends current.MemberCounters {
+  /** @deprecated Use `leaderChanged`. */
+  led(status: Pick<Standing, 'leader'>): void {
+    this.leaderChanged(status)
+  }
+}
+
+/** Links that were written for the first release have `estrange` in place of `requireHandshake`. */
+function currentPorts(ports: Ports): Ports {
+  const { links } = ports
+  if (links.requireHandshake !== undefined) return ports
+  const requireHandshake: Links['requireHandshake'] = (peer) =>
+    present(links.estrange?.bind(links), 'links can require a handshake')(peer)
+  return overlay(ports, { links: overlay(links, { requireHandshake }) })
+}
+
+export class Member<Message, Durable, Context> extends current.Member<Message, Durable, Context> {
+  declare readonly engine: LogEngine<unknown, Message, Durable> & Pick<Replica<Context>, 'standing'>
+  declare readonly counters: MemberCounters
+  declare readonly journal: Journal<Durable>
+
+  constructor(parts: MemberParts<Message, Durable, Context>) {
+    super(
+      overlay(parts, {
+        ports: currentPorts(parts.ports),
+        engine: (env: Parameters<typeof parts.engine>[0]) => withStatus(parts.engine(env)),
+      }),
+    )
+    alias.counters(this.counters)
+    alias.journal(this.journal)
+  }
 
   /** @deprecated Use `membership.changes`. */
   get changes(): MembershipChanges {

@@ -1,0 +1,41 @@
+import type { Durable as RaftDurable, Message as RaftMessage } from '../../../protocols/raft/index.ts'
+import * as current from '../../../testing/member-world.ts'
+import { raftParts, type RaftWorldOptions } from '../../../testing/raft-world.ts'
+import type { TallyContext } from '../../../testing/tally-machine.ts'
+import { TallyWorld } from '../../../testing/tally-world.ts'
+import { Member, type MemberParts } from './member.ts'
+
+export interface EngineParts<Message, Durable> extends Omit<current.EngineParts<Message, Durable>, 'engine'> {
+  readonly engine: MemberParts<Message, Durable, unknown>['engine']
+}
+
+export class MemberWorld<
+  Message,
+  Durable,
+  Context,
+  Running extends Member<Message, Durable, Context> = Member<Message, Durable, Context>,
+> extends current.MemberWorld<Message, Durable, Context, Running> {
+  constructor(
+    options: current.MemberWorldOptions<Message, Durable, Context>,
+    parts: EngineParts<Message, Durable>,
+    create = (given: MemberParts<Message, Durable, Context>): Running => new Member(given) as Running,
+  ) {
+    // The world only passes the engine on, and `Member` adapts it.
+    super(options, parts as current.EngineParts<Message, Durable>, create)
+  }
+}
+
+export type RaftMember<Context> = Member<RaftMessage, RaftDurable, Context>
+
+/** A simulated cluster of production Raft members, with any state machine. */
+export class RaftWorld<Context> extends MemberWorld<RaftMessage, RaftDurable, Context> {
+  constructor(options: RaftWorldOptions<Context>) {
+    super(options, raftParts(options.raft))
+  }
+}
+
+export class TallyCluster extends TallyWorld<RaftMessage, RaftDurable, RaftMember<TallyContext>> {
+  constructor(options: Partial<RaftWorldOptions<TallyContext>> = {}) {
+    super(['a', 'b', 'c'], raftParts(options.raft), options, (parts) => new Member(parts))
+  }
+}
