@@ -1,6 +1,6 @@
 import { connect, type ClientStream, type GrpcChannel } from 'synod/internal/grpc'
-import { readWatchResponse, writeWatchCreate } from '../../packages/client/src/messages/watch-messages.ts'
-import { ProtoReader, ProtoWriter } from '../../packages/client/src/messages/wire.ts'
+import { readWatchResponse, writeWatchCreate } from '../../packages/synod/src/wire/watch-messages.ts'
+import { ProtoReader, ProtoWriter } from '../../packages/synod/src/wire/protobuf.ts'
 import type { Revision, Violation } from './history.ts'
 import { prefix } from './requests.ts'
 

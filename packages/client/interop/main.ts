@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Compacted, connect, Rejected } from '@synod/client'
 import type { Client, ConnectOptions, Lock } from '@synod/client'
 import { Cluster } from '@synod/client/internal/cluster'
-import { writeCompaction } from '@synod/client/internal/messages'
-import type { ProtoWriter } from '@synod/client/internal/messages'
+import { writeCompaction } from 'synod/internal/wire'
+import type { ProtoWriter } from 'synod/internal/wire'
 
 // Tests the client against a Synod or etcd cluster that `npm run interop` has started. It prints each part that passes,
 // and `@restart` when a member should be restarted.

@@ -1,7 +1,19 @@
 import { aFunction, aPositiveNumber, checkValue } from 'synod/internal/core'
 import { Code } from 'synod/internal/grpc'
-import { isReadOnly, isSerializable, rangeOf } from 'synod/internal/store'
-import type { PutRequest, RangeRequest } from 'synod/internal/store'
+import {
+  isReadOnly,
+  isSerializable,
+  rangeOf,
+  writeDeleteRange,
+  writePut,
+  writeRange,
+  writeTxn,
+  readDeleteRangeResponse,
+  readPutResponse,
+  readRangeResponse,
+  readTxnResponse,
+} from 'synod/internal/wire'
+import type { PutRequest, RangeRequest, RangeResponse } from 'synod/internal/wire'
 import { changeOf } from './watches/changes.ts'
 import type { Changes } from './watches/changes.ts'
 import { Cluster } from './cluster/cluster.ts'
@@ -17,14 +29,6 @@ import type { Lease } from './leases/lease.ts'
 import type { Lock } from './locks/lock.ts'
 import { Locks } from './locks/locks.ts'
 import type { Claim } from './locks/locks.ts'
-import { writeDeleteRange, writePut, writeRange, writeTxn } from './messages/kv-requests.ts'
-import {
-  readDeleteRangeResponse,
-  readPutResponse,
-  readRangeResponse,
-  readTxnResponse,
-} from './messages/kv-responses.ts'
-import type { RangeResponse } from './messages/kv-responses.ts'
 import { Mirror } from './watches/mirror.ts'
 import type { MirrorSource } from './watches/mirror.ts'
 import { Namespace } from './namespace.ts'

@@ -1,4 +1,4 @@
-import type { KeyValue } from 'synod/internal/store'
+import type { KeyValue } from 'synod/internal/wire'
 
 /** A key with its value and metadata. */
 export interface Entry {

@@ -1,5 +1,5 @@
 import { anObject, anyValue, checkOptions, checkReleasedOptions, checkValue } from 'synod/internal/core'
-import { noBytes } from './messages/wire.ts'
+import { noBytes } from 'synod/internal/wire'
 
 /** A key or a value. Strings are encoded as UTF-8. */
 export type Bytes = string | Uint8Array

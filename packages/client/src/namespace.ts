@@ -1,4 +1,4 @@
-import type { KeyValue } from 'synod/internal/store'
+import type { KeyValue } from 'synod/internal/wire'
 import { entryOf } from './entry.ts'
 import type { Entry } from './entry.ts'
 import { bytesOf, keyRangeOf, prefixEnd } from './keys.ts'

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { aBoolean, anyValue, checkOptions, checkReleasedOptions } from 'synod/internal/core'
 import type { Rules } from 'synod/internal/core'
-import { compareResults, compareTargets, putOf, rangeOf } from 'synod/internal/store'
+import { compareResults, compareTargets, putOf, rangeOf, noBytes } from 'synod/internal/wire'
 import type {
   Compare,
   CompareOperand,
@@ -9,14 +9,16 @@ import type {
   PutRequest,
   RequestOp,
   TxnRequest,
-} from 'synod/internal/store'
+  DeleteRangeResponse,
+  PutResponse,
+  ResponseOp,
+  TxnResponse,
+} from 'synod/internal/wire'
 import type { Entry } from './entry.ts'
 import { bytesOf } from './keys.ts'
 import type { Bytes, Keys } from './keys.ts'
 import { leaseIdOf } from './leases/lease.ts'
 import type { Lease } from './leases/lease.ts'
-import type { DeleteRangeResponse, PutResponse, ResponseOp, TxnResponse } from './messages/kv-responses.ts'
-import { noBytes } from './messages/wire.ts'
 import type { Namespace } from './namespace.ts'
 
 /**

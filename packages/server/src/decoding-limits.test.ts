@@ -1,4 +1,4 @@
-import { readTxnWithin, TooMany } from '@synod/client/internal/messages'
+import { readTxnWithin, TooMany } from 'synod/internal/wire'
 import { expect, onTestFinished, test } from 'vitest'
 import { askHttp } from '../test/fixtures/ask-http.ts'
 import { EtcdClient } from '../test/fixtures/etcd-client.ts'

@@ -1,5 +1,5 @@
 import { txnOperationsMax, type TxnRequest } from 'synod/internal/store'
-import { listLengthMax, readTxnWithin } from '@synod/client/internal/messages'
+import { listLengthMax, readTxnWithin } from 'synod/internal/wire'
 import { memoryHere } from './config/memory.ts'
 import type { ServerConfig } from './config/server-config.ts'
 

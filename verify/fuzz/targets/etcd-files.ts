@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { WireError } from '../../../packages/client/src/messages/index.ts'
+import { WireError } from '../../../packages/synod/src/wire/index.ts'
 import { NotReplayable, replay } from '../../../packages/server/src/snapshots/etcd-replay.ts'
 import { readWal } from '../../../packages/server/src/snapshots/etcd-wal.ts'
 import { readSnapshot } from '../../../packages/server/src/snapshots/read-snapshot.ts'

@@ -1,4 +1,4 @@
-import * as client from '../../../packages/client/src/messages/index.ts'
+import * as client from '../../../packages/synod/src/wire/index.ts'
 import { JsonError, JsonReader } from '../../../packages/server/src/http/json-text.ts'
 import { writeJson } from '../../../packages/server/src/http/json-to-proto.ts'
 import { readAsJson } from '../../../packages/server/src/http/proto-to-json.ts'

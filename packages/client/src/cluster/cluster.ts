@@ -1,17 +1,17 @@
 import { Code, GrpcError } from 'synod/internal/grpc'
 import type { ChannelTls, GrpcChannel } from 'synod/internal/grpc'
-import type { Endpoint } from './endpoint.ts'
+import { ProtoReader, ProtoWriter, WireError } from 'synod/internal/wire'
 import { explained, isNoLeader, mayBeApplied, mayGoOn, Rejected, requireLeader, Unknown } from '../errors.ts'
+import type { WatchStream } from '../watches/watch-stream.ts'
+import type { Endpoint } from './endpoint.ts'
 import { firstResponse, keepAlivePath } from './first-response.ts'
 import { Hedge } from './hedge.ts'
 import { Login, wantsLogin } from './login.ts'
 import type { Credentials } from './login.ts'
 import { Members } from './members.ts'
-import { ProtoReader, ProtoWriter, WireError } from '../messages/wire.ts'
 import type { ReadyEndpoints } from './ready-endpoints.ts'
 import { Timelines } from './timeline.ts'
 import { abortedCall, unlessAborted } from './unless-aborted.ts'
-import type { WatchStream } from '../watches/watch-stream.ts'
 
 export interface ClusterOptions {
   readonly endpoints: readonly Endpoint[]

@@ -1,7 +1,7 @@
 import { GrpcError } from 'synod/internal/grpc'
 import type { CallOptions, ClientStream, ClientStreamHandler, GrpcChannel } from 'synod/internal/grpc'
+import { ProtoReader, ProtoWriter } from 'synod/internal/wire'
 import { explained, mayGoOn, Rejected } from '../errors.ts'
-import { ProtoReader, ProtoWriter } from '../messages/wire.ts'
 
 /** The user name and password that the client authenticates with. */
 export interface Credentials {

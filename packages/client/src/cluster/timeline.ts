@@ -1,6 +1,5 @@
+import type { ResponseHeader, ProtoReader } from 'synod/internal/wire'
 import { ClusterReplaced } from '../errors.ts'
-import type { ResponseHeader } from '../messages/kv-responses.ts'
-import type { ProtoReader } from '../messages/wire.ts'
 
 /**
  * One unbroken history of revisions. It ends when the client finds that the cluster was recovered or replaced. Revisions

@@ -1,12 +1,12 @@
 import { inspect } from 'node:util'
 import { Code, startTimeout, withResolvers } from 'synod/internal/grpc'
+import { readLeaseAnswer, writeLeaseGrant, writeLeaseId } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { isLeaseGone, LeaseLost, Rejected } from '../errors.ts'
+import { unlessAborted } from '../cluster/unless-aborted.ts'
 import { LeaseClock } from './lease-clock.ts'
-import { readLeaseAnswer, writeLeaseGrant, writeLeaseId } from '../messages/lease-messages.ts'
 import { Renewals } from './renewal.ts'
 import { renewalProgram, RenewalThread } from './renewal-thread.ts'
-import { unlessAborted } from '../cluster/unless-aborted.ts'
 
 /** The leases of one client. A worker thread renews them, or the event loop if the application is bundled. */
 export class Leases {

@@ -1,11 +1,11 @@
 import { once } from 'node:events'
-import { putOf, rangeOf } from 'synod/internal/store'
+import { putOf, rangeOf } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { LeaseLost } from '../errors.ts'
-import { giveUp } from './lease.ts'
-import type { Lease, Leases } from './lease.ts'
 import { isOutage, pause, untilStopped } from '../cluster/retry.ts'
 import { guard, rangeIn, transact } from '../locks/turn.ts'
+import { giveUp } from './lease.ts'
+import type { Lease, Leases } from './lease.ts'
 
 /** The key to keep in the store. */
 export interface Registered {

@@ -1,12 +1,11 @@
 import { Code, GrpcError, startTimeout } from 'synod/internal/grpc'
+import { readLeaseAnswer, writeLeaseId } from 'synod/internal/wire'
+import type { LeaseAnswer, ProtoReader } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { keepAlivePath } from '../cluster/first-response.ts'
 import { isFromOtherCluster } from '../cluster/timeline.ts'
 import { Rejected } from '../errors.ts'
 import type { LeaseClock } from './lease-clock.ts'
-import { readLeaseAnswer, writeLeaseId } from '../messages/lease-messages.ts'
-import type { LeaseAnswer } from '../messages/lease-messages.ts'
-import type { ProtoReader } from '../messages/wire.ts'
 
 /** A lease is renewed this many times per TTL, which leaves time for a failover. */
 export const renewalsPerTime = 3

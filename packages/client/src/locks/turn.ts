@@ -1,16 +1,31 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { compareResults, compareTargets, putOf, rangeOf, sortOrders, sortTargets } from 'synod/internal/store'
-import type { Compare, RangeRequest, RequestOp, TxnRequest } from 'synod/internal/store'
+import {
+  compareResults,
+  compareTargets,
+  putOf,
+  rangeOf,
+  sortOrders,
+  sortTargets,
+  writeRange,
+  writeTxn,
+  readRangeResponse,
+  readTxnResponse,
+  noBytes,
+} from 'synod/internal/wire'
+import type {
+  Compare,
+  RangeRequest,
+  RequestOp,
+  TxnRequest,
+  RangeResponse,
+  TxnResponse,
+  ProtoWriter,
+} from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { isLeaseGone, LeaseLost, Rejected } from '../errors.ts'
 import { followRead } from '../watches/follow.ts'
 import { bytesOf, keyRangeOf } from '../keys.ts'
 import type { Lease } from '../leases/lease.ts'
-import { writeRange, writeTxn } from '../messages/kv-requests.ts'
-import { readRangeResponse, readTxnResponse } from '../messages/kv-responses.ts'
-import type { RangeResponse, TxnResponse } from '../messages/kv-responses.ts'
-import { noBytes } from '../messages/wire.ts'
-import type { ProtoWriter } from '../messages/wire.ts'
 import { untilAnswered, untilStopped } from '../cluster/retry.ts'
 
 // Locks and elections use the same scheme as etcd's clients, so they exclude each other. Each client writes the key

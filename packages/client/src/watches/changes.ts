@@ -1,5 +1,5 @@
+import type { WatchedEvent } from 'synod/internal/wire'
 import type { Entry } from '../entry.ts'
-import type { WatchedEvent } from '../messages/watch-messages.ts'
 import type { Namespace } from '../namespace.ts'
 
 /** A change to one key. For a deletion, the value is empty. */

@@ -1,13 +1,13 @@
 import { Code } from 'synod/internal/grpc'
-import type { Change, Changes } from './changes.ts'
+import { noBytes } from 'synod/internal/wire'
 import type { Entry } from '../entry.ts'
 import { isCompactedRead, isFutureRead, Rejected } from '../errors.ts'
 import { bytesOf } from '../keys.ts'
 import type { Bytes } from '../keys.ts'
-import { noBytes } from '../messages/wire.ts'
 import { isTemporary, pause, untilStopped } from '../cluster/retry.ts'
 import type { Timeline } from '../cluster/timeline.ts'
 import type { Found, Written } from '../transaction.ts'
+import type { Change, Changes } from './changes.ts'
 
 /**
  * How long a mirror keeps its entries after a recovery. Other clients need this time to write their registrations

@@ -1,14 +1,10 @@
-import { rangeOf } from 'synod/internal/store'
-import type { RangeRequest } from 'synod/internal/store'
+import { rangeOf, writeRange, readRangeResponse } from 'synod/internal/wire'
+import type { RangeRequest, RangeResponse, ResponseHeader, WatchedEvent } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { isTemporary } from '../cluster/retry.ts'
 import { isFromOtherCluster } from '../cluster/timeline.ts'
 import type { Timeline } from '../cluster/timeline.ts'
 import { ClusterReplaced, isCompactedRead, isFutureRead } from '../errors.ts'
-import { writeRange } from '../messages/kv-requests.ts'
-import { readRangeResponse } from '../messages/kv-responses.ts'
-import type { RangeResponse, ResponseHeader } from '../messages/kv-responses.ts'
-import type { WatchedEvent } from '../messages/watch-messages.ts'
 import type { Followed } from './watch-stream.ts'
 
 /** How far a watch has come, and whether a member can continue from there. */

@@ -1,9 +1,15 @@
 import type { ClientStream, GrpcChannel } from 'synod/internal/grpc'
+import {
+  readWatchResponse,
+  writeWatchCancel,
+  writeWatchCreate,
+  ProtoReader,
+  ProtoWriter,
+  WireError,
+} from 'synod/internal/wire'
+import type { WatchCreate, WatchResponse } from 'synod/internal/wire'
 import { healthCheckMs } from '../cluster/connection.ts'
 import { requireLeader } from '../errors.ts'
-import { readWatchResponse, writeWatchCancel, writeWatchCreate } from '../messages/watch-messages.ts'
-import type { WatchCreate, WatchResponse } from '../messages/watch-messages.ts'
-import { ProtoReader, ProtoWriter, WireError } from '../messages/wire.ts'
 
 /** The range to watch, and the first revision to report. Revision 0 means from now on. */
 export type Followed = Pick<WatchCreate, 'key' | 'rangeEnd' | 'startRevision' | 'prevKv'>

@@ -1,13 +1,12 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { serve } from 'synod/internal/grpc'
 import type { Route, Streaming } from 'synod/internal/grpc'
+import { readWatchRequest, writeWatchAnswer, writeWatchEvent, ProtoReader, ProtoWriter } from 'synod/internal/wire'
+import type { WatchAnswer, WatchCreate } from 'synod/internal/wire'
 import { silent } from '../../../server/test/fixtures/one-node.ts'
 import { startedNode } from '../../../server/test/fixtures/started-node.ts'
 import { Compacted, connect } from '../api/index.ts'
 import type { Changes, Client } from '../api/index.ts'
-import { readWatchRequest, writeWatchAnswer, writeWatchEvent } from '../messages/watch-messages.ts'
-import type { WatchAnswer, WatchCreate } from '../messages/watch-messages.ts'
-import { ProtoReader, ProtoWriter } from '../messages/wire.ts'
 
 // Goal: a watch misses nothing and repeats nothing, whatever happens to its member, and throws if it cannot continue.
 // Method: one member's services, restarted while the watch is open.

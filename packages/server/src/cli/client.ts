@@ -1,6 +1,6 @@
 import { Cluster, ClusterReplaced, Compacted, LeaseLost, Rejected, Unknown } from '@synod/client/internal/cluster'
 import type { ChangeOptions, Credentials, Endpoint } from '@synod/client/internal/cluster'
-import type { ProtoReader, ProtoWriter } from '@synod/client/internal/messages'
+import type { ProtoReader, ProtoWriter } from 'synod/internal/wire'
 import { errors } from 'synod/internal/store'
 import { parseAddresses } from '../config/addresses.ts'
 import { CommandError, exitCodes, UsageError } from '../config/exit.ts'

@@ -1,6 +1,6 @@
 import { explained, Rejected } from '@synod/client/internal/cluster'
 import type { Credentials, Endpoint } from '@synod/client/internal/cluster'
-import type { ProtoReader, ProtoWriter } from '@synod/client/internal/messages'
+import type { ProtoReader, ProtoWriter } from 'synod/internal/wire'
 import { Code, GrpcError, startTimeout } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
 import { rpc } from '../proto/codec.ts'

@@ -2,7 +2,7 @@ import type { Failure, RejectedDetail } from 'synod/internal/core'
 import { Rejected } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
-import { TooLong, type TooMany } from '@synod/client/internal/messages'
+import { TooLong, type TooMany } from 'synod/internal/wire'
 
 /** A gRPC status. The messages are part of the API, because clients compare them. */
 export interface Status {

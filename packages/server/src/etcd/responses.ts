@@ -1,4 +1,4 @@
-import { ProtoWriter } from '@synod/client/internal/messages'
+import { ProtoWriter } from 'synod/internal/wire'
 import { write } from '../proto/codec.ts'
 import type { Encodable, MessageName } from '../proto/message-types.ts'
 import type { LocalMember } from './local-member.ts'

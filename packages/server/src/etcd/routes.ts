@@ -1,6 +1,6 @@
 import type { Route, Streaming, StreamHandler, Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
-import { TooDeep, TooMany, WireError } from '@synod/client/internal/messages'
+import { TooDeep, TooMany, WireError } from 'synod/internal/wire'
 import type { Right } from './auth/access.ts'
 import { waitingStream } from './cluster/leader-loss.ts'
 import { noLeader, notForLearners, outcomeOf, refuse, refuseTooMany, serverStopped } from './failures.ts'

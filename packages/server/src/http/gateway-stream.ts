@@ -1,7 +1,7 @@
 import type { Logger } from 'synod/internal/core'
 import { Code } from 'synod/internal/grpc'
 import type { MethodCounts, StreamHandler, Streaming, StreamRoute } from 'synod/internal/grpc'
-import { ProtoWriter, TooMany } from '@synod/client/internal/messages'
+import { ProtoWriter, TooMany } from 'synod/internal/wire'
 import { answer, answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import { GatewayExchange } from './gateway-call.ts'

@@ -1,7 +1,7 @@
 import type { Logger } from 'synod/internal/core'
 import { Code, MethodCounts } from 'synod/internal/grpc'
 import type { Route } from 'synod/internal/grpc'
-import { ProtoWriter, TooMany } from '@synod/client/internal/messages'
+import { ProtoWriter, TooMany } from 'synod/internal/wire'
 import type { JsonLimits } from '../decoding-limits.ts'
 import { refuseTooMany } from '../etcd/failures.ts'
 import { answerJson } from './exchange.ts'

@@ -1,4 +1,4 @@
-import { TooMany } from '@synod/client/internal/messages'
+import { TooMany } from 'synod/internal/wire'
 import { jsonLimits, type JsonLimits } from '../decoding-limits.ts'
 
 /** A JSON value, with its position in the text. */

@@ -1,4 +1,4 @@
-import type { ProtoWriter } from '@synod/client/internal/messages'
+import type { ProtoWriter } from 'synod/internal/wire'
 import type { EnumType, Field, Message, Scalar } from '../proto/interface.ts'
 import { JsonError, position, prefix, shortened } from './json-text.ts'
 import type { JsonObject, JsonReader, JsonValue } from './json-text.ts'

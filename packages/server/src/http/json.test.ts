@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import type protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
-import { ProtoWriter } from '@synod/client/internal/messages'
+import { ProtoWriter } from 'synod/internal/wire'
 import { messageType } from '../../test/fixtures/reference.ts'
 import { gatewayRoutes } from '../etcd/rpcs.ts'
 import { message } from '../proto/interface.ts'

@@ -1,4 +1,4 @@
-import { ProtoReader } from '@synod/client/internal/messages'
+import { ProtoReader } from 'synod/internal/wire'
 import type { Field, Message } from '../proto/interface.ts'
 
 /** A message as etcd's gateway writes it. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { emptyHeader, WireError } from '@synod/client/internal/messages'
+import { emptyHeader, WireError } from 'synod/internal/wire'
 import * as reference from '../../test/fixtures/reference.ts'
 import { alarmText } from './alarm-text.ts'
 import { decode, encode } from './codec.ts'

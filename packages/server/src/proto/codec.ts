@@ -1,11 +1,4 @@
-import {
-  emptyHeader,
-  noBytes,
-  ProtoReader,
-  ProtoWriter,
-  RequestReader,
-  WireError,
-} from '@synod/client/internal/messages'
+import { emptyHeader, noBytes, ProtoReader, ProtoWriter, RequestReader, WireError } from 'synod/internal/wire'
 import { message, method } from './interface.ts'
 import type { Field, Message, Scalar } from './interface.ts'
 import type { Decoded, Encodable, MessageName, RequestOf, ResponseOf, UnaryPath } from './message-types.ts'

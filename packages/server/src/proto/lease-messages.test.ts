@@ -8,7 +8,7 @@ import {
   writeTimeToLive,
   ProtoReader,
   ProtoWriter,
-} from '@synod/client/internal/messages'
+} from 'synod/internal/wire'
 
 // As in messages.test.ts, the reference reads what these codecs write, and vice versa.
 

@@ -28,8 +28,8 @@ import {
   TooDeep,
   TooLong,
   WireError,
-} from '@synod/client/internal/messages'
-import type { ResponseHeader } from '@synod/client/internal/messages'
+} from 'synod/internal/wire'
+import type { ResponseHeader } from 'synod/internal/wire'
 import type { KeyValue } from 'synod/internal/store'
 
 // Goal: the hand-written codecs match the .proto files. Method: random messages through a second, reflective

@@ -1,7 +1,7 @@
 import type { Logger } from 'synod/internal/core'
 import type { Route, Streaming, StreamHandler, StreamRoute, Unary, UnaryRoute } from 'synod/internal/grpc'
 import { interval, keyText } from 'synod/internal/store'
-import { ProtoReader } from '@synod/client/internal/messages'
+import { ProtoReader } from 'synod/internal/wire'
 import { prefixBytesMax, prefixOfKey, prefixOfRange } from '../etcd/load/key-prefix.ts'
 import { noAmounts } from '../etcd/load/load-tables.ts'
 import type { Amounts, Source } from '../etcd/load/load-tables.ts'

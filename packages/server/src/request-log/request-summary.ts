@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { Unary } from 'synod/internal/grpc'
 import type { TxnRequest } from 'synod/internal/store'
-import { noBytes, TooMany, WireError } from '@synod/client/internal/messages'
+import { noBytes, TooMany, WireError } from 'synod/internal/wire'
 import { hexadecimal } from '../config/identity.ts'
 import { decodeTxn, type TxnSettings } from '../decoding-limits.ts'
 import type { Access, Asking } from '../etcd/auth/access.ts'

@@ -1,7 +1,7 @@
 import { Users } from 'synod/internal/store'
 import type { Role, User } from 'synod/internal/store'
 import { decode, encode } from '../proto/codec.ts'
-import { WireError } from '@synod/client/internal/messages'
+import { WireError } from 'synod/internal/wire'
 import type { Row } from './bbolt-format.ts'
 import type { BboltFile } from './bbolt-reader.ts'
 import type { Bucket } from './bbolt-writer.ts'

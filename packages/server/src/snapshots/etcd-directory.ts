@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { WireError } from '@synod/client/internal/messages'
+import { WireError } from 'synod/internal/wire'
 import type { ReplicatedStore } from 'synod/internal/store'
 import { messageOf } from '../config/exit.ts'
 import { BboltFile } from './bbolt-reader.ts'

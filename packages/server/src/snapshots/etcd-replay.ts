@@ -1,4 +1,4 @@
-import { ProtoReader, readCompaction, readDeleteRange, readPut, readTxn } from '@synod/client/internal/messages'
+import { ProtoReader, readCompaction, readDeleteRange, readPut, readTxn } from 'synod/internal/wire'
 import { checkDeleteRange, checkLeaseGrant, checkPut, checkTxn, errors } from 'synod/internal/store'
 import type { Caller, Operation, Store, StoreError } from 'synod/internal/store'
 import { decode } from '../proto/codec.ts'

@@ -1,5 +1,5 @@
 import type { KeyValue } from 'synod/internal/store'
-import { readKeyValueFields, ProtoReader, ProtoWriter, WireError } from '@synod/client/internal/messages'
+import { readKeyValueFields, ProtoReader, ProtoWriter, WireError } from 'synod/internal/wire'
 import { decode, write } from '../proto/codec.ts'
 import type { Row } from './bbolt-format.ts'
 

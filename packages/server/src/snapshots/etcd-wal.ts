@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ProtoReader, WireError } from '@synod/client/internal/messages'
+import { ProtoReader, WireError } from 'synod/internal/wire'
 import { decode } from '../proto/codec.ts'
 import type { Decoded } from '../proto/message-types.ts'
 

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { connect } from 'synod/internal/grpc'
 import type { GrpcChannel } from 'synod/internal/grpc'
 import { putOf, rangeOf } from 'synod/internal/store'
-import { ProtoWriter, writeRange, writeTxn, writeWatchCreate } from '@synod/client/internal/messages'
+import { ProtoWriter, writeRange, writeTxn, writeWatchCreate } from 'synod/internal/wire'
 import type { OneNode } from '../fixtures/one-node.ts'
 import { startedNode } from '../fixtures/started-node.ts'
 

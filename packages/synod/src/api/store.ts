@@ -15,7 +15,7 @@ export type { StoreError } from '../store/errors.ts'
 export { ReplicatedStore, type StoreContext } from '../store/replicated-store.ts'
 export type { Operation } from '../store/requests/operation-types.ts'
 export { encodeOperation } from '../store/requests/operations.ts'
-export { putOf, rangeOf } from '../store/requests/requests.ts'
+export { putOf, rangeOf } from '../wire/requests.ts'
 export type {
   Compare,
   CompareOperand,
@@ -30,6 +30,6 @@ export type {
   ResponseOp,
   TxnRequest,
   TxnResult,
-} from '../store/requests/requests.ts'
+} from '../wire/requests.ts'
 export { Store, type OperationResult } from '../store/store.ts'
 export * from './legacy/store.ts'

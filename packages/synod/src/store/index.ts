@@ -13,8 +13,6 @@ export {
   checkQuota,
   checkRange,
   checkTxn,
-  isReadOnly,
-  isSerializable,
   takesSpace,
   txnOperationsMax,
 } from './requests/checks.ts'
@@ -50,7 +48,16 @@ export type { UnreadPairs } from './requests/range.ts'
 export { costs, Pace } from './requests/pace.ts'
 export { ReplicatedStore } from './replicated-store.ts'
 export type { StoreContext } from './replicated-store.ts'
-export { compareResults, compareTargets, putOf, rangeOf, sortOrders, sortTargets } from './requests/requests.ts'
+export {
+  compareResults,
+  compareTargets,
+  isReadOnly,
+  isSerializable,
+  putOf,
+  rangeOf,
+  sortOrders,
+  sortTargets,
+} from '../wire/requests.ts'
 export type {
   Compare,
   CompareOperand,
@@ -64,7 +71,7 @@ export type {
   ResponseOp,
   TxnRequest,
   TxnResult,
-} from './requests/requests.ts'
+} from '../wire/requests.ts'
 export { upgradedFormat } from './snapshot/snapshot.ts'
 export { writeUsers } from './auth/users-snapshot.ts'
 export { StateHash } from './mvcc/state-hash.ts'

@@ -33,7 +33,7 @@ import type {
   RangeResult,
   TxnRequest,
   TxnResult,
-} from './requests/requests.ts'
+} from '../wire/requests.ts'
 import { RevisionWriter, type ChangeObserver, type StoreCounters } from './requests/revision-writer.ts'
 import { Pace } from './requests/pace.ts'
 import { Transactions } from './requests/transactions.ts'

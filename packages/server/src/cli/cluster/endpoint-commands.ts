@@ -1,7 +1,7 @@
 import { alarmName } from '../../proto/alarm-text.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Decoded } from '../../proto/message-types.ts'
-import { range, writeRange, readRangeResponse } from '@synod/client/internal/messages'
+import { range, writeRange, readRangeResponse } from 'synod/internal/wire'
 import { CommandError, exitCodes } from '../../config/exit.ts'
 import { withClient } from '../client.ts'
 import type { Client } from '../client.ts'

@@ -3,7 +3,7 @@ import { encodeUtf8 } from 'synod/internal/core'
 import { GrpcError } from 'synod/internal/grpc'
 import { putOf, Store } from 'synod/internal/store'
 import type { StoreError } from 'synod/internal/store'
-import { ProtoReader, ProtoWriter, readRange, readTxn } from '@synod/client/internal/messages'
+import { ProtoReader, ProtoWriter, readRange, readTxn } from 'synod/internal/wire'
 import { agreedPut } from './agreed-put.ts'
 import type { Client } from '../client.ts'
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { GrpcError } from 'synod/internal/grpc'
 import { encodeUtf8 } from 'synod/internal/core'
-import { range } from '@synod/client/internal/messages'
+import { range } from 'synod/internal/wire'
 import { runHere } from '../../../test/fixtures/processes.ts'
 import { agreedRange } from './agreement.ts'
 import type { Client } from '../client.ts'

@@ -1,6 +1,6 @@
 import { GrpcError } from 'synod/internal/grpc'
-import { writeRange, readRangeResponse } from '@synod/client/internal/messages'
-import type { RangeResponse } from '@synod/client/internal/messages'
+import { writeRange, readRangeResponse } from 'synod/internal/wire'
+import type { RangeResponse } from 'synod/internal/wire'
 import type { RangeRequest } from 'synod/internal/store'
 import { withResolvers } from 'synod/internal/runtime'
 import { CommandError, UsageError } from '../../config/exit.ts'

@@ -1,6 +1,6 @@
 import { Rejected } from '@synod/client/internal/cluster'
-import { readRangeResponse, writeRange } from '@synod/client/internal/messages'
-import type { ResponseHeader } from '@synod/client/internal/messages'
+import { readRangeResponse, writeRange } from 'synod/internal/wire'
+import type { ResponseHeader } from 'synod/internal/wire'
 import { rangeOf, rootName } from 'synod/internal/store'
 import type { KeyValue, Permission } from 'synod/internal/store'
 import { hexadecimal } from '../../config/identity.ts'

@@ -1,5 +1,5 @@
 import { prefixEnd } from '@synod/client/internal/cluster'
-import { readRangeResponse, writeRange } from '@synod/client/internal/messages'
+import { readRangeResponse, writeRange } from 'synod/internal/wire'
 import { rangeOf } from 'synod/internal/store'
 import type { KeyValue } from 'synod/internal/store'
 import type { Client } from '../client.ts'

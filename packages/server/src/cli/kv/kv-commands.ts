@@ -9,8 +9,8 @@ import {
   readPutResponse,
   readRangeResponse,
   readTxnResponse,
-} from '@synod/client/internal/messages'
-import type { ResponseOp, TxnResponse } from '@synod/client/internal/messages'
+} from 'synod/internal/wire'
+import type { ResponseOp, TxnResponse } from 'synod/internal/wire'
 import type { KeyValue, PutRequest } from 'synod/internal/store'
 import { agreedPut } from './agreed-put.ts'
 import { agreedRange } from './agreement.ts'

@@ -1,5 +1,5 @@
 import { prefixEnd } from '@synod/client/internal/cluster'
-import { noBytes, range } from '@synod/client/internal/messages'
+import { noBytes, range } from 'synod/internal/wire'
 import type { DeleteRangeRequest, PutRequest, RangeRequest } from 'synod/internal/store'
 import { UsageError } from '../../config/exit.ts'
 import { leaseId } from '../lease/lease-id.ts'

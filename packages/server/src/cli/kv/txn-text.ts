@@ -1,4 +1,4 @@
-import { noBytes } from '@synod/client/internal/messages'
+import { noBytes } from 'synod/internal/wire'
 import type { Compare, CompareOperand, RequestOp, TxnRequest } from 'synod/internal/store'
 import { UsageError } from '../../config/exit.ts'
 import { getRequest, putRequest } from './kv-requests.ts'

@@ -1,4 +1,4 @@
-import type { WatchedEvent } from '@synod/client/internal/messages'
+import type { WatchedEvent } from 'synod/internal/wire'
 import { parseTime } from '../../config/options.ts'
 import { CommandError, exitCodes, UsageError } from '../../config/exit.ts'
 import { runChild } from '../child.ts'

@@ -1,11 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import {
-  readLeaseAnswer,
-  readLeases,
-  writeLeaseGrant,
-  writeLeaseId,
-  writeTimeToLiveRequest,
-} from '@synod/client/internal/messages'
+import { readLeaseAnswer, readLeases, writeLeaseGrant, writeLeaseId, writeTimeToLiveRequest } from 'synod/internal/wire'
 import { CommandError, exitCodes } from '../../config/exit.ts'
 import { hexadecimal } from '../../config/identity.ts'
 import { withClient } from '../client.ts'

@@ -1,6 +1,6 @@
 import { holders, Leases, Rejected, renewalProgram, takeTurn } from '@synod/client/internal/cluster'
 import type { Holder, Lease, Turn } from '@synod/client/internal/cluster'
-import { noBytes } from '@synod/client/internal/messages'
+import { noBytes } from 'synod/internal/wire'
 import { CommandError, exitCodes, messageOf } from '../../config/exit.ts'
 import { parseTime } from '../../config/options.ts'
 import { isExecutable, threadProgram } from '../../config/package-files.ts'

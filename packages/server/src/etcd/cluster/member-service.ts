@@ -10,7 +10,7 @@ import { UsageError } from '../../config/exit.ts'
 import { hexadecimal, memberWithKey } from '../../config/identity.ts'
 import { decode } from '../../proto/codec.ts'
 import type { Member } from '../../proto/message-types.ts'
-import { noBytes } from '@synod/client/internal/messages'
+import { noBytes } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
 import {
   badKey,

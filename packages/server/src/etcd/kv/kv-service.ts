@@ -9,7 +9,7 @@ import {
   readRange,
   writeRangeResult,
   RequestReader,
-} from '@synod/client/internal/messages'
+} from 'synod/internal/wire'
 import { decodeTxn } from '../../decoding-limits.ts'
 import type { Needs } from '../parts.ts'
 import { answerNow, refuse, requestTooLarge } from '../failures.ts'

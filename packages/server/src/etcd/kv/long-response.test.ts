@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { ProtoWriter, writeRangeResult, writeTxnResult } from '@synod/client/internal/messages'
+import { ProtoWriter, writeRangeResult, writeTxnResult } from 'synod/internal/wire'
 import { compareResults, compareTargets, putOf, rangeOf, sortOrders, sortTargets, Store } from 'synod/internal/store'
 import type { Operation, RangeRequest, RequestOp, TxnRequest } from 'synod/internal/store'
 import type { Unary } from 'synod/internal/grpc'

@@ -1,8 +1,8 @@
 import type { Unary } from 'synod/internal/grpc'
 import { costs } from 'synod/internal/store'
 import type { KeyValue, Pace, Steps } from 'synod/internal/store'
-import { noBytes, TooLong, writeKeyValue, writeKeyValueFields } from '@synod/client/internal/messages'
-import type { ProtoWriter } from '@synod/client/internal/messages'
+import { noBytes, TooLong, writeKeyValue, writeKeyValueFields } from 'synod/internal/wire'
+import type { ProtoWriter } from 'synod/internal/wire'
 import { encodedBytesOf } from './response-size.ts'
 
 /** A value of this size is sent from the store's memory, without a copy. */

@@ -2,14 +2,8 @@ import { randomBytes } from 'node:crypto'
 import type { Unary } from 'synod/internal/grpc'
 import { checkLeaseGrant, refuseCaller, refuseLeaseKeys } from 'synod/internal/store'
 import type { Caller, Steps, Store, StoreError } from 'synod/internal/store'
-import {
-  readLeaseId,
-  readTimeToLive,
-  writeLeases,
-  writeTimeToLive,
-  RequestReader,
-} from '@synod/client/internal/messages'
-import type { TimeToLiveRequest } from '@synod/client/internal/messages'
+import { readLeaseId, readTimeToLive, writeLeases, writeTimeToLive, RequestReader } from 'synod/internal/wire'
+import type { TimeToLiveRequest } from 'synod/internal/wire'
 import { decode } from '../../proto/codec.ts'
 import type { Needs } from '../parts.ts'
 import { refuse, timedOut } from '../failures.ts'

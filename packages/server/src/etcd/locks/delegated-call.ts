@@ -7,7 +7,7 @@ import type {
   StoreError,
   TxnRequest,
 } from 'synod/internal/store'
-import type { ProtoWriter } from '@synod/client/internal/messages'
+import type { ProtoWriter } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
 import { answerNow, failCall, refuse, requestTooLarge } from '../failures.ts'
 import type { Status } from '../failures.ts'

@@ -1,6 +1,6 @@
 import type { Unary } from 'synod/internal/grpc'
 import { decode, writer } from '../../proto/codec.ts'
-import { noBytes } from '@synod/client/internal/messages'
+import { noBytes } from 'synod/internal/wire'
 import { DelegatedCall } from './delegated-call.ts'
 import type { LockParts } from './delegated-call.ts'
 import { deletionOf, QueuePlace } from './queue-place.ts'

@@ -9,7 +9,7 @@ import {
   sortTargets,
 } from 'synod/internal/store'
 import type { Caller, Compare, DeleteRangeRequest, KeyValue, RequestOp, Store, TxnRequest } from 'synod/internal/store'
-import { noBytes } from '@synod/client/internal/messages'
+import { noBytes } from 'synod/internal/wire'
 import type { DelegatedCall, LockParts } from './delegated-call.ts'
 import { leaveOpen, noLeader, serverStopped } from '../failures.ts'
 import type { Status } from '../failures.ts'

@@ -1,6 +1,6 @@
 import type { KeyValue } from 'synod/internal/store'
 import type { WatchEvent } from 'synod/internal/store'
-import { noBytes, ProtoWriter, TooLong, writeWatchEvent } from '@synod/client/internal/messages'
+import { noBytes, ProtoWriter, TooLong, writeWatchEvent } from 'synod/internal/wire'
 
 const events = new ProtoWriter()
 

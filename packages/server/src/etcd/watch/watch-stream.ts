@@ -3,14 +3,8 @@ import { startInterval } from 'synod/internal/runtime'
 import { keyBytes, refuseReading } from 'synod/internal/store'
 import type { Caller, StoreError } from 'synod/internal/store'
 import type { Watch, WatchEvent, WatchReader } from 'synod/internal/store'
-import {
-  readWatchRequest,
-  watchFilters,
-  writeWatchAnswer,
-  RequestReader,
-  TooLong,
-} from '@synod/client/internal/messages'
-import type { WatchAnswer, WatchCreate } from '@synod/client/internal/messages'
+import { readWatchRequest, watchFilters, writeWatchAnswer, RequestReader, TooLong } from 'synod/internal/wire'
+import type { WatchAnswer, WatchCreate } from 'synod/internal/wire'
 import { memoryHere } from '../../config/memory.ts'
 import type { Needs } from '../parts.ts'
 import { failCall, refuse, serverStopped } from '../failures.ts'

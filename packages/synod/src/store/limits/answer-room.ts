@@ -1,5 +1,5 @@
 import type { UnreadPairs } from '../requests/range.ts'
-import type { ResponseOp } from '../requests/requests.ts'
+import type { ResponseOp } from '../../wire/requests.ts'
 
 /** Reads the pairs of ranges and deletions itself, after the operation, so that they delay no other operation. */
 export interface LateReader {

@@ -1,6 +1,6 @@
 import { interval } from '../mvcc/key-text.ts'
 import type { CallerOperation, Operation } from '../requests/operation-types.ts'
-import type { RangeRequest, RequestOp, TxnRequest } from '../requests/requests.ts'
+import type { RangeRequest, RequestOp, TxnRequest } from '../../wire/requests.ts'
 import type { Store } from '../store.ts'
 import { bytesOfRights, bytesOfUsers } from '../auth/users-size.ts'
 

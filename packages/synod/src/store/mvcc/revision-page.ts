@@ -1,6 +1,6 @@
 import { assert } from '../../core/index.ts'
 import type { KeyTable } from './key-table.ts'
-import type { KeyValue } from '../requests/requests.ts'
+import type { KeyValue } from '../../wire/requests.ts'
 import type { Change, KeyId, Place } from '../key.ts'
 import { ValueSlabs } from './value-slabs.ts'
 

@@ -3,8 +3,15 @@ import type { StoreError } from '../errors.ts'
 import { interval } from '../mvcc/key-text.ts'
 import type { KeyTree } from '../mvcc/key-tree.ts'
 import { overlaps } from './overlaps.ts'
-import type { Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './requests.ts'
-import { compareResults, compareTargets, sortOrders, sortTargets } from './requests.ts'
+import type {
+  Compare,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+  TxnRequest,
+} from '../../wire/requests.ts'
+import { compareResults, compareTargets, sortOrders, sortTargets } from '../../wire/requests.ts'
 import { changeOverhead } from '../mvcc/revisions.ts'
 
 // These checks find every error that depends only on the request, before it is proposed. Every member must apply a
@@ -138,20 +145,6 @@ function checkOp(op: RequestOp, left: number, depth: number): StoreError | undef
 /** Checks a lease grant without looking at the state. Returns undefined if it is valid. */
 export function checkLeaseGrant(ttlSeconds: number): StoreError | undefined {
   return ttlSeconds > leaseTtlMax ? errors.leaseTtlTooLarge : undefined
-}
-
-/** Whether neither branch writes. Such a transaction is served as a read, without being proposed. */
-export function isReadOnly(request: TxnRequest): boolean {
-  return [request.success, request.failure].every((branch) =>
-    branch.every((op) => op?.type === 'range' || (op?.type === 'txn' && isReadOnly(op))),
-  )
-}
-
-/** Whether the transaction consists only of serializable reads, and so need not be linearizable. */
-export function isSerializable(request: TxnRequest): boolean {
-  return [request.success, request.failure].every((branch) =>
-    branch.every((op) => (op?.type === 'range' && op.serializable) || (op?.type === 'txn' && isSerializable(op))),
-  )
 }
 
 /** The requests that may use space. Ending a lease and compacting never do. */

@@ -1,7 +1,7 @@
 import type { Place } from '../key.ts'
 import type { RevisionLog } from '../mvcc/revisions.ts'
 import type { UnreadPairs } from './range.ts'
-import type { KeyValue } from './requests.ts'
+import type { KeyValue } from '../../wire/requests.ts'
 import { costs, type Pace } from './pace.ts'
 
 /** The pairs that one request has deleted. Its deletions are consecutive changes, and each links to its pair. */

@@ -3,7 +3,7 @@ import { interval } from '../mvcc/key-text.ts'
 import type { KeyText } from '../mvcc/key-text.ts'
 import type { KeyId } from '../key.ts'
 import type { Ranged } from './range-scan.ts'
-import type { DeleteRangeRequest } from './requests.ts'
+import type { DeleteRangeRequest } from '../../wire/requests.ts'
 
 /** The keys that one operation deletes, delivered in batches in key order. */
 export interface Doomed {

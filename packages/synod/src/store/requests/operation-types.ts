@@ -1,5 +1,5 @@
 import type { Alarm } from '../limits/alarms.ts'
-import type { DeleteRangeRequest, PutRequest, TxnRequest } from './requests.ts'
+import type { DeleteRangeRequest, PutRequest, TxnRequest } from '../../wire/requests.ts'
 
 /** A change to the users, to their roles, or to whether authentication is enabled. */
 export type UsersChange =

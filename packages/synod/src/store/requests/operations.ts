@@ -17,8 +17,8 @@ import type {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from './requests.ts'
-import { compareResults, compareTargets, sortOrders, sortTargets } from './requests.ts'
+} from '../../wire/requests.ts'
+import { compareResults, compareTargets, sortOrders, sortTargets } from '../../wire/requests.ts'
 import { readUsersOperation, writeUsersOperation } from '../auth/users-operations.ts'
 
 /*

@@ -1,7 +1,7 @@
 import { present } from '../../core/index.ts'
 import { interval, keyText } from '../mvcc/key-text.ts'
 import type { KeyText } from '../mvcc/key-text.ts'
-import type { PutRequest, RequestOp, TxnRequest } from './requests.ts'
+import type { PutRequest, RequestOp, TxnRequest } from '../../wire/requests.ts'
 
 /** One branch of a transaction. */
 class Branch {

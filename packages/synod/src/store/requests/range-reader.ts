@@ -1,6 +1,6 @@
 import { interval } from '../mvcc/key-text.ts'
 import type { Interval, KeyText } from '../mvcc/key-text.ts'
-import type { KeyValue, RangeRequest } from './requests.ts'
+import type { KeyValue, RangeRequest } from '../../wire/requests.ts'
 import type { LogReader } from '../mvcc/revisions.ts'
 import type { Store } from '../store.ts'
 

@@ -1,7 +1,7 @@
 import type { Steps } from '../../core/index.ts'
 import type { Place } from '../key.ts'
-import type { RangeRequest } from './requests.ts'
-import { sortOrders, sortTargets } from './requests.ts'
+import type { RangeRequest } from '../../wire/requests.ts'
+import { sortOrders, sortTargets } from '../../wire/requests.ts'
 import type { RevisionLog } from '../mvcc/revisions.ts'
 import { costs, type Pace } from './pace.ts'
 

@@ -7,7 +7,7 @@ import type { Interval } from '../mvcc/key-text.ts'
 import type { RevisionLog } from '../mvcc/revisions.ts'
 import { countKeys, RangeScan, type Ranged } from './range-scan.ts'
 import { isSorted, Selection } from './range-selection.ts'
-import type { KeyValue, RangeRequest, RangeResult } from './requests.ts'
+import type { KeyValue, RangeRequest, RangeResult } from '../../wire/requests.ts'
 import { costs, Pace } from './pace.ts'
 
 /** The state that a read sees, however long it takes. */

@@ -6,7 +6,7 @@ import type { AnswerRoom } from '../limits/answer-room.ts'
 import { DeletedPairs } from './deleted-pairs.ts'
 import { keysNamed, type Doomed } from './long-deletion.ts'
 import type { Ranged } from './range-scan.ts'
-import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, PutRequest, PutResult } from './requests.ts'
+import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, PutRequest, PutResult } from '../../wire/requests.ts'
 
 /** Receives the changes of each revision. */
 export interface ChangeObserver {

@@ -2,7 +2,14 @@ import type { Steps } from '../../core/index.ts'
 import type { Place } from '../key.ts'
 import { holdsForKey, holdsForRange } from './compare.ts'
 import type { Ranged } from './range-scan.ts'
-import type { Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './requests.ts'
+import type {
+  Compare,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+  TxnRequest,
+} from '../../wire/requests.ts'
 import type { Pace } from './pace.ts'
 
 /** A transaction operation other than a nested transaction. */

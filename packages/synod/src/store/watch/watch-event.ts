@@ -1,4 +1,4 @@
-import type { KeyValue } from '../requests/requests.ts'
+import type { KeyValue } from '../../wire/requests.ts'
 import type { Store } from '../store.ts'
 
 /** One change to a key, shared by all watches that receive it. */

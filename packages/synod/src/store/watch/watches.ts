@@ -17,7 +17,7 @@
 import { HistoryScan } from './history-scan.ts'
 import { IntervalIndex } from './interval-index.ts'
 import { keyText } from '../mvcc/key-text.ts'
-import type { KeyValue } from '../requests/requests.ts'
+import type { KeyValue } from '../../wire/requests.ts'
 import type { Store, StoreObserver } from '../store.ts'
 import { WatchEvent } from './watch-event.ts'
 import { Watch } from './watch.ts'

@@ -1,6 +1,6 @@
-import type { DeleteRangeResult, KeyValue, RangeResult, TxnResult } from 'synod/internal/store'
-import { noBytes, TooDeep } from './wire.ts'
-import type { ProtoReader, ProtoWriter } from './wire.ts'
+import type { DeleteRangeResult, KeyValue, RangeResult, TxnResult } from './requests.ts'
+import { noBytes, TooDeep } from './protobuf.ts'
+import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 /** etcdserverpb.ResponseHeader */
 export interface ResponseHeader {

@@ -1,6 +1,6 @@
 import { emptyHeader, readHeader } from './kv-responses.ts'
 import type { ResponseHeader } from './kv-responses.ts'
-import type { ProtoReader, ProtoWriter } from './wire.ts'
+import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 /** Reads the ID from a LeaseRevokeRequest or a LeaseKeepAliveRequest. */
 export function readLeaseId(input: ProtoReader): bigint {

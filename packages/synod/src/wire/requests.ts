@@ -160,3 +160,17 @@ export interface TxnResult {
 
 /** The result of one request in a transaction. */
 export type ResponseOp = RangeResult | PutResult | DeleteRangeResult | TxnResult
+
+/** Whether neither branch writes. Such a transaction is served as a read, without being proposed. */
+export function isReadOnly(request: TxnRequest): boolean {
+  return [request.success, request.failure].every((branch) =>
+    branch.every((op) => op?.type === 'range' || (op?.type === 'txn' && isReadOnly(op))),
+  )
+}
+
+/** Whether the transaction consists only of serializable reads, and so need not be linearizable. */
+export function isSerializable(request: TxnRequest): boolean {
+  return [request.success, request.failure].every((branch) =>
+    branch.every((op) => (op?.type === 'range' && op.serializable) || (op?.type === 'txn' && isSerializable(op))),
+  )
+}

@@ -6,9 +6,9 @@ import type {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from 'synod/internal/store'
-import { noBytes, RequestReader, TooDeep, TooMany } from './wire.ts'
-import type { ProtoReader, ProtoWriter } from './wire.ts'
+} from './requests.ts'
+import { noBytes, RequestReader, TooDeep, TooMany } from './protobuf.ts'
+import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 /** etcdserverpb.CompactionRequest */
 export interface CompactionRequest {

@@ -1,8 +1,8 @@
-import type { KeyValue } from 'synod/internal/store'
+import type { KeyValue } from './requests.ts'
 import { emptyHeader, readHeader, readKeyValue, writeKeyValue } from './kv-responses.ts'
 import type { ResponseHeader } from './kv-responses.ts'
-import { noBytes } from './wire.ts'
-import type { ProtoReader, ProtoWriter } from './wire.ts'
+import { noBytes } from './protobuf.ts'
+import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 /** etcdserverpb.WatchCreateRequest */
 export interface WatchCreate {

@@ -32,6 +32,10 @@ const longest = 248 * 1024 * 1024
 /** A buffer that has grown beyond this size for one long message is released afterward. */
 const largestKept = 4 * 1024 * 1024
 const twoTo32 = 0x1_0000_0000
+// Every platform has these, but ECMAScript does not declare them.
+declare const TextDecoder: new (label: string, options: object) => { decode(bytes: Uint8Array): string }
+declare const TextEncoder: new () => { encode(text: string): Uint8Array }
+
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const encoder = new TextEncoder()
 
