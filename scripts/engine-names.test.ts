@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { filesOf } from './tidy.ts'
 
-// Goal: code that depends on the engine reads its traits (packages/synod/src/assembly). Method: outside that module, the
+// Goal: code that depends on the engine reads its fault model. Method: outside packages/synod/src/assembly, the
 // source may quote an engine's name only to name something, never in a comparison, a switch or a table.
 
 const quotedName = /['"](?:raft|multi-paxos|pbft)['"]/

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import type { Replica } from 'synod/internal/member'
 import type { StoreContext } from 'synod/internal/store'
 import type { ServerConfig } from './config/server-config.ts'
@@ -20,7 +20,7 @@ export async function awaitQuorum(
   }
   for (let waited = 0; waited < electionTimeoutsMax * electionTimeout; waited += heartbeatInterval) {
     // A PBFT replica knows its primary without hearing from it, so only a read shows that there is a quorum.
-    if (engineTraits[engine].trustsPeers) {
+    if (!faultModels[engine].isByzantine) {
       if (replica.status.leader !== undefined) return true
     } else if (read.state === 'confirmed') return true
     else if (read.state === 'none') {

@@ -1,4 +1,4 @@
-import { engineTraits, type EngineName } from 'synod/internal/assembly/traits'
+import { faultModels, type EngineName } from 'synod/internal/assembly/names'
 import { MemoryBudget } from 'synod/internal/grpc'
 import type { Limits } from 'synod/internal/grpc'
 import { defaultOperationBytes, type MemberOptions } from 'synod/internal/member'
@@ -39,6 +39,6 @@ export function clientMemoryBudget(): MemoryBudget {
 export function pendingLimits(engine: EngineName): Partial<MemberOptions['proposals']> {
   const bytes = Math.max(64 * mebibyte, Math.min(256 * mebibyte, memoryHere().machineBytes / 16))
   // The largest request and its encoding's overhead fit in a peer frame of 40 MiB. PBFT has a lower limit of its own.
-  const operationBytes = engineTraits[engine].trustsPeers ? 38 * mebibyte : defaultOperationBytes
+  const operationBytes = faultModels[engine].isByzantine ? defaultOperationBytes : 38 * mebibyte
   return { operations: 100_000, bytes, operationBytes }
 }

@@ -1,4 +1,4 @@
-import type { EngineName } from 'synod/internal/assembly/traits'
+import type { EngineName } from 'synod/internal/assembly/names'
 import { simpleMembership } from 'synod/internal/core'
 import { writeContact } from 'synod/internal/member'
 import { expect, test, vi } from 'vitest'

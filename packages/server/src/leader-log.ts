@@ -46,7 +46,7 @@ export class LeaderLog {
     const { leader, term } = this.etcd.member.replica.status
     const old = this.leader
     const cause = old === undefined ? this.cause : this.causeOfLoss(old, now)
-    const { terms } = this.etcd.member.traits
+    const { terms } = this.etcd.member.faultModel
     const fields = { [terms.leader]: leader ?? old, [terms.term]: term }
     if (leader !== undefined) {
       const title = `${terms.leader} ${this.titleOf(leader)}`
@@ -62,7 +62,7 @@ export class LeaderLog {
 
   /** A PBFT primary is not elected: the members take turns. */
   private get isElected(): boolean {
-    return this.etcd.member.traits.leadership !== 'rotating'
+    return !this.etcd.member.faultModel.isByzantine
   }
 
   /** The engines do not say why they hold an election, so this reports what the member can see. */
@@ -88,7 +88,7 @@ export class LeaderLog {
     const { member, leader, config } = this.etcd
     const { voters } = member.replica.status.membership
     // A PBFT primary stays in place without a quorum. With other engines, only the leader needs to reach one.
-    const needsConnections = !leader.isPresent || member.traits.forwarding === 'to-all'
+    const needsConnections = !leader.isPresent || member.faultModel.isByzantine
     const isCutOff = needsConnections && !this.isQuorum((id) => this.isConnected(id))
     if (voters.length <= 1 || (leader.isPresent && !isCutOff)) {
       if (this.outage?.warned !== undefined) log.info(`quorum restored after ${seconds(now - this.outage.began)}`)

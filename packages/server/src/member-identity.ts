@@ -1,5 +1,5 @@
 import type { MemberIdentity } from 'synod/internal/assembly'
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import { DiskError, simpleMembership } from 'synod/internal/core'
 import type { Halt, Logger, Membership, NodeId, Ports } from 'synod/internal/core'
 import { DirectoryUnusable, writeContact, writeNewcomer } from 'synod/internal/member'
@@ -60,7 +60,7 @@ export async function identifyMember(
     const isUnusable = error instanceof DirectoryUnusable || error instanceof DiskError
     throw isUnusable ? new CommandError(`--data-dir: ${error.message}`) : error
   })
-  if (engineTraits[config.engine].signsMessages && hasOtherSettings(config, identity)) {
+  if (faultModels[config.engine].isByzantine && hasOtherSettings(config, identity)) {
     throw new CommandError(
       `--data-dir ${config.directory} belongs to another cluster: with --engine ${config.engine}, --initial-cluster, its token and ` +
         '--signers-file must not change after the first start. If members have moved, add --initial-cluster-state=existing',
@@ -87,7 +87,7 @@ export function discoveryOf(
     // Agreement is counted by seeds, so a Byzantine member must not be asked twice.
     seeds: cluster.members
       .filter(({ peerUrl }) => peerUrl !== self.peerUrl)
-      .flatMap((member) => (engineTraits[engine].trustsPeers ? peerUrlsOf(member) : member.peerUrl)),
+      .flatMap((member) => (faultModels[engine].isByzantine ? member.peerUrl : peerUrlsOf(member))),
     isSelf: (id) => key !== undefined && id === memberWithKey(signerText(key)),
   }
 }

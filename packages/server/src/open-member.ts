@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { assembleMember, engines, pbftEngineWith } from 'synod/internal/assembly'
 import type { Engine, MemberIdentity } from 'synod/internal/assembly'
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import type { Halt, LeaseQueryLink, Logger, Membership, NodeId, StateMachine } from 'synod/internal/core'
 import { defaultMemberOptions, readContact } from 'synod/internal/member'
 import type { Member, MemberCounters, Replica } from 'synod/internal/member'
@@ -44,7 +44,7 @@ export interface MemberMeters {
 /** A member that runs on the real disk and network, with its state machine. */
 export interface OpenedMember {
   readonly identity: Pick<MemberIdentity, 'cluster' | 'self'>
-  readonly replica: Omit<Replica<StoreContext>, 'standing' | 'departing'> & { readonly leaseQueries?: LeaseQueryLink }
+  readonly replica: Replica<StoreContext> & { readonly leaseQueries?: LeaseQueryLink }
   readonly machine: ReplicatedStore
   /** The index up to which the store has applied the log. */
   readonly applied: () => number
@@ -70,7 +70,7 @@ export async function openMember(
   log: Logger,
   halted: (reason: Halt) => void,
 ): Promise<OpenedMember> {
-  const budget = engineTraits[config.engine].enforcesStoreBudget ? new Budget() : undefined
+  const budget = faultModels[config.engine].isByzantine ? new Budget() : undefined
   const machine = new MeteredStore(nativeChecksum, undefined, budget)
   const slow = new SlowLog(machine, config, log)
   const peers = new PeerWatch(config.heartbeatInterval, () => performance.now())

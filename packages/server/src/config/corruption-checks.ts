@@ -1,4 +1,4 @@
-import { engineTraits, type EngineName } from 'synod/internal/assembly/traits'
+import { faultModels, type EngineName } from 'synod/internal/assembly/names'
 import { messageOf, UsageError } from './exit.ts'
 import { parseTime } from './options.ts'
 import type { Setting } from './options.ts'
@@ -40,7 +40,7 @@ export function corruptionCheckSettingsOf(
   const isAsked =
     (corruptCheckTime !== undefined && settings.intervalMs < Infinity) ||
     (initialCorruptCheck !== undefined && settings.atStartup)
-  if (isAsked && !engineTraits[engine].trustsPeers) {
+  if (isAsked && faultModels[engine].isByzantine) {
     warnings.push(
       `corruption checks do not run with --engine ${engine}, because a Byzantine member could forge their results: ` +
         'use synod endpoint hashkv',

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { defaultEngine, type EngineName } from 'synod/internal/assembly/traits'
+import { defaultEngine, type EngineName } from 'synod/internal/assembly/names'
 import type { NodeId } from 'synod/internal/core'
 
 /** One of a cluster's initial members. */

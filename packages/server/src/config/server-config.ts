@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { engineTraits, type EngineName } from 'synod/internal/assembly/traits'
+import { faultModels, type EngineName } from 'synod/internal/assembly/names'
 import { assert } from 'synod/internal/core'
 import { contactLengthMax, writeContact } from 'synod/internal/member'
 import { budgetLimits, txnOperationsMax } from 'synod/internal/store'
@@ -250,8 +250,8 @@ function checkTimes({ electionTimeout, heartbeatInterval }: StartOptions): void 
 /** Checks the settings of an engine whose members sign their messages. Their links must be authenticated too. */
 function resolveSigning(options: StartOptions, cluster: ClusterIdentity): SigningSettings | undefined {
   const { engine, signingKeyFile, signersFile, insecurePeers } = options
-  const { signsMessages, initialMembers } = engineTraits[engine]
-  if (!signsMessages) {
+  const { isByzantine, initialMembers } = faultModels[engine]
+  if (!isByzantine) {
     if (signingKeyFile === undefined && signersFile === undefined) return undefined
     throw new UsageError('--signing-key-file and --signers-file are only for --engine pbft: remove them')
   }
@@ -316,7 +316,7 @@ function mustFitContact(self: FirstMember, clientUrls: readonly string[]): void 
 
 function mustFitBudget(quotaBytes: number, engine: EngineName): void {
   const { storeBytes } = budgetLimits
-  if (!engineTraits[engine].enforcesStoreBudget || quotaBytes <= storeBytes) return
+  if (!faultModels[engine].isByzantine || quotaBytes <= storeBytes) return
   throw new UsageError(
     `--quota-backend-bytes ${quotaBytes}: with --engine ${engine} the store has at most ${storeBytes} bytes, so that no Byzantine ` +
       'member can fill the memory of the others: omit the flag, or use a smaller value',
@@ -325,7 +325,7 @@ function mustFitBudget(quotaBytes: number, engine: EngineName): void {
 
 /** In Byzantine mode, every member enforces fixed limits on the requests of the others. */
 function checkRequestLimits({ engine, maxRequestBytes, maxTxnOps = 0 }: StartOptions): void {
-  if (!engineTraits[engine].enforcesStoreBudget) return
+  if (!faultModels[engine].isByzantine) return
   const limits = [
     ['--max-request-bytes', maxRequestBytes, 12 * 1024 * 1024],
     ['--max-txn-ops', maxTxnOps, txnOperationsMax],
@@ -425,7 +425,7 @@ function resolveFirstMembers(
       ? [initialMember(name, advertised ?? [parseAddress('http://127.0.0.1:2380', '')])]
       : parseInitialCluster(initialCluster)
   const { engine, signersFile } = options
-  const signers = engineTraits[engine].signsMessages && signersFile !== undefined ? signersIn(signersFile) : undefined
+  const signers = faultModels[engine].isByzantine && signersFile !== undefined ? signersIn(signersFile) : undefined
   const cluster = identify(members, options.initialClusterToken, engine, signers)
   const self = cluster.members.find((member) => member.name === name)
   if (self === undefined) {

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-import { defaultEngine, engineNames, type EngineName } from 'synod/internal/assembly/traits'
+import { defaultEngine, engineNames, type EngineName } from 'synod/internal/assembly/names'
 import { auditLogSettings, type AuditLogOptions } from './audit-settings.ts'
 import { authSettings } from './auth-settings.ts'
 import { compactionSettings } from './auto-compaction.ts'

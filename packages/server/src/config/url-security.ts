@@ -1,4 +1,4 @@
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import { isLoopback, parseAddress, type Address } from './addresses.ts'
 import { UsageError } from './exit.ts'
 import { peerUrlsOf, type ClusterIdentity, type FirstMember } from './identity.ts'
@@ -79,7 +79,7 @@ function checkAutoTls(
   addresses: readonly Address[],
   warnings: string[],
 ): void {
-  if (!engineTraits[engine].trustsPeers)
+  if (faultModels[engine].isByzantine)
     throw new UsageError(`--peer-auto-tls cannot be used with --engine ${engine}, which needs authenticated peers`)
   const open = addresses.find((address) => !isLoopback(address))
   if (open === undefined) return

@@ -1,4 +1,4 @@
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import type { NodeId } from 'synod/internal/core'
 import type { PeerTraffic } from 'synod/internal/runtime'
 import { hexadecimal } from '../config/identity.ts'
@@ -76,8 +76,8 @@ export class ClusterReport {
    */
   hosts(): ReadonlySet<string> {
     const { config, member } = this.sources.etcd
-    const { trustsPeers } = engineTraits[config.engine]
-    const believed = this.members().filter(({ id }) => trustsPeers || id === member.identity.self)
+    const { isByzantine } = faultModels[config.engine]
+    const believed = this.members().filter(({ id }) => !isByzantine || id === member.identity.self)
     return new Set(believed.flatMap(({ clientUrls }) => clientUrls.flatMap((url) => URL.parse(url)?.hostname ?? [])))
   }
 

@@ -1,4 +1,4 @@
-import { engineTraits, type EngineName } from 'synod/internal/assembly/traits'
+import { faultModels, type EngineName } from 'synod/internal/assembly/names'
 import type { Membership, NodeId } from 'synod/internal/core'
 
 /**
@@ -11,5 +11,5 @@ export function spareVoters(
   answers: (id: NodeId) => boolean,
 ): number {
   const halves = [voters, outgoing].filter(({ length }) => length > 0)
-  return Math.min(...halves.map((half) => half.filter(answers).length - engineTraits[engine].quorum(half.length)))
+  return Math.min(...halves.map((half) => half.filter(answers).length - faultModels[engine].quorum(half.length)))
 }

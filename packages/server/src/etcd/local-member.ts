@@ -1,5 +1,6 @@
-import { engineTraits } from 'synod/internal/assembly/traits'
-import type { EngineName, EngineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
+import type { EngineName } from 'synod/internal/assembly/names'
+import type { FaultModel } from 'synod/internal/core'
 import { membersOf, Rejected, Writer } from 'synod/internal/core'
 import type { Failure, Membership } from 'synod/internal/core'
 import { defaultOperationBytes, readContact } from 'synod/internal/member'
@@ -18,7 +19,7 @@ export class LocalMember {
   readonly replica: Replicated['replica']
   readonly machine: Replicated['machine']
   readonly applied: Replicated['applied']
-  readonly traits: EngineTraits
+  readonly faultModel: FaultModel
   /** One buffer for all operations: the replica copies what it is given. */
   private readonly operation = new Writer()
 
@@ -27,7 +28,7 @@ export class LocalMember {
     this.replica = replica
     this.machine = machine
     this.applied = applied
-    this.traits = engineTraits[engine]
+    this.faultModel = faultModels[engine]
   }
 
   /** The current store. Do not keep it: installing a snapshot replaces it. */
@@ -37,7 +38,7 @@ export class LocalMember {
 
   /** Whether a repair has discarded the store and it has not caught up yet. No decision may depend on it then. */
   get isRolledBack(): boolean {
-    return !this.machine.hasCaughtUp && this.traits.repairRollsBack && this.replica.status.repairing
+    return !this.machine.hasCaughtUp && this.faultModel.isByzantine && this.replica.status.repairing
   }
 
   /**

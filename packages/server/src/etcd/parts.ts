@@ -50,10 +50,9 @@ export function createEtcdParts(
   const member = new LocalMember(opened, config.engine)
   const leader = new LeaderPresence(member, electionTimeout)
   const graceMs = 2 * electionTimeout
-  const lessor =
-    member.traits.leaseExpiry === 'by-any-member'
-      ? new WatchedLessor(member, lessorPorts(now), 10 * electionTimeout, graceMs)
-      : new Lessor(member, lessorPorts(now), graceMs)
+  const lessor = member.faultModel.isByzantine
+    ? new WatchedLessor(member, lessorPorts(now), 10 * electionTimeout, graceMs)
+    : new Lessor(member, lessorPorts(now), graceMs)
   const watches = new MemberWatches(member.store)
   const corruption = new CorruptionCheck(member, config)
   member.machine.observe(lessor, watches.watches, watches, corruption)

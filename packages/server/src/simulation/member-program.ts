@@ -1,7 +1,7 @@
 import { devNull } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { engineNames, engineTraits } from 'synod/internal/assembly/traits'
-import type { EngineName } from 'synod/internal/assembly/traits'
+import { engineNames, faultModels } from 'synod/internal/assembly/names'
+import type { EngineName } from 'synod/internal/assembly/names'
 import type { Logger } from 'synod/internal/core'
 import { resolveConfig } from '../config/server-config.ts'
 import type { ServerConfig } from '../config/server-config.ts'
@@ -14,7 +14,7 @@ import type { Program } from './os/machine.ts'
 import type { Process } from './os/process.ts'
 
 /** The engines that need no TLS, which is not simulated. */
-export const simulatedEngines: readonly EngineName[] = engineNames.filter((name) => engineTraits[name].trustsPeers)
+export const simulatedEngines: readonly EngineName[] = engineNames.filter((name) => !faultModels[name].isByzantine)
 
 /** The beginning of a new leader's line in the timeline. */
 export const elected = 'became the leader'

@@ -1,5 +1,5 @@
-import { defaultEngine } from 'synod/internal/assembly/traits'
-import type { EngineName } from 'synod/internal/assembly/traits'
+import { defaultEngine } from 'synod/internal/assembly/names'
+import type { EngineName } from 'synod/internal/assembly/names'
 import { anArray, anIntegerFrom, checkOptions, oneOf } from 'synod/internal/core'
 import type { Rules } from 'synod/internal/core'
 import { loadReplicate } from 'synod/internal/replicate'

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { engines } from 'synod/internal/assembly'
-import type { EngineName } from 'synod/internal/assembly/traits'
+import type { EngineName } from 'synod/internal/assembly/names'
 import type { Digest, DiskError, Membership } from 'synod/internal/core'
 import { defaultMemberOptions, restoredSnapshot, StateDigest, writeRestored } from 'synod/internal/member'
 import {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { engines, neverStarted } from 'synod/internal/assembly'
-import { isEngineName, type EngineName } from 'synod/internal/assembly/traits'
+import { isEngineName, type EngineName } from 'synod/internal/assembly/names'
 import type { Command } from 'synod/internal/core'
 import { Directory, salvageMember } from 'synod/internal/member'
 import type { Identity, Salvaged } from 'synod/internal/member'
@@ -48,8 +48,8 @@ export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
 
 /** Rebuilds the store from a stopped member's snapshot and journal. It changes nothing in the directory. */
 export async function salvageDirectory(directory: string, engine: EngineName): Promise<SalvagedData> {
-  const { traits, codec, create } = engines[engine]
-  const machine = new ReplicatedStore(nativeChecksum, undefined, traits.enforcesStoreBudget ? new Budget() : undefined)
+  const { faultModel, codec, create } = engines[engine]
+  const machine = new ReplicatedStore(nativeChecksum, undefined, faultModel.isByzantine ? new Budget() : undefined)
   const files = { disk: new ReadOnlyDisk(directory), checksum: nativeChecksum, install: () => machine.install() }
   const salvaged = await new Promise<Salvaged | Error>((done) =>
     salvageMember({ ...files, codec, engine: (env) => create(env, neverStarted({ digest: nativeDigest })) }, done),

@@ -1,4 +1,4 @@
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import type { Logger } from 'synod/internal/core'
 import type { ServerTls } from 'synod/internal/grpc'
 import { memberNamesIn } from 'synod/internal/runtime'
@@ -31,7 +31,7 @@ export function openCredentials(config: ServerConfig, log: Logger): MemberCreden
   mustBeReadable([tls.clients, tls.peers])
   const clients = tls.clients && new Credentials(tls.clients, ['server'], mustName(clientHosts(config)), log)
   // A member that starts with its name in its certificate requires names from its peers, and from its own renewals.
-  let needsName = !engineTraits[config.engine].trustsPeers
+  let needsName = faultModels[config.engine].isByzantine
   const judge: Judge = (certificate) => peerJudge(config, needsName)(certificate)
   const separate = tls.peers?.outgoing && { ...tls.peers, ...tls.peers.outgoing }
   const peers = tls.peers && new Credentials(tls.peers, separate ? ['server'] : ['server', 'client'], judge, log)

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import { Unknown } from 'synod/internal/core'
 import { putOf } from 'synod/internal/store'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
@@ -15,7 +15,7 @@ beforeEach(async () => {
   client = new EtcdClient(node.port)
   node.etcd.space.stop()
   Object.assign(node.config, { storeHeapBytes: 1 })
-  Object.assign(node.etcd.member, { traits: engineTraits.pbft })
+  Object.assign(node.etcd.member, { faultModel: faultModels.pbft })
   const { replica } = node
   node.etcd.member.store.apply(putOf(Uint8Array.of(107), new Uint8Array(100_000)))
   vi.spyOn(replica, 'status', 'get').mockReturnValue({ ...replica.status, repairing: true })

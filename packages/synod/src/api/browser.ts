@@ -7,19 +7,19 @@ export { assert, AssertionFailed, present } from '../core/assert.ts'
 export { decodeUtf8, encodeUtf8, Malformed, Reader, Writer, type Codec, type Urgency } from '../core/codec.ts'
 export type {
   AnswersReads,
+  ByzantineEngine,
   ChangeRefused,
   ChangesMembership,
   Clocked,
   Command,
   Dated,
   Decides,
-  Distrust,
   EngineStatus,
   Environment,
+  FaultModel,
   Index,
   InstallsSnapshots,
   Leads,
-  LogEngine,
   Membership,
   MembershipChange,
   Milliseconds,
@@ -64,4 +64,6 @@ export type { Digest, Digests } from '../core/sha256.ts'
 export type { Signature, Signs } from '../core/signatures.ts'
 export { Subprotocol, subprotocolEnvironment, subprotocolTimer } from '../core/subprotocol.ts'
 export type { SubprotocolEnvironment } from '../core/subprotocol.ts'
+export { byzantineFaults, crashFaults } from '../core/fault-model.ts'
+export type { LogEngine } from './legacy/adapters/engine.ts'
 export * from './legacy/browser.ts'

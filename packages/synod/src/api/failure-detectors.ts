@@ -15,7 +15,7 @@
  *
  * @module
  */
-export { AccrualDetector, type AccrualOptions, type AccrualState } from '../protocols/failure-detectors/accrual.ts'
+export { type AccrualOptions, type AccrualState } from '../protocols/failure-detectors/accrual.ts'
 export { detectorCodec } from '../protocols/failure-detectors/codec.ts'
 export { DetectorProcess } from '../protocols/failure-detectors/detector-process.ts'
 export type {
@@ -26,12 +26,13 @@ export { initialDetectorState } from '../protocols/failure-detectors/detector.ts
 export type { DetectorClass, DetectorState, FailureDetector } from '../protocols/failure-detectors/detector.ts'
 export { GossipDetector, type GossipOptions } from '../protocols/failure-detectors/gossip.ts'
 export type { HeartbeatInterval } from '../protocols/failure-detectors/heartbeat-listener.ts'
-export { HeartbeatDetector, initialHeartbeatState } from '../protocols/failure-detectors/heartbeat.ts'
+export { initialHeartbeatState } from '../protocols/failure-detectors/heartbeat.ts'
 export type { HeartbeatOptions, HeartbeatState } from '../protocols/failure-detectors/heartbeat.ts'
 export { initialDetection, makeDetector } from '../protocols/failure-detectors/kinds.ts'
 export type { Detection, DetectorOptions } from '../protocols/failure-detectors/kinds.ts'
 export type { DetectorMessage, Life } from '../protocols/failure-detectors/messages.ts'
-export { PerfectDetector, type PerfectOptions } from '../protocols/failure-detectors/perfect.ts'
+export { type PerfectOptions } from '../protocols/failure-detectors/perfect.ts'
 export type { ArrivalOptions, Distribution } from '../protocols/failure-detectors/phi.ts'
 export { RingDetector, type RingOptions, type RingState } from '../protocols/failure-detectors/ring.ts'
+export { AccrualDetector, HeartbeatDetector, PerfectDetector } from './legacy/adapters/failure-detectors.ts'
 export * from './legacy/failure-detectors.ts'

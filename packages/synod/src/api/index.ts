@@ -36,7 +36,7 @@ export type { DirectoryBackup, DirectoryBackupOptions } from '../replicate/backu
 export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../replicate/backup/offline.ts'
 export type { EffectDetails, Perform } from '../replicate/effects.ts'
 export type { ReplicatedEvent } from '../replicate/events.ts'
-export type { EngineName as ReplicationEngine } from '../assembly/traits/index.ts'
+export type { EngineName as ReplicationEngine } from '../assembly/names/index.ts'
 export type { ReplicateOptions, ReplicateSigning } from '../replicate/options.ts'
 export { replicate } from '../replicate/replicate.ts'
 export type {

@@ -17,7 +17,6 @@
 export { multiPaxosCodec } from '../protocols/multi-paxos/codec.ts'
 export type { Durable, Message, Value } from '../protocols/multi-paxos/messages.ts'
 export type { MultiPaxosEnvironment } from '../protocols/multi-paxos/multi-paxos-context.ts'
-export { MultiPaxos } from '../protocols/multi-paxos/multi-paxos.ts'
 export { defaultMultiPaxosOptions, type MultiPaxosOptions } from '../protocols/multi-paxos/options.ts'
-export type { MultiPaxosState } from '../protocols/multi-paxos/state.ts'
+export { MultiPaxos, type MultiPaxosState } from './legacy/adapters/multi-paxos.ts'
 export * from './legacy/multi-paxos.ts'

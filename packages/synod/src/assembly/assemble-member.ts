@@ -30,7 +30,7 @@ export type MemberSettings = MemberIdentity &
   Partial<Omit<MemberOptions, Limits>> & { readonly [Group in Limits]?: Partial<MemberOptions[Group]> }
 
 export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSettings, 'signatures' | 'digests'> {
-  /** A user-defined engine has no traits. */
+  /** A user-defined engine has only a codec and a constructor. */
   readonly engine: Pick<Engine<Message, Durable>, 'codec' | 'create'> & Partial<Engine<Message, Durable>>
   readonly ports: Ports
   readonly machine: StateMachine<Context>
@@ -44,7 +44,7 @@ export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSet
 export function assembleMember<Message, Durable, Context>(
   parts: AssemblyParts<Message, Durable, Context>,
 ): Member<Message, Durable, Context> {
-  const MemberClass = parts.engine.traits?.changesNeedConsent === true ? ConsentingMember : Member
+  const MemberClass = parts.engine.faultModel?.isByzantine === true ? ConsentingMember : Member
   return new MemberClass(memberPartsOf(parts))
 }
 

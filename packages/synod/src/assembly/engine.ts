@@ -2,6 +2,7 @@ import type {
   Codec,
   Digest,
   Digests,
+  FaultModel,
   LogEngine,
   Milliseconds,
   NodeId,
@@ -10,11 +11,10 @@ import type {
   TakesSnapshots,
 } from '../core/index.ts'
 import type { EngineEnvironment, RestoredMember } from '../member/index.ts'
-import type { EngineTraits } from './traits/index.ts'
 
 /** Everything that a host needs to know about a log engine. */
 export interface Engine<Message = unknown, Durable = unknown> {
-  readonly traits: EngineTraits
+  readonly faultModel: FaultModel
   readonly codec: Codec<Message, Durable>
   /** How long a member waits before it proposes a declined command again, if not the default. */
   readonly proposalPause?: Milliseconds

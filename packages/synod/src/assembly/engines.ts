@@ -2,7 +2,7 @@ import type { Engine } from './engine.ts'
 import { multiPaxosEngine } from './multi-paxos.ts'
 import { pbftEngine } from './pbft.ts'
 import { raftEngine } from './raft.ts'
-import type { EngineName } from './traits/index.ts'
+import type { EngineName } from './names/index.ts'
 
 export const engines: Readonly<Record<EngineName, Engine>> = {
   raft: raftEngine,

@@ -1,10 +1,10 @@
 import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../protocols/multi-paxos/index.ts'
 import type { Durable, Message } from '../protocols/multi-paxos/index.ts'
 import type { Engine } from './engine.ts'
-import { engineTraits } from './traits/index.ts'
+import { faultModels } from './names/index.ts'
 
 export const multiPaxosEngine: Engine<Message, Durable> = {
-  traits: engineTraits['multi-paxos'],
+  faultModel: faultModels['multi-paxos'],
   codec: multiPaxosCodec,
   create: (env, { timing }) => new MultiPaxos(env, { ...defaultMultiPaxosOptions, ...timing }),
   restored: (snapshot) => {

@@ -3,7 +3,7 @@ import { consentIn, mayReplaceContact } from '../member/index.ts'
 import { defaultPbftOptions, Pbft, pbftCodec, restoredHead } from '../protocols/pbft/index.ts'
 import type { Durable, Message, PbftEnvironment, PbftOptions } from '../protocols/pbft/index.ts'
 import type { Engine } from './engine.ts'
-import { engineTraits } from './traits/index.ts'
+import { faultModels } from './names/index.ts'
 
 /** PBFT's defaults, with the rules for the contacts that members publish. */
 export const memberPbftOptions: PbftOptions = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
@@ -15,7 +15,7 @@ export function pbftEngineWith(
   replica: (env: PbftEnvironment, options: PbftOptions) => Pbft,
 ): Engine<Message, Durable> {
   return {
-    traits: engineTraits.pbft,
+    faultModel: faultModels.pbft,
     codec: pbftCodec,
     // A replica also declines a command so that more operations can join it (see `isGathering`).
     proposalPause: 1,

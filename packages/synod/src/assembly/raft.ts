@@ -1,9 +1,9 @@
 import { defaultRaftOptions, Raft, raftCodec, type Durable, type Message } from '../protocols/raft/index.ts'
 import type { Engine } from './engine.ts'
-import { engineTraits } from './traits/index.ts'
+import { faultModels } from './names/index.ts'
 
 export const raftEngine: Engine<Message, Durable> = {
-  traits: engineTraits.raft,
+  faultModel: faultModels.raft,
   codec: raftCodec,
   create: (env, { timing }) => new Raft(env, { ...defaultRaftOptions, ...timing }),
   restored: (snapshot) => {

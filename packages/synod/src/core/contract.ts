@@ -111,23 +111,23 @@ export interface SnapshotId {
   readonly digest?: Digest
 }
 
-/** The extra methods of an engine that tolerates Byzantine faults. The member uses them to avoid trusting one peer. */
-export interface Distrust {
-  /** Number of peers that must report the same thing before the member believes it. At least one of them is honest. */
-  readonly witnesses: number
-  /** Whether enough peers have reported this snapshot. Only then does the member fetch it and verify its digest. */
-  expects(snapshot: SnapshotId): boolean
-  /** Returns the membership with which a decided entry was executed, even in a replay, until it is compacted. */
-  membershipAt?(index: Index): Membership | undefined
+/** How the members of a cluster may fail, and the sizes that follow from it. */
+export interface FaultModel {
   /**
-   * Called when the member deletes a snapshot that it passed to `compact`, and that the engine does not rely on yet.
+   * If false, a member can only crash. The members elect a leader, forward their requests to it, and believe each other.
+   *
+   * If true, a member may send anything, so no single peer is believed. Members sign their messages, broadcast their
+   * requests, lead in a fixed order, and change the membership only with the consent of a quorum.
    */
-  giveUp(index: Index): void
-  /**
-   * Proposes this member's own metadata for the membership. `sequence` is a number like `Command.sequence`. Returns
-   * false if the proposal was rejected. It will then never be applied.
-   */
-  publish(contact: string, sequence: number): boolean
+  readonly isByzantine: boolean
+  /** Returns how many of `voters` must agree to commit a command. */
+  readonly quorum: (voters: number) => number
+  /** Returns how many of `peers` must report the same thing, so that at least one of the reports is honest. */
+  readonly witnesses: (peers: number) => number
+  /** How many members a new cluster may have. */
+  readonly initialMembers: { readonly min: number; readonly max: number }
+  /** The customary terms, for messages to operators. */
+  readonly terms: Readonly<Record<'leader' | 'follower' | 'term' | 'quorum', string>>
 }
 
 /**
@@ -209,13 +209,37 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
   change(changes: readonly MembershipChange[]): { readonly index: Index } | ChangeRefused
   /** A live view of the engine's state: each field is current when it is read. */
   readonly status: EngineStatus
+  /** The faults that the engine tolerates. With `byzantineFaults`, it must implement `ByzantineEngine`. */
+  readonly faultModel: FaultModel
+}
+
+/**
+ * An engine that tolerates Byzantine faults. It accepts `propose` and `read` on every voter, retries them itself until
+ * they complete, and chooses when to take snapshots (`TakesSnapshots`).
+ */
+export interface ByzantineEngine<State, Message, Durable> extends LogEngine<State, Message, Durable> {
+  /** Number of peers that must report the same thing before the member believes it. At least one of them is honest. */
+  readonly witnesses: number
+  /** Whether enough peers have reported this snapshot. Only then does the member fetch it and verify its digest. */
+  expectsSnapshot(snapshot: SnapshotId): boolean
+  /** Returns the membership with which a decided entry was executed, even in a replay, until it is compacted. */
+  membershipAt(index: Index): Membership | undefined
   /**
-   * Set if the engine tolerates Byzantine faults. Such an engine accepts `propose` and `read` on every voter, retries
-   * them itself until they complete, and chooses when to take snapshots (`TakesSnapshots`).
+   * Called when the member deletes a snapshot that it passed to `compact`, and that the engine does not rely on yet.
    */
-  readonly distrust?: Distrust
-  /** @deprecated Use `status`. */
-  readonly standing?: Standing
+  abandonSnapshot(index: Index): void
+  /**
+   * Proposes this member's own metadata for the membership. `sequence` is a number like `Command.sequence`. Returns
+   * false if the proposal was rejected. It will then never be applied.
+   */
+  publishContact(contact: string, sequence: number): boolean
+}
+
+/** Whether the engine tolerates Byzantine faults. */
+export function isByzantineEngine<State, Message, Durable>(
+  engine: LogEngine<State, Message, Durable>,
+): engine is ByzantineEngine<State, Message, Durable> {
+  return engine.faultModel.isByzantine
 }
 
 /** The entries after the snapshot in one member's log, in order and without gaps. */
@@ -377,12 +401,4 @@ export interface Mines {
  */
 export interface TakesSnapshots {
   takeSnapshot(snapshot: SnapshotId): void
-}
-
-/** @deprecated Use `EngineStatus`. */
-export interface Standing extends Omit<EngineStatus, 'removedPeers' | 'unrepairable'> {
-  /** @deprecated Use `removedPeers` of `EngineStatus`. */
-  readonly parting: readonly NodeId[]
-  /** @deprecated Use `unrepairable` of `EngineStatus`. */
-  readonly stranded: boolean
 }

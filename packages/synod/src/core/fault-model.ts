@@ -1,23 +1,5 @@
+import type { FaultModel } from './contract.ts'
 import { majority } from './quorum.ts'
-
-/** How the members of a cluster may fail, and the sizes that follow from it. */
-export interface FaultModel {
-  /**
-   * If false, a member can only crash. The members elect a leader, forward their requests to it, and believe each other.
-   *
-   * If true, a member may send anything, so no single peer is believed. Members sign their messages, broadcast their
-   * requests, lead in a fixed order, and change the membership only with the consent of a quorum.
-   */
-  readonly isByzantine: boolean
-  /** Returns how many of `voters` must agree to commit a command. */
-  readonly quorum: (voters: number) => number
-  /** Returns how many of `peers` must report the same thing, so that at least one of the reports is honest. */
-  readonly witnesses: (peers: number) => number
-  /** How many members a new cluster may have. */
-  readonly initialMembers: { readonly min: number; readonly max: number }
-  /** The customary terms, for messages to operators. */
-  readonly terms: Readonly<Record<'leader' | 'follower' | 'term' | 'quorum', string>>
-}
 
 /** The fault model of Raft and Multi-Paxos: fewer than half of the voters may crash. */
 export const crashFaults: FaultModel = {

@@ -13,6 +13,7 @@ export { writeLogEntry, writePlacedMembers, writePlacedMemberships, writeSnapsho
 export type { Codec, Urgency, VersionRange } from './codec.ts'
 export type {
   AnswersReads,
+  ByzantineEngine,
   ChangeRefused,
   ChangesMembership,
   Clocked,
@@ -20,10 +21,10 @@ export type {
   Dated,
   Decides,
   Environment,
+  FaultModel,
   Index,
   InstallsSnapshots,
   TakesSnapshots,
-  Distrust,
   Leads,
   LogEngine,
   Membership,
@@ -37,14 +38,11 @@ export type {
   SalvagedLog,
   SnapshotId,
   EngineStatus,
-  Standing,
   Term,
   TimerName,
 } from './contract.ts'
-export { isNodeId } from './contract.ts'
-export { byzantineFaults, crashFaults, type FaultModel } from './fault-model.ts'
-export { standingOf, withStatus } from './deprecated.ts'
-export type { GivenEngine } from './deprecated.ts'
+export { isByzantineEngine, isNodeId } from './contract.ts'
+export { byzantineFaults, crashFaults } from './fault-model.ts'
 export { exp, ln, lnErfc } from './portable-math.ts'
 export { Rejected, SynodError, Unknown } from './errors.ts'
 export type { Failure, RejectedDetail } from './errors.ts'

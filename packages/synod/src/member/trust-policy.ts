@@ -1,7 +1,8 @@
 import {
+  isByzantineEngine,
   isJoint,
   type Digests,
-  type Distrust,
+  type ByzantineEngine,
   type Index,
   type LogEngine,
   type NodeId,
@@ -10,14 +11,14 @@ import {
 import type { PeerMessage } from './peer-messages.ts'
 import { StateDigest } from './snapshots/state-digest.ts'
 
-type Engine = Pick<LogEngine<unknown, unknown, unknown>, 'distrust' | 'status'>
+type Engine = ByzantineEngine<unknown, unknown, unknown>
 
 /** Everything that a member does differently depending on whether its peers can only crash, or can be Byzantine. */
 export interface TrustPolicy {
   /** Whether commands and reads go to the leader. If not, the engine accepts them at every member. */
   readonly forwardsToLeader: boolean
   /** If set, a member changes only its own metadata in the membership, and does so through this function. */
-  readonly publishContact: Distrust['publish'] | undefined
+  readonly publishContact: Engine['publishContact'] | undefined
   acceptsMessage(type: PeerMessage<never>['type']): boolean
   /** Whether a node that this member does not know may connect. A faulty replica could do so under a second id. */
   readonly admitsStrangers: boolean
@@ -69,18 +70,18 @@ const byzantineMessages: ReadonlySet<PeerMessage<never>['type']> = new Set([
   'watermark',
 ])
 
-function byzantineFaults(engine: Engine, distrust: Distrust): TrustPolicy {
+function byzantineFaults(engine: Engine): TrustPolicy {
   return {
     forwardsToLeader: false,
-    publishContact: (contact, sequence) => distrust.publish(contact, sequence),
+    publishContact: (contact, sequence) => engine.publishContact(contact, sequence),
     acceptsMessage: (type) => byzantineMessages.has(type),
     admitsStrangers: false,
     ignoresLearnersWithoutDisk: false,
-    believes: (reporters) => [...reporters].filter((id) => isWitness(engine, id)).length >= distrust.witnesses,
+    believes: (reporters) => [...reporters].filter((id) => isWitness(engine, id)).length >= engine.witnesses,
     rebuildsAfterLoss: true,
     agreesOnSnapshots: true,
-    expectsSnapshot: (snapshot) => distrust.expects(snapshot),
-    abandonSnapshot: (index) => distrust.giveUp(index),
+    expectsSnapshot: (snapshot) => engine.expectsSnapshot(snapshot),
+    abandonSnapshot: (index) => engine.abandonSnapshot(index),
     limitsTransfers: true,
   }
 }
@@ -91,7 +92,7 @@ function isWitness({ status: { membership } }: Engine, id: NodeId): boolean {
   return voters.length === 0 || voters.includes(id)
 }
 
-export function trustPolicyOf(engine: Engine, digests?: Digests): TrustPolicy {
-  const policy = engine.distrust === undefined ? crashFaults : byzantineFaults(engine, engine.distrust)
+export function trustPolicyOf(engine: LogEngine<unknown, unknown, unknown>, digests?: Digests): TrustPolicy {
+  const policy = isByzantineEngine(engine) ? byzantineFaults(engine) : crashFaults
   return digests === undefined ? policy : { ...policy, stateDigest: () => new StateDigest(digests) }
 }

@@ -1,6 +1,6 @@
 import { assembleMember, engines, type AssemblyParts, type Engine } from '../assembly/index.ts'
-import type { EngineName } from '../assembly/traits/index.ts'
-import type { Command, Decides, Halt, Index, Term } from '../core/index.ts'
+import type { EngineName } from '../assembly/names/index.ts'
+import { isByzantineEngine, type Command, type Decides, type Halt, type Index, type Term } from '../core/index.ts'
 import {
   clockFeature,
   compareFeature,
@@ -46,7 +46,7 @@ export interface Assembly {
 export function assembleReplica<State, Input, Result>(parts: ReplicaParts<State, Input, Result>): Assembly {
   const { machine, description, ports, settings } = parts
   const engine = engines[parts.engine]
-  const isByzantine = !engine.traits.trustsPeers
+  const { isByzantine } = engine.faultModel
   const quarantine = new Quarantine(ports, (reason) => member.halt(reason))
   const outcomes = new OutcomeGuard({
     self: settings.self,
@@ -72,7 +72,11 @@ export function assembleReplica<State, Input, Result>(parts: ReplicaParts<State,
       else if (note.type === 'clock') clockNotes.listener?.(origin, note)
       else if (note.type === 'content') contents.add(origin, note)
     }
-    distrustful?.decided(index, origin, member.engine.distrust?.membershipAt?.(index))
+    distrustful?.decided(
+      index,
+      origin,
+      isByzantineEngine(member.engine) ? member.engine.membershipAt(index) : undefined,
+    )
   }
   const create: Engine['create'] = (env, given) => engine.create(observed(env, decided), given)
   const member: MachineMember = assembleMember({

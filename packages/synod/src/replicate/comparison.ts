@@ -129,7 +129,7 @@ export class Comparison {
   private follow({ index, commands }: NonNullable<Comparison['own']>, tally: Tally, voters: number): void {
     const { machine, quarantine } = this
     const { same, different, logged } = tally
-    const mayLie = this.host.member.engine.distrust === undefined ? 0 : Math.floor((voters - 1) / 3)
+    const mayLie = this.host.member.engine.faultModel.witnesses(voters) - 1
     if (2 * same.length > voters) {
       this.sharedCommands = commands
       // The repair of the others must get this state, and not the commands that they could not reproduce.

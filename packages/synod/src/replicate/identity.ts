@@ -1,5 +1,5 @@
 import type { MemberIdentity } from '../assembly/index.ts'
-import type { EngineName } from '../assembly/traits/index.ts'
+import type { EngineName } from '../assembly/names/index.ts'
 import { encodeUtf8, sha256, simpleMembership, type NodeId, type Ports } from '../core/index.ts'
 import { writeContact } from '../member/index.ts'
 import { resolveIdentity, type JoinFailure, type PeerTls } from '../runtime/index.ts'

@@ -1,4 +1,4 @@
-import { defaultEngine, engineNames, engineTraits, isEngineName, type EngineName } from '../assembly/traits/index.ts'
+import { defaultEngine, engineNames, faultModels, isEngineName, type EngineName } from '../assembly/names/index.ts'
 import type { Logger } from '../core/index.ts'
 import type { EffectOf, Machine, StorageMachine } from '../machine/index.ts'
 import { checkAddresses, type Addresses, type AddressOptions } from '../runtime/member-addresses.ts'
@@ -104,7 +104,7 @@ export function checkOptions({ engine = defaultEngine, machine, ...options }: Ch
   checkKinds({ ...options, machine })
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
   for (const name of Object.keys(options.members)) checkName(name)
-  if (engineTraits[engine].signsMessages) checkByzantine(engine, options)
+  if (faultModels[engine].isByzantine) checkByzantine(engine, options)
   else if (options.signing !== undefined) throw new TypeError('signing: only the pbft engine uses signing keys')
   return checkAddresses(options)
 }
@@ -112,7 +112,7 @@ export function checkOptions({ engine = defaultEngine, machine, ...options }: Ch
 /** Checks the options of a cluster that tolerates Byzantine faults. */
 function checkByzantine(engine: EngineName, options: Omit<Checked, 'machine'>): void {
   const { members, signing, perform, join = false, insecure = false } = options
-  const { min, max } = engineTraits[engine].initialMembers
+  const { min, max } = faultModels[engine].initialMembers
   const names = Object.keys(members)
   // A joining member needs enough seeds to outvote a faulty one.
   const least = join ? min + 1 : min

@@ -1,7 +1,7 @@
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import { getHeapStatistics } from 'node:v8'
-import { defaultEngine, engineTraits } from '../assembly/traits/index.ts'
+import { defaultEngine, faultModels } from '../assembly/names/index.ts'
 import type { DiskError, Halt, Logger, Ports } from '../core/index.ts'
 import { ReplicatedMachine } from '../machine/index.ts'
 import { defaultMemberOptions, type MemberOptions } from '../member/index.ts'
@@ -129,7 +129,7 @@ async function openMachine<State, Command, Result, Piece, Effect>(
   if (names instanceof Error) throw names
   checkKind(data, names, given)
   wrapPlatform({ crypto, syncBuiltinESMExports })
-  const isByzantine = !engineTraits[engine].trustsPeers
+  const { isByzantine } = faultModels[engine]
   const machine = new ReplicatedMachine(given, { directory: data, isByzantine, checksum: nativeChecksum })
   machine.onKind = (kind) => markKind(ports, kind)
   if (machine.kind !== undefined) machine.onKind(machine.kind)

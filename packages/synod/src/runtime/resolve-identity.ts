@@ -1,5 +1,5 @@
 import type { MemberIdentity } from '../assembly/index.ts'
-import { engineTraits, type EngineName } from '../assembly/traits/index.ts'
+import { faultModels, type EngineName } from '../assembly/names/index.ts'
 import { isJoint, membersOf, type Introduction, type Membership, type NodeId, type Ports } from '../core/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
 import { startTimeout } from '../platform/index.ts'
@@ -102,7 +102,7 @@ export async function askSeeds(discovery: Discovery): Promise<SeedReport> {
 export function reportOf(responses: readonly (Introduction | string)[], discovery: Discovery): SeedReport {
   const introductions = responses.filter((response) => typeof response === 'object')
   const failures = responses.filter((response) => typeof response === 'string')
-  const witnesses = engineTraits[discovery.engine].witnesses(discovery.seeds.length)
+  const witnesses = faultModels[discovery.engine].witnesses(discovery.seeds.length)
   const agreed = saidBy(witnesses, introductions)
   const clusterAt = new Map(agreed.map((one) => [discovery.seeds[responses.indexOf(one)], one.cluster]))
   // Commit indexes are comparable only within a cluster. The last response for each cluster stays in the map.

@@ -25,10 +25,13 @@ export const fastRaftOptions: Partial<RaftOptions> = {
 }
 
 /** Raft for a world of members, with a message size that fits into one of the small segments. */
-export function raftParts(options: Partial<RaftOptions> = {}): EngineParts<Message, Durable> {
+export function raftParts(
+  options: Partial<RaftOptions> = {},
+  Engine: typeof Raft = Raft,
+): EngineParts<Message, Durable> {
   return {
     codec: raftCodec,
-    engine: (env) => new Raft(env, { ...defaultRaftOptions, ...fastRaftOptions, ...options }),
+    engine: (env) => new Engine(env, { ...defaultRaftOptions, ...fastRaftOptions, ...options }),
   }
 }
 

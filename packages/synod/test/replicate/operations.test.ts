@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { isThorough } from '../../../../scripts/thorough.ts'
 import { collections, table } from '../../src/api/index.ts'
-import { engineNames } from '../../src/assembly/traits/index.ts'
+import { engineNames } from '../../src/assembly/names/index.ts'
 import { Feed } from '../../src/replicate/feed.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
 import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'

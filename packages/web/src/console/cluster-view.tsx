@@ -1,5 +1,5 @@
 import type { JSX } from 'preact'
-import { reportedTraits } from 'synod/internal/assembly/traits'
+import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Cluster, SeenMember } from './api.ts'
 import { Chart } from './chart.tsx'
 import { eventsOf } from './events.ts'
@@ -47,7 +47,7 @@ export function ClusterView({ cluster }: ViewProps): JSX.Element {
 function columnsOf(cluster: Cluster): Column<SeenMember>[] {
   const { self, engine, sizeBytes } = cluster
   const { leader, silent } = presentOf(cluster)
-  const { terms } = reportedTraits(engine)
+  const { terms } = reportedFaultModel(engine)
   const role = ({ name, isLearner }: SeenMember): string => {
     if (silent.includes(name)) return 'unreachable'
     if (isLearner) return 'learner'
@@ -90,7 +90,7 @@ function MembersNote({ cluster }: { readonly cluster: Cluster }): JSX.Element {
   return (
     <>
       As seen from {self}. Members that have caught up have the same size.{' '}
-      {leader !== undefined && reportedTraits(engine).leadership === 'elected' && (
+      {leader !== undefined && !reportedFaultModel(engine).isByzantine && (
         <>
           <MemberLink member={leader} view="cluster">
             The leader's console

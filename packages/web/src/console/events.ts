@@ -1,4 +1,4 @@
-import { reportedTraits } from 'synod/internal/assembly/traits'
+import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Cluster, Moment } from './api.ts'
 
 export interface ClusterEvent {
@@ -35,7 +35,7 @@ function without(all: readonly string[], others: readonly string[]): string[] {
 }
 
 function changes(before: Moment, now: Moment, engine: string): Change[] {
-  const { terms } = reportedTraits(engine)
+  const { terms } = reportedFaultModel(engine)
   const joined = without(now.members, before.members)
   const removed = without(before.members, now.members)
   const leadership =

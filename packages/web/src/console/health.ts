@@ -1,4 +1,4 @@
-import { reportedTraits } from 'synod/internal/assembly/traits'
+import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Alarm, Cluster, Moment } from './api.ts'
 import { counted, size } from './format.ts'
 
@@ -43,14 +43,14 @@ export function healthOf(cluster: Cluster): Health {
   const { members, engine, self } = cluster
   if (members.length === 1)
     return { level: 'ok', headline: `${self} is healthy`, advice: 'A single member tolerates no failures.' }
-  const leader = `${presentOf(cluster).leader} is the ${reportedTraits(engine).terms.leader}.`
+  const leader = `${presentOf(cluster).leader} is the ${reportedFaultModel(engine).terms.leader}.`
   return { level: 'ok', headline: `All ${members.length} members are up`, advice: `${leader} ${tolerance(cluster)}` }
 }
 
 function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   const { self, spare, problem, engine, alarms, readsLocally } = cluster
   const { leader, silent } = presentOf(cluster)
-  const { terms, leadership } = reportedTraits(engine)
+  const { terms, isByzantine } = reportedFaultModel(engine)
   if (spare < 0) {
     const which = silent.length === -spare ? (silent.length === 1 ? 'it' : 'them') : `${-spare} of them`
     const advice = `${unreachable(silent)} from ${self}. Restart ${which}, or check ${self}'s network.`
@@ -58,7 +58,7 @@ function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   }
   // A PBFT replica may be served by the others while it waits alone for a new view.
   if (leader === undefined ? readsLocally : silent.includes(leader)) {
-    const change = leadership === 'rotating' ? 'A view change' : 'An election'
+    const change = isByzantine ? 'A view change' : 'An election'
     return {
       headline:
         leader === undefined ? `No ${terms.leader}: writes fail` : `The ${terms.leader}, ${leader}, is unreachable`,
@@ -81,7 +81,7 @@ function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
     return { headline: unreachable(silent), advice }
   }
   if (leader === undefined) {
-    const { terms } = reportedTraits(engine)
+    const { terms } = reportedFaultModel(engine)
     return {
       headline: `${self} is waiting for a new ${terms.term}`,
       advice: 'The other members still order its requests.',
@@ -98,6 +98,6 @@ function tolerance(cluster: Cluster): string {
   const { spare, engine } = cluster
   const isDegraded = presentOf(cluster).silent.length > 0
   if (spare === 0) return `Writes stop if ${isDegraded ? 'another' : 'a'} voter fails.`
-  const fault = reportedTraits(engine).trustsPeers ? 'failure' : 'faulty member'
+  const fault = reportedFaultModel(engine).isByzantine ? 'faulty member' : 'failure'
   return `The cluster tolerates ${counted(spare, `${isDegraded ? 'more ' : ''}${fault}`)}.`
 }

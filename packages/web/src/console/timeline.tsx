@@ -1,5 +1,5 @@
 import type { JSX } from 'preact'
-import { reportedTraits } from 'synod/internal/assembly/traits'
+import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Cluster, Moment } from './api.ts'
 import { timeAgo } from './format.ts'
 
@@ -17,7 +17,7 @@ export function stateIn(moment: Moment, name: string): State {
 
 /** Each member's state during the last hour. */
 export function Timeline({ cluster: { history, members, engine } }: { readonly cluster: Cluster }): JSX.Element {
-  const { terms } = reportedTraits(engine)
+  const { terms } = reportedFaultModel(engine)
   const span = Math.min(spanMaxMs, Math.max(spanMinMs, history[0]?.ago ?? 0))
   const place = (ago: number): string => `${100 * (1 - Math.min(1, ago / span))}%`
   return (

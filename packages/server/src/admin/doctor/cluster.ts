@@ -1,5 +1,5 @@
 import { printable } from 'synod/internal/core'
-import { reportedTraits } from 'synod/internal/assembly/traits'
+import { reportedFaultModel } from 'synod/internal/assembly/names'
 import { isServedAlone } from '../../cli/cluster/served-alone.ts'
 import { addressIn } from 'synod/internal/member'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
@@ -182,7 +182,7 @@ function nameOf(id: bigint): string {
 /** Reports how many more members can fail before writes stop. */
 function quorum(answers: readonly Answer[], members: readonly Member[]): Finding {
   const { voters, running, repairing, needed, isLost } = quorumOf(answers, members)
-  const traits = reportedTraits(answers.find(({ said }) => said !== undefined)?.said?.engine)
+  const faultModel = reportedFaultModel(answers.find(({ said }) => said !== undefined)?.said?.engine)
   const spare = running - repairing - needed
   const damaged = repairing === 0 ? '' : ` (${repairing} cannot vote until repaired)`
   const found = `${running} of ${voters} voters are running${damaged}, ${needed} are needed`
@@ -197,7 +197,7 @@ function quorum(answers: readonly Answer[], members: readonly Member[]): Finding
     return warning(
       'quorum',
       'one voter: no failure can be tolerated, and its disk holds the only copy',
-      `add ${traits.faultTolerantSize > 3 ? 'three' : 'two'} members: synod member add`,
+      `add ${faultModel.isByzantine ? 'three' : 'two'} members: synod member add`,
     )
   }
   if (running < voters) {
@@ -205,11 +205,11 @@ function quorum(answers: readonly Answer[], members: readonly Member[]): Finding
     return warning(
       'quorum',
       `${found}: ${survives}`,
-      `start the missing members${traits.changesNeedConsent ? '' : replace}`,
+      `start the missing members${faultModel.isByzantine ? '' : replace}`,
     )
   }
   if (repairing > 0) return warning('quorum', `${found}: ${survives}`, 'stop no member until the repair is complete')
-  if (voters % 2 === 0 && traits.trustsPeers) {
+  if (voters % 2 === 0 && !faultModel.isByzantine) {
     const odd = `${voters} voters tolerate no more failures than ${voters - 1}`
     return warning('quorum', `${found}: ${survives}; ${odd}`, 'add or remove one voter')
   }

@@ -1,7 +1,7 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { engines, neverStarted, type Engine } from 'synod/internal/assembly'
-import { defaultEngine, isEngineName } from 'synod/internal/assembly/traits'
+import { defaultEngine, isEngineName } from 'synod/internal/assembly/names'
 import type { Scan } from 'synod/internal/journal'
 import { Directory, NothingToSalvage, salvageMember, scanJournal, type Salvaged } from 'synod/internal/member'
 import { nativeChecksum as checksum, nativeDigest, ReadOnlyDisk } from 'synod/internal/runtime'
@@ -46,7 +46,7 @@ export async function checkStoredData(
       ),
     ]
   } catch (error) {
-    return [problem('journal', `${files}; ${messageOf(error)}`, engine.traits.signsMessages ? replaced : wiped)]
+    return [problem('journal', `${files}; ${messageOf(error)}`, engine.faultModel.isByzantine ? replaced : wiped)]
   }
 }
 

@@ -1,5 +1,5 @@
 import { addressIn } from 'synod/internal/member'
-import { defaultEngine } from 'synod/internal/assembly/traits'
+import { defaultEngine } from 'synod/internal/assembly/names'
 import type { Member } from '../../proto/message-types.ts'
 import { isLoopback, isWildcard, parseAddress } from '../../config/addresses.ts'
 import type { Address } from '../../config/addresses.ts'

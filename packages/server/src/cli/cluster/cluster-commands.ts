@@ -1,5 +1,6 @@
 import { printable } from 'synod/internal/core'
-import { reportedTraits, type EngineTraits } from 'synod/internal/assembly/traits'
+import { reportedFaultModel } from 'synod/internal/assembly/names'
+import type { FaultModel } from 'synod/internal/core'
 import { rpc } from '../../proto/codec.ts'
 import type { Decoded, Member, StatusResponse } from '../../proto/message-types.ts'
 import type { Client } from '../client.ts'
@@ -98,11 +99,11 @@ function reportJson({ url: endpoint, name, said, error, refuses = false }: Repor
 }
 
 function columnsOf(reports: readonly Report[]): string[] {
-  return ['MEMBER', 'ENDPOINT', 'ROLE', traitsIn(reports).terms.term.toUpperCase(), 'APPLIED', 'REVISION', 'SIZE']
+  return ['MEMBER', 'ENDPOINT', 'ROLE', faultModelIn(reports).terms.term.toUpperCase(), 'APPLIED', 'REVISION', 'SIZE']
 }
 
-function traitsIn(reports: readonly Report[]): EngineTraits {
-  return reportedTraits(reports.find(({ said }) => said !== undefined)?.said?.engine)
+function faultModelIn(reports: readonly Report[]): FaultModel {
+  return reportedFaultModel(reports.find(({ said }) => said !== undefined)?.said?.engine)
 }
 
 const failureTexts = {
@@ -135,7 +136,7 @@ function titleOf({ name, said }: Report): string {
 }
 
 function roleOf({ header, leader, isLearner, engine }: StatusResponse): string {
-  const { leader: leads, follower: follows } = reportedTraits(engine).terms
+  const { leader: leads, follower: follows } = reportedFaultModel(engine).terms
   if (leader === header.memberId) return leads
   return leader === 0n ? `no ${leads}` : isLearner ? 'learner' : follows
 }
@@ -154,10 +155,9 @@ function notes(reports: readonly Report[], members: readonly Member[]): string[]
     (report.said?.phis ?? []).flatMap((peer) => missing(titleOf(report), peer, members)),
   )
   const notable = [...silent, ...troubled, ...missed, ...quorumNote(reports, members)]
-  const ofViews =
-    traitsIn(reports).leadership === 'rotating'
-      ? [...views(reports, members), `missing: ${absent(reports, members).join(', ') || 'none'}`]
-      : []
+  const ofViews = faultModelIn(reports).isByzantine
+    ? [...views(reports, members), `missing: ${absent(reports, members).join(', ') || 'none'}`]
+    : []
   return [...versions(reports), ...ofViews, ...notable].map((line, i) => `${i === 0 ? '\n' : ''}${printable(line)}`)
 }
 

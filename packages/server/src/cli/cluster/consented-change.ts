@@ -1,5 +1,5 @@
 import { Rejected } from '@synod/client/internal/cluster'
-import { reportedTraits } from 'synod/internal/assembly/traits'
+import { reportedFaultModel } from 'synod/internal/assembly/names'
 import { CommandError, messageOf, UsageError } from '../../config/exit.ts'
 import type { Member } from '../../proto/message-types.ts'
 import type { Client } from '../client.ts'
@@ -13,8 +13,8 @@ export async function changeMembers<Answer>(
   { engine, members }: { readonly engine: string; readonly members: readonly Member[] },
   ...[path, write, read, options]: Parameters<typeof client.change<Answer>>
 ): Promise<Answer> {
-  const { changesNeedConsent, quorum } = reportedTraits(engine)
-  if (!changesNeedConsent) return client.change(path, write, read, options)
+  const { isByzantine, quorum } = reportedFaultModel(engine)
+  if (!isByzantine) return client.change(path, write, read, options)
   const voters = members.filter(({ isLearner }) => !isLearner).length
   const needed = quorum(voters)
   if (client.endpoints.length < needed)

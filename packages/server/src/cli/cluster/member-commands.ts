@@ -3,7 +3,7 @@ import type { Endpoint } from '@synod/client/internal/cluster'
 import { printable } from 'synod/internal/core'
 import { Rejected } from '@synod/client/internal/cluster'
 import { Code, GrpcError } from 'synod/internal/grpc'
-import { reportedTraits } from 'synod/internal/assembly/traits'
+import { reportedFaultModel } from 'synod/internal/assembly/names'
 import { rpc } from '../../proto/codec.ts'
 import type { Decoded, Member } from '../../proto/message-types.ts'
 import { networkAddressIn, parseAddresses } from '../../config/addresses.ts'
@@ -136,7 +136,7 @@ async function addMember(
       if (before.some((one) => one.name === name))
         throw new CommandError(`a member named ${name} already exists: choose another name`)
       engine = await askEngine(client)
-      const signer = reportedTraits(engine).signsMessages ? { 'synod-signer': publicKeyOf(name, options) } : {}
+      const signer = reportedFaultModel(engine).isByzantine ? { 'synod-signer': publicKeyOf(name, options) } : {}
       return changeMembers(client, { engine, members: before }, ...rpc('/etcdserverpb.Cluster/MemberAdd', add), {
         metadata: { 'synod-answer': 'decided', ...signer },
         unknown: changeUnknown,

@@ -1,6 +1,6 @@
 import { explained } from '@synod/client/internal/cluster'
 import type { Endpoint } from '@synod/client/internal/cluster'
-import { reportedTraits } from 'synod/internal/assembly/traits'
+import { reportedFaultModel } from 'synod/internal/assembly/names'
 import { rpc } from '../../proto/codec.ts'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
 import { repairingError } from '../../proto/status-errors.ts'
@@ -66,11 +66,9 @@ export function quorumOf(statuses: readonly MemberStatus[], members: readonly Me
   const repairing = voters.filter(({ id }) =>
     reports.some(({ header, errors }) => header.memberId === id && errors.includes(repairingError)),
   ).length
-  const needed = reportedTraits(reports[0]?.engine).quorum(voters.length)
+  const needed = reportedFaultModel(reports[0]?.engine).quorum(voters.length)
   // Only an elected leader steps down when it has no quorum.
-  const hasLeader = reports.some(
-    ({ leader, engine }) => leader !== 0n && reportedTraits(engine).leadership === 'elected',
-  )
+  const hasLeader = reports.some(({ leader, engine }) => leader !== 0n && !reportedFaultModel(engine).isByzantine)
   return {
     voters: voters.length,
     running,

@@ -5,7 +5,7 @@ import { styleText } from 'node:util'
 import { attacks } from 'synod/internal/lab/pbft'
 import type { Attack } from 'synod/internal/lab/pbft'
 import { type Resolvers, withResolvers } from 'synod/internal/runtime'
-import { engineTraits, type EngineName } from 'synod/internal/assembly/traits'
+import { faultModels, type EngineName } from 'synod/internal/assembly/names'
 import { parseAddress } from '../../config/addresses.ts'
 import type { Address } from '../../config/addresses.ts'
 import { checkDataDir } from '../../config/server-config.ts'
@@ -55,7 +55,7 @@ export async function clusterDev(options: DevOptions, environment: Environment):
   const [unread] = options.unread ?? []
   if (unread !== undefined) throw new UsageError(unread)
   const { nodes, basePort, engine } = options
-  const { initialMembers, signsMessages } = engineTraits[engine]
+  const { initialMembers, isByzantine } = faultModels[engine]
   const tls = isYes(options.tls)
   const dataDir = resolve(options.dataDir)
   if (nodes < initialMembers.min)
@@ -63,8 +63,8 @@ export async function clusterDev(options: DevOptions, environment: Environment):
   const liars = liarsIn(options)
   const shape = { nodes, basePort, tls, engine }
   claimDirectory(dataDir, shape)
-  const made = tls || signsMessages ? await devCertificates(dataDir, nodes) : undefined
-  const signing = signsMessages ? made : undefined
+  const made = tls || isByzantine ? await devCertificates(dataDir, nodes) : undefined
+  const signing = isByzantine ? made : undefined
   const cluster = new DevCluster(options, tls ? made : undefined, signing, liars)
   try {
     const [equivocator] = [...liars].find(([, attack]) => attack === 'equivocate') ?? []
@@ -80,7 +80,7 @@ export async function clusterDev(options: DevOptions, environment: Environment):
 function liarsIn({ adversary, nodes, engine }: DevOptions): ReadonlyMap<string, Attack> {
   const liars = new Map<string, Attack>()
   if (adversary === undefined) return liars
-  if (engineTraits[engine].trustsPeers)
+  if (!faultModels[engine].isByzantine)
     throw new UsageError('--adversary needs --engine pbft: the other engines do not tolerate Byzantine faults')
   for (const part of adversary.split(',')) {
     const [name = '', text] = part.trim().split(/=(.*)/s)
@@ -251,7 +251,7 @@ class DevCluster {
     if (this.stopping) return
     const starting = this.members.filter(({ process }) => process.running && !process.ready)
     const running = new Set([...found.flatMap((one) => one?.id ?? []), ...starting.map(({ id }) => id)]).size
-    const { quorum, terms } = engineTraits[this.options.engine]
+    const { quorum, terms } = faultModels[this.options.engine]
     const needed = quorum(this.members.length)
     const consequence =
       running >= needed
@@ -270,7 +270,7 @@ class DevCluster {
     const { nodes, basePort, dataDir, engine } = this.options
     const cause = `${join(dataDir, name)} is empty or was replaced, so the other members will not let it rejoin`
     const what = styleText('red', `${name} has lost its disk and has exited`)
-    if (engineTraits[engine].changesNeedConsent) return this.print(`${what}: ${cause}. They continue without it`)
+    if (faultModels[engine].isByzantine) return this.print(`${what}: ${cause}. They continue without it`)
     const lost = this.members.find(({ process }) => process.name === name)
     const endpoints = `--endpoints ${this.endpoints()}${this.certificates?.clientFlags ?? ''}`
     const another = `m${nodes + 1}`
@@ -307,7 +307,7 @@ class DevCluster {
 
   /** The engine's word for its leader. */
   private get role(): string {
-    return engineTraits[this.options.engine].terms.leader
+    return faultModels[this.options.engine].terms.leader
   }
 
   /** A member that was added later is shown by its ID. */

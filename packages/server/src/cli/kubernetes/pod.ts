@@ -1,4 +1,4 @@
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import { parseAddress } from '../../config/addresses.ts'
 import { CommandError, UsageError } from '../../config/exit.ts'
 import { hexadecimal } from '../../config/identity.ts'
@@ -47,7 +47,7 @@ export class Pod {
     const [, statefulSet, ordinal] = /^(.+)-(0|[1-9]\d*)$/.exec(options.name) ?? []
     if (statefulSet === undefined)
       throw new UsageError(`--name ${options.name}: expected the name of a StatefulSet's pod, such as synod-0`)
-    if (engineTraits[options.engine].signsMessages)
+    if (faultModels[options.engine].isByzantine)
       throw new UsageError(`--engine ${options.engine}: pods cannot change its membership, so use synod start`)
     for (const [flag, url] of [
       ['--pod-peer-url', options.podPeerUrl],

@@ -1,7 +1,7 @@
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { syncDirectory } from 'synod/internal/runtime'
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import { CommandError, exitCodes, UsageError } from '../../config/exit.ts'
 import { restoredCluster } from '../../config/identity.ts'
 import { isYes } from '../../config/options.ts'
@@ -128,15 +128,15 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
       '--bump-revision and --mark-compacted must be used together, so that watches learn that their revisions are gone',
     )
   }
-  const { signsMessages } = engineTraits[engine]
-  if (signsMessages && options.signersFile === undefined)
+  const { isByzantine } = faultModels[engine]
+  if (isByzantine && options.signersFile === undefined)
     throw new UsageError(`--engine ${engine}: --signers-file is missing: it must list the public keys of all members`)
   const first = resolveFirstMember(options)
   const skipHashCheck = isYes(options.skipHashCheck)
   const directory = dataDir ?? `synod-data/${name}`
   refuseForeignData(directory, options)
   const read = await readSource(file, { skipHashCheck, bumpRevision, markCompacted }, options.etcdWalDir)
-  const signersFile = signsMessages ? options.signersFile : undefined
+  const signersFile = isByzantine ? options.signersFile : undefined
   const signing = signersFile === undefined ? undefined : { publicKeys: publicKeysIn(signersFile, first.cluster) }
   const { self, membership } = firstMemberIdentity({ ...first, signing })
   const cluster = restoredCluster(first.cluster, read.digest, String(bumpRevision))

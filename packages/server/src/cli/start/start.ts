@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs'
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import type { Attack } from 'synod/internal/lab/pbft'
 import { isLoopback } from '../../config/addresses.ts'
 import { peerAddressesOf, resolveConfig } from '../../config/server-config.ts'
@@ -57,7 +57,7 @@ export async function start(options: StartOptions, variant: Variant = {}): Promi
     // Report the reason to the parent process. It would otherwise mistake a removal for a graceful stop, and a lost
     // disk for a problem that a restart fixes.
     if (error instanceof MemberHalted && process.connected) process.send?.(error.code)
-    if (error instanceof MemberHalted && engineTraits[options.engine].signsMessages)
+    if (error instanceof MemberHalted && faultModels[options.engine].isByzantine)
       error.message = error.message.replace(/remove (?:it|this one|the member) and add it again.*/, replacementWithPbft)
     throw error
   }
@@ -122,7 +122,7 @@ function lying(config: ServerConfig, attack: Attack): ServerConfig {
     ...config.metricsAddresses,
     ...peerAddressesOf(config),
   ]
-  if (!engineTraits[config.engine].trustsPeers && reached.every(isLoopback)) return { ...config, attack }
+  if (faultModels[config.engine].isByzantine && reached.every(isLoopback)) return { ...config, attack }
   throw new UsageError('a Byzantine member must listen only on loopback, and needs --engine pbft')
 }
 

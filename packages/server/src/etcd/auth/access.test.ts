@@ -1,7 +1,7 @@
 import { createSecretKey } from 'node:crypto'
 import { Etcd3 } from 'etcd3'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { engineTraits } from 'synod/internal/assembly/traits'
+import { faultModels } from 'synod/internal/assembly/names'
 import { simpleMembership } from 'synod/internal/core'
 import { errors, putOf, Store } from 'synod/internal/store'
 import type { Operation, StoreContext, UsersChange } from 'synod/internal/store'
@@ -186,7 +186,7 @@ test.each([
 ] as const)(
   'a member that has not published support for users blocks the first user, except under PBFT: %s',
   async (engine, answer) => {
-    Object.assign(node.etcd.member, { traits: engineTraits[engine] })
+    Object.assign(node.etcd.member, { faultModel: faultModels[engine] })
     node.replica.membership = simpleMembership([node.replica.self, '77'])
     expect(await client.call('Auth/RoleAdd', { name: 'first' })).toMatchObject(answer)
   },

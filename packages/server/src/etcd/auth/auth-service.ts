@@ -214,7 +214,8 @@ function proposeChange(etcd: Parts, call: Unary, change: UsersChange): void {
   const { member } = etcd
   // A member whose release lacks authentication would skip these log entries and then serve everyone. PBFT is exempt:
   // every release that has it also has authentication, and a Byzantine peer could claim otherwise.
-  const old = member.store.users.isUntouched && member.traits.trustsPeers ? membersWithout(member, features.users) : []
+  const old =
+    member.store.users.isUntouched && !member.faultModel.isByzantine ? membersWithout(member, features.users) : []
   if (old.length === 0) return propose(etcd, call, { type: 'users', change })
   refuse(call, {
     code: 9,

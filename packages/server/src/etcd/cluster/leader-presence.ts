@@ -51,7 +51,7 @@ export class LeaderPresence {
   start(): void {
     this.timer = startInterval(() => {
       this.member.replica.checkHealth?.()
-      if (this.member.traits.forwarding === 'to-all') this.tick()
+      if (this.member.faultModel.isByzantine) this.tick()
       for (const watcher of this.watchers) watcher.look()
     }, this.intervalMs)
   }

@@ -79,7 +79,7 @@ function identify(
   call: Unary,
   peerUrls: readonly string[],
 ): { readonly id: NodeId; readonly contact: string } | undefined {
-  if (!etcd.member.traits.signsMessages)
+  if (!etcd.member.faultModel.isByzantine)
     return { id: hexadecimal(randomBytes(8).readBigUInt64BE() || 1n), contact: writeContact({ peerUrls }) }
   const key = call.metadata(signerOf)
   const { replica } = etcd.member
@@ -140,12 +140,12 @@ function respond(etcd: Parts, call: Unary, membership?: Membership): void {
 /** Responds when the target has become the leader. As in etcd, only the leader accepts this call. */
 export function moveLeader(etcd: Parts, call: Unary, message: Uint8Array): void {
   const target = hexadecimal(decode('MoveLeaderRequest', message).target)
-  const { replica, identity, traits } = etcd.member
+  const { replica, identity, faultModel } = etcd.member
   if (!replica.status.leading) return refuse(call, notLeader)
   const { voters } = replica.status.committedMembership
   if (!voters.includes(target)) return refuse(call, badTransferee)
   if (target !== identity.self && !replica.transfer(target))
-    return refuse(call, badTransferee, traits.leadership === 'rotating' ? nextInTurn(replica.status) : undefined)
+    return refuse(call, badTransferee, faultModel.isByzantine ? nextInTurn(replica.status) : undefined)
   const until = performance.now() + 3 * etcd.config.electionTimeout
   const look = (): void => {
     if (call.cancelled) return

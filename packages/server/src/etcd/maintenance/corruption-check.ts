@@ -65,7 +65,7 @@ export class CorruptionCheck implements StoreObserver {
 
   /** Resolves when the member may serve clients: at once, unless it has failed its last check. */
   async start(log: Logger, halt: Running['halt']): Promise<void> {
-    if (!this.member.traits.trustsPeers) return
+    if (this.member.faultModel.isByzantine) return
     this.running = { log, halt, timer: startInterval(() => this.tick(), tickMs) }
     this.hashedAt = performance.now()
     const hasPeers = this.voters.some((voter) => voter !== this.member.identity.self)

@@ -32,7 +32,7 @@ function sendStatus(etcd: Parts, call: Unary): void {
   const { status: standing } = etcd.member.replica
   const { leader, term, decided, membership } = standing
   // A member that broadcasts its requests hears from all peers, as a leader does.
-  const leading = standing.leading || etcd.member.traits.forwarding === 'to-all'
+  const leading = standing.leading || etcd.member.faultModel.isByzantine
   const phis = etcd.peers?.phis({ leading, leader, membership }, etcd.member.identity.self) ?? []
   const { sizeBytes, sizeInUseBytes } = etcd.member.store
   const shortage = etcd.space.memoryShortage()

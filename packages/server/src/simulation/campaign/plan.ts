@@ -1,4 +1,4 @@
-import type { EngineName } from 'synod/internal/assembly/traits'
+import type { EngineName } from 'synod/internal/assembly/names'
 import { chance, Draws, pick } from 'synod/internal/simulator'
 import type { FaultType } from '../faults.ts'
 import { simulatedEngines } from '../member-program.ts'

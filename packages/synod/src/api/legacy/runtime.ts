@@ -34,5 +34,5 @@ export { /** @deprecated Internal, with no public replacement. */ defaultLimits 
 export { /** @deprecated Internal, with no public replacement. */ type Identity } from '../../runtime/transport/peer.ts'
 export { /** @deprecated Use `runParticipant`, or `replicate` from `synod`. */ type TransportLimits } from '../../runtime/transport/peer.ts'
 export { /** @deprecated Internal, with no public replacement. */ type PeerTraffic } from '../../runtime/transport/traffic.ts'
-export { /** @deprecated Use `runParticipant`, or `replicate` from `synod`. */ Transport } from '../../runtime/transport/transport.ts'
+export { /** @deprecated Use `runParticipant`, or `replicate` from `synod`. */ Transport } from './adapters/transport.ts'
 export { /** @deprecated Use `runParticipant`, or `replicate` from `synod`. */ type TransportOptions } from '../../runtime/transport/transport.ts'

@@ -72,7 +72,7 @@ export { /** @deprecated Internal, with no public replacement. */ decodeOperatio
 export { /** @deprecated Use `encodeOperation(putOf(key, value))`. */ encodePut } from '../../store/requests/operations.ts'
 export { /** @deprecated Internal, with no public replacement. */ operationFormat } from '../../store/requests/operations.ts'
 export { /** @deprecated Internal, with no public replacement. */ Probe } from '../../store/requests/probe.ts'
-export { /** @deprecated Internal, with no public replacement. */ RangeReader } from '../../store/requests/range-reader.ts'
+export { /** @deprecated Internal, with no public replacement. */ RangeReader } from './adapters/range-reader.ts'
 export { /** @deprecated Internal, with no public replacement. */ isPlainRange } from '../../store/requests/range.ts'
 export { /** @deprecated Internal, with no public replacement. */ compareResults } from '../../wire/requests.ts'
 export { /** @deprecated Internal, with no public replacement. */ compareTargets } from '../../wire/requests.ts'

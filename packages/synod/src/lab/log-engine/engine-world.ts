@@ -5,10 +5,8 @@ import {
   random,
   seeded,
   simpleMembership,
-  withStatus,
   type ChangeRefused,
   type Command,
-  type GivenEngine,
   type Index,
   type Invariant,
   type LogEngine,
@@ -38,7 +36,7 @@ export interface EngineNode<State> {
 export interface LogEngineParts<State, Message, Durable, Node> {
   readonly name: string
   /** Creates the engine. It must have an election timeout of 100 ms, and put at most a few commands into a message. */
-  create(env: EngineEnvironment<Message, Durable> & TakesSnapshots): GivenEngine<State, Message, Durable>
+  create(env: EngineEnvironment<Message, Durable> & TakesSnapshots): LogEngine<State, Message, Durable>
   readonly invariants: readonly Invariant<Node>[]
   /** Converts a node to the view that the engine's invariants need. */
   look(node: EngineNode<State>): Node
@@ -169,7 +167,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   }
 
   private install(id: NodeId, membership: Membership): void {
-    const create = (): LogEngine<State, Message, Durable> => withStatus(this.parts.create(this.environment(id)))
+    const create = (): LogEngine<State, Message, Durable> => this.parts.create(this.environment(id))
     const engine = create()
     const bootstrap = engine.bootstrap(membership)
     const shadow = create()
@@ -309,8 +307,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     assert(!member.up, `${id} is down`)
     member.up = true
     member.incarnation++
-    member.engine = withStatus(this.parts.create(this.environment(id)))
-    member.shadow = withStatus(this.parts.create(this.environment(id)))
+    member.engine = this.parts.create(this.environment(id))
+    member.shadow = this.parts.create(this.environment(id))
     for (const engine of [member.engine, member.shadow]) {
       for (const [position, record] of member.journal.entries()) {
         if (member.unreadable.has(position)) engine.lost('records')

@@ -1,4 +1,4 @@
-import { assert, membersOf, present, type MembershipChange, type NodeId } from '../../core/index.ts'
+import { assert, membersOf, isByzantineEngine, present, type MembershipChange, type NodeId } from '../../core/index.ts'
 import { electionTimeout, EngineWorld, type EngineWorldOptions, type LogEngineParts } from './engine-world.ts'
 
 /** A guarantee that every log engine must give, with a test function that throws if the engine breaks it. */
@@ -468,8 +468,9 @@ function change(world: World, type: 'addVoter' | 'addLearner' | 'remove' | 'demo
 function publish(world: World, ids: readonly NodeId[], contact: string): void {
   const sequence = Number(world.member(leaderOf(world)).machine.commands.at(-1)?.slice(1) ?? 0) + 1
   for (const id of ids) {
-    const distrust = present(world.engine(id).distrust, 'members that consent can publish')
-    for (let tries = 0; !distrust.publish(contact, sequence); tries++) {
+    const engine = world.engine(id)
+    assert(isByzantineEngine(engine), 'members that consent can publish')
+    for (let tries = 0; !engine.publishContact(contact, sequence); tries++) {
       assert(tries < 100, `${id} publishes at last`)
       world.run(electionTimeout / 10)
     }

@@ -241,7 +241,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const running = this.reverts.isUnnoticed(id) ? this.tested.observe(id, this.plan.settings) : observed
     const { engine } = this.tested
     // With a step size of 1, every deletion of several keys runs in steps.
-    const machine = new ReplicatedStore(undefined, 1, engine.traits.enforcesStoreBudget ? new Budget() : undefined)
+    const machine = new ReplicatedStore(undefined, 1, engine.faultModel.isByzantine ? new Budget() : undefined)
     this.machines.set(id, machine)
     const agreement: StoreObserver = {
       changed: (revision, changes) => {
@@ -254,7 +254,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       engine: { ...engine, create: (env) => running.engine(env, () => member.journal.durable - 1) },
       ports,
       machine,
-      digests: engine.traits.signsMessages ? virtualDigests : undefined,
+      digests: engine.faultModel.isByzantine ? virtualDigests : undefined,
       settings: {
         ...options,
         ...(this.plan.errands.length > 0 && segmentsThatHoldMemberships(options)),
@@ -376,7 +376,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
    */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const whole = candidates.filter((id) => this.takesPart(id))
-    if (!this.tested.engine.traits.trustsPeers) return this.honestCore(whole, candidates)
+    if (this.tested.engine.faultModel.isByzantine) return this.honestCore(whole, candidates)
     const electorates = this.plan.errands.length === 0 ? [this.plan.nodes] : this.decided.electoratesAhead(this.alive())
     // The smallest core that is allowed; the seed chooses its nodes.
     const first = whole.length === 0 ? 0 : this.plan.seed % whole.length
@@ -388,7 +388,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
    */
   private honestCore(whole: readonly NodeId[], candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const [honest, lying] = [whole.filter((id) => !this.liars.has(id)), whole.filter((id) => this.liars.has(id))]
-    const size = this.tested.engine.traits.quorum(this.plan.nodes.length)
+    const size = this.tested.engine.faultModel.quorum(this.plan.nodes.length)
     // With more liars than the protocol tolerates, the run shows whether they can stop the others.
     if (this.plan.nodes.length - this.liars.size < size) return whole
     if (honest.length < size) return undefined
@@ -402,7 +402,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
    * single decision per round trip, so no fixed time is enough for every log.
    */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
-    if (this.tested.engine.traits.trustsPeers) return 0
+    if (!this.tested.engine.faultModel.isByzantine) return 0
     const honest = core.filter((id) => !this.liars.has(id))
     const decided = honest.map((id) => this.stage.world.node(id).member?.status.decided ?? 0)
     return (Math.max(...decided) - Math.min(...decided)) * roundTrip
@@ -450,7 +450,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       return leader !== undefined && !core.includes(leader)
     })
     // With rotating leadership, the core replaces a leader outside it.
-    if (outsiders.length > 0 && this.tested.engine.traits.leadership === 'elected') return true
+    if (outsiders.length > 0 && !this.tested.engine.faultModel.isByzantine) return true
     if (members.some((member) => member?.status.repairing === true)) return false
     if (core.some((id) => this.besides?.hasLeases(id) === true)) return false
     return answered.length === core.length && new Set(members.map((member) => member?.applied)).size === 1
@@ -458,12 +458,12 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
   service(): Service | undefined {
     const { world } = this.stage
-    const { changesNeedConsent, quorum } = this.tested.engine.traits
+    const { isByzantine, quorum } = this.tested.engine.faultModel
     const isSound = (id: NodeId): boolean => world.isUp(id) && this.takesPart(id) && !this.liars.has(id)
     const statuses = [...world.nodes.keys()].filter(isSound).flatMap((id) => world.node(id).member?.status ?? [])
     const [newest] = statuses.toSorted((a, b) => b.decided - a.decided)
     // A member's consent to a change may take effect at any later time.
-    if (newest === undefined || (changesNeedConsent && this.plan.errands.length > 0)) return undefined
+    if (newest === undefined || (isByzantine && this.plan.errands.length > 0)) return undefined
     const { membership, decided, lastIndex } = newest
     if (decided < lastIndex || isJoint(membership) || membership.joining.some(isSound)) return undefined
     const members = membership.voters.filter(isSound)

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+import { isByzantineEngine } from '../../core/index.ts'
 import { defaultMemberOptions, mergeContact, writeConsent, writeContact } from '../../member/index.ts'
 import { PbftCluster } from '../../../test/fixtures/pbft/pbft-cluster.ts'
 
@@ -14,7 +15,9 @@ test.each([
   expect(cluster.put('a', 1)).toBe(1)
   const liar = cluster.present('d')
   const known = cluster.present('a').status.membership
-  cluster.act('d', () => expect(liar.engine.distrust?.publish(contact, liar.nextSequence())).toBe(true))
+  cluster.act('d', () =>
+    expect(isByzantineEngine(liar.engine) && liar.engine.publishContact(contact, liar.nextSequence())).toBe(true),
+  )
   cluster.run(1000)
   expect(cluster.put('a', 2)).toBe(2)
   cluster.kill('b')
@@ -166,7 +169,11 @@ test("a faulty member that publishes its peers' addresses cannot prevent its rem
     const member = cluster.present(id)
     const peerUrls = (id === 'e' ? five : [id]).map((host) => `http://${host}.test:2380`)
     const contact = mergeContact(member.status.membership.contacts[id], writeContact({ peerUrls }))
-    cluster.act(id, () => expect(member.engine.distrust?.publish(contact, member.nextSequence())).toBe(true))
+    cluster.act(id, () =>
+      expect(isByzantineEngine(member.engine) && member.engine.publishContact(contact, member.nextSequence())).toBe(
+        true,
+      ),
+    )
     cluster.run(100)
   }
   consentToRemoveE(cluster)

@@ -24,7 +24,6 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
     this.env = env
     this.others = nodes.filter((id) => id !== env.self)
     this.interval = interval
-    this.followDeprecatedOverrides()
   }
 
   get suspected(): readonly NodeId[] {
@@ -67,22 +66,5 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
 
   protected suspect(id: NodeId): void {
     this.become({ suspected: including(this.state.suspected, id) })
-  }
-
-  /** @deprecated Use `sendHeartbeats`. */
-  protected beat(): void {
-    HeartbeatListener.prototype.sendHeartbeats.call(this)
-  }
-
-  /** @deprecated Use `recordStamp`. */
-  protected hear(stamp: Stamp, from: NodeId): Freshness {
-    return HeartbeatListener.prototype.recordStamp.call(this, stamp, from)
-  }
-
-  /** The detectors call the current method names, but a subclass may have overridden the deprecated ones. */
-  private followDeprecatedOverrides(): void {
-    const { prototype } = HeartbeatListener
-    if (this.beat !== prototype.beat) this.sendHeartbeats = () => this.beat()
-    if (this.hear !== prototype.hear) this.recordStamp = (stamp, from) => this.hear(stamp, from)
   }
 }

@@ -1,10 +1,11 @@
 import {
   assert,
   present,
-  standingOf,
+  crashFaults,
   type ChangeRefused,
   type Command,
   type EngineStatus,
+  type FaultModel,
   type Index,
   type LogEngine,
   type Membership,
@@ -13,7 +14,6 @@ import {
   type ReadId,
   type SalvagedLog,
   type SnapshotId,
-  type Standing,
   type TimerName,
 } from '../../core/index.ts'
 import { onAccept } from './accepting.ts'
@@ -67,6 +67,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
   readonly env: MultiPaxosEnvironment
   readonly options: MultiPaxosOptions
   readonly status: EngineStatus = new MultiPaxosStatus(this)
+  readonly faultModel: FaultModel = crashFaults
 
   constructor(env: MultiPaxosEnvironment, options: MultiPaxosOptions) {
     checkOptions(options)
@@ -261,10 +262,5 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     if (state.role === 'leader') trackMembers(this)
     if (state.activeMembership.membership !== before.membership)
       this.env.reconfigured(state.activeMembership.membership, state.activeMembership.index)
-  }
-
-  /** @deprecated Use `status`. */
-  get standing(): Standing {
-    return standingOf(this.status)
   }
 }

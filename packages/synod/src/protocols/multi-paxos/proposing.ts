@@ -1,4 +1,3 @@
-import { formerNames } from '../../core/former-names.ts'
 import {
   assert,
   committedIndex,
@@ -47,9 +46,6 @@ export function becomeLeader(paxos: MultiPaxosContext): void {
   for (const follower of followers(paxos)) sendAccept(paxos, follower, [])
 }
 
-const withFormerNames = formerNames({ told: 'toldDecided', parting: 'removedPeer' })
-const withLeft = formerNames({ left: 'timeoutsLeft' })
-
 /** Tracks the decided members, and for a while those that were removed. */
 export function trackMembers({ state, env }: MultiPaxosContext): void {
   const { membership } = state.activeMembership
@@ -59,13 +55,12 @@ export function trackMembers({ state, env }: MultiPaxosContext): void {
       state.progress[id] = newProgress(state.nextSlot - 1)
   }
   for (const [id, progress] of Object.entries(state.progress)) {
-    if (!members.includes(id))
-      progress.removedPeer ??= withLeft({ round: state.round, timeoutsLeft: removedPeerTimeouts })
+    if (!members.includes(id)) progress.removedPeer ??= { round: state.round, timeoutsLeft: removedPeerTimeouts }
   }
 }
 
 function newProgress(accepted: Index): Progress {
-  return withFormerNames({
+  return {
     recentActive: false,
     wasActive: false,
     round: 0,
@@ -73,7 +68,7 @@ function newProgress(accepted: Index): Progress {
     toldDecided: 0,
     accepted,
     removedPeer: undefined,
-  })
+  }
 }
 
 export function followers({ state, env }: MultiPaxosContext): NodeId[] {

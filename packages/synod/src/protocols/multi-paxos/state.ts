@@ -1,4 +1,3 @@
-import { formerNames } from '../../core/former-names.ts'
 import type { Index, NodeId, ReadId, SnapshotId, Term } from '../../core/index.ts'
 import { noBallot } from './ballot.ts'
 import type { Accepted, Ballot, PlacedMembership, Repair } from './messages.ts'
@@ -33,17 +32,11 @@ export interface Progress {
   accepted: Index
   /** Set for a removed member until it learns of its removal, or for a limited number of election timeouts. */
   removedPeer: RemovedPeer | undefined
-  /** @deprecated Use `toldDecided`. */
-  told: Index
-  /** @deprecated Use `removedPeer`. */
-  parting?: RemovedPeer | undefined
 }
 
 interface RemovedPeer {
   readonly round: number
   timeoutsLeft: number
-  /** @deprecated Use `timeoutsLeft`. */
-  left?: number
 }
 
 /** A slot for which the leader has proposed a value, and that is not decided. */
@@ -140,27 +133,7 @@ export interface MultiPaxosState {
   reads: PendingRead[]
   /** The target of a leadership transfer in progress. The leader accepts no proposals meanwhile. */
   transfer: NodeId | undefined
-
-  /** @deprecated Use `heardFromLeader`. */
-  heard: boolean
-  /** @deprecated Use `highestRoundSeen`. */
-  seen: Term
-  /** @deprecated Use `activeMembership`. */
-  goesBy: MultiPaxosState['activeMembership']
-  /** @deprecated Use `mustLearnThrough`. */
-  behind: Index
-  /** @deprecated Use `heartbeatRounds`. */
-  beats: MultiPaxosState['heartbeatRounds']
 }
-
-const renamed = {
-  heard: 'heardFromLeader',
-  seen: 'highestRoundSeen',
-  goesBy: 'activeMembership',
-  behind: 'mustLearnThrough',
-  beats: 'heartbeatRounds',
-} as const
-const withFormerNames = formerNames(renamed)
 
 const noMembers = {
   voters: [],
@@ -174,7 +147,7 @@ const noMembers = {
 
 /** The state of a member that has never run. */
 export function initialState(): MultiPaxosState {
-  return withFormerNames<Omit<MultiPaxosState, keyof typeof renamed>>({
+  return {
     promised: noBallot,
     log: [],
     compacted: 0,
@@ -208,5 +181,5 @@ export function initialState(): MultiPaxosState {
     uncommittedBytes: 0,
     reads: [],
     transfer: undefined,
-  })
+  }
 }

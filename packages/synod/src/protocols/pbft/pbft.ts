@@ -1,13 +1,14 @@
 import {
   assert,
+  byzantineFaults,
   crc32,
   encodeUtf8,
+  type ByzantineEngine,
   type ChangeRefused,
   type Command,
-  type Distrust,
   type EngineStatus,
+  type FaultModel,
   type Index,
-  type LogEngine,
   type Membership,
   type MembershipChange,
   type NodeId,
@@ -58,27 +59,21 @@ const followers: ReadonlySet<Message['type']> = new Set([
  * The class performs no I/O: call `receive` and `timeout` as events occur, and it acts through its `PbftEnvironment`.
  * The constructor throws a `RangeError` if the options are invalid.
  */
-export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext {
+export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftContext {
   state: PbftState = initialState([])
   readonly env: PbftEnvironment
   readonly options: PbftOptions
   readonly status: EngineStatus = new PbftStatus(this)
-  readonly distrust: Distrust
+  readonly faultModel: FaultModel = byzantineFaults
 
   constructor(env: PbftEnvironment, options: PbftOptions) {
     checkOptions(options)
     this.env = env
     this.options = options
-    const witnesses = (): number => weakQuorumOf(this.state)
-    this.distrust = {
-      get witnesses() {
-        return witnesses()
-      },
-      expects: (snapshot) => expects(this, snapshot),
-      membershipAt: (index) => entryAt(this.state, index)?.membership,
-      giveUp: (index) => giveUp(this, index),
-      publish: (contact, sequence) => this.publish(contact, sequence),
-    }
+  }
+
+  get witnesses(): number {
+    return weakQuorumOf(this.state)
   }
 
   /**
@@ -146,7 +141,7 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
     return !isGathering(this, command) && this.request(command, 'operations')
   }
 
-  private publish(contact: string, sequence: number): boolean {
+  publishContact(contact: string, sequence: number): boolean {
     const bytes = encodeUtf8(contact)
     return this.request({ origin: this.env.self, sequence, checksum: crc32(bytes), bytes }, 'contact')
   }
@@ -185,7 +180,7 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
   }
 
   /**
-   * Checks membership changes, but never makes them: each member must publish its consent with `distrust.publish`.
+   * Checks membership changes, but never makes them: each member must publish its consent with `publishContact`.
    * Returns the code `pending` if only consent is missing. Any other code means that the change is not possible.
    */
   change(changes: readonly MembershipChange[]): ChangeRefused {
@@ -203,6 +198,18 @@ export class Pbft implements LogEngine<PbftState, Message, Durable>, PbftContext
 
   compact(snapshot: SnapshotId, through: Index): void {
     compact(this, snapshot, through)
+  }
+
+  expectsSnapshot(snapshot: SnapshotId): boolean {
+    return expects(this, snapshot)
+  }
+
+  abandonSnapshot(index: Index): void {
+    giveUp(this, index)
+  }
+
+  membershipAt(index: Index): Membership | undefined {
+    return entryAt(this.state, index)?.membership
   }
 
   timeout(timer: TimerName): void {

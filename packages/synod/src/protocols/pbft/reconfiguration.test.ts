@@ -20,7 +20,7 @@ const options = {
 }
 
 function consent(world: PbftWorld, by: string, contact: string): void {
-  for (const id of by) world.ask(id, (pbft) => pbft.distrust.publish(contact, (pbft.state.lastExecuted[id] ?? 0) + 1))
+  for (const id of by) world.ask(id, (pbft) => pbft.publishContact(contact, (pbft.state.lastExecuted[id] ?? 0) + 1))
 }
 
 function all<T>(world: PbftWorld, read: (state: ReturnType<typeof initialState>) => T, ids = 'abcde'): T[] {

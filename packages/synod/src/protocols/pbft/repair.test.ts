@@ -160,7 +160,7 @@ test('a repair uses the newest peer addresses on disk until execution has caught
   const world = pbftWorld('abcd', options)
   const { state } = world.node('d')
   state.first = initialState(world.ids).membership
-  world.ask('b', (pbft) => pbft.distrust.publish('moved', 1))
+  world.ask('b', (pbft) => pbft.publishContact('moved', 1))
   world.deliverAll()
   const head = world.node('d').checkpoint()
   world.ask('d', (pbft) => {
@@ -171,7 +171,7 @@ test('a repair uses the newest peer addresses on disk until execution has caught
   })
   const contactOfB = (): string | undefined => world.node('d').status.membership.contacts['b']
   expect([decidedOf(state), contactOfB()]).toEqual([0, 'moved'])
-  world.ask('b', (pbft) => pbft.distrust.publish('moved again', 2))
+  world.ask('b', (pbft) => pbft.publishContact('moved again', 2))
   propose(world, 'd', '')
   for (let round = 0; round < 3; round++) {
     for (const id of world.ids) world.fire(id, 'status')

@@ -103,11 +103,11 @@ test('an offer from a voter that has since been removed does not count toward a 
   tell(world, 'e', 'a', offer)
   state.replicas = ['a', 'b', 'c', 'd']
   tell(world, 'd', 'a', offer)
-  expect(world.node('a').distrust.expects(id)).toBe(false)
+  expect(world.node('a').expectsSnapshot(id)).toBe(false)
   tell(world, 'c', 'a', offer)
-  expect(world.node('a').distrust.expects(id)).toBe(true)
+  expect(world.node('a').expectsSnapshot(id)).toBe(true)
   // A different term would mean a different file.
-  expect(world.node('a').distrust.expects({ ...id, term: 1 })).toBe(false)
+  expect(world.node('a').expectsSnapshot({ ...id, term: 1 })).toBe(false)
 })
 
 test('requests are kept until f + 1 replicas attest to the same snapshot', () => {
@@ -142,7 +142,7 @@ test('one replica can prove a snapshot, even after a restart, but not with forge
   if (snapshot === undefined || own === undefined) throw new Error('a has a snapshot')
   const isBelieved = (vouchers: typeof snapshot.vouchers): boolean => {
     tell(world, 'a', 'd', { type: 'offer', snapshot: { ...snapshot, vouchers } })
-    return world.node('d').distrust.expects(snapshot.id)
+    return world.node('d').expectsSnapshot(snapshot.id)
   }
   const tried = [[own, own], [own, { ...own, signer: 'c' }], snapshot.vouchers]
   expect(tried.map((vouchers) => isBelieved(vouchers))).toEqual([false, false, true])

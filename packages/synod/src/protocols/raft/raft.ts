@@ -1,10 +1,11 @@
 import {
   assert,
   present,
-  standingOf,
+  crashFaults,
   type ChangeRefused,
   type Command,
   type EngineStatus,
+  type FaultModel,
   type Index,
   type LogEngine,
   type Membership,
@@ -13,7 +14,6 @@ import {
   type ReadId,
   type SalvagedLog,
   type SnapshotId,
-  type Standing,
   type TimerName,
 } from '../../core/index.ts'
 import { checkpointOf, connectLogToSnapshot, loseRecords, loseSnapshot, restore } from './durable.ts'
@@ -60,6 +60,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   readonly env: RaftEnvironment
   readonly options: RaftOptions
   readonly status: EngineStatus = new RaftStatus(this)
+  readonly faultModel: FaultModel = crashFaults
 
   constructor(env: RaftEnvironment, options: RaftOptions) {
     checkOptions(options)
@@ -262,10 +263,5 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     if (state.currentTerm !== currentTerm || state.leader !== leader) this.env.led(state.leader, state.currentTerm)
     const placed = placedMembership(state)
     if (placed.membership !== before.membership) this.env.reconfigured(placed.membership, placed.index)
-  }
-
-  /** @deprecated Use `status`. */
-  get standing(): Standing {
-    return standingOf(this.status)
   }
 }

@@ -1,4 +1,3 @@
-import { formerNames } from '../../core/former-names.ts'
 import { assert, membersOf, present, type Index, type Membership, type NodeId } from '../../core/index.ts'
 import {
   entriesFrom,
@@ -14,12 +13,9 @@ import type { AppendEntries, Appended, Entry, Rejection } from './messages.ts'
 import { hardState, record, type RaftContext } from './raft-context.ts'
 import type { Progress } from './state.ts'
 
-const withParting = formerNames({ parting: 'removedPeer' })
-const withLeft = formerNames({ left: 'timeoutsLeft' })
-
 /** A new leader's initial view of a member (Figure 2): no entry is known to match, but all are assumed to. */
 export function newProgress(raft: RaftContext): Progress {
-  return withParting<Progress>({
+  return {
     mode: 'probe',
     nextIndex: lastIndex(raft.state) + 1,
     matchIndex: 0,
@@ -32,7 +28,7 @@ export function newProgress(raft: RaftContext): Progress {
     toldCommit: 0,
     snapshot: undefined,
     removedPeer: undefined,
-  })
+  }
 }
 
 /** The number of election timeouts for which a leader keeps sending to a removed member that does not respond. */
@@ -52,7 +48,7 @@ export function trackMembers(raft: RaftContext, membership: Membership): void {
   for (const [id, progress] of Object.entries(state.progress)) {
     if (members.includes(id)) continue
     const removedAt = lastIndex(state) + 1
-    progress.removedPeer ??= withLeft({ removedAt, timeoutsLeft: removedPeerTimeouts, round: undefined })
+    progress.removedPeer ??= { removedAt, timeoutsLeft: removedPeerTimeouts, round: undefined }
   }
 }
 

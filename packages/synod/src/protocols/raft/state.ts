@@ -1,4 +1,3 @@
-import { formerNames } from '../../core/former-names.ts'
 import type { Index, NodeId, ReadId, SnapshotId, Term } from '../../core/index.ts'
 import type { Entry, PlacedMembership, Position, Repair } from './messages.ts'
 
@@ -41,8 +40,6 @@ export interface Progress {
   snapshot: SnapshotId | undefined
   /** Set for a removed member that has to learn of its removal. */
   removedPeer: RemovedPeer | undefined
-  /** @deprecated Use `removedPeer`. */
-  parting?: RemovedPeer | undefined
 }
 
 /** The leader's view of a removed member. It keeps sending to the member until that knows its removal is committed. */
@@ -53,8 +50,6 @@ export interface RemovedPeer {
   timeoutsLeft: number
   /** From this round on, every message to the member tells it that the removal is committed. */
   round: number | undefined
-  /** @deprecated Use `timeoutsLeft`. */
-  left?: number
 }
 
 /** A linearizable read in progress. */
@@ -125,18 +120,11 @@ export interface RaftState {
   reads: PendingRead[]
   /** The target of a leadership transfer in progress. The leader accepts no proposals meanwhile. */
   transfer: NodeId | undefined
-
-  /** @deprecated Use `heardFromLeader`. */
-  heard: boolean
-  /** @deprecated Use `heartbeatRounds`. */
-  beats: RaftState['heartbeatRounds']
 }
-
-const withFormerNames = formerNames({ heard: 'heardFromLeader', beats: 'heartbeatRounds' })
 
 /** The state of a member that has never run. */
 export function initialState(): RaftState {
-  return withFormerNames<Omit<RaftState, 'heard' | 'beats'>>({
+  return {
     currentTerm: 0,
     votedFor: undefined,
     log: [],
@@ -159,5 +147,5 @@ export function initialState(): RaftState {
     uncommittedBytes: 0,
     reads: [],
     transfer: undefined,
-  })
+  }
 }

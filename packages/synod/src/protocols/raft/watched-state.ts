@@ -18,7 +18,7 @@ export type WatchedState = Pick<
   | 'transfer'
 > & {
   readonly reads: { readonly length: number }
-  readonly progress: Readonly<Record<NodeId, Pick<Progress, 'mode' | 'removedPeer' | 'parting'>>>
+  readonly progress: Readonly<Record<NodeId, Pick<Progress, 'mode' | 'removedPeer'>>>
 }
 
 /** One member as the invariants see it. */

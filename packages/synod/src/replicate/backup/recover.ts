@@ -4,8 +4,15 @@ import { syncBuiltinESMExports } from 'node:module'
 import { join, resolve } from 'node:path'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { engines, neverStarted } from '../../assembly/index.ts'
-import { isEngineName, type EngineName } from '../../assembly/traits/index.ts'
-import { Malformed, present, type Halt, type LogEngine, type SnapshotSink } from '../../core/index.ts'
+import { isEngineName, type EngineName } from '../../assembly/names/index.ts'
+import {
+  isByzantineEngine,
+  Malformed,
+  present,
+  type Halt,
+  type LogEngine,
+  type SnapshotSink,
+} from '../../core/index.ts'
 import { notesIn, OutcomeGuard, ReplicatedMachine, StorageFailure } from '../../machine/index.ts'
 import { Directory, salvageMember, type Identity, type Salvaged } from '../../member/index.ts'
 import { lockDirectory, nativeChecksum, nativeDigest, NodeDisk, ReadOnlyDisk } from '../../runtime/index.ts'
@@ -47,7 +54,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
     await writeBackup(file, async (scratch) => {
       const directory = join(scratch, 'data')
       await copyFiles(options.data, directory, resolve(scratch))
-      const isByzantine = !engines[member.protocol].traits.trustsPeers
+      const { isByzantine } = engines[member.protocol].faultModel
       const machine = openCopy(options, directory, isByzantine)
       try {
         result = await rebuild(machine, member, directory, options)
@@ -115,7 +122,7 @@ async function rebuild(machine: Machine, member: Member, copy: string, options: 
       `${data} is damaged: ${log.damage.join('; ')}. Use another member's directory, or set \`skipDamaged\` to save what is left`,
     )
   const loaded = await loadKeptState(data, log.snapshotIndex, () => reportingErrors(machine.install()))
-  const isByzantine = !engines[member.protocol].traits.trustsPeers
+  const { isByzantine } = engines[member.protocol].faultModel
   const disk = new NodeDisk(copy, (call) => call())
   try {
     const ports = { disk, checksum: nativeChecksum, log: silent, clock: performance }
@@ -152,7 +159,11 @@ async function replay(
   )
   for (const { index, origin, bytes } of entries) {
     for (const note of notesIn(bytes)) if (note.type === 'votes') guard.decided(index, origin, note)
-    distrustful?.decided(index, origin, engine?.distrust?.membershipAt?.(index))
+    distrustful?.decided(
+      index,
+      origin,
+      engine !== undefined && isByzantineEngine(engine) ? engine.membershipAt(index) : undefined,
+    )
   }
   let pauseAt = 0
   machine.shouldPause = () => performance.now() >= pauseAt

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { engines } from '../../assembly/index.ts'
-import { defaultEngine } from '../../assembly/traits/index.ts'
+import { defaultEngine } from '../../assembly/names/index.ts'
 import { encodeUtf8, present, sha256, type DiskError } from '../../core/index.ts'
 import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
 import { snapshotName, SnapshotWriter } from '../../member/index.ts'
@@ -25,10 +25,10 @@ export async function restore<State, Command, Result, Piece, Effect>(
   const initial = initialIdentity({ node, engine, urls, publicKeys: options.signing?.publicKeys })
   // Members of the old cluster, and members that were restored from another backup, are refused as peers.
   const cluster = sha256(encodeUtf8(`${initial.cluster} ${digest}`)).slice(0, 16)
-  const { codec, restored, traits } = engines[engine]
+  const { codec, restored, faultModel } = engines[engine]
   const beginning = restored(restoredSnapshot(present(initial.membership, 'there are members')), () => digest)
   await inEmptyDirectory(data, async (disk) => {
-    await checkLoadable(file, options.machine, { directory: join(data, 'trial'), isByzantine: !traits.trustsPeers })
+    await checkLoadable(file, options.machine, { directory: join(data, 'trial'), isByzantine: faultModel.isByzantine })
     const writer = new SnapshotWriter(disk, snapshotName(beginning.snapshot), nativeChecksum)
     let failure = writer.head(beginning.snapshot)
     const copied = await readBackup(file, (chunk) => void (failure ??= writer.piece(chunk)))

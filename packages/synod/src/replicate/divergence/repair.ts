@@ -1,6 +1,6 @@
 import { constants, copyFile, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { engineTraits } from '../../assembly/traits/index.ts'
+import { faultModels } from '../../assembly/names/index.ts'
 import { present } from '../../core/index.ts'
 import { storageMachineOf } from '../../machine/index.ts'
 import { addressIn } from '../../member/index.ts'
@@ -35,7 +35,7 @@ export async function repair<State, Command, Result, Piece, Effect>(
     checkKind(data, await readdir(data), machine)
     await checkQuorum(member, urls, options.tls && fixedTls(options.tls, Object.keys(urls)))
     const partial = await setAside(data)
-    const isByzantine = !engineTraits[member.protocol].trustsPeers
+    const { isByzantine } = faultModels[member.protocol]
     const storage = storageMachineOf(machine).open({ directory: data, isByzantine, checksum: nativeChecksum })
     try {
       if (storage.files?.saved() !== undefined)
@@ -66,7 +66,7 @@ async function checkQuorum(
     said instanceof Error || said.cluster !== cluster ? [] : { name, ...said },
   )
   const voters = running.toSorted((a, b) => b.decided - a.decided)[0]?.membership.voters.map(nameIn) ?? []
-  const faulty = engineTraits[engine].trustsPeers ? 0 : Math.floor((voters.length - 1) / 3)
+  const faulty = faultModels[engine].witnesses(voters.length) - 1
   if (2 * running.filter(({ name }) => voters.includes(name)).length > voters.length + faulty) return
   const failures = responses.flatMap(({ name, said }) => (said instanceof Error ? `; ${name}: ${said.message}` : []))
   throw new Error(

@@ -322,11 +322,6 @@ export class Transport implements Links {
     this.duplicateProcesses.tick()
     if (++this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
   }
-
-  /** @deprecated Use `requireHandshake`. */
-  estrange(peer: NodeId): void {
-    this.requireHandshake(peer)
-  }
 }
 
 function socketKey({ remoteAddress, remotePort }: Socket): string {

@@ -1,4 +1,4 @@
-import { defaultEngine, engineTraits, type EngineName } from '../../assembly/traits/index.ts'
+import { defaultEngine, faultModels, type EngineName } from '../../assembly/names/index.ts'
 import {
   choose,
   crc32,
@@ -103,11 +103,11 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
       this.fault = `${self}: ${message}`
       this.faultCause = cause
     })
-    const { trustsPeers, signsMessages } = engineTraits[engine]
+    const { isByzantine } = faultModels[engine]
     this.machines.get(self)?.close()
     const replicated = new ReplicatedMachine(strict as StorageMachine<State, Command, Result, unknown>, {
       directory: undefined,
-      isByzantine: !trustsPeers,
+      isByzantine,
       checksum: crc32,
     })
     const contacts = this.members.map((name) => [name, writeContact({ name })])
@@ -118,8 +118,8 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
       ports,
       machine: replicated,
       settings: { ...smallMemberOptions, ...impatient, ...own },
-      timing: trustsPeers ? timing : byzantineTiming,
-      ...(signsMessages && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
+      timing: isByzantine ? byzantineTiming : timing,
+      ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
       description: { name: self, clientUrls: [] },
     })
     const host = this.hostOf(self, member, ports)

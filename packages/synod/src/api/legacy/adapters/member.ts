@@ -1,6 +1,5 @@
-import { formerNames, type WithFormerNames } from '../../../core/former-names.ts'
-import { present, standingOf, withStatus } from '../../../core/index.ts'
-import type { GivenEngine, Links, LogEngine, Ports, SnapshotId, Standing, TakesSnapshots } from '../../../core/index.ts'
+import { present } from '../../../core/index.ts'
+import type { Links, Ports, SnapshotId, TakesSnapshots } from '../../../core/index.ts'
 import * as current from '../../../member/index.ts'
 import type { DeferredMessages } from '../../../member/deferred-messages.ts'
 import type { Directory } from '../../../member/disk/directory.ts'
@@ -15,6 +14,8 @@ import type { Removal } from '../../../member/membership/removal.ts'
 import type { SelfDescription } from '../../../member/membership/self-description.ts'
 import type { LogCompaction } from '../../../member/snapshots/log-compaction.ts'
 import type { SnapshotInstallation } from '../../../member/snapshots/snapshot-installation.ts'
+import { currentEngine, standingOf, type GivenEngine, type LogEngine, type Standing } from './engine.ts'
+import { formerNames, type WithFormerNames } from './former-names.ts'
 import type { Journal } from './journal.ts'
 import { overlay } from './overlay.ts'
 
@@ -90,7 +91,9 @@ function currentPorts(ports: Ports): Ports {
 }
 
 export class Member<Message, Durable, Context> extends current.Member<Message, Durable, Context> {
-  declare readonly engine: LogEngine<unknown, Message, Durable> & Pick<Replica<Context>, 'standing'>
+  declare readonly engine: current.Member<Message, Durable, Context>['engine'] &
+    LogEngine<unknown, Message, Durable> &
+    Pick<Replica<Context>, 'standing'>
   declare readonly counters: MemberCounters
   declare readonly journal: Journal<Durable>
 
@@ -98,7 +101,7 @@ export class Member<Message, Durable, Context> extends current.Member<Message, D
     super(
       overlay(parts, {
         ports: currentPorts(parts.ports),
-        engine: (env: Parameters<typeof parts.engine>[0]) => withStatus(parts.engine(env)),
+        engine: (env: Parameters<typeof parts.engine>[0]) => currentEngine(parts.engine(env)),
       }),
     )
     alias.counters(this.counters)

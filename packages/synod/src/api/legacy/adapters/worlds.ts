@@ -4,6 +4,7 @@ import { raftParts, type RaftWorldOptions } from '../../../testing/raft-world.ts
 import type { TallyContext } from '../../../testing/tally-machine.ts'
 import { TallyWorld } from '../../../testing/tally-world.ts'
 import { Member, type MemberParts } from './member.ts'
+import { Raft } from './raft.ts'
 
 export interface EngineParts<Message, Durable> extends Omit<current.EngineParts<Message, Durable>, 'engine'> {
   readonly engine: MemberParts<Message, Durable, unknown>['engine']
@@ -30,12 +31,12 @@ export type RaftMember<Context> = Member<RaftMessage, RaftDurable, Context>
 /** A simulated cluster of production Raft members, with any state machine. */
 export class RaftWorld<Context> extends MemberWorld<RaftMessage, RaftDurable, Context> {
   constructor(options: RaftWorldOptions<Context>) {
-    super(options, raftParts(options.raft))
+    super(options, raftParts(options.raft, Raft))
   }
 }
 
 export class TallyCluster extends TallyWorld<RaftMessage, RaftDurable, RaftMember<TallyContext>> {
   constructor(options: Partial<RaftWorldOptions<TallyContext>> = {}) {
-    super(['a', 'b', 'c'], raftParts(options.raft), options, (parts) => new Member(parts))
+    super(['a', 'b', 'c'], raftParts(options.raft, Raft), options, (parts) => new Member(parts))
   }
 }

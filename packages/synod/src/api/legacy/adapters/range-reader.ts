@@ -1,8 +1,8 @@
-import { interval } from '../mvcc/key-text.ts'
-import type { Interval, KeyText } from '../mvcc/key-text.ts'
-import type { KeyValue, RangeRequest } from '../../wire/requests.ts'
-import type { LogReader } from '../mvcc/revisions.ts'
-import type { Store } from '../store.ts'
+import { interval } from '../../../store/mvcc/key-text.ts'
+import type { Interval, KeyText } from '../../../store/mvcc/key-text.ts'
+import type { KeyValue, RangeRequest } from '../../../wire/requests.ts'
+import type { LogReader } from '../../../store/mvcc/revisions.ts'
+import type { Store } from '../../../store/store.ts'
 
 /** How many index entries a call may visit per requested key. Deleted keys cost a visit too. */
 const looksPerKey = 4

@@ -1,0 +1,122 @@
+import * as current from '../../../core/index.ts'
+import type { EngineStatus, FaultModel, Index, Membership, NodeId, SnapshotId } from '../../../core/index.ts'
+import { overlay } from './overlay.ts'
+
+export interface Standing extends Omit<EngineStatus, 'removedPeers' | 'unrepairable'> {
+  /** @deprecated Use `removedPeers` of `EngineStatus`. */
+  readonly parting: readonly NodeId[]
+  /** @deprecated Use `unrepairable` of `EngineStatus`. */
+  readonly stranded: boolean
+}
+
+/** The members of `ByzantineEngine`, as a separate object. */
+export interface Distrust {
+  readonly witnesses: number
+  expects(snapshot: SnapshotId): boolean
+  membershipAt?(index: Index): Membership | undefined
+  giveUp(index: Index): void
+  publish(contact: string, sequence: number): boolean
+}
+
+export interface LogEngine<State, Message, Durable> extends Omit<
+  current.LogEngine<State, Message, Durable>,
+  'faultModel'
+> {
+  /** The faults that the engine tolerates. Only an engine that was written for an earlier release may omit it. */
+  readonly faultModel?: FaultModel
+  /** @deprecated Set `faultModel`, and implement `ByzantineEngine`. */
+  readonly distrust?: Distrust
+  /** @deprecated Use `status`. */
+  readonly standing?: Standing
+}
+
+/** An engine as it is passed in. One written for an earlier release has `standing` in place of `status`. */
+export type GivenEngine<State, Message, Durable> =
+  | LogEngine<State, Message, Durable>
+  | (Omit<LogEngine<State, Message, Durable>, 'status'> & { readonly standing: Standing })
+
+/** For the deprecated `standing`: a view of the status that also knows the earlier names of its fields. */
+export function standingOf(status: EngineStatus): Standing {
+  return renamed(status, { parting: 'removedPeers', stranded: 'unrepairable' }) as Standing
+}
+
+/** The same object. It gets a `status` if it has only `standing`; any other engine is left as it is. */
+export function withStatus<State, Message, Durable>(
+  engine: GivenEngine<State, Message, Durable>,
+): LogEngine<State, Message, Durable> {
+  if ('status' in engine) return engine
+  const get = (): object => renamed(engine.standing, { removedPeers: 'parting', unrepairable: 'stranded' })
+  return Object.defineProperty(engine, 'status', { get }) as LogEngine<State, Message, Durable>
+}
+
+/** A view and no copy, since the fields of a status change. */
+function renamed(fields: object, names: Readonly<Record<PropertyKey, string>>): object {
+  return new Proxy(fields, {
+    get: (_, name): unknown => Reflect.get(fields, Object.hasOwn(names, name) ? (names[name] ?? name) : name),
+  })
+}
+
+type AnyByzantineEngine = current.ByzantineEngine<unknown, unknown, unknown>
+type ByzantineMembers = Omit<AnyByzantineEngine, Exclude<keyof LogEngine<unknown, unknown, unknown>, 'faultModel'>>
+
+export function distrustOf(engine: AnyByzantineEngine): Distrust {
+  const distrust: Distrust = {
+    get witnesses() {
+      return engine.witnesses
+    },
+    expects: (snapshot) => engine.expectsSnapshot(snapshot),
+    membershipAt: (index) => engine.membershipAt(index),
+    giveUp: (index) => engine.abandonSnapshot(index),
+    publish: (contact, sequence) => engine.publishContact(contact, sequence),
+  }
+  owners.set(distrust, engine)
+  return distrust
+}
+
+function byzantineMembersOf(distrust: Distrust): ByzantineMembers {
+  return {
+    faultModel: current.byzantineFaults,
+    get witnesses() {
+      return distrust.witnesses
+    },
+    expectsSnapshot: (snapshot) => distrust.expects(snapshot),
+    membershipAt: (index) => distrust.membershipAt?.(index),
+    abandonSnapshot: (index) => distrust.giveUp(index),
+    publishContact: (contact, sequence) => distrust.publish(contact, sequence),
+  }
+}
+
+/** The engine that each result of `distrustOf` calls. Such an engine needs no adapter. */
+const owners = /* @__PURE__ */ new WeakMap<Distrust, object>()
+
+/** Adapts an engine of any release. An engine with `distrust` is Byzantine, whatever `faultModel` it has inherited. */
+export function currentEngine<State, Message, Durable>(
+  given: GivenEngine<State, Message, Durable>,
+): current.LogEngine<State, Message, Durable> {
+  const engine = withStatus(given)
+  const { distrust, faultModel } = engine
+  if (distrust !== undefined && owners.get(distrust) !== engine) return extended(engine, byzantineMembersOf(distrust))
+  if ((faultModel?.isByzantine === true) !== byzantineMembers.every((name) => name in engine))
+    throw new TypeError(
+      `a Byzantine engine needs \`faultModel: byzantineFaults\` and all of: ${byzantineMembers.join(', ')}`,
+    )
+  if (faultModel === undefined) return extended(engine, { faultModel: current.crashFaults })
+  return engine as current.LogEngine<State, Message, Durable>
+}
+
+const byzantineMembers: readonly (keyof ByzantineMembers)[] = [
+  'witnesses',
+  'expectsSnapshot',
+  'membershipAt',
+  'abandonSnapshot',
+  'publishContact',
+]
+
+/** Keeps the identity of the user's engine, unless it is frozen or already uses one of the names. */
+function extended<Engine extends object, Added extends object>(
+  engine: Engine,
+  added: Added,
+): Omit<Engine, keyof Added> & Added {
+  if (!Object.isExtensible(engine) || Object.keys(added).some((name) => name in engine)) return overlay(engine, added)
+  return Object.defineProperties(engine, Object.getOwnPropertyDescriptors(added)) as Engine & Added
+}

@@ -1,0 +1,13 @@
+import type { Attack } from '../../../lab/pbft/attacks.ts'
+import * as current from '../../../lab/pbft/simulated-pbft.ts'
+import { distrustOf, type Distrust } from './engine.ts'
+import type { Pbft } from './pbft.ts'
+
+export class LyingPbft extends current.LyingPbft {
+  /** @deprecated Use the methods of `ByzantineEngine`. */
+  readonly distrust: Distrust = distrustOf(this)
+
+  constructor(env: Pbft['env'], options: Pbft['options'], started: (pbft: Pbft) => void, attack: Attack) {
+    super(env, options, () => started(this), attack)
+  }
+}

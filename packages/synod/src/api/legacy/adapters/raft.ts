@@ -1,0 +1,53 @@
+import type { NodeId } from '../../../core/index.ts'
+import * as durable from '../../../protocols/raft/durable.ts'
+import * as current from '../../../protocols/raft/raft.ts'
+import * as state from '../../../protocols/raft/state.ts'
+import { standingOf, type Standing } from './engine.ts'
+import { formerNames } from './former-names.ts'
+import { progressAliases, type WithParting } from './progress.ts'
+
+export type Progress = WithParting<state.Progress>
+
+export interface RaftState extends state.RaftState {
+  progress: Record<NodeId, Progress>
+  /** @deprecated Use `heardFromLeader`. */
+  heard: state.RaftState['heardFromLeader']
+  /** @deprecated Use `heartbeatRounds`. */
+  beats: state.RaftState['heartbeatRounds']
+}
+
+const aliasState = formerNames({ heard: 'heardFromLeader', beats: 'heartbeatRounds' })
+const aliasProgress = progressAliases({})
+
+export function initialState(): RaftState {
+  return aliasState(state.initialState())
+}
+
+export function durablePart(whole: state.RaftState): RaftState {
+  return aliasState(durable.durablePart(whole))
+}
+
+export class Raft extends current.Raft {
+  override state: RaftState = initialState()
+
+  /** @deprecated Use `status`. */
+  get standing(): Standing {
+    return standingOf(this.status)
+  }
+
+  override receive(...given: Parameters<current.Raft['receive']>): void {
+    super.receive(...given)
+    aliasProgress(this.state)
+  }
+
+  override timeout(...given: Parameters<current.Raft['timeout']>): void {
+    super.timeout(...given)
+    aliasProgress(this.state)
+  }
+
+  override change(...given: Parameters<current.Raft['change']>): ReturnType<current.Raft['change']> {
+    const outcome = super.change(...given)
+    aliasProgress(this.state)
+    return outcome
+  }
+}

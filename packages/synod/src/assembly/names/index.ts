@@ -1,0 +1,32 @@
+/**
+ * The names of the log engines, and their fault models. Code that depends on the engine reads its fault model and never
+ * compares a name. This module does not load the engines, so the command line can use it at no cost.
+ *
+ * @module
+ */
+import { byzantineFaults, crashFaults, type FaultModel } from '../../core/index.ts'
+
+/**
+ * The protocol that orders a cluster's commands. All members run the same one, and a data directory cannot change it.
+ * PBFT tolerates Byzantine faults in fewer than a third of the members.
+ */
+export type EngineName = 'raft' | 'multi-paxos' | 'pbft'
+
+export const faultModels: Readonly<Record<EngineName, FaultModel>> = {
+  raft: crashFaults,
+  'multi-paxos': crashFaults,
+  pbft: byzantineFaults,
+}
+
+export const engineNames = /* @__PURE__ */ Object.keys(faultModels) as readonly EngineName[]
+
+export const defaultEngine: EngineName = 'raft'
+
+export function isEngineName(name: unknown): name is EngineName {
+  return engineNames.includes(name as EngineName)
+}
+
+/** Returns the fault model of an engine that a server has reported. etcd reports no engine, and runs the default one. */
+export function reportedFaultModel(name: string | undefined): FaultModel {
+  return faultModels[isEngineName(name) ? name : defaultEngine]
+}
