@@ -4,8 +4,8 @@ import type { FaultModel } from 'synod/internal/core'
 import { membersOf, Rejected, Writer } from 'synod/internal/core'
 import type { Failure, Membership } from 'synod/internal/core'
 import { defaultOperationBytes, readContact } from 'synod/internal/member'
-import { Budget, encodeOperation } from 'synod/internal/store'
-import type { Operation, Store, StoreContext, StoreError } from 'synod/internal/store'
+import { Budget, encodeOperation, rowOf, withoutCaller } from 'synod/internal/store'
+import type { BareOperation, Operation, Store, StoreContext, StoreError } from 'synod/internal/store'
 import type { OpenedMember } from '../open-member.ts'
 import type { Member } from '../proto/message-types.ts'
 import { features, membersWithout } from './cluster/features.ts'
@@ -54,7 +54,7 @@ export class LocalMember {
 
   /** Proposes an operation that has been validated. */
   submit(operation: Operation, context: StoreContext): void {
-    const refused = refuseRecord(this.store, operation)
+    const refused = this.refusalOf(withoutCaller(operation))
     if (refused !== undefined) return void setImmediate(() => context.applied(refused))
     const out = this.operation
     out.reset()
@@ -62,6 +62,16 @@ export class LocalMember {
     const tooLarge = out.length > defaultOperationBytes ? this.refuseLarge() : undefined
     if (tooLarge !== undefined) return void setImmediate(() => context.failed(tooLarge))
     this.replica.submit(out.control.subarray(0, out.length), context)
+  }
+
+  /** Makes the proposer's checks from the operation's row. */
+  private refusalOf(operation: BareOperation): StoreError | undefined {
+    const { feature, budget } = rowOf(operation)
+    if (feature !== undefined && feature.isImplied?.(this.store, this.faultModel.isByzantine) !== true) {
+      const lacking = membersWithout(this, feature.name)
+      if (lacking.length > 0) return unsupported(feature.title, lacking)
+    }
+    return budget.isOutsideQuota === true ? new Budget().refuse(this.store, operation) : undefined
   }
 
   /** A member of an earlier release could not receive the entry, nor any entry after it. */
@@ -93,12 +103,7 @@ export class LocalMember {
   }
 }
 
-/**
- * Users, sessions and alarms live on V8's heap and do not count toward the quota. So under every engine, the proposer
- * enforces the limits that PBFT members enforce during apply.
- */
-function refuseRecord(store: Store, operation: Operation): StoreError | undefined {
-  const asked = operation.type === 'caller' ? operation.operation : operation
-  const isRecord = asked.type === 'users' || asked.type === 'session' || asked.type === 'alarm'
-  return isRecord ? new Budget().refuse(store, asked) : undefined
+function unsupported(title: string, members: readonly string[]): StoreError {
+  const reason = `${members.join(', ')} was not started yet, or runs an older release`
+  return { type: 'error', code: 9, message: `synod: ${title} needs the support of all members: ${reason}` }
 }

@@ -2,10 +2,16 @@ import { assert } from 'synod/internal/core'
 import type { Failure } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
-import type { OperationResult, PutRequest, StoreContext, StoreError, TxnRequest } from 'synod/internal/store'
+import type {
+  BareOperation,
+  OperationResult,
+  PutRequest,
+  StoreContext,
+  StoreError,
+  TxnRequest,
+} from 'synod/internal/store'
 import { write } from '../proto/codec.ts'
 import { writeDeleteRangeResult, writePutResult, writeTxnResult } from 'synod/internal/wire'
-import type { ClientOperation } from './auth/access.ts'
 import { failCall, failTooLong, leaveOpen, refuse } from './failures.ts'
 import type { Status } from './failures.ts'
 import type { Needs } from './parts.ts'
@@ -15,7 +21,7 @@ import type { Responses } from './responses.ts'
 export function propose(
   { access, responses }: Needs<'access' | 'responses'>,
   call: Unary,
-  operation: ClientOperation,
+  operation: BareOperation,
 ): void {
   access.submitFor(call, operation, new WriteCall(responses, call))
 }

@@ -5,7 +5,7 @@ import { firstMemberIdentity } from '../../src/member-identity.ts'
 import { configFor, ImmediateReplica, noLeader } from '../fixtures/one-node.ts'
 import { createEtcdParts } from '../../src/etcd/parts.ts'
 import type { EtcdParts } from '../../src/etcd/parts.ts'
-import { features } from '../../src/etcd/cluster/features.ts'
+import { publishedFeatures } from '../../src/etcd/cluster/features.ts'
 import { StoreUpgrade } from '../../src/etcd/cluster/store-upgrade.ts'
 
 // Goal: leases expire despite leader changes, never early, and at little cost.
@@ -188,13 +188,13 @@ test('nothing new is written until every member supports it', async () => {
     const contacts = { other: writeContact({ features: supported }) }
     replica.membership = { ...simpleMembership([replica.self, 'other']), contacts }
   }
-  publish([features.users])
+  publish(['users'])
   const submit = vi.spyOn(replica, 'submit')
   await upgrade()
   await grant(10)
   await wait(5000)
   expect([await renew(), submit.mock.calls.length, etcd.member.store.isUpgraded]).toEqual([1, 1, false])
-  publish(Object.values(features))
+  publish(publishedFeatures())
   await upgrade()
   expect(etcd.member.store.isUpgraded).toBe(true)
 })

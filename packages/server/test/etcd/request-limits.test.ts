@@ -25,11 +25,11 @@ test('a write of more than 14 MiB is rejected until every member can receive it'
       }),
     )
   }
-  expect(await put(14 * mebibyte, [features.users])).toMatchObject({
+  expect(await put(14 * mebibyte, ['users'])).toMatchObject({
     message: expect.stringContaining('upgrade or start 02'),
     detail: { code: 'too-large' },
   })
-  expect(await put(13 * mebibyte, [features.users])).toMatchObject({ type: 'put', revision: 2 })
+  expect(await put(13 * mebibyte, ['users'])).toMatchObject({ type: 'put', revision: 2 })
   expect(await put(14 * mebibyte, [features.largeFrames])).toMatchObject({ type: 'put', revision: 3 })
 })
 

@@ -13,8 +13,8 @@
  */
 export type { StoreError } from '../store/errors.ts'
 export { ReplicatedStore, type StoreContext } from '../store/replicated-store.ts'
-export type { Operation } from '../store/requests/operation-types.ts'
-export { encodeOperation } from '../store/requests/operations.ts'
+export type { Operation } from '../store/operations/operation-types.ts'
+export { encodeOperation } from '../store/operations/codec.ts'
 export { putOf, rangeOf } from '../wire/requests.ts'
 export type {
   Compare,

@@ -16,7 +16,8 @@ export {
   takesSpace,
   txnOperationsMax,
 } from './requests/checks.ts'
-export { Budget, budgetLimits } from './limits/budget.ts'
+export { Budget } from './limits/budget.ts'
+export { budgetLimits } from './limits/budget-limits.ts'
 export { copiedBy } from './limits/work.ts'
 export { countsOf, indexShare, keysMax, keysThatFit } from './limits/capacity.ts'
 export { alarmTypes, isAlarmType } from './limits/alarms.ts'
@@ -29,9 +30,12 @@ export { Lessor, lostLease } from './leases/lessor.ts'
 export type { LessorMember, LessorPorts } from './leases/lessor-ports.ts'
 export { WatchedLessor } from './leases/watched-lessor.ts'
 export { Probe } from './requests/probe.ts'
-export { appendOperation, Operations } from './requests/command.ts'
-export { decodeOperation, encodeOperation, encodePut, operationFormat } from './requests/operations.ts'
-export type { AlarmOperation, LeaseGrantOperation, Operation } from './requests/operation-types.ts'
+export { appendOperation, Operations } from './operations/command.ts'
+export { decodeOperation, encodeOperation } from './operations/codec.ts'
+export { operationFormat } from './operations/fields.ts'
+export { withoutCaller, type BareOperation } from './operations/operation-types.ts'
+export { operationRows, rowOf } from './operations/table.ts'
+export type { AlarmOperation, LeaseGrantOperation, Operation } from './operations/operation-types.ts'
 export {
   refuseCaller,
   refuseLeaseChange,
@@ -42,7 +46,7 @@ export {
 } from './auth/rights.ts'
 export { permissionTypes, rootName, Users } from './auth/users.ts'
 export type { Permission, Role, Session, User } from './auth/user-records.ts'
-export type { Caller, HashReportOperation, HashRequestOperation, UsersChange } from './requests/operation-types.ts'
+export type { Caller, HashReportOperation, HashRequestOperation, UsersChange } from './operations/operation-types.ts'
 export type { LateReader } from './limits/answer-room.ts'
 export type { UnreadPairs } from './requests/range.ts'
 export { costs, Pace } from './requests/pace.ts'

@@ -118,6 +118,7 @@ class Model {
   }
 
   private run(operation: Operation): OperationResult {
+    // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the model covers only keys and leases
     switch (operation.type) {
       case 'put':
         return this.put(operation)
@@ -141,21 +142,7 @@ class Model {
         for (const { key } of doomed) this.pending.push({ revision: this.revision + 1, key, put: undefined })
         return { type: 'leaseRevoke', revision: this.soFar }
       }
-      case 'leaseExpire':
-      case 'leaseLead':
-      case 'leaseAsk':
-      case 'leaseRenew':
-      case 'leaseRegrant':
-      case 'leaseTell':
-      case 'leaseCheckpoint':
-      case 'upgrade':
-      case 'hashRequest':
-      case 'hashReport':
-      case 'alarm':
-      case 'users':
-      case 'session':
-      case 'caller':
-      case 'nothing':
+      default:
         throw new Error('not of this model')
     }
   }

@@ -1,10 +1,16 @@
 import { crc32, present, type Checksum, finish, type Steps } from '../core/index.ts'
-import { refuseOperation } from './auth/rights.ts'
+import type {
+  DeleteRangeResult,
+  PutResult,
+  RangeRequest,
+  RangeResult,
+  TxnRequest,
+  TxnResult,
+} from '../wire/requests.ts'
 import { Users } from './auth/users.ts'
 import { errors, type StoreError } from './errors.ts'
 import type { Change, KeyId, Place } from './key.ts'
 import { Leases, type Lease } from './leases/leases.ts'
-import { refuseByAlarm } from './limits/alarm-refusal.ts'
 import { Alarms, type Alarm } from './limits/alarms.ts'
 import { AnswerRoom, type LateReader } from './limits/answer-room.ts'
 import { heapBytesFor } from './limits/capacity.ts'
@@ -18,22 +24,15 @@ import { StateHash } from './mvcc/state-hash.ts'
 import { countDoomed, keysInOrder } from './requests/long-deletion.ts'
 import type {
   AlarmOperation,
-  CallerOperation,
   HashReportOperation,
   HashRequestOperation,
   LeaseExpireOperation,
   Operation,
   UsersChange,
-} from './requests/operation-types.ts'
+} from './operations/operation-types.ts'
+import { withoutCaller, type BareOperation } from './operations/operation-types.ts'
+import { rowOf } from './operations/table.ts'
 import { checkRevision, evaluateRange, type Moment } from './requests/range.ts'
-import type {
-  DeleteRangeResult,
-  PutResult,
-  RangeRequest,
-  RangeResult,
-  TxnRequest,
-  TxnResult,
-} from '../wire/requests.ts'
 import { RevisionWriter, type ChangeObserver, type StoreCounters } from './requests/revision-writer.ts'
 import { Pace } from './requests/pace.ts'
 import { Transactions } from './requests/transactions.ts'
@@ -205,9 +204,9 @@ export class Store {
     pairsMax: number,
     reader: LateReader | undefined,
   ): OperationResult | undefined {
-    const refused = refuseOperation(this, operation) ?? this.checkAlarms(operation)
+    const refused = this.checkPermission(operation) ?? this.checkAlarms(operation)
     if (refused !== undefined) return refused
-    return this.run(operation.type === 'caller' ? operation.operation : operation, keysLeft, pairsMax, reader)
+    return this.run(withoutCaller(operation), keysLeft, pairsMax, reader)
   }
 
   /** Runs the next step of the operation that `begin` started. Returns the result after the last step. */
@@ -232,8 +231,9 @@ export class Store {
     return isLong ? undefined : this.proceed(Infinity)
   }
 
+  /** Applies an operation that has passed the checks of its row in `operations/table.ts`. */
   private run(
-    operation: Exclude<Operation, CallerOperation>,
+    operation: BareOperation,
     keysLeft: number,
     pairsMax: number,
     reader: LateReader | undefined,
@@ -295,6 +295,8 @@ export class Store {
         return this.users.keep(operation) ?? { type: 'users', revision: this.revision }
       case 'nothing':
         break
+      default:
+        operation satisfies never
     }
     return { type: 'nothing', revision: this.revision }
   }
@@ -324,7 +326,16 @@ export class Store {
    * Returns an error if an active alarm forbids the request. This is checked both before proposing and when applying.
    */
   checkAlarms(request: Operation): StoreError | undefined {
-    return refuseByAlarm(this.alarms, request)
+    const { alarms } = this
+    if (!alarms.noSpace && !alarms.corrupt) return undefined
+    const bare = withoutCaller(request)
+    return rowOf(bare).alarm(alarms, bare)
+  }
+
+  private checkPermission(operation: Operation): StoreError | undefined {
+    if (!this.users.enabled) return undefined
+    const bare = withoutCaller(operation)
+    return rowOf(bare).permission(this, operation.type === 'caller' ? operation : undefined, bare)
   }
 
   private changeUsers(change: UsersChange): OperationResult {

@@ -1,8 +1,8 @@
 import type { Streaming, Unary } from 'synod/internal/grpc'
 import { errors, refuseCaller, refuseRequest, refuseRoot } from 'synod/internal/store'
 import type {
+  BareOperation,
   Caller,
-  Operation,
   PutRequest,
   RangeRequest,
   Store,
@@ -20,8 +20,6 @@ import { SessionTokens } from './session-tokens.ts'
 import { acceptsStale, tryToCatchUp } from '../reads.ts'
 
 type Member = Pick<LocalMember, 'store' | 'submit' | 'read' | 'replica' | 'isRolledBack'>
-
-export type ClientOperation = Exclude<Operation, { type: 'caller' }>
 
 /** Returns why the caller is refused in this state. */
 export type Rule = (store: Store, caller: Caller | undefined) => StoreError | undefined
@@ -99,7 +97,7 @@ export class Access {
   }
 
   /** Proposes a validated operation with the caller's name, so that the members check the permissions when they apply it. */
-  submitFor(call: Asking, operation: ClientOperation, context: StoreContext): void {
+  submitFor(call: Asking, operation: BareOperation, context: StoreContext): void {
     const caller = this.callerOf(call)
     if (caller === undefined) this.member.submit(operation, context)
     else if ('type' in caller) setImmediate(() => context.applied(caller))

@@ -1,13 +1,12 @@
 import type { Unary } from 'synod/internal/grpc'
 import { errors, permissionTypes, refuseRoot, rootName } from 'synod/internal/store'
 import type { Permission, Store, UsersChange } from 'synod/internal/store'
-import { decode } from '../../proto/codec.ts'
 import { noBytes } from 'synod/internal/wire'
+import { decode } from '../../proto/codec.ts'
 import { isPasswordHash, passwordBytesMax, PasswordsClosed } from '../../users/passwords.ts'
 import type { Needs } from '../parts.ts'
 import { notForLearners, refuse, serverStopped, tooManyRequests } from '../failures.ts'
 import type { Status } from '../failures.ts'
-import { features, membersWithout } from '../cluster/features.ts'
 import { acceptsStale, readLinearizable, tryToCatchUp } from '../reads.ts'
 import { propose } from '../writes.ts'
 import type { Rule } from './access.ts'
@@ -211,16 +210,7 @@ export function roleList(etcd: Parts, call: Unary, message: Uint8Array): void {
 // Shared by users and roles
 
 function proposeChange(etcd: Parts, call: Unary, change: UsersChange): void {
-  const { member } = etcd
-  // A member whose release lacks authentication would skip these log entries and then serve everyone. PBFT is exempt:
-  // every release that has it also has authentication, and a Byzantine peer could claim otherwise.
-  const old =
-    member.store.users.isUntouched && !member.faultModel.isByzantine ? membersWithout(member, features.users) : []
-  if (old.length === 0) return propose(etcd, call, { type: 'users', change })
-  refuse(call, {
-    code: 9,
-    message: `synod: authentication needs the support of all members: ${old.join(', ')} was not started yet, or runs an older release`,
-  })
+  propose(etcd, call, { type: 'users', change })
 }
 
 /** Reads linearizably, and calls `respond` if the rule allows the caller in that state. */

@@ -1,14 +1,14 @@
 import { membersOf } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
+import { operationRows } from 'synod/internal/store'
 import { synodVersion } from '../../config/version.ts'
 import type { OpenedMember } from '../../open-member.ts'
 
-/** What this release supports and earlier ones do not. Each member publishes the list in its metadata. */
+/**
+ * What this release supports and earlier ones do not. Each member publishes these names in its metadata, together with
+ * those in the table of store operations.
+ */
 export const features = {
-  /** Users and roles, in the log and in snapshots. */
-  users: 'users',
-  /** The store's `upgrade` operation: lease checkpoints and snapshot format 5. */
-  storeUpgrade: 'store-5',
   /** The peer messages that renew a lease, or ask for its remaining time, without the log. */
   leaseQueries: 'lease-queries',
   /** Peer frames of more than 16 MiB. */
@@ -21,7 +21,8 @@ const releasePrefix = 'release:'
 
 /** The list that this member publishes. Its last entry names the release, which is used only for display. */
 export function publishedFeatures(): string[] {
-  return [...Object.values(features), `${releasePrefix}${synodVersion()}`]
+  const ofOperations = new Set(operationRows.flatMap(({ feature }) => feature?.name ?? []))
+  return [...ofOperations, ...Object.values(features), `${releasePrefix}${synodVersion()}`]
 }
 
 /** The Synod version in a member's metadata. Earlier builds publish none. */
@@ -45,7 +46,7 @@ export function leaderHas({ replica }: Pick<OpenedMember, 'replica'>, feature: F
 /** The other members that have not published the feature: they run an earlier release, or have never been started. */
 export function membersWithout(
   { identity, replica }: Pick<OpenedMember, 'identity' | 'replica'>,
-  feature: Feature,
+  feature: string,
 ): string[] {
   const { committedMembership, membership } = replica.status
   const all = new Set([...membersOf(committedMembership), ...membersOf(membership)])

@@ -1,5 +1,4 @@
 import { startInterval } from 'synod/internal/runtime'
-import { features, membersWithout } from './features.ts'
 import type { LocalMember } from '../local-member.ts'
 
 /** Short, so that a new cluster is upgraded by the time its first clients arrive. */
@@ -29,9 +28,8 @@ export class StoreUpgrade {
   tick(): void {
     const { member } = this
     if (member.store.isUpgraded || this.isInFlight || !member.replica.status.leading) return
-    if (membersWithout(member, features.storeUpgrade).length > 0) return
     this.isInFlight = true
-    // If it fails, the next tick tries again.
+    // If it fails, or a member lacks the operation's feature, the next tick tries again.
     const done = (): void => void (this.isInFlight = false)
     member.submit({ type: 'upgrade' }, { applied: done, readable: done, failed: done })
   }

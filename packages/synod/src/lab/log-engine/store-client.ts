@@ -213,25 +213,11 @@ function rangeIn(store: Store, operation: Extract<StoreRequest, { type: 'get' }>
 }
 
 function resultOf(result: OperationResult | RangeResult): StoreResult {
-  switch (result.type) {
-    case 'error':
-      return refusalOf(result)
-    case 'compact':
-      return { type: 'compact', revision: result.revision }
-    case 'range':
-    case 'put':
-    case 'deleteRange':
-    case 'txn':
-      return { ...responseOf(result), revision: result.revision }
-    case 'alarm':
-    case 'leaseExpire':
-    case 'leaseGrant':
-    case 'leaseLead':
-    case 'leaseRevoke':
-    case 'users':
-    case 'nothing':
-      throw new TypeError(`no client asked for ${result.type}`)
-  }
+  if (result.type === 'error') return refusalOf(result)
+  if (result.type === 'compact') return { type: 'compact', revision: result.revision }
+  if (result.type === 'range' || result.type === 'put' || result.type === 'deleteRange' || result.type === 'txn')
+    return { ...responseOf(result), revision: result.revision }
+  throw new TypeError(`no client asked for ${result.type}`)
 }
 
 function refusalOf(error: StoreError): StoreResult {

@@ -1,12 +1,11 @@
+import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from '../../wire/requests.ts'
 import { errors } from '../errors.ts'
 import type { StoreError } from '../errors.ts'
 import { interval } from '../mvcc/key-text.ts'
 import type { Leases } from '../leases/leases.ts'
-import type { Operation } from '../requests/operation-types.ts'
-import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from '../../wire/requests.ts'
+import type { Caller } from '../operations/operation-types.ts'
 import type { User } from './user-records.ts'
 import type { Users } from './users.ts'
-import type { Caller } from '../requests/operation-types.ts'
 
 // Permission checks. They depend on the state, so every member runs them when it applies an operation, and the member
 // that serves a read runs them for that read. An operation that was allowed when proposed may be forbidden by then.
@@ -19,42 +18,6 @@ export interface Guarded {
 
 /** Returns the error for the first thing in the request that the user may not do, if any. */
 type Check = (user: User) => StoreError | undefined
-
-/** Returns an error if a decided operation is not permitted. Operations that members originate have no caller. */
-export function refuseOperation(store: Guarded, operation: Operation): StoreError | undefined {
-  if (!store.users.enabled) return undefined
-  const caller = operation.type === 'caller' ? operation : undefined
-  const asked = operation.type === 'caller' ? operation.operation : operation
-  switch (asked.type) {
-    case 'put':
-    case 'deleteRange':
-    case 'txn':
-      return refuseRequest(store, caller, asked)
-    case 'leaseGrant':
-      return refuse(store, caller, () => undefined)
-    case 'leaseRevoke':
-      return refuseLeaseChange(store, caller, asked.id)
-    case 'users':
-      return refuseRoot(store, caller)
-    // Members also compact and raise alarms on their own.
-    case 'compact':
-    case 'alarm':
-      return caller === undefined ? undefined : refuseRoot(store, caller)
-    case 'session':
-    case 'leaseExpire':
-    case 'leaseLead':
-    case 'leaseAsk':
-    case 'leaseRenew':
-    case 'leaseRegrant':
-    case 'leaseTell':
-    case 'leaseCheckpoint':
-    case 'upgrade':
-    case 'hashRequest':
-    case 'hashReport':
-    case 'nothing':
-      return undefined
-  }
-}
 
 /** Returns an error if the caller may not make this key request. */
 export function refuseRequest(

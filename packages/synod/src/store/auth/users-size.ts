@@ -1,4 +1,4 @@
-import type { UsersChange } from '../requests/operation-types.ts'
+import type { UsersChange } from '../operations/operation-types.ts'
 import type { Role, User } from './user-records.ts'
 
 // Estimates of the memory that users and roles use. They are equal on all members.

@@ -2,7 +2,7 @@ import { errors } from '../errors.ts'
 import type { StoreError } from '../errors.ts'
 import { KeyRanges } from './key-ranges.ts'
 import { interval, keyText } from '../mvcc/key-text.ts'
-import type { SessionOperation, UsersChange } from '../requests/operation-types.ts'
+import type { SessionOperation, UsersChange } from '../operations/operation-types.ts'
 import type { Permission, Role, Session, User } from './user-records.ts'
 import { bytesOfRights } from './users-size.ts'
 

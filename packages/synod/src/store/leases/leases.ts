@@ -6,7 +6,7 @@ import { sortKeys } from '../mvcc/key-sort.ts'
 import { KeyTable } from '../mvcc/key-table.ts'
 import type { Interval, KeyText } from '../mvcc/key-text.ts'
 import type { KeyId } from '../key.ts'
-import type { LeaseCheckpointOperation } from '../requests/operation-types.ts'
+import type { LeaseCheckpointOperation } from '../operations/operation-types.ts'
 
 /** Checking this many keys is fast, so smaller leases cache nothing. There may be a million of them. */
 const fewKeys = 16

@@ -1,5 +1,5 @@
 import type { EngineStatus, LeaseQueryLink, Milliseconds } from '../../core/index.ts'
-import type { Operation } from '../requests/operation-types.ts'
+import type { Operation } from '../operations/operation-types.ts'
 import type { StoreContext } from '../replicated-store.ts'
 import type { Store } from '../store.ts'
 

@@ -1,5 +1,5 @@
 import { hashOf } from './key-cache.ts'
-import type { Operation } from '../requests/operation-types.ts'
+import type { Operation } from '../operations/operation-types.ts'
 import type { Store } from '../store.ts'
 
 // A put to a known key reads its cache bucket, then its record, then its newest change. In a large store, each of these

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeOperation, putOf, ReplicatedStore, type Operation, type Store } from '../index.ts'
-import { appendOperation } from '../requests/command.ts'
+import { appendOperation } from '../operations/command.ts'
 import { Writer, type SnapshotSource } from '../../core/index.ts'
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))

@@ -206,3 +206,10 @@ export type Operation =
   | SessionOperation
   | CallerOperation
   | NothingOperation
+
+/** An operation without the `caller` envelope. Each has a row in `table.ts`. */
+export type BareOperation = Exclude<Operation, CallerOperation>
+
+export function withoutCaller(operation: Operation): BareOperation {
+  return operation.type === 'caller' ? operation.operation : operation
+}

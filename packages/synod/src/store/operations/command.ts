@@ -1,5 +1,5 @@
 import { Malformed, present, Reader, type Writer } from '../../core/index.ts'
-import { decodeOperation } from './operations.ts'
+import { decodeOperation } from './codec.ts'
 import type { Operation } from './operation-types.ts'
 
 /** Appends an encoded operation to a command. A command is a sequence of length-prefixed operations. */

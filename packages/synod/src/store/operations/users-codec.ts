@@ -1,16 +1,8 @@
 import { Malformed, type Reader, type Writer } from '../../core/index.ts'
-import type {
-  CallerOperation,
-  Operation,
-  SessionOperation,
-  UsersChange,
-  UsersOperation,
-} from '../requests/operation-types.ts'
+import type { UsersChange } from './operation-types.ts'
 
-/** The subkinds that follow the operation kind `users`. A number is never reused. */
+/** The subkinds of the operation `users`. 1 is `caller`, and 2 is `session`. A number is never reused. */
 const numbers = {
-  caller: 1,
-  session: 2,
   enable: 3,
   disable: 4,
   userAdd: 5,
@@ -24,29 +16,7 @@ const numbers = {
   permissionRemove: 13,
 } as const
 
-type Written = UsersOperation | SessionOperation | CallerOperation
-
-/** Writes the part of the operation after its kind. */
-export function writeUsersOperation(
-  out: Writer,
-  operation: Written,
-  writeInner: (out: Writer, operation: Operation) => void,
-): void {
-  if (operation.type === 'users') return writeChange(out, operation.change)
-  out.u8(numbers[operation.type])
-  if (operation.type === 'session') {
-    out.text(operation.id)
-    out.text(operation.user)
-    out.u53(operation.since)
-    out.u53(operation.until)
-    return out.u53(operation.now)
-  }
-  out.text(operation.user)
-  out.u53(operation.revision)
-  writeInner(out, operation.operation)
-}
-
-function writeChange(out: Writer, change: UsersChange): void {
+export function writeUsersChange(out: Writer, change: UsersChange): void {
   out.u8(numbers[change.type])
   if ('name' in change) out.text(change.name)
   if ('role' in change) out.text(change.role)
@@ -58,34 +28,8 @@ function writeChange(out: Writer, change: UsersChange): void {
   out.bytes(change.rangeEnd)
 }
 
-/**
- * Reads the part of the operation after its kind. `readInner` decodes the operation inside a caller operation. It is
- * undefined if we are already inside one.
- */
-export function readUsersOperation(
-  input: Reader,
-  readInner: ((input: Reader) => CallerOperation['operation']) | undefined,
-): Written {
+export function readUsersChange(input: Reader): UsersChange {
   const number = input.u8()
-  switch (number) {
-    case numbers.caller:
-      if (readInner === undefined) throw new Malformed('a caller operation is nested in another one')
-      return { type: 'caller', user: input.text(), revision: input.u53(), operation: readInner(input) }
-    case numbers.session:
-      return {
-        type: 'session',
-        id: input.text(),
-        user: input.text(),
-        since: input.u53(),
-        until: input.u53(),
-        now: input.u53(),
-      }
-    default:
-      return { type: 'users', change: readChange(input, number) }
-  }
-}
-
-function readChange(input: Reader, number: number): UsersChange {
   switch (number) {
     case numbers.enable:
       return { type: 'enable' }

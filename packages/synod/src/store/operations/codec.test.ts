@@ -181,9 +181,7 @@ test('operations that fail the request checks are not decoded either', () => {
     expect(() => decoded(encoded({ ...txn, compare: [{ ...compare, result: odd }] }))).toThrow('unknown compare result')
     expect(() => decoded(encoded({ ...txn, compare: [{ ...compare, target: odd }] }))).toThrow('unknown compare target')
   }
-  expect(() => decoded(encoded({ ...txn, failure: [undefined] }))).toThrow(
-    "'nothing' is not allowed inside a transaction",
-  )
+  expect(() => decoded(encoded({ ...txn, failure: [undefined] }))).toThrow('kind 0 is not allowed inside a transaction')
 })
 
 test('deeply nested transactions do not overflow the stack', () => {

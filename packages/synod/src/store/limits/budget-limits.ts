@@ -1,0 +1,79 @@
+import type { RequestOp } from '../../wire/requests.ts'
+import { bytesOfChange, bytesOfUsers } from '../auth/users-size.ts'
+import { errors, type StoreError } from '../errors.ts'
+import type {
+  AlarmOperation,
+  LeaseGrantOperation,
+  SessionOperation,
+  UsersOperation,
+} from '../operations/operation-types.ts'
+import { checkLeaseGrant, spaceOf } from '../requests/checks.ts'
+import { entriesMax } from './capacity.ts'
+import { copiedBy, type StoreState } from './work.ts'
+
+const mebibyte = 1024 * 1024
+
+/**
+ * The limits of a store that has a budget. They are not configurable: members with different limits would apply
+ * different operations, and so would a member that replays its log after the limits changed.
+ */
+export const budgetLimits: Readonly<
+  Record<
+    'storeBytes' | 'keyBytes' | 'operations' | 'leases' | 'leasedKeys' | 'alarms' | 'usersBytes' | 'sessionLength',
+    number
+  >
+> = {
+  /** The total size of the readable changes. */
+  storeBytes: 2048 * mebibyte,
+  /** The maximum key length. At startup, keys are sorted in steps with a fixed number of keys each. */
+  keyBytes: 16 * 1024,
+  /** Per command. An honest member batches at most half as many. */
+  operations: 10_000,
+  leases: 1_000_000,
+  leasedKeys: entriesMax,
+  alarms: 256,
+  /** The total size of all users, roles and permissions. */
+  usersBytes: 4 * mebibyte,
+  /** The combined length of a session's ID and its user's name. */
+  sessionLength: 512,
+}
+
+export type BudgetLimits = typeof budgetLimits
+
+type Refusal = StoreError | undefined
+
+export function limitKeys(store: StoreState, request: RequestOp, limits: BudgetLimits): Refusal {
+  if (longestKey(request) > limits.keyBytes) return errors.keyTooLong
+  if (store.leases.keyCount >= limits.leasedKeys && spaceOf(request) > 0) return errors.noSpace
+  return hasSpaceFor(store, spaceOf(request) + copiedBy(store, request), limits) ? undefined : errors.noSpace
+}
+
+function hasSpaceFor({ log, compacted }: StoreState, bytes: number, limits: BudgetLimits): boolean {
+  const most = limits.storeBytes - bytes
+  // `log.size` differs between members, but it is an upper bound on the readable size, which is slow to compute.
+  return bytes === 0 || log.size <= most || log.readableSize(compacted) <= most
+}
+
+/** The length of the longest key that the operation puts. */
+function longestKey(op: RequestOp): number {
+  if (op?.type === 'txn') return Math.max(0, ...op.success.map(longestKey), ...op.failure.map(longestKey))
+  return op?.type === 'put' ? op.key.length : 0
+}
+
+export function limitLeases({ leases }: StoreState, grant: LeaseGrantOperation, limits: BudgetLimits): Refusal {
+  return leases.count < limits.leases ? checkLeaseGrant(grant.ttlSeconds) : errors.noSpace
+}
+
+export function limitAlarms({ alarms }: StoreState, operation: AlarmOperation, limits: BudgetLimits): Refusal {
+  const isNew = operation.on && alarms.find(operation.alarm, operation.member) === undefined
+  return isNew && alarms.list.length >= limits.alarms ? errors.noSpace : undefined
+}
+
+export function limitUsers({ users }: StoreState, { change }: UsersOperation, limits: BudgetLimits): Refusal {
+  const added = bytesOfChange(change)
+  return added === 0 || bytesOfUsers(users) + added <= limits.usersBytes ? undefined : errors.tooManyUsers
+}
+
+export function limitSession(_: StoreState, { id, user }: SessionOperation, limits: BudgetLimits): Refusal {
+  return id.length + user.length > limits.sessionLength ? errors.nameTooLong : undefined
+}

@@ -1,0 +1,89 @@
+import { assert, Malformed, type Reader, type Writer } from '../../core/index.ts'
+import { readKind, writeKind } from './fields.ts'
+import type { BareOperation, CallerOperation, Operation } from './operation-types.ts'
+import type { Code, OperationRow } from './row.ts'
+import { operationRows, rowOf } from './table.ts'
+
+// An operation is encoded as its code, and then the fields that its row in the table writes.
+
+/** From this kind on, a subkind byte follows. */
+const firstExtendedKind = 14
+const callerCode = [14, 1] as const
+
+/** A put has call sites of its own, so that V8 can inline its row's functions. */
+const putRow = rowOf({ type: 'put' })
+const [putKind] = putRow.code
+
+/** Returns the index of a code in `byCode`. */
+function slotOf(kind: number, subkind = -1): number {
+  return 16 * (subkind + 1) + kind
+}
+
+const byCode: (OperationRow<BareOperation> | undefined)[] = []
+for (const row of operationRows) {
+  const slot = slotOf(row.code[0], row.code[1])
+  assert(byCode[slot] === undefined, `only one store operation has the code ${row.code.join('.')}`)
+  byCode[slot] = row
+}
+
+/**
+ * Appends the binary encoding of an operation to `out`. The operation is not validated here: an invalid one, such as a
+ * put with an empty key, produces an error result when the command is applied.
+ */
+export function encodeOperation(out: Writer, operation: Operation): void {
+  if (operation.type === 'put') {
+    writeKind(out, putKind)
+    return putRow.write(out, operation)
+  }
+  if (operation.type === 'caller') {
+    writeCode(out, callerCode)
+    out.text(operation.user)
+    out.u53(operation.revision)
+    return encodeOperation(out, operation.operation)
+  }
+  const row = rowOf(operation)
+  writeCode(out, row.code)
+  row.write(out, operation)
+}
+
+function writeCode(out: Writer, code: Code): void {
+  writeKind(out, code[0])
+  if (code.length === 2) out.u8(code[1])
+}
+
+/**
+ * Decodes one operation, whose byte fields are views into the input. Throws `Malformed` unless the bytes are the
+ * encoding of a valid operation in this format.
+ */
+export function decodeOperation(input: Reader): Operation {
+  const row = readCode(input)
+  if (row === putRow) return putRow.read(input)
+  return row === 'caller' ? readCaller(input) : row.read(input)
+}
+
+function readCaller(input: Reader): CallerOperation {
+  const user = input.text()
+  const revision = input.u53()
+  const row = readCode(input)
+  if (row === 'caller') throw new Malformed('a caller operation is nested in another one')
+  const operation = row.read(input)
+  if (row.budget.forbidsCaller === true)
+    throw new Malformed(`'${operation.type}' is not allowed inside a caller operation`)
+  return { type: 'caller', user, revision, operation }
+}
+
+function readCode(input: Reader): OperationRow<BareOperation> | 'caller' {
+  const kind = readKind(input)
+  if (kind < firstExtendedKind) return byCode[kind] ?? throwUnknown(kind)
+  const subkind = input.u8()
+  if (kind === callerCode[0] && subkind === callerCode[1]) return 'caller'
+  const row = byCode[slotOf(kind, subkind)]
+  if (row !== undefined) return row
+  // A row without a subkind covers the remaining subkinds of its kind, and reads that byte itself.
+  input.at--
+  return byCode[kind] ?? throwUnknown(kind, subkind)
+}
+
+function throwUnknown(...code: readonly number[]): never {
+  throw new Malformed(`an operation has the unknown kind ${code.join('.')}`)
+}

@@ -1,0 +1,323 @@
+import { Malformed, type Reader } from '../../core/index.ts'
+import { refuseCaller, refuseLeaseChange, refuseRequest, refuseRoot, type Guarded } from '../auth/rights.ts'
+import { errors, type StoreError } from '../errors.ts'
+import { isAlarmType, type Alarm, type Alarms } from '../limits/alarms.ts'
+import { limitAlarms, limitKeys, limitLeases, limitSession, limitUsers } from '../limits/budget-limits.ts'
+import { keysIn, leasesIn, logPass, workOfRequest, workOfUsers } from '../limits/work.ts'
+import { checkTxn, takesSpace } from '../requests/checks.ts'
+import { readId, readLeaseId, readMemberId, readNumber, writeId, writeNumber } from './fields.ts'
+import type { BareOperation, Caller } from './operation-types.ts'
+import {
+  readDeleteRange,
+  readPut,
+  readTxn,
+  requestKinds,
+  writeDeleteRange,
+  writePut,
+  writeTxn,
+} from './request-codec.ts'
+import type { OperationRow } from './row.ts'
+import { readUsersChange, writeUsersChange } from './users-codec.ts'
+
+/** Permission: only members propose the operation, after their own checks. */
+const unchecked = (): undefined => undefined
+
+/** Permission: a client needs the root role. Members also propose the operation on their own. */
+function rootOrMember(store: Guarded, caller: Caller | undefined): StoreError | undefined {
+  return caller === undefined ? undefined : refuseRoot(store, caller)
+}
+
+/** Alarm: no alarm forbids the operation. */
+const allowed = (): undefined => undefined
+
+/** Alarm: CORRUPT forbids the operation, because it could destroy the only intact copy of the data. */
+function needsIntactData({ corrupt }: Alarms): StoreError | undefined {
+  return corrupt ? errors.corrupt : undefined
+}
+
+/** Alarm: both CORRUPT and NOSPACE forbid the operation. */
+function needsSpace(alarms: Alarms): StoreError | undefined {
+  return needsIntactData(alarms) ?? (alarms.noSpace ? errors.noSpace : undefined)
+}
+
+/** Budget: the operation adds no state, and takes little time or runs in steps. */
+const unmetered = {}
+
+/** Every store operation, in the order of their codes. `OperationRow` explains the columns. */
+const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<BareOperation, { type: Type }>> } = {
+  nothing: {
+    code: [0],
+    feature: undefined,
+    write: () => {},
+    read: () => ({ type: 'nothing' }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: unmetered,
+  },
+  put: {
+    code: [requestKinds.put],
+    feature: undefined,
+    write: writePut,
+    read: readPut,
+    permission: refuseRequest,
+    alarm: needsSpace,
+    budget: { work: workOfRequest, leases: leasesIn, limit: limitKeys },
+  },
+  deleteRange: {
+    code: [requestKinds.deleteRange],
+    feature: undefined,
+    write: writeDeleteRange,
+    read: readDeleteRange,
+    permission: refuseRequest,
+    alarm: needsIntactData,
+    // The store deletes in steps, and each key only once. With prev_kv the keys still count, because members of every
+    // release must reject the same operations.
+    budget: { work: (store, request) => (request.prevKv ? keysIn(store, request) : 0) },
+  },
+  txn: {
+    code: [requestKinds.txn],
+    feature: undefined,
+    write: writeTxn,
+    read: readTxn,
+    permission: refuseRequest,
+    alarm: (alarms, txn) => (takesSpace(txn) ? needsSpace(alarms) : needsIntactData(alarms)),
+    budget: { validate: checkTxn, work: workOfRequest, leases: leasesIn, limit: limitKeys },
+  },
+  compact: {
+    code: [4],
+    feature: undefined,
+    write: (out, { revision, physical }) => {
+      writeNumber(out, revision)
+      out.flag(physical)
+    },
+    read: (input) => ({ type: 'compact', revision: readNumber(input), physical: input.flag() }),
+    permission: rootOrMember,
+    alarm: needsIntactData,
+    budget: { work: () => logPass },
+  },
+  leaseGrant: {
+    code: [5],
+    feature: undefined,
+    write: (out, { id, ttlSeconds }) => {
+      writeId(out, id)
+      out.u53(ttlSeconds)
+    },
+    read: (input) => ({ type: 'leaseGrant', id: readLeaseId(input), ttlSeconds: input.u53() }),
+    permission: refuseCaller,
+    alarm: needsSpace,
+    budget: { limit: limitLeases },
+  },
+  leaseRevoke: {
+    code: [6],
+    feature: undefined,
+    write: (out, { id }) => writeId(out, id),
+    read: (input) => ({ type: 'leaseRevoke', id: readId(input) }),
+    permission: (store, caller, { id }) => refuseLeaseChange(store, caller, id),
+    alarm: needsIntactData,
+    budget: { leases: ({ id }) => [id] },
+  },
+  leaseExpire: {
+    code: [7],
+    feature: undefined,
+    write: (out, { id, grantedAt, term }) => {
+      writeId(out, id)
+      out.u53(grantedAt)
+      out.u53(term)
+    },
+    read: (input) => ({ type: 'leaseExpire', id: readId(input), grantedAt: input.u53(), term: input.u53() }),
+    permission: unchecked,
+    alarm: needsIntactData,
+    budget: unmetered,
+  },
+  leaseLead: {
+    code: [8],
+    feature: undefined,
+    write: (out, { term }) => out.u53(term),
+    read: (input) => ({ type: 'leaseLead', term: input.u53() }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: unmetered,
+  },
+  alarm: {
+    code: [10],
+    feature: undefined,
+    write: (out, { on, alarm, member, quotaBytes }) => {
+      out.flag(on)
+      out.u8(alarm)
+      writeId(out, member)
+      out.u53(quotaBytes)
+    },
+    read: (input) => ({
+      type: 'alarm',
+      on: input.flag(),
+      alarm: readAlarmType(input),
+      member: readMemberId(input),
+      quotaBytes: input.u53(),
+    }),
+    permission: rootOrMember,
+    alarm: allowed,
+    budget: { limit: limitAlarms, isOutsideQuota: true },
+  },
+  leaseAsk: {
+    code: [11],
+    feature: undefined,
+    write: (out, { id, question }) => {
+      writeId(out, id)
+      writeId(out, question)
+    },
+    read: (input) => ({ type: 'leaseAsk', id: readId(input), question: readId(input) }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: unmetered,
+  },
+  leaseTell: {
+    code: [12],
+    feature: undefined,
+    write: (out, { question, seconds }) => {
+      writeId(out, question)
+      out.u53(seconds)
+    },
+    read: (input) => ({ type: 'leaseTell', question: readId(input), seconds: input.u53() }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: unmetered,
+  },
+  leaseRenew: {
+    code: [13],
+    // Earlier releases skip it, and it changes no replicated state.
+    feature: undefined,
+    write: (out, { id, question }) => {
+      writeId(out, id)
+      writeId(out, question)
+    },
+    read: (input) => ({ type: 'leaseRenew', id: readId(input), question: readId(input) }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: unmetered,
+  },
+  users: {
+    code: [14],
+    feature: {
+      name: 'users',
+      title: 'authentication',
+      // Every release that has PBFT also has authentication, and a Byzantine peer could claim otherwise.
+      isImplied: ({ users }, isByzantine) => isByzantine || !users.isUntouched,
+    },
+    write: (out, { change }) => writeUsersChange(out, change),
+    read: (input) => ({ type: 'users', change: readUsersChange(input) }),
+    permission: refuseRoot,
+    alarm: allowed,
+    budget: { work: workOfUsers, limit: limitUsers, isOutsideQuota: true },
+  },
+  session: {
+    code: [14, 2],
+    // Only an existing user can log in.
+    feature: undefined,
+    write: (out, { id, user, since, until, now }) => {
+      out.text(id)
+      out.text(user)
+      out.u53(since)
+      out.u53(until)
+      out.u53(now)
+    },
+    read: (input) => ({
+      type: 'session',
+      id: input.text(),
+      user: input.text(),
+      since: input.u53(),
+      until: input.u53(),
+      now: input.u53(),
+    }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: { limit: limitSession, isOutsideQuota: true },
+  },
+  leaseRegrant: {
+    code: [15, 0],
+    // Proposed only under PBFT, whose members can all read it.
+    feature: undefined,
+    write: (out, { id }) => writeId(out, id),
+    read: (input) => ({ type: 'leaseRegrant', id: readId(input) }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: unmetered,
+  },
+  upgrade: {
+    code: [15, 1],
+    feature: { name: 'store-5', title: 'the upgrade of the store' },
+    write: () => {},
+    read: () => ({ type: 'upgrade' }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: unmetered,
+  },
+  leaseCheckpoint: {
+    code: [15, 2],
+    // It has no effect before `upgrade`.
+    feature: undefined,
+    write: (out, { term, time, grantedThrough, renewed, renewableUntil }) => {
+      out.u53(term)
+      out.u53(time)
+      out.u53(grantedThrough)
+      out.u32(renewed.length)
+      for (const id of renewed) writeId(out, id)
+      out.u53(renewableUntil)
+    },
+    read: (input) => ({
+      type: 'leaseCheckpoint',
+      term: input.u53(),
+      time: input.u53(),
+      grantedThrough: input.u53(),
+      renewed: Array.from({ length: input.count(8) }, () => readId(input)),
+      renewableUntil: input.u53(),
+    }),
+    permission: unchecked,
+    alarm: allowed,
+    // A checkpoint may visit every lease. It does not count as work, because earlier releases skip it and all members
+    // must count the same.
+    budget: { isOncePerCommand: true },
+  },
+  hashRequest: {
+    code: [15, 3],
+    // Earlier releases skip this operation and the next, and so take no part in corruption checks.
+    feature: undefined,
+    write: (out, { check }) => writeId(out, check),
+    read: (input) => ({ type: 'hashRequest', check: readId(input) }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: { forbidsCaller: true },
+  },
+  hashReport: {
+    code: [15, 4],
+    feature: undefined,
+    write: (out, { check, member, revision, hash }) => {
+      writeId(out, check)
+      writeId(out, member)
+      out.u53(revision)
+      out.u32(hash)
+    },
+    read: (input) => ({
+      type: 'hashReport',
+      check: readId(input),
+      member: readMemberId(input),
+      revision: input.u53(),
+      hash: input.u32(),
+    }),
+    permission: unchecked,
+    alarm: allowed,
+    budget: { forbidsCaller: true },
+  },
+}
+
+export const operationRows: readonly OperationRow<BareOperation>[] = Object.values(table)
+
+/** Pass only the same operation to the row's functions. */
+export function rowOf({ type }: Pick<BareOperation, 'type'>): OperationRow<BareOperation> {
+  return table[type]
+}
+
+function readAlarmType(input: Reader): Alarm['alarm'] {
+  const alarm = input.u8()
+  if (!isAlarmType(alarm)) throw new Malformed(`unknown alarm type ${alarm}`)
+  return alarm
+}
