@@ -42,6 +42,15 @@ test('an API page uses exported names, and omits legacy, internal and private on
   ])
 })
 
+test('an API page describes the class that an adapter extends', () => {
+  const source = 'class Raft {\n    start(): void;\n}'
+  const base: Declaration = { name: 'Raft', source, signature: source, comment: 'Replicates.', mentions: new Set() }
+  const declaration = { ...base, source: 'class Raft extends current.Raft {}', comment: '', mentions: new Set([base]) }
+  const exports = [{ name: 'Raft', declaration: { ...declaration, isAdapter: true }, deprecated: undefined }]
+  const pages = apiPages([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
+  expect(pages.get('api/raft.md')).toContain(`Replicates.\n\n\`\`\`ts\n${source}`)
+})
+
 test('the pages list settings and subcommands, but no hidden ones', async () => {
   const pages = await commandPages()
   expect(pages.get('configuration.md')).toContain(`- Default: \`1000\`

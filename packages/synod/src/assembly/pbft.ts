@@ -1,4 +1,4 @@
-import { assert } from '../core/index.ts'
+import { assert, overlay } from '../core/index.ts'
 import { consentIn, mayReplaceContact } from '../member/index.ts'
 import { defaultPbftOptions, Pbft, pbftCodec, restoredHead } from '../protocols/pbft/index.ts'
 import type { Durable, Message, PbftEnvironment, PbftOptions } from '../protocols/pbft/index.ts'
@@ -26,7 +26,7 @@ export function pbftEngineWith(
         verify: signatures.verify.bind(signatures),
         digest: digests.digest.bind(digests),
       }
-      return replica(Object.assign(env, cryptography), {
+      return replica(overlay(env, cryptography), {
         ...memberPbftOptions,
         instance: cluster,
         viewChangeTimeout: timing.electionTimeoutMin,

@@ -42,6 +42,7 @@ export type {
   TimerName,
 } from './contract.ts'
 export { isByzantineEngine, isNodeId } from './contract.ts'
+export { overlay } from './overlay.ts'
 export { byzantineFaults, crashFaults } from './fault-model.ts'
 export { exp, ln, lnErfc } from './portable-math.ts'
 export { Rejected, SynodError, Unknown } from './errors.ts'

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import {
   isNodeId,
+  overlay,
   type Codec,
   type Dated,
   type Halt,
@@ -127,7 +128,7 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
       },
       open: (ports) => {
         const make = (env: ParticipantEnvironment<Message, Durable> & Reorganizes): P =>
-          options.make(Object.assign(env, abilities), nodes)
+          options.make(overlay(env, abilities), nodes)
         const { segmentBytes = defaultSegmentBytes } = options
         const parts = { id: node, ports, contacts, make, codec, observer, segmentBytes }
         const opening = openParticipant<P, Message, Durable>(parts, clusterOf(group, nodes))

@@ -1,3 +1,4 @@
+import { overlay } from '../../core/index.ts'
 import type { BenOrEnvironment, Message } from '../../protocols/ben-or/index.ts'
 
 /**
@@ -13,14 +14,8 @@ export function lying(env: BenOrEnvironment): BenOrEnvironment {
     if (message.type === 'decided') return say({ ...message, value: lie === zero ? 0 : 1, round: 1 + env.choose(1000) })
     say({ ...message, value: lie === zero ? 0 : lie === one ? 1 : '?' })
   }
-  return {
-    self: env.self,
-    persist: (record) => env.persist(record),
+  return overlay(env, {
     send: (to, message) => tell(to, message, (said) => env.send(to, said)),
     sendAhead: (to, message) => tell(to, message, (said) => env.sendAhead(to, said)),
-    setTimer: (timer, min, max) => env.setTimer(timer, min, max),
-    clearTimer: (timer) => env.clearTimer(timer),
-    choose: (alternatives) => env.choose(alternatives),
-    decide: (index, term, command) => env.decide(index, term, command),
-  }
+  } satisfies Partial<typeof env>)
 }

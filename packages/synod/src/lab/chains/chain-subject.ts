@@ -1,6 +1,7 @@
 import type { ChainBlock, FinalChainState } from '../../chain/index.ts'
 import {
   choose,
+  overlay,
   type Codec,
   type Invariant,
   type Milliseconds,
@@ -97,7 +98,7 @@ export function chainSubject<
         const early = clockDifference * options.blockInterval
         const date = (): Milliseconds => options.genesis.time * 1000 + now() + early * nodes.indexOf(env.self)
         const abilities = { ...signatures.port(env.self), date, adopt: () => undefined }
-        return description.make(Object.assign(env, abilities), nodes, options, settings)
+        return description.make(overlay(env, abilities), nodes, options, settings)
       },
       codec: description.codec,
       sizes: description.sizes,

@@ -1,14 +1,15 @@
 import type { ChainBlock, Exchanges } from '../../chain/index.ts'
-import type {
-  Dated,
-  Decides,
-  Environment,
-  Milliseconds,
-  NodeId,
-  Protocol,
-  Reorganizes,
-  Signs,
-  TimerName,
+import {
+  overlay,
+  type Dated,
+  type Decides,
+  type Environment,
+  type Milliseconds,
+  type NodeId,
+  type Protocol,
+  type Reorganizes,
+  type Signs,
+  type TimerName,
 } from '../../core/index.ts'
 import { VirtualSignatures } from '../../simulator/index.ts'
 import { ManualWorld, type ManualWorldOptions } from '../../testing/manual-world.ts'
@@ -44,7 +45,7 @@ export class ChainWorld<
     const abilities = { date: () => this.now, adopt: () => undefined }
     this.manual = new ManualWorld<P, Message, Durable>(
       ids,
-      (env, all) => make(Object.assign(env, signatures.port(env.self), abilities), all),
+      (env, all) => make(overlay(env, { ...signatures.port(env.self), ...abilities }), all),
       options,
     )
     this.exchange()

@@ -1,4 +1,12 @@
-import { choose, decodeUtf8, type Codec, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
+import {
+  choose,
+  decodeUtf8,
+  overlay,
+  type Codec,
+  type Milliseconds,
+  type NodeId,
+  type RandomState,
+} from '../../core/index.ts'
 import {
   interactiveConsistency,
   LockStep,
@@ -158,19 +166,12 @@ function participant<State, Message>(
   const isLiar = settings.liars.includes(env.self)
   const said = isLiar ? lying(description, env, signing) : env.send.bind(env)
   const { delayMax, driftMax } = settings
-  const world: LockStepEnvironment<Message> = {
-    self: env.self,
-    persist: (record) => env.persist(record),
+  const world = overlay(env, {
     send: said,
-    sendAhead: (to, message) => env.sendAhead(to, message),
-    setTimer: (timer, min, max) => env.setTimer(timer, min, max),
-    clearTimer: (timer) => env.clearTimer(timer),
-    choose: (alternatives) => env.choose(alternatives),
-    now: () => env.now(),
     // A liar's decision is not checked. The trace of a run shows JSON.
     decide: (index, term, command) =>
       isLiar ? undefined : env.decide(index, term, command && jsonCommand(decodeUtf8(command.bytes))),
-  }
+  } satisfies Partial<typeof env>)
   return new LockStep(world, nodes, description.make(signing, nodes, settings), { instance, delayMax, driftMax })
 }
 

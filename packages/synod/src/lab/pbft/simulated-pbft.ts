@@ -1,4 +1,5 @@
 import {
+  overlay,
   sha256,
   type Command,
   type Decides,
@@ -82,7 +83,7 @@ export class LyingPbft extends StartedPbft {
       for (const said of distorted(liar, attack, to, message)) env.sendAhead(to, said)
     }
     const twin = attack === 'twins' ? new Twin(env, options) : undefined
-    super(speakingBy(env, tell), options, started)
+    super(overlay(env, { send: tell, sendAhead: tell }), options, started)
     this.twin = twin
     this.liar = liar
     this.attack = attack
@@ -126,28 +127,5 @@ export class LyingPbft extends StartedPbft {
       for (const vote of agreedTo(this.liar, message)) env.sendAhead(from, vote)
     if (this.twin?.speaksTo(from) === true) this.twin.receive(message, from)
     else super.receive(message, from)
-  }
-}
-
-/** Wraps an environment so that all outgoing messages go through `tell`. */
-function speakingBy(env: PbftEnvironment, tell: (to: NodeId, message: Message) => void): PbftEnvironment {
-  return {
-    self: env.self,
-    persist: (record) => env.persist(record),
-    send: tell,
-    sendAhead: tell,
-    setTimer: (timer, min, max) => env.setTimer(timer, min, max),
-    clearTimer: (timer) => env.clearTimer(timer),
-    choose: (alternatives) => env.choose(alternatives),
-    decide: (sequence, view, command) => env.decide(sequence, view, command),
-    led: (by, view) => env.led(by, view),
-    readable: (id, index) => env.readable(id, index),
-    unreadable: (id) => env.unreadable(id),
-    reconfigured: (membership, index) => env.reconfigured(membership, index),
-    install: (snapshot) => env.install(snapshot),
-    takeSnapshot: (snapshot) => env.takeSnapshot(snapshot),
-    sign: (statement) => env.sign(statement),
-    verify: (signer, statement, signature) => env.verify(signer, statement, signature),
-    digest: (bytes) => env.digest(bytes),
   }
 }

@@ -1,4 +1,4 @@
-import { choose, type Invariant, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
+import { choose, overlay, type Invariant, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultProofOfWorkOptions,
   proofOfWorkCodec,
@@ -77,7 +77,7 @@ function describe(now: () => Milliseconds, invariants: readonly Invariant<Node>[
       const date = (): Milliseconds => options.genesis.time * 1000 + now() + 3000 * nodes.indexOf(env.self)
       const machine = { power: (power * hashesPerBlock) / (nodes.length * blockInterval), date }
       return new SimulatedMiner(
-        Object.assign(env, signatures.port(env.self), virtualMining(env, machine)),
+        overlay(env, { ...signatures.port(env.self), ...virtualMining(env, machine) }),
         nodes,
         options,
         (payer) => signatures.port(payer),

@@ -1,4 +1,4 @@
-import type { NodeId, Signs, TimerName } from '../../core/index.ts'
+import { overlay, type NodeId, type Signs, type TimerName } from '../../core/index.ts'
 import {
   ProofOfWork,
   type Block,
@@ -26,15 +26,12 @@ export class SimulatedMiner extends ProofOfWork {
     options: ProofOfWorkOptions,
     signerOf: (payer: NodeId) => Signs = () => env,
   ) {
-    super(env, nodes, options)
-    this.signerOf = signerOf
-    const sendAhead = env.sendAhead.bind(env)
     // The production code announces every new block, so the environment must filter out withheld ones.
-    Object.assign(env, {
-      sendAhead: (to: NodeId, message: Message) => {
-        if (!betrays(message, this.state, env.self)) sendAhead(to, message)
-      },
-    })
+    const sendAhead: typeof env.sendAhead = (to, message, ...rest) => {
+      if (!betrays(message, this.state, env.self)) env.sendAhead(to, message, ...rest)
+    }
+    super(overlay(env, { sendAhead }), nodes, options)
+    this.signerOf = signerOf
   }
 
   /** Switches to selfish mining. */

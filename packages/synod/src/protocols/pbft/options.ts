@@ -1,4 +1,4 @@
-import type { MembershipChange, Milliseconds, NodeId } from '../../core/index.ts'
+import { byzantineFaults, type MembershipChange, type Milliseconds, type NodeId } from '../../core/index.ts'
 
 /**
  * Options for a PBFT replica. Start from `defaultPbftOptions`. `instance`, `checkpointInterval`, `window`,
@@ -116,8 +116,8 @@ export function checkOptions(options: PbftOptions): void {
 }
 
 /** Four replicas tolerate one fault. Above thirteen, the n² messages per request become too expensive. */
-export const replicasMin = 4
-export const replicasMax = 13
+export const replicasMin: number = byzantineFaults.initialMembers.min
+export const replicasMax: number = byzantineFaults.initialMembers.max
 
 export function checkReplicas(replicas: readonly string[], least: number = replicasMin): void {
   if (replicas.length < least || replicas.length > replicasMax)

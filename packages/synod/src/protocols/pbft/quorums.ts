@@ -1,4 +1,4 @@
-import { present, type NodeId } from '../../core/index.ts'
+import { byzantineFaults, present, type NodeId } from '../../core/index.ts'
 import type { View } from './messages.ts'
 
 /** The sorted names of all replicas. The list is the same on every replica. */
@@ -8,7 +8,7 @@ export interface Group {
 
 /** f: the number of faulty replicas that the group tolerates (§3). */
 export function faultsOf({ replicas }: Group): number {
-  return Math.floor((replicas.length - 1) / 3)
+  return byzantineFaults.witnesses(replicas.length) - 1
 }
 
 /**
@@ -16,7 +16,7 @@ export function faultsOf({ replicas }: Group): number {
  * 3f + 1. With five replicas and f = 1, two sets of three may share only the faulty replica, so a quorum is four.
  */
 export function quorumOf(group: Group): number {
-  return Math.ceil((group.replicas.length + faultsOf(group) + 1) / 2)
+  return byzantineFaults.quorum(group.replicas.length)
 }
 
 /** f + 1: enough replicas to include an honest one. */

@@ -1,4 +1,4 @@
-import type { Environment, NodeId, Signs } from 'synod/internal/core'
+import { overlay, type Environment, type NodeId, type Signs } from 'synod/internal/core'
 import { bitsOf } from 'synod/internal/chain'
 import type { Chain, ChainBlock, ChainState, Payment } from 'synod/internal/chain'
 import {
@@ -119,16 +119,14 @@ type Sends = Pick<Environment<never, never>, 'self' | 'send' | 'sendAhead'>
 
 /** Messages to peers that are out of reach are lost. */
 function divided<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean): Env {
-  const send: Sends['send'] = env.send.bind(env)
-  const sendAhead: Sends['sendAhead'] = env.sendAhead.bind(env)
-  return Object.assign(env, {
+  return overlay(env, {
     send: (to: NodeId, message: never) => {
-      if (to === env.self || reaches(to)) send(to, message)
+      if (to === env.self || reaches(to)) env.send(to, message)
     },
     sendAhead: (to: NodeId, message: never, deferrable?: boolean) => {
-      if (to === env.self || reaches(to)) sendAhead(to, message, deferrable)
+      if (to === env.self || reaches(to)) env.sendAhead(to, message, deferrable)
     },
-  })
+  }) as Env
 }
 
 /** Binds the methods, so that they can be copied onto an environment. */

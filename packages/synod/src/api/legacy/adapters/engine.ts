@@ -1,6 +1,6 @@
+import { overlay } from '../../../core/overlay.ts'
 import * as current from '../../../core/index.ts'
 import type { EngineStatus, FaultModel, Index, Membership, NodeId, SnapshotId } from '../../../core/index.ts'
-import { overlay } from './overlay.ts'
 
 export interface Standing extends Omit<EngineStatus, 'removedPeers' | 'unrepairable'> {
   /** @deprecated Use `removedPeers` of `EngineStatus`. */

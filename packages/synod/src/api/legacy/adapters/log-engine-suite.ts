@@ -1,8 +1,8 @@
+import { overlay } from '../../../core/overlay.ts'
 import type * as world from '../../../lab/log-engine/engine-world.ts'
 import * as suite from '../../../lab/log-engine/log-engine-suite.ts'
 import * as random from '../../../lab/log-engine/random-world.ts'
 import { currentEngine, type GivenEngine } from './engine.ts'
-import { overlay } from './overlay.ts'
 
 type Environment<Message, Durable> = Parameters<world.LogEngineParts<unknown, Message, Durable, unknown>['create']>[0]
 

@@ -1,3 +1,4 @@
+import { overlay } from '../../../core/overlay.ts'
 import { present } from '../../../core/index.ts'
 import type { Links, Ports, SnapshotId, TakesSnapshots } from '../../../core/index.ts'
 import * as current from '../../../member/index.ts'
@@ -17,7 +18,6 @@ import type { SnapshotInstallation } from '../../../member/snapshots/snapshot-in
 import { currentEngine, standingOf, type GivenEngine, type LogEngine, type Standing } from './engine.ts'
 import { formerNames, type WithFormerNames } from './former-names.ts'
 import type { Journal } from './journal.ts'
-import { overlay } from './overlay.ts'
 
 /** For each part of a member, the names that its fields and methods had in the first release. */
 const renamed = {

@@ -1,0 +1,61 @@
+import { join, posix } from 'node:path'
+import { expect, test } from 'vitest'
+import { filesOf, type SourceFile } from './tidy.ts'
+
+// Goal: compatibility stays in api/legacy. Method: read the imports and the deprecation tags of all other source files.
+
+/** The deprecated members that no adapter can add. */
+const exceptions = [
+  // The simulator creates these objects itself, and passes them to a user's subject.
+  'synod/src/core/ports.ts: estrange',
+  'synod/src/simulator/virtual/virtual-link.ts: impose',
+  'synod/src/simulator/virtual/virtual-link.ts: lift',
+  'synod/src/simulator/world.ts: visit',
+  // A protected getter that users inherit through each of our own subprotocols.
+  'synod/src/core/subprotocol.ts: own',
+  // The store and the server create these objects.
+  'server/src/server.ts: seat',
+  'synod/src/store/mvcc/keys.ts: last',
+  'synod/src/store/mvcc/revisions.ts: changedSince',
+]
+
+const sources = filesOf(join(import.meta.dirname, '..', 'packages')).filter(
+  ({ path }) => /^\w+\/src\/.*\.tsx?$/.test(path) && !/\/api\/legacy\/|\.test\./.test(path),
+)
+
+function deprecatedIn({ path, text }: SourceFile): string[] {
+  const names = text.matchAll(/@deprecated[^]*?\*\/\s*(?:\w+ (?=\w))*(\w*)/g)
+  return Array.from(names, ([, name]) => `${path}: ${name}`)
+}
+
+/** An entry point loads its adapters, so importing one counts too. */
+function legacyImportsIn({ path, text }: SourceFile): string[] {
+  if (/^\w+\/src\/api\/[^/]+$/.test(path)) return []
+  return Array.from(
+    text.matchAll(/(?:^(?:import|export|\}).* from |^import |\bimport\()'([^']+)'/gm),
+    ([, from = '']) => from,
+  )
+    .filter((from) =>
+      from.startsWith('.')
+        ? posix.join(path, '..', from).includes('/src/api/')
+        : /^synod(\/[\w-]+)?$|\/internal\/api\b|^@synod\/client\/(cluster|messages)$/.test(from),
+    )
+    .map((from) => `${path}: ${from}`)
+}
+
+test('only the entry points import api/legacy', () => {
+  expect(sources.flatMap(legacyImportsIn)).toEqual([])
+})
+
+test('deprecated members are declared in api/legacy', () => {
+  expect(sources.flatMap(deprecatedIn).toSorted()).toEqual(exceptions.toSorted())
+})
+
+test.each([
+  ["import type { Standing } from '../api/legacy/adapters/engine.ts'", 1],
+  ["import {\n  Raft,\n} from 'synod/raft'", 1],
+  ["await import('../api/member.ts')", 1],
+  ["import { Member } from 'synod/internal/member'", 0],
+])('%j has %i legacy imports', (text, count) => {
+  expect(legacyImportsIn({ path: 'synod/src/member/a.ts', text })).toHaveLength(count)
+})
