@@ -6,7 +6,9 @@ import { startedNode } from '../test/fixtures/started-node.ts'
 import { decodeTxn } from './decoding-limits.ts'
 import { JsonReader } from './http/json-text.ts'
 import { encode } from './proto/codec.ts'
-import { summarize, txnPath } from './request-log/request-summary.ts'
+import { rpcAt } from './etcd/rpcs.ts'
+
+const txnPath = '/etcdserverpb.KV/Txn'
 
 // Goal: decoders stop at a limit, before a request fills the heap. Method: each request that is too long has a malformed
 // end, which a decoder would report if it got that far.
@@ -20,7 +22,7 @@ test.for(['compare', 'success', 'failure'] as const)('decoding stops at the limi
   const message = encode('TxnRequest', { [list]: times(129, {}) })
   expect(decodeTxn({ maxTxnOps: 129 }, message)[list]).toHaveLength(129)
   expect(() => decodeTxn({}, withBadEnd(message))).toThrow(TooMany)
-  expect(summarize({}, txnPath, withBadEnd(message))).toEqual({ fields: { tooLarge: true } })
+  expect(rpcAt(txnPath).summarize({}, withBadEnd(message))).toEqual({ fields: { tooLarge: true } })
 })
 
 test('nested transactions count toward both limits', () => {

@@ -8,8 +8,9 @@ import { EventLog } from './event-log.ts'
 import type { Connections } from './leader-log.ts'
 import { AuditFile, checkAuditFile } from './request-log/audit-file.ts'
 import { AuditLog } from './request-log/audit-log.ts'
-import { withLoadSampling } from './request-log/load-sampling.ts'
-import { warnOfLargeDeletions, withWarnings } from './request-log/request-warnings.ts'
+import { loadSampling } from './request-log/load-sampling.ts'
+import { withMonitors } from './request-log/monitors.ts'
+import { requestWarnings, warnOfLargeDeletions } from './request-log/request-warnings.ts'
 import { UserRateLimit } from './request-log/user-rate-limit.ts'
 
 /** Throws a `CommandError` if backups or the audit log cannot be written. */
@@ -36,13 +37,15 @@ export class RecordKeeping {
     this.audit = auditLog && new AuditLog(etcd, auditLog, new AuditFile(auditLog.file, log), log)
   }
 
-  /** The rate limit is applied innermost, so that the requests that it rejects are recorded too. */
   observe(routes: ReadonlyMap<string, Route>): Map<string, Route> {
     const { etcd, log } = this
     const { userRateLimit } = etcd.config
-    const limited = userRateLimit === undefined ? routes : new UserRateLimit(etcd, userRateLimit, log).wrap(routes)
-    const warning = withWarnings(limited, etcd, log)
-    return withLoadSampling(this.audit?.wrap(warning) ?? warning, etcd, log)
+    const limit = userRateLimit === undefined ? undefined : new UserRateLimit(etcd, userRateLimit, log)
+    const monitors = [loadSampling(etcd, log), this.audit, requestWarnings(etcd, log), limit]
+    return withMonitors(
+      routes,
+      monitors.filter((monitor) => monitor !== undefined),
+    )
   }
 
   start(): void {

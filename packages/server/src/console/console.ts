@@ -5,7 +5,7 @@ import type { Asking } from '../etcd/auth/access.ts'
 import type { Needs } from '../etcd/parts.ts'
 import { afterMeasuring } from '../etcd/maintenance/size-in-use.ts'
 import { readSerializable, tryToCatchUp } from '../etcd/reads.ts'
-import { gatewayRoutes } from '../etcd/rpcs.ts'
+import { gatewayRoutes, rpcs } from '../etcd/rpcs.ts'
 import { answerJson, answerNotFound, answerText, onlyGet } from '../http/exchange.ts'
 import type { Exchange } from '../http/exchange.ts'
 import type { Gateway } from '../http/gateway.ts'
@@ -19,18 +19,6 @@ import { refusalOfCall, refusalOfPage } from './origin.ts'
 import { RequestRates } from './request-rates.ts'
 import { userReport } from './user-report.ts'
 import { SideJob } from '../side-job.ts'
-
-/** The API calls that the page may make, with its user's permissions. */
-const reads = [
-  'kv/range',
-  'lease/timetolive',
-  'auth/authenticate',
-  'auth/user/get',
-  'auth/role/get',
-  'maintenance/load',
-] as const
-/** The page always compares before it writes, so it needs only transactions. */
-const writes = ['kv/txn'] as const
 
 const sampleIntervalMs = 500
 
@@ -61,7 +49,10 @@ class Console implements ConsolePages {
   constructor(sources: ConsoleSources) {
     this.sources = sources
     this.mayWrite = sources.etcd.config.console === 'write'
-    this.calls = new Set([...reads, ...(this.mayWrite ? writes : [])])
+    const allowed = [...rpcs.values()].filter(
+      (rpc) => rpc.console === 'read' || (rpc.console === 'write' && this.mayWrite),
+    )
+    this.calls = new Set(allowed.flatMap(({ json }) => json.slice(0, 1)))
     this.report = new ClusterReport(sources)
     this.rates = new RequestRates(sources.methods)
     const job = new SideJob('the console', sources.log)

@@ -1,4 +1,5 @@
 import type { MethodCounters } from 'synod/internal/grpc'
+import { rpcs } from '../etcd/rpcs.ts'
 
 /** The requests that ended in one interval. */
 export interface RateSample {
@@ -18,8 +19,6 @@ interface Totals {
 const intervalMs = 5000
 /** Ten minutes. */
 const keptSamples = 120
-/** These wait for other clients, so their duration says nothing about the member. */
-const waiting: ReadonlySet<string> = new Set(['/v3lockpb.Lock/Lock', '/v3electionpb.Election/Campaign'])
 
 /** The rate and latency of this member's unary requests, derived from the counters behind its metrics. */
 export class RequestRates {
@@ -41,7 +40,8 @@ export class RequestRates {
     if (at - (totals.at(-1)?.at ?? 0) < intervalMs) return
     let [requests, seconds] = [0, 0]
     for (const { kind, path, handling } of this.methods()) {
-      if (kind !== 'unary' || waiting.has(path)) continue
+      const rpc = rpcs.get(path)
+      if (kind !== 'unary' || (rpc?.kind !== 'stream' && rpc?.waitsForClients === true)) continue
       for (const count of handling.counts) requests += count
       seconds += handling.sum
     }

@@ -91,8 +91,8 @@ export function refuse(call: Failing, { code, message, reason: given }: Status, 
 }
 
 /** Rejects a request whose decoder has stopped at a limit. */
-export function refuseTooMany(call: Pick<Unary, 'fail' | 'path'>, { message }: TooMany): void {
-  refuse(call, call.path === '/etcdserverpb.KV/Txn' ? errors.tooManyOperations : requestTooLarge, message)
+export function refuseTooMany(call: Failing, { message }: TooMany, status: Status = requestTooLarge): void {
+  refuse(call, status, message)
 }
 
 /**

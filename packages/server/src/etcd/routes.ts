@@ -7,7 +7,7 @@ import { noLeader, notForLearners, outcomeOf, refuse, refuseTooMany, serverStopp
 import type { Status } from './failures.ts'
 import type { EtcdParts } from './parts.ts'
 import { rpcs } from './rpcs.ts'
-import type { ServedBy, StreamRpc, UnaryRpc } from './rpcs.ts'
+import type { Rpc, ServedBy, StreamRpc, UnaryRpc } from './rpc-row.ts'
 
 const internal = 13
 
@@ -16,17 +16,18 @@ const internal = 13
  */
 export function etcdRoutes(etcd: EtcdParts): Map<string, Route> {
   return new Map(
-    [...rpcs].map(([path, rpc]) => [path, rpc[0] === 'stream' ? streamRoute(etcd, rpc) : unaryRoute(etcd, rpc)]),
+    [...rpcs].map(([path, rpc]) => [path, rpc.kind === 'stream' ? streamRoute(etcd, rpc) : unaryRoute(etcd, rpc)]),
   )
 }
 
-function unaryRoute(etcd: EtcdParts, [kind, right, check, servedBy, handler]: UnaryRpc): Route {
+function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
+  const { kind, right, check, servedBy, handler } = rpc
   const admission = { kind, right, check }
   const handle = (call: Unary, message: Uint8Array): void => {
     try {
       handler(etcd, call, message)
     } catch (error) {
-      answerFault(call, error)
+      answerFault(rpc, call, error)
     }
   }
   return {
@@ -39,7 +40,8 @@ function unaryRoute(etcd: EtcdParts, [kind, right, check, servedBy, handler]: Un
   }
 }
 
-function streamRoute(etcd: EtcdParts, [, right, check, servedBy, Handler]: StreamRpc): Route {
+function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
+  const { right, check, servedBy, handler: Handler } = rpc
   const stream = (call: Streaming): StreamHandler => {
     const refusal = refusalOf(etcd, call, servedBy)
     if (refusal !== undefined) {
@@ -60,7 +62,7 @@ function streamRoute(etcd: EtcdParts, [, right, check, servedBy, Handler]: Strea
         try {
           handler.message(message)
         } catch (error) {
-          answerFault(call, error)
+          answerFault(rpc, call, error)
           // Release whatever the call has open, such as watches.
           handler.cancelled?.()
         }
@@ -98,8 +100,8 @@ function catchUp({ access, member }: EtcdParts, call: Streaming, right: Right): 
 }
 
 /** Responds to a malformed request. Rethrows other errors, which are bugs. */
-function answerFault(call: Pick<Unary, 'fail' | 'path'>, error: unknown): void {
-  if (error instanceof TooMany) return refuseTooMany(call, error)
+function answerFault(rpc: Rpc, call: Pick<Unary, 'fail'>, error: unknown): void {
+  if (error instanceof TooMany) return refuseTooMany(call, error, rpc.tooManyError)
   // `checkTxn` has the same error for a transaction that nests too deep.
   if (error instanceof TooDeep) return refuse(call, errors.tooManyOperations)
   if (!(error instanceof WireError)) throw error

@@ -1,61 +1,43 @@
-import type { Streaming, StreamHandler, Unary } from 'synod/internal/grpc'
+import { present } from 'synod/internal/core'
+import { errors } from 'synod/internal/store'
+import { hexadecimal } from '../config/identity.ts'
 import { method } from '../proto/interface.ts'
 import type { Method } from '../proto/interface.ts'
-import type { MethodPath, UnaryPath } from '../proto/message-types.ts'
-import type { Right } from './auth/access.ts'
+import type { DecodedRequest, MessageName, MethodPath, UnaryPath } from '../proto/message-types.ts'
+import { methods } from '../proto/schema.ts'
+import { RangeStream } from './kv/range-stream.ts'
+import { KeepAlive } from './lease/keep-alive.ts'
+import { loadReport } from './load/load-service.ts'
+import { ElectionObserver } from './locks/election-observer.ts'
+import { SnapshotStream } from './maintenance/snapshot-stream.ts'
+import { ReflectionStream } from './reflection-stream.ts'
+import type { Rpc, StreamRow, UnaryRow } from './rpc-row.ts'
+import {
+  methodOnly,
+  ofAlarm,
+  ofGrantedPermission,
+  ofKeys,
+  ofLeaderKey,
+  ofLease,
+  ofMember,
+  ofQueue,
+  ofRevokedPermission,
+  ofRole,
+  ofTxn,
+  ofUser,
+  ofWatch,
+  summarizing,
+  type Summarizer,
+} from './summaries.ts'
+import { WatchStream } from './watch/watch-stream.ts'
 import * as auth from './auth/auth-service.ts'
 import * as cluster from './cluster/member-service.ts'
 import * as kv from './kv/kv-service.ts'
-import { RangeStream } from './kv/range-stream.ts'
-import { KeepAlive } from './lease/keep-alive.ts'
 import * as lease from './lease/lease-service.ts'
-import { loadReport } from './load/load-service.ts'
-import { ElectionObserver } from './locks/election-observer.ts'
 import * as election from './locks/election-service.ts'
 import * as locks from './locks/lock-service.ts'
 import * as health from './cluster/health-service.ts'
 import * as maintenance from './maintenance/maintenance-service.ts'
-import { SnapshotStream } from './maintenance/snapshot-stream.ts'
-import type { EtcdParts } from './parts.ts'
-import { ReflectionStream } from './reflection-stream.ts'
-import { WatchStream } from './watch/watch-stream.ts'
-
-export type UnaryRpc = readonly [
-  /** A `read` may be repeated whatever its outcome. A `write` that times out is reported as possibly applied. */
-  kind: 'read' | 'write',
-  right: Right,
-  /**
-   * How the member decides that authentication is disabled, and so admits everyone. Its own state may be too old to
-   * tell, above all after a restart.
-   *
-   * - `confirmed`: it asks the leader first. This is always safe, and costs a round trip.
-   * - `local`: it trusts its own state. Choose this only if the caller is checked again later, by the store when it applies
-   *   the operation or by the handler after its read, or if the call is as harmless as Status.
-   */
-  check: 'confirmed' | 'local',
-  servedBy: ServedBy,
-  /** `message` is valid only until the handler returns. */
-  handler: (etcd: EtcdParts, call: Unary, message: Uint8Array) => void,
-  /** The paths of the JSON gateway, after `/v3/`. */
-  jsonPaths: readonly string[],
-]
-
-export type StreamRpc = readonly [
-  kind: 'stream',
-  right: Right,
-  /**
-   * - `local`: each request is checked against this member's state, and a refusal ends the stream. A handler that waits
-   *   for a read checks again afterwards.
-   * - `handler`: only the handler checks the requests, so that it can refuse one and keep the stream open.
-   */
-  check: 'local' | 'handler',
-  servedBy: ServedBy,
-  handler: new (etcd: EtcdParts, call: Streaming) => StreamHandler,
-  jsonPaths: readonly string[],
-]
-
-/** `all` includes learners. The handlers of ranges and logins then refuse the requests that are not serializable. */
-export type ServedBy = 'voters' | 'all'
 
 type ServiceOf<Path> = Path extends `/${infer Service}/${string}` ? Service : never
 
@@ -63,102 +45,430 @@ type ServiceOf<Path> = Path extends `/${infer Service}/${string}` ? Service : ne
 type Table = {
   readonly [Service in ServiceOf<MethodPath>]: {
     readonly [Path in MethodPath as Path extends `/${Service}/${infer Name}` ? Name : never]: Path extends UnaryPath
-      ? UnaryRpc
-      : StreamRpc
+      ? UnaryRow<DecodedRequest<Path>>
+      : StreamRow<DecodedRequest<Path>>
   }
 }
 
-/** Every RPC, with its kind, required permission, check, serving members, handler and JSON paths. */
+// Common combinations of columns.
+const keyRead = { kind: 'read', right: 'keys', servedBy: 'voters' } as const
+const keyWrite = { kind: 'write', right: 'keys', servedBy: 'voters' } as const
+const userRead = { kind: 'read', right: 'user', servedBy: 'voters' } as const
+const userWrite = { kind: 'write', right: 'user', servedBy: 'voters' } as const
+const rootRead = { kind: 'read', right: 'root', servedBy: 'voters' } as const
+const rootWrite = { kind: 'write', right: 'root', servedBy: 'voters' } as const
+/** gRPC's own services: health checks and reflection. */
+const standardService = {
+  right: 'anybody',
+  servedBy: 'all',
+  check: 'local',
+  json: [],
+  summary: methodOnly,
+  skipsAudit: true,
+} as const
+
+/** Every RPC. rpc-row.ts explains the columns. No other code that serves calls may name an RPC. */
 const table: Table = {
   'etcdserverpb.KV': {
-    Range: ['read', 'keys', 'local', 'all', kv.range, ['kv/range']],
-    RangeStream: ['stream', 'keys', 'local', 'all', RangeStream, []],
-    Put: ['write', 'keys', 'local', 'voters', kv.put, ['kv/put']],
-    DeleteRange: ['write', 'keys', 'local', 'voters', kv.deleteRange, ['kv/deleterange']],
-    Txn: ['write', 'keys', 'local', 'voters', kv.txn, ['kv/txn']],
-    Compact: ['write', 'user', 'confirmed', 'voters', kv.compact, ['kv/compaction']],
+    Range: {
+      kind: 'read',
+      right: 'keys',
+      servedBy: 'all',
+      check: 'local',
+      handler: kv.range,
+      json: ['kv/range'],
+      summary: ofKeys,
+      timed: 'all',
+      hasRange: true,
+      console: 'read',
+    },
+    RangeStream: {
+      kind: 'stream',
+      right: 'keys',
+      servedBy: 'all',
+      check: 'local',
+      handler: RangeStream,
+      json: [],
+      summary: ofKeys,
+    },
+    Put: { ...keyWrite, check: 'local', handler: kv.put, json: ['kv/put'], summary: ofKeys, timed: 'sample' },
+    DeleteRange: {
+      ...keyWrite,
+      check: 'local',
+      handler: kv.deleteRange,
+      json: ['kv/deleterange'],
+      summary: ofKeys,
+      result: (field) => ({ deleted: field?.number() ?? 0 }),
+      timed: 'all',
+      hasRange: true,
+    },
+    Txn: {
+      ...keyWrite,
+      check: 'local',
+      handler: kv.txn,
+      json: ['kv/txn'],
+      summary: ofTxn,
+      result: (field) => ({ succeeded: field?.flag() ?? false }),
+      timed: 'sample',
+      tooManyError: errors.tooManyOperations,
+      // The page always compares before it writes, so it needs no other write.
+      console: 'write',
+    },
+    Compact: {
+      ...userWrite,
+      check: 'confirmed',
+      handler: kv.compact,
+      json: ['kv/compaction'],
+      summary: ({ revision }) => ({ fields: { upTo: revision } }),
+      timed: 'all',
+    },
   },
   'etcdserverpb.Watch': {
-    Watch: ['stream', 'keys', 'handler', 'voters', WatchStream, ['watch']],
+    Watch: {
+      kind: 'stream',
+      right: 'keys',
+      servedBy: 'voters',
+      check: 'handler',
+      handler: WatchStream,
+      json: ['watch'],
+      summary: ofWatch,
+      carries: 'watches',
+      skipsRateLimit: true,
+    },
   },
   'etcdserverpb.Lease': {
-    LeaseGrant: ['write', 'user', 'local', 'voters', lease.grant, ['lease/grant']],
-    LeaseRevoke: ['write', 'user', 'local', 'voters', lease.revoke, ['lease/revoke', 'kv/lease/revoke']],
-    LeaseKeepAlive: ['stream', 'user', 'local', 'voters', KeepAlive, ['lease/keepalive']],
-    LeaseTimeToLive: ['read', 'user', 'local', 'voters', lease.timeToLive, ['lease/timetolive', 'kv/lease/timetolive']],
-    LeaseLeases: ['read', 'user', 'local', 'voters', lease.leases, ['lease/leases', 'kv/lease/leases']],
+    LeaseGrant: {
+      ...userWrite,
+      check: 'local',
+      handler: lease.grant,
+      json: ['lease/grant'],
+      summary: ofLease,
+      result: (field) => (field === undefined ? {} : { lease: hexadecimal(field.int64()) }),
+    },
+    LeaseRevoke: {
+      ...userWrite,
+      check: 'local',
+      handler: lease.revoke,
+      json: ['lease/revoke', 'kv/lease/revoke'],
+      summary: ofLease,
+      timed: 'sample',
+      skipsRateLimit: true,
+    },
+    LeaseKeepAlive: {
+      kind: 'stream',
+      right: 'user',
+      servedBy: 'voters',
+      check: 'local',
+      handler: KeepAlive,
+      json: ['lease/keepalive'],
+      summary: methodOnly,
+      carries: 'renewals',
+      skipsRateLimit: true,
+    },
+    LeaseTimeToLive: {
+      ...userRead,
+      check: 'local',
+      handler: lease.timeToLive,
+      json: ['lease/timetolive', 'kv/lease/timetolive'],
+      summary: ofLease,
+      console: 'read',
+    },
+    LeaseLeases: {
+      ...userRead,
+      check: 'local',
+      handler: lease.leases,
+      json: ['lease/leases', 'kv/lease/leases'],
+      summary: methodOnly,
+      timed: 'all',
+    },
   },
   'etcdserverpb.Cluster': {
-    MemberAdd: ['write', 'root', 'confirmed', 'voters', cluster.add, ['cluster/member/add']],
-    MemberRemove: ['write', 'root', 'confirmed', 'voters', cluster.remove, ['cluster/member/remove']],
-    MemberUpdate: ['write', 'root', 'confirmed', 'voters', cluster.update, ['cluster/member/update']],
-    MemberList: ['read', 'user', 'local', 'voters', cluster.list, ['cluster/member/list']],
-    MemberPromote: ['write', 'root', 'confirmed', 'voters', cluster.promote, ['cluster/member/promote']],
+    MemberAdd: {
+      ...rootWrite,
+      check: 'confirmed',
+      handler: cluster.add,
+      json: ['cluster/member/add'],
+      summary: ofMember,
+    },
+    MemberRemove: {
+      ...rootWrite,
+      check: 'confirmed',
+      handler: cluster.remove,
+      json: ['cluster/member/remove'],
+      summary: ofMember,
+    },
+    MemberUpdate: {
+      ...rootWrite,
+      check: 'confirmed',
+      handler: cluster.update,
+      json: ['cluster/member/update'],
+      summary: ofMember,
+    },
+    MemberList: {
+      ...userRead,
+      check: 'local',
+      handler: cluster.list,
+      json: ['cluster/member/list'],
+      summary: methodOnly,
+    },
+    MemberPromote: {
+      ...rootWrite,
+      check: 'confirmed',
+      handler: cluster.promote,
+      json: ['cluster/member/promote'],
+      summary: ofMember,
+    },
   },
   'etcdserverpb.Maintenance': {
-    Alarm: ['write', 'user', 'confirmed', 'voters', maintenance.alarms, ['maintenance/alarm']],
-    Status: ['read', 'user', 'local', 'all', maintenance.status, ['maintenance/status']],
-    Defragment: ['write', 'root', 'local', 'voters', maintenance.defragment, ['maintenance/defragment']],
-    Hash: ['read', 'root', 'local', 'voters', maintenance.hashAll, ['maintenance/hash']],
-    HashKV: ['read', 'root', 'local', 'voters', maintenance.hashKv, ['maintenance/hashkv']],
-    Snapshot: ['stream', 'root', 'local', 'all', SnapshotStream, ['maintenance/snapshot']],
-    MoveLeader: ['write', 'root', 'local', 'voters', cluster.moveLeader, ['maintenance/transfer-leadership']],
-    Downgrade: ['write', 'root', 'local', 'voters', maintenance.downgrade, ['maintenance/downgrade']],
-    Load: ['read', 'root', 'confirmed', 'all', loadReport, ['maintenance/load']],
+    Alarm: {
+      ...userWrite,
+      check: 'confirmed',
+      handler: maintenance.alarms,
+      json: ['maintenance/alarm'],
+      summary: ofAlarm,
+    },
+    Status: {
+      kind: 'read',
+      right: 'user',
+      servedBy: 'all',
+      check: 'local',
+      handler: maintenance.status,
+      json: ['maintenance/status'],
+      summary: methodOnly,
+    },
+    Defragment: {
+      ...rootWrite,
+      check: 'local',
+      handler: maintenance.defragment,
+      json: ['maintenance/defragment'],
+      summary: methodOnly,
+    },
+    Hash: {
+      ...rootRead,
+      check: 'local',
+      handler: maintenance.hashAll,
+      json: ['maintenance/hash'],
+      summary: methodOnly,
+    },
+    HashKV: {
+      ...rootRead,
+      check: 'local',
+      handler: maintenance.hashKv,
+      json: ['maintenance/hashkv'],
+      summary: methodOnly,
+    },
+    Snapshot: {
+      kind: 'stream',
+      right: 'root',
+      servedBy: 'all',
+      check: 'local',
+      handler: SnapshotStream,
+      json: ['maintenance/snapshot'],
+      summary: methodOnly,
+    },
+    MoveLeader: {
+      ...rootWrite,
+      check: 'local',
+      handler: cluster.moveLeader,
+      json: ['maintenance/transfer-leadership'],
+      summary: ({ target }) => ofMember({ id: target }),
+    },
+    Downgrade: {
+      ...rootWrite,
+      check: 'local',
+      handler: maintenance.downgrade,
+      json: ['maintenance/downgrade'],
+      summary: methodOnly,
+    },
+    Load: {
+      kind: 'read',
+      right: 'root',
+      servedBy: 'all',
+      check: 'confirmed',
+      handler: loadReport,
+      json: ['maintenance/load'],
+      summary: methodOnly,
+      console: 'read',
+    },
   },
   'etcdserverpb.Auth': {
-    AuthEnable: ['write', 'root', 'local', 'voters', auth.enable, ['auth/enable']],
-    AuthDisable: ['write', 'root', 'local', 'voters', auth.disable, ['auth/disable']],
-    AuthStatus: ['read', 'anybody', 'local', 'voters', auth.status, ['auth/status']],
-    Authenticate: ['read', 'anybody', 'local', 'all', auth.authenticate, ['auth/authenticate']],
-    UserAdd: ['write', 'root', 'local', 'voters', auth.userAdd, ['auth/user/add']],
-    UserGet: ['read', 'user', 'local', 'voters', auth.userGet, ['auth/user/get']],
-    UserList: ['read', 'root', 'local', 'voters', auth.userList, ['auth/user/list']],
-    UserDelete: ['write', 'root', 'local', 'voters', auth.userDelete, ['auth/user/delete']],
-    UserChangePassword: ['write', 'root', 'local', 'voters', auth.userChangePassword, ['auth/user/changepw']],
-    UserGrantRole: ['write', 'root', 'local', 'voters', auth.userGrantRole, ['auth/user/grant']],
-    UserRevokeRole: ['write', 'root', 'local', 'voters', auth.userRevokeRole, ['auth/user/revoke']],
-    RoleAdd: ['write', 'root', 'local', 'voters', auth.roleAdd, ['auth/role/add']],
-    RoleGet: ['read', 'user', 'local', 'voters', auth.roleGet, ['auth/role/get']],
-    RoleList: ['read', 'root', 'local', 'voters', auth.roleList, ['auth/role/list']],
-    RoleDelete: ['write', 'root', 'local', 'voters', auth.roleDelete, ['auth/role/delete']],
-    RoleGrantPermission: ['write', 'root', 'local', 'voters', auth.roleGrantPermission, ['auth/role/grant']],
-    RoleRevokePermission: ['write', 'root', 'local', 'voters', auth.roleRevokePermission, ['auth/role/revoke']],
+    AuthEnable: { ...rootWrite, check: 'local', handler: auth.enable, json: ['auth/enable'], summary: methodOnly },
+    AuthDisable: { ...rootWrite, check: 'local', handler: auth.disable, json: ['auth/disable'], summary: methodOnly },
+    AuthStatus: {
+      kind: 'read',
+      right: 'anybody',
+      servedBy: 'voters',
+      check: 'local',
+      handler: auth.status,
+      json: ['auth/status'],
+      summary: methodOnly,
+    },
+    Authenticate: {
+      kind: 'read',
+      right: 'anybody',
+      servedBy: 'all',
+      check: 'local',
+      handler: auth.authenticate,
+      json: ['auth/authenticate'],
+      summary: methodOnly,
+      isLogin: true,
+      console: 'read',
+    },
+    UserAdd: { ...rootWrite, check: 'local', handler: auth.userAdd, json: ['auth/user/add'], summary: ofUser },
+    UserGet: {
+      ...userRead,
+      check: 'local',
+      handler: auth.userGet,
+      json: ['auth/user/get'],
+      summary: ofUser,
+      console: 'read',
+    },
+    UserList: { ...rootRead, check: 'local', handler: auth.userList, json: ['auth/user/list'], summary: methodOnly },
+    UserDelete: { ...rootWrite, check: 'local', handler: auth.userDelete, json: ['auth/user/delete'], summary: ofUser },
+    UserChangePassword: {
+      ...rootWrite,
+      check: 'local',
+      handler: auth.userChangePassword,
+      json: ['auth/user/changepw'],
+      summary: ofUser,
+    },
+    UserGrantRole: {
+      ...rootWrite,
+      check: 'local',
+      handler: auth.userGrantRole,
+      json: ['auth/user/grant'],
+      summary: ({ user, role }) => ofUser({ name: user, role }),
+    },
+    UserRevokeRole: {
+      ...rootWrite,
+      check: 'local',
+      handler: auth.userRevokeRole,
+      json: ['auth/user/revoke'],
+      summary: ofUser,
+    },
+    RoleAdd: {
+      ...rootWrite,
+      check: 'local',
+      handler: auth.roleAdd,
+      json: ['auth/role/add'],
+      summary: ({ name }) => ofRole({ role: name }),
+    },
+    RoleGet: {
+      ...userRead,
+      check: 'local',
+      handler: auth.roleGet,
+      json: ['auth/role/get'],
+      summary: ofRole,
+      console: 'read',
+    },
+    RoleList: { ...rootRead, check: 'local', handler: auth.roleList, json: ['auth/role/list'], summary: methodOnly },
+    RoleDelete: { ...rootWrite, check: 'local', handler: auth.roleDelete, json: ['auth/role/delete'], summary: ofRole },
+    RoleGrantPermission: {
+      ...rootWrite,
+      check: 'local',
+      handler: auth.roleGrantPermission,
+      json: ['auth/role/grant'],
+      summary: ofGrantedPermission,
+    },
+    RoleRevokePermission: {
+      ...rootWrite,
+      check: 'local',
+      handler: auth.roleRevokePermission,
+      json: ['auth/role/revoke'],
+      summary: ofRevokedPermission,
+    },
   },
   'v3lockpb.Lock': {
-    Lock: ['write', 'keys', 'local', 'voters', locks.lock, ['lock/lock']],
-    Unlock: ['write', 'keys', 'local', 'voters', locks.unlock, ['lock/unlock']],
+    Lock: {
+      ...keyWrite,
+      check: 'local',
+      handler: locks.lock,
+      json: ['lock/lock'],
+      summary: ofQueue,
+      waitsForClients: true,
+    },
+    Unlock: {
+      ...keyWrite,
+      check: 'local',
+      handler: locks.unlock,
+      json: ['lock/unlock'],
+      summary: ofKeys,
+      skipsRateLimit: true,
+    },
   },
   'v3electionpb.Election': {
-    Campaign: ['write', 'keys', 'local', 'voters', election.campaign, ['election/campaign']],
-    Proclaim: ['write', 'keys', 'local', 'voters', election.proclaim, ['election/proclaim']],
-    Leader: ['read', 'keys', 'local', 'voters', election.currentLeader, ['election/leader']],
-    Observe: ['stream', 'keys', 'local', 'voters', ElectionObserver, ['election/observe']],
-    Resign: ['write', 'keys', 'local', 'voters', election.resign, ['election/resign']],
+    Campaign: {
+      ...keyWrite,
+      check: 'local',
+      handler: election.campaign,
+      json: ['election/campaign'],
+      summary: ofQueue,
+      waitsForClients: true,
+    },
+    Proclaim: {
+      ...keyWrite,
+      check: 'local',
+      handler: election.proclaim,
+      json: ['election/proclaim'],
+      summary: ofLeaderKey,
+    },
+    Leader: {
+      ...keyRead,
+      check: 'local',
+      handler: election.currentLeader,
+      json: ['election/leader'],
+      summary: ofQueue,
+    },
+    Observe: {
+      kind: 'stream',
+      right: 'keys',
+      servedBy: 'voters',
+      check: 'local',
+      handler: ElectionObserver,
+      json: ['election/observe'],
+      summary: ofQueue,
+      skipsRateLimit: true,
+    },
+    Resign: {
+      ...keyWrite,
+      check: 'local',
+      handler: election.resign,
+      json: ['election/resign'],
+      summary: ofLeaderKey,
+      skipsRateLimit: true,
+    },
   },
   'grpc.health.v1.Health': {
-    Check: ['read', 'anybody', 'local', 'all', health.check, []],
-    List: ['read', 'anybody', 'local', 'all', health.list, []],
-    Watch: ['stream', 'anybody', 'local', 'all', health.HealthWatch, []],
+    Check: { ...standardService, kind: 'read', handler: health.check },
+    List: { ...standardService, kind: 'read', handler: health.list },
+    Watch: { ...standardService, kind: 'stream', handler: health.HealthWatch },
   },
   'grpc.reflection.v1.ServerReflection': {
-    ServerReflectionInfo: ['stream', 'anybody', 'local', 'all', ReflectionStream, []],
+    ServerReflectionInfo: { ...standardService, kind: 'stream', handler: ReflectionStream },
   },
   'grpc.reflection.v1alpha.ServerReflection': {
-    ServerReflectionInfo: ['stream', 'anybody', 'local', 'all', ReflectionStream, []],
+    ServerReflectionInfo: { ...standardService, kind: 'stream', handler: ReflectionStream },
   },
 }
 
 /** The rows by gRPC path. */
-export const rpcs: ReadonlyMap<string, UnaryRpc | StreamRpc> = new Map(
+export const rpcs: ReadonlyMap<string, Rpc> = new Map(
   Object.entries(table).flatMap(([service, rows]) =>
-    Object.entries(rows).map(([name, rpc]) => [`/${service}/${name}`, rpc] as const),
+    Object.entries<UnaryRow<never> | StreamRow<never>>(rows).map(([name, row]) => {
+      const path = `/${service}/${name}` as MethodPath
+      // `Table` has checked that the summary accepts this message.
+      const request = methods[path][0].replace('stream ', '') as MessageName
+      return [path, { ...row, summarize: summarizing(request, row.summary as Summarizer<unknown>) }] as const
+    }),
   ),
 )
 
+/** The row of a call that has reached a route. */
+export function rpcAt(path: string): Rpc {
+  return present(rpcs.get(path), 'every route has a row')
+}
+
 /** The method and the messages behind each path of the JSON gateway. */
 export const gatewayRoutes: ReadonlyMap<string, Method> = new Map(
-  [...rpcs].flatMap(([path, [, , , , , jsonPaths]]) =>
-    jsonPaths.map((one) => [`/v3/${one}`, method(path as MethodPath)] as const),
-  ),
+  [...rpcs].flatMap(([path, { json }]) => json.map((one) => [`/v3/${one}`, method(path as MethodPath)] as const)),
 )

@@ -8,7 +8,7 @@ import { answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import { GatewayCall } from './gateway-call.ts'
 import { GatewayStream } from './gateway-stream.ts'
-import { gatewayRoutes } from '../etcd/rpcs.ts'
+import { gatewayRoutes, rpcAt } from '../etcd/rpcs.ts'
 import type { Method } from '../proto/interface.ts'
 import { JsonError, JsonReader } from './json-text.ts'
 import { writeJson } from './json-to-proto.ts'
@@ -113,7 +113,7 @@ export class Gateway {
       }
       handler.unary(call, message)
     } catch (error) {
-      if (error instanceof TooMany) return refuseTooMany(call, error)
+      if (error instanceof TooMany) return refuseTooMany(call, error, rpcAt(route.method).tooManyError)
       if (error instanceof JsonError) return call.fail(code.invalidArgument, error.message, handler.trailers?.(false))
       log.error('a handler failed', { path: route.method, peer: call.peer, error })
       call.fail(code.internal, 'internal error', handler.trailers?.(true))

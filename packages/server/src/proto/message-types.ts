@@ -26,6 +26,11 @@ export type UnaryPath = {
 export type RequestOf<Path extends UnaryPath> = Encodable<(typeof methods)[Path][0]>
 export type ResponseOf<Path extends UnaryPath> = Decoded<(typeof methods)[Path][1]>
 
+/** A request as the server reads it, or one message of a streamed request. */
+export type DecodedRequest<Path extends MethodPath> = Decoded<WithoutStream<(typeof methods)[Path][0]>>
+
+type WithoutStream<Type> = Extract<Type extends `stream ${infer Name}` ? Name : Type, MessageName>
+
 export type Member = Decoded<'Member'>
 export type StatusResponse = Decoded<'StatusResponse'>
 

@@ -14,6 +14,7 @@ import type { AuditLogSettings } from '../config/audit-settings.ts'
 import { etcdRoutes } from '../etcd/routes.ts'
 import { AuditFile, checkAuditFile } from './audit-file.ts'
 import { AuditLog } from './audit-log.ts'
+import { withMonitors } from './monitors.ts'
 
 // Goal: the audit log says who changed what, has no secrets, and never hides a gap. Method: call the routes of one node,
 // and read the file.
@@ -49,7 +50,7 @@ async function audited(
     await log.close()
     return recordsIn(file)
   }
-  return { node, calls: new DirectCalls(log.wrap(etcdRoutes(node.etcd))), finish }
+  return { node, calls: new DirectCalls(withMonitors(etcdRoutes(node.etcd), [log])), finish }
 }
 
 test('writes, logins and denied requests are recorded with their user, and without secrets', async () => {

@@ -1,30 +1,20 @@
 import type { Logger } from 'synod/internal/core'
-import type { Route, Streaming, StreamHandler, StreamRoute, Unary, UnaryRoute } from 'synod/internal/grpc'
+import type { Streaming, Unary } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
 import { errors } from 'synod/internal/store'
 import { ProtoReader } from 'synod/internal/wire'
 import type { AuditLogSettings } from '../config/audit-settings.ts'
-import { hexadecimal } from '../config/identity.ts'
 import type { Needs } from '../etcd/parts.ts'
-import { rpcs } from '../etcd/rpcs.ts'
+import type { StreamRpc, UnaryRpc } from '../etcd/rpc-row.ts'
+import { methodOf, fieldsOf, isWrite } from '../etcd/summaries.ts'
+import type { Fields, Keys, Summary } from '../etcd/summaries.ts'
 import { decode } from '../proto/codec.ts'
-import type { AuditFile } from './audit-file.ts'
-import { observe } from './observed-call.ts'
-import type { Trailers } from './observed-call.ts'
-import { ObservedStream, withMessages } from './observed-stream.ts'
-import {
-  fieldsOf,
-  isWrite,
-  loginName,
-  loginPath,
-  methodOf,
-  summarize,
-  txnPath,
-  userOf,
-  watchPath,
-} from './request-summary.ts'
-import type { Fields, Keys, Summary } from './request-summary.ts'
 import { SideJob } from '../side-job.ts'
+import type { Monitor, OnCall, OnStream } from './monitors.ts'
+import type { CallObserver, Trailers } from './observed-call.ts'
+import type { StreamObserver } from './observed-stream.ts'
+import type { AuditFile } from './audit-file.ts'
+import { loginName, userOf } from './request-details.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
 type Client = Pick<Unary, 'path' | 'peer' | 'certificateName' | 'metadata'>
@@ -48,10 +38,8 @@ const denials: readonly string[] = [
 const abandonedMs = 10_000
 const abandoned: Result = { outcome: 'unknown', error: 'the call was canceled, or its connection was closed' }
 
-const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
-
 /** Records who asked this member for what, and with which outcome. */
-export class AuditLog {
+export class AuditLog implements Monitor {
   private readonly etcd: Parts
   readonly file: AuditFile
   private readonly job: SideJob
@@ -73,15 +61,12 @@ export class AuditLog {
     return this.job.failures + this.file.failures
   }
 
-  /** Wraps every route except those for health checks and reflection. */
-  wrap(routes: ReadonlyMap<string, Route>): Map<string, Route> {
-    const wrapped = (path: string, route: Route): Route => {
-      if (path.startsWith('/grpc.')) return route
-      if (route.unary === undefined) return { stream: (call) => this.stream(route, call) }
-      const isRead = rpcs.get(path)?.[0] === 'read' && path !== loginPath
-      return { ...route, unary: (call, message) => this.unary(route, isRead, call, message) }
-    }
-    return new Map([...routes].map(([path, route]) => [path, wrapped(path, route)]))
+  calls(rpc: UnaryRpc): OnCall | undefined {
+    return rpc.skipsAudit === true ? undefined : (call, message) => this.observeCall(rpc, call, message)
+  }
+
+  streams(rpc: StreamRpc): OnStream | undefined {
+    return rpc.skipsAudit === true ? undefined : (call) => this.observeStream(rpc, call)
   }
 
   /** Call this after the member has stopped serving. */
@@ -90,27 +75,27 @@ export class AuditLog {
     await this.file.close()
   }
 
-  private unary(route: UnaryRoute, isRead: boolean, call: Unary, message: Uint8Array): void {
-    const { access, member } = this.etcd
+  private observeCall(rpc: UnaryRpc, call: Unary, message: Uint8Array): CallObserver {
+    const isLogin = rpc.isLogin === true
+    const isRead = rpc.kind === 'read' && !isLogin
+    const { member } = this.etcd
     const request = Buffer.from(message)
-    // The request itself may invalidate the credentials, for example by changing the password.
-    const user = call.path === loginPath ? undefined : this.job.run(() => userOf(access, call))
+    const user = isLogin ? () => loginName(member.store.users.users, request) : this.identify(call)
     let timer: NodeJS.Timeout | undefined
     const end = (result: Result, succeeded?: boolean): void => {
       if (timer !== undefined && !this.unfinished.delete(giveUp)) return
       clearTimeout(timer)
       if (isRead && !this.wantsRead(result)) return
-      const summary = summarize(this.etcd.config, call.path, request, succeeded)
+      const summary = rpc.summarize(this.etcd.config, request, succeeded)
       if (summary.isRead === true && !this.wantsRead(result)) return
-      const name = call.path === loginPath ? loginName(member.store.users.users, request) : user
-      this.record(call, name, summary, result)
+      this.record(call, user, summary, result)
     }
     const giveUp = (): void => this.job.run(() => end(abandoned))
-    observe(route, call, message, {
+    return {
       job: this.job,
       responded: (start) => {
         if (isRead && !this.reads) return
-        const fields = responseFields(call.path, start)
+        const fields = responseFields(rpc, start)
         end({ outcome: 'ok', ...fields }, fields.succeeded)
       },
       failed: (error, trailers) => end(failure(error, trailers)),
@@ -119,21 +104,25 @@ export class AuditLog {
         timer = startTimeout(giveUp, abandonedMs)
         this.unfinished.add(giveUp)
       },
-    })
+    }
   }
 
   /** Each watch gets a record when it is created or refused. Other streams get one at their first response. */
-  private stream(route: StreamRoute, call: Streaming): StreamHandler {
-    const user = this.job.run(() => userOf(this.etcd.access, call))
-    const isWatch = call.path === watchPath
+  private observeStream(rpc: StreamRpc, call: Streaming): StreamObserver {
+    const user = this.identify(call)
+    const isWatch = rpc.carries === 'watches'
     /** The requests without a response, oldest first. */
     const waiting: Summary[] = []
-    let isAsked = call.path === keepAlivePath
     const end = (summary: Summary | undefined, result: Result): void => {
       if (summary !== undefined && this.wantsRead(result)) this.record(call, user, summary, result)
     }
-    const observed = new ObservedStream(call, {
+    return {
       job: this.job,
+      received: (message, isFirst) => {
+        if (rpc.carries === 'renewals' || !(isFirst || isWatch)) return
+        const summary = rpc.summarize(this.etcd.config, Buffer.from(message))
+        if (!isWatch || summary.keys !== undefined) waiting.push(summary)
+      },
       sent: (message) => {
         const result = waiting.length === 0 ? undefined : isWatch ? watchResult(message) : ({ outcome: 'ok' } as const)
         if (result !== undefined) end(waiting.shift(), result)
@@ -142,23 +131,23 @@ export class AuditLog {
         const result = failure(error, trailers)
         end(waiting.shift() ?? (result.outcome === 'denied' ? {} : undefined), result)
       },
-    })
-    const handler = route.stream(observed)
-    return withMessages(handler, (message) => {
-      const summary = isAsked
-        ? undefined
-        : this.job.run(() => summarize(this.etcd.config, call.path, Buffer.from(message)))
-      if (summary !== undefined && (!isWatch || summary.keys !== undefined)) waiting.push(summary)
-      isAsked = !isWatch
-      handler.message(message)
-    })
+    }
+  }
+
+  /**
+   * Looks up the user now, because the request may invalidate the credentials, for example by changing the password. If
+   * that fails, the result tries again: this member may learn of the token only while it serves the request.
+   */
+  private identify(call: Client): () => string | undefined {
+    const user = this.job.run(() => userOf(this.etcd.access, call))
+    return () => user ?? userOf(this.etcd.access, call)
   }
 
   private wantsRead({ outcome }: Result): boolean {
     return this.reads || outcome === 'denied'
   }
 
-  private record(call: Client, user: string | undefined, summary: Summary, result: Result): void {
+  private record(call: Client, user: () => string | undefined, summary: Summary, result: Result): void {
     const { keys, operations } = summary
     const touched = keys === undefined ? operations?.filter((one) => this.wantsRead(result) || isWrite(one)) : [keys]
     const isSelected = (one: Keys): boolean => this.prefixes.some((prefix) => overlaps(one, prefix))
@@ -167,8 +156,7 @@ export class AuditLog {
       time: new Date().toISOString(),
       member: this.etcd.config.name,
       client: call.peer,
-      // This member may have learned of the user's token only while it served the request.
-      user: user ?? (call.path === loginPath ? undefined : userOf(this.etcd.access, call)),
+      user: user(),
       certificate: call.certificateName,
       method: methodOf(call),
       ...fieldsOf(summary),
@@ -191,15 +179,12 @@ function watchResult(message: Uint8Array): Result | undefined {
 }
 
 /** Reads only the header and the field after it, because the rest of a response may be large. */
-function responseFields(path: string, start: Uint8Array): Fields & { succeeded?: boolean } {
+function responseFields(rpc: UnaryRpc, start: Uint8Array): Fields & { succeeded?: boolean } {
   const input = new ProtoReader(start)
   let field = input.next()
   const revision = field === 1 ? decode('ResponseHeader', input.bytes()).revision || undefined : undefined
   if (field === 1) field = input.next()
-  if (path === txnPath) return { revision, succeeded: field === 2 && input.flag() }
-  if (path === '/etcdserverpb.KV/DeleteRange') return { revision, deleted: field === 2 ? input.number() : 0 }
-  if (path === '/etcdserverpb.Lease/LeaseGrant' && field === 2) return { revision, lease: hexadecimal(input.int64()) }
-  return { revision }
+  return { revision, ...rpc.result?.(field === 2 ? input : undefined) }
 }
 
 /** Whether any of the keys may begin with the prefix. A range end of one zero byte means that there is no end. */

@@ -4,7 +4,8 @@ import { bytes, DirectCalls } from '../../test/fixtures/direct-calls.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 import { LoadTables } from '../etcd/load/load-tables.ts'
 import { encode } from '../proto/codec.ts'
-import { withLoadSampling } from './load-sampling.ts'
+import { loadSampling } from './load-sampling.ts'
+import { withMonitors } from './monitors.ts'
 import { Sampler } from './sampler.ts'
 import { silent } from '../../test/fixtures/one-node.ts'
 
@@ -40,7 +41,7 @@ test('one range among many reads of single keys is counted exactly', async () =>
   const { etcd } = await startedNode()
   const path = '/etcdserverpb.KV/Range'
   const route: Route = { unary: (call) => call.respond(new Uint8Array(10)) }
-  const calls = new DirectCalls(withLoadSampling(new Map([[path, route]]), etcd, silent))
+  const calls = new DirectCalls(withMonitors(new Map([[path, route]]), [loadSampling(etcd, silent)]))
   const get = encode('RangeRequest', { key: bytes('hot/a') })
   for (let i = 0; i < 5000; i++) void calls.raw(path, get.slice())
   await calls.call(path, { key: bytes('\0'), rangeEnd: bytes('\0') })

@@ -1,4 +1,5 @@
-import type { Unary, UnaryRoute } from 'synod/internal/grpc'
+import type { Unary } from 'synod/internal/grpc'
+import type { Status } from '../etcd/failures.ts'
 import type { SideJob } from '../side-job.ts'
 
 export type Trailers = Readonly<Record<string, string>> | undefined
@@ -6,38 +7,33 @@ export type Trailers = Readonly<Record<string, string>> | undefined
 /** Enough for a response's header and the number or flag that follows it. */
 const startBytes = 256
 
-/** Learns how a call ends. At most one of `responded` and `failed` is called, possibly after `abandoned`. */
-export interface CallObserver {
+export interface Observer {
   /** Receives the exceptions that the methods throw. */
   readonly job: SideJob
+  /** Rejects the call before its handler sees it. All observers learn of that failure. */
+  readonly refusal?: Status | undefined
+}
+
+/** Learns how a call ends. At most one of `responded` and `failed` is called, possibly after `abandoned`. */
+export interface CallObserver extends Observer {
   /** `start` is the beginning of the response, and is valid only until this method returns. */
-  responded(start: Uint8Array, bytes: number): void
-  failed(message: string, trailers: Trailers): void
+  responded?(start: Uint8Array, bytes: number): void
+  failed?(message: string, trailers: Trailers): void
   /** The client has stopped waiting. The handler may or may not go on. */
-  abandoned(): void
+  abandoned?(): void
 }
 
-/** Calls the route's handler, and reports its response to `observer`, even if the client no longer receives it. */
-export function observe(route: UnaryRoute, call: Unary, message: Uint8Array, observer: CallObserver): void {
-  const observed = new ObservedCall(call, observer)
-  try {
-    route.unary(observed, message)
-  } catch (error) {
-    observed.reportFailure('internal error', undefined)
-    throw error
-  }
-}
-
-class ObservedCall implements Required<Unary> {
+/** A unary call that reports its response, even if the client no longer receives it. */
+export class ObservedCall implements Required<Unary> {
   private readonly call: Unary
-  private observer: CallObserver | undefined
+  private observers: readonly CallObserver[]
   private cancelListener: (() => void) | undefined = undefined
 
-  constructor(call: Unary, observer: CallObserver) {
+  constructor(call: Unary, observers: readonly CallObserver[]) {
     this.call = call
-    this.observer = observer
+    this.observers = observers
     call.onCancel?.(() => {
-      observer.job.run(() => this.observer?.abandoned())
+      for (const observer of this.observers) observer.job.run(() => observer.abandoned?.())
       this.cancelListener?.()
     })
   }
@@ -77,11 +73,12 @@ class ObservedCall implements Required<Unary> {
   respond(message: Uint8Array, tail?: readonly Uint8Array[]): void {
     const bytes = tail?.reduce((sum, part) => sum + part.length, message.length) ?? message.length
     const start = tail === undefined ? message : Buffer.concat([message, ...tail], Math.min(bytes, startBytes))
-    const observer = this.end()
-    try {
-      observer?.responded(start, bytes)
-    } catch (error) {
-      observer?.job.failed(error)
+    for (const observer of this.end()) {
+      try {
+        observer.responded?.(start, bytes)
+      } catch (error) {
+        observer.job.failed(error)
+      }
     }
     this.call.respond(message, tail)
   }
@@ -92,14 +89,13 @@ class ObservedCall implements Required<Unary> {
   }
 
   reportFailure(message: string, trailers: Trailers): void {
-    const observer = this.end()
-    observer?.job.run(() => observer.failed(message, trailers))
+    for (const observer of this.end()) observer.job.run(() => observer.failed?.(message, trailers))
   }
 
-  /** Returns the observer only the first time, because a second response is ignored. */
-  private end(): CallObserver | undefined {
-    const { observer } = this
-    this.observer = undefined
-    return observer
+  /** Returns the observers only the first time, because a second response is ignored. */
+  private end(): readonly CallObserver[] {
+    const { observers } = this
+    this.observers = []
+    return observers
   }
 }

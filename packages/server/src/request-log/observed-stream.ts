@@ -1,33 +1,26 @@
-import type { Streaming, StreamHandler } from 'synod/internal/grpc'
-import type { Trailers } from './observed-call.ts'
-import type { SideJob } from '../side-job.ts'
+import type { Streaming } from 'synod/internal/grpc'
+import type { Observer, Trailers } from './observed-call.ts'
 
-export interface StreamObserver {
-  /** Receives the exceptions that the methods throw. */
-  readonly job: SideJob
-  /** `message` is valid only until this method returns. `bytes` is its length together with its tail. */
+/** A `message` is valid only until the method returns. */
+export interface StreamObserver extends Observer {
+  received?(message: Uint8Array, isFirst: boolean, call: Streaming): void
+  /** `bytes` is the length of the message together with its tail. */
   sent(message: Uint8Array, bytes: number, tailStart: Uint8Array | undefined, call: Streaming): void
-  failed(message: string, trailers: Trailers, call: Streaming): void
+  failed?(message: string, trailers: Trailers, call: Streaming): void
 }
 
-/** The same handler, except that `message` receives the client's messages and must pass them on. */
-export function withMessages(handler: StreamHandler, message: StreamHandler['message']): StreamHandler {
-  return {
-    message,
-    halfClosed: () => handler.halfClosed?.(),
-    writable: () => handler.writable?.(),
-    cancelled: () => handler.cancelled?.(),
-  }
-}
-
-/** A streaming call that reports what its handler sends. */
+/** A streaming call that reports its messages. */
 export class ObservedStream implements Required<Streaming> {
   private readonly call: Streaming
-  private readonly observer: StreamObserver
+  private readonly observers: readonly StreamObserver[]
+  /** Most streams have one observer. Skipping the array saves cache misses while an event goes to many watchers. */
+  private readonly only: StreamObserver | undefined
+  private hasReceived = false
 
-  constructor(call: Streaming, observer: StreamObserver) {
+  constructor(call: Streaming, observers: readonly StreamObserver[]) {
     this.call = call
-    this.observer = observer
+    this.observers = observers
+    this.only = observers.length === 1 ? observers[0] : undefined
   }
 
   get path(): string {
@@ -60,17 +53,33 @@ export class ObservedStream implements Required<Streaming> {
 
   send(message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): boolean {
     if (this.isOver) return false
+    if (this.only !== undefined) this.reportSent(this.only, message, tail)
+    else for (const observer of this.observers) this.reportSent(observer, message, tail)
+    return this.call.send(message, tail)
+  }
+
+  private reportSent(observer: StreamObserver, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void {
     try {
       if (tail === undefined || tail instanceof Uint8Array)
-        this.observer.sent(message, message.length + (tail?.length ?? 0), tail, this.call)
+        observer.sent(message, message.length + (tail?.length ?? 0), tail, this.call)
       else {
         const bytes = tail.reduce((sum, part) => sum + part.length, message.length)
-        this.observer.sent(message, bytes, tail[0], this.call)
+        observer.sent(message, bytes, tail[0], this.call)
       }
     } catch (error) {
-      this.observer.job.failed(error)
+      observer.job.failed(error)
     }
-    return this.call.send(message, tail)
+  }
+
+  reportReceived(message: Uint8Array): void {
+    for (const observer of this.observers) {
+      try {
+        observer.received?.(message, !this.hasReceived, this.call)
+      } catch (error) {
+        observer.job.failed(error)
+      }
+    }
+    this.hasReceived = true
   }
 
   maySend(): boolean {
@@ -90,7 +99,8 @@ export class ObservedStream implements Required<Streaming> {
   }
 
   fail(code: number, message: string, trailers?: Trailers): void {
-    if (!this.isOver) this.observer.job.run(() => this.observer.failed(message, trailers, this.call))
+    if (!this.isOver)
+      for (const observer of this.observers) observer.job.run(() => observer.failed?.(message, trailers, this.call))
     this.call.fail(code, message, trailers)
   }
 }

@@ -3,7 +3,8 @@ import { bytes, DirectCalls } from '../../test/fixtures/direct-calls.ts'
 import { silent } from '../../test/fixtures/one-node.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 import { etcdRoutes } from '../etcd/routes.ts'
-import { warnOfLargeDeletions, withWarnings } from './request-warnings.ts'
+import { warnOfLargeDeletions, requestWarnings } from './request-warnings.ts'
+import { withMonitors } from './monitors.ts'
 
 // Goal: the log names the client of a slow request, a large deletion or a failed login, and contains no secret.
 // Method: call the routes of one node, with a threshold that makes every request slow.
@@ -15,7 +16,7 @@ async function warned(slowRequestThreshold: number): Promise<{ calls: DirectCall
   const lines: object[] = []
   const log = { ...silent, warn: (message: string, fields?: object) => void lines.push({ message, ...fields }) }
   warnOfLargeDeletions(etcd, log)
-  const calls = new DirectCalls(withWarnings(etcdRoutes(etcd), etcd, log))
+  const calls = new DirectCalls(withMonitors(etcdRoutes(etcd), [requestWarnings(etcd, log)]))
   await calls.enableAuth()
   return { calls, lines }
 }

@@ -1,41 +1,22 @@
 import type { Logger } from 'synod/internal/core'
-import type { Route, Unary, UnaryRoute } from 'synod/internal/grpc'
+import type { Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
 import type { Needs } from '../etcd/parts.ts'
-import { observe } from './observed-call.ts'
+import type { UnaryRpc } from '../etcd/rpc-row.ts'
+import { methodOf, fieldsOf } from '../etcd/summaries.ts'
+import { rpcAt } from '../etcd/rpcs.ts'
+import type { Fields, Summary } from '../etcd/summaries.ts'
+import type { SideJob } from '../side-job.ts'
+import type { Monitor, OnCall } from './monitors.ts'
 import type { CallObserver } from './observed-call.ts'
 import { RateLimitedWarning } from './rate-limited-warning.ts'
-import { fieldsOf, isForOneKey, loginName, loginPath, methodOf, summarize, userOf } from './request-summary.ts'
-import type { Fields, Summary } from './request-summary.ts'
-import type { SideJob } from '../side-job.ts'
+import { isForOneKey, loginName, userOf } from './request-details.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
 
-/**
- * The calls that are timed. Locks wait by design, and so do the methods that hash a password.
- *
- * - `ranges`: every call that has a range end. A single key is only slow if the whole member is.
- * - `sample`: one call at a time, so that the cost does not grow with the load.
- */
-const timed: Readonly<Record<string, 'all' | 'ranges' | 'sample'>> = {
-  '/etcdserverpb.KV/Range': 'ranges',
-  '/etcdserverpb.KV/DeleteRange': 'ranges',
-  '/etcdserverpb.KV/Put': 'sample',
-  '/etcdserverpb.KV/Txn': 'sample',
-  '/etcdserverpb.KV/Compact': 'all',
-  '/etcdserverpb.Lease/LeaseRevoke': 'sample',
-  '/etcdserverpb.Lease/LeaseLeases': 'all',
-}
-
-/** Wraps the routes so that failed logins and slow requests are logged with their client. */
-export function withWarnings(routes: ReadonlyMap<string, Route>, etcd: Parts, log: Logger): Map<string, Route> {
-  const wrap = (path: string, route: Route): Route => {
-    if (route.unary === undefined) return route
-    if (path === loginPath) return warnOfFailedLogins(route, etcd, log)
-    const calls = etcd.config.slowRequestThreshold === 0 ? undefined : timed[path]
-    return calls === undefined ? route : warnOfSlowCalls(route, calls, etcd, log)
-  }
-  return new Map([...routes].map(([path, route]) => [path, wrap(path, route)]))
+/** Logs failed logins and slow requests with their client. */
+export function requestWarnings(etcd: Parts, log: Logger): Monitor {
+  return { calls: (rpc) => (rpc.isLogin === true ? warnOfFailedLogins(etcd, log) : warnOfSlowCalls(rpc, etcd, log)) }
 }
 
 /** Logs who deleted many keys with one request, and which ranges or lease. */
@@ -46,7 +27,7 @@ export function warnOfLargeDeletions(
   const warning = new RateLimitedWarning(log, 'deleted many keys')
   deletions.listener = ({ call, request, succeeded, deleted, revision }) =>
     warning.warn(performance.now(), undefined, () => {
-      const summary = summarize(config, call.path, request, succeeded)
+      const summary = rpcAt(call.path).summarize(config, request, succeeded)
       const operations = summary.operations?.filter(({ type }) => type === 'delete')
       return { ...requestFields(access, call, operations ? { operations } : summary), deleted, revision }
     })
@@ -57,14 +38,12 @@ function requestFields(access: Parts['access'], call: Unary, summary: Summary): 
   return { client: call.peer, ...(user !== undefined && { user }), method: methodOf(call), ...fieldsOf(summary) }
 }
 
-function warnOfFailedLogins(route: UnaryRoute, { member }: Parts, log: Logger): UnaryRoute {
+function warnOfFailedLogins({ member }: Parts, log: Logger): OnCall {
   const warning = new RateLimitedWarning(log, 'failed login')
-  const unary = (call: Unary, message: Uint8Array): void => {
+  return (call, message) => {
     const request = Buffer.from(message)
-    observe(route, call, message, {
+    return {
       job: warning.job,
-      responded: () => {},
-      abandoned: () => {},
       failed: (error) => {
         if (error !== errors.wrongPassword.message && error !== errors.noPasswordUser.message) return
         warning.warn(performance.now(), undefined, () => {
@@ -74,21 +53,22 @@ function warnOfFailedLogins(route: UnaryRoute, { member }: Parts, log: Logger): 
           return { client: call.peer, user, why }
         })
       },
-    })
+    }
   }
-  return { ...route, unary }
 }
 
-function warnOfSlowCalls(route: UnaryRoute, calls: (typeof timed)[string], etcd: Parts, log: Logger): UnaryRoute {
-  const method: TimedMethod = { etcd, warning: new RateLimitedWarning(log, 'slow request'), open: 0 }
-  const unary = (call: Unary, message: Uint8Array): void => {
-    if (calls === 'sample' ? method.open > 0 : calls === 'ranges' && isForOneKey(message)) route.unary(call, message)
-    else observe(route, call, message, new TimedCall(method, call, message))
+function warnOfSlowCalls(rpc: UnaryRpc, etcd: Parts, log: Logger): OnCall | undefined {
+  const { timed, hasRange = false } = rpc
+  if (timed === undefined || etcd.config.slowRequestThreshold === 0) return undefined
+  const method: TimedMethod = { rpc, etcd, warning: new RateLimitedWarning(log, 'slow request'), open: 0 }
+  return (call, message) => {
+    const isSkipped = (timed === 'sample' && method.open > 0) || (hasRange && isForOneKey(message))
+    return isSkipped ? undefined : new TimedCall(method, call, message)
   }
-  return { ...route, unary }
 }
 
 interface TimedMethod {
+  readonly rpc: UnaryRpc
   readonly etcd: Parts
   readonly warning: RateLimitedWarning
   /** The number of calls that are being timed. */
@@ -133,7 +113,7 @@ class TimedCall implements CallObserver {
     const now = performance.now()
     if (now - this.began < method.etcd.config.slowRequestThreshold) return
     method.warning.warn(now, now - this.began, () => ({
-      ...requestFields(method.etcd.access, call, summarize(method.etcd.config, call.path, request)),
+      ...requestFields(method.etcd.access, call, method.rpc.summarize(method.etcd.config, request)),
       ...result,
     }))
   }

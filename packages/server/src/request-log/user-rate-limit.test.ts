@@ -7,6 +7,7 @@ import { RealNode } from '../../test/fixtures/real-node.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 import { etcdRoutes } from '../etcd/routes.ts'
 import { UserRateLimit } from './user-rate-limit.ts'
+import { withMonitors } from './monitors.ts'
 
 // Goal: a user over the limit is rejected without effect, and nobody else is. Method: the test moves the clock.
 
@@ -26,7 +27,7 @@ async function limited(): Promise<{
   const clock = { now: 0 }
   const warnings: object[] = []
   const log = { ...silent, warn: (_: string, fields: object = {}) => void warnings.push(fields) }
-  const calls = new DirectCalls(new UserRateLimit(etcd, 2, log, () => clock.now).wrap(etcdRoutes(etcd)))
+  const calls = new DirectCalls(withMonitors(etcdRoutes(etcd), [new UserRateLimit(etcd, 2, log, () => clock.now)]))
   await calls.call('/etcdserverpb.Auth/RoleAdd', { name: 'writer' })
   await calls.call('/etcdserverpb.Auth/RoleGrantPermission', { name: 'writer', perm: { type: 2, key } })
   await calls.call('/etcdserverpb.Auth/UserAdd', { name: 'other', password: 'secret' })

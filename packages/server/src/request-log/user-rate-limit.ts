@@ -1,15 +1,16 @@
 import type { Logger } from 'synod/internal/core'
-import type { Route, Streaming, StreamHandler, StreamRoute, Unary, UnaryRoute } from 'synod/internal/grpc'
+import type { Streaming, Unary } from 'synod/internal/grpc'
 import { rootName } from 'synod/internal/store'
-import { refuse, tooManyRequests } from '../etcd/failures.ts'
+import { tooManyRequests, type Status } from '../etcd/failures.ts'
 import type { Needs } from '../etcd/parts.ts'
-import { rpcs } from '../etcd/rpcs.ts'
-import type { MethodPath } from '../proto/message-types.ts'
-import { observe } from './observed-call.ts'
-import { ObservedStream } from './observed-stream.ts'
-import { RateLimitedWarning } from './rate-limited-warning.ts'
-import { methodOf, userOf } from './request-summary.ts'
+import type { Rpc, StreamRpc, UnaryRpc } from '../etcd/rpc-row.ts'
+import { methodOf } from '../etcd/summaries.ts'
 import { SideJob } from '../side-job.ts'
+import type { Monitor, OnCall, OnStream } from './monitors.ts'
+import type { CallObserver } from './observed-call.ts'
+import type { StreamObserver } from './observed-stream.ts'
+import { RateLimitedWarning } from './rate-limited-warning.ts'
+import { userOf } from './request-details.ts'
 
 type Parts = Needs<'member' | 'access'>
 
@@ -18,16 +19,6 @@ const bytesPerRequest = 64 * 1024
 /** Large responses block their user for at most this long. */
 const debtSecondsMax = 10
 
-/** A user who is over the limit still keeps its leases and watches, and can release what other users wait for. */
-const exempt: ReadonlySet<string> = new Set<MethodPath>([
-  '/etcdserverpb.Watch/Watch',
-  '/etcdserverpb.Lease/LeaseKeepAlive',
-  '/etcdserverpb.Lease/LeaseRevoke',
-  '/v3lockpb.Lock/Unlock',
-  '/v3electionpb.Election/Resign',
-  '/v3electionpb.Election/Observe',
-])
-
 /** The requests that a user may still make, as of the time `at`. */
 interface Bucket {
   tokens: number
@@ -35,7 +26,7 @@ interface Bucket {
 }
 
 /** Limits the requests of each user without the root role. Bursts of one second's requests are allowed. */
-export class UserRateLimit {
+export class UserRateLimit implements Monitor {
   private readonly etcd: Parts
   private readonly perSecond: number
   private readonly job: SideJob
@@ -52,34 +43,19 @@ export class UserRateLimit {
     this.clock = clock
   }
 
-  wrap(routes: ReadonlyMap<string, Route>): Map<string, Route> {
-    const wrapped = (path: string, route: Route): Route => {
-      if (exempt.has(path) || rpcs.get(path)?.[1] === 'anybody') return route
-      if (route.unary === undefined) return { stream: (call) => this.stream(route, call) }
-      return { ...route, unary: (call, message) => this.unary(route, call, message) }
-    }
-    return new Map([...routes].map(([path, route]) => [path, wrapped(path, route)]))
+  calls(rpc: UnaryRpc): OnCall | undefined {
+    return isLimited(rpc) ? (call) => this.observe(call) : undefined
   }
 
-  private unary(route: UnaryRoute, call: Unary, message: Uint8Array): void {
-    const user = this.limitedUser(call)
-    if (user === undefined) return route.unary(call, message)
-    if (!this.admit(user, call)) return
-    observe(route, call, message, {
-      job: this.job,
-      responded: (_, bytes) => this.charge(user, bytes),
-      failed: ignore,
-      abandoned: ignore,
-    })
+  streams(rpc: StreamRpc): OnStream | undefined {
+    return isLimited(rpc) ? (call) => this.observe(call) : undefined
   }
 
-  private stream(route: StreamRoute, call: Streaming): StreamHandler {
+  private observe(call: Unary | Streaming): (CallObserver & StreamObserver) | undefined {
     const user = this.limitedUser(call)
-    if (user === undefined) return route.stream(call)
-    if (!this.admit(user, call)) return { message: ignore }
-    return route.stream(
-      new ObservedStream(call, { job: this.job, sent: (_, bytes) => this.charge(user, bytes), failed: ignore }),
-    )
+    if (user === undefined) return undefined
+    const charge = (_: Uint8Array, bytes: number): void => this.charge(user, bytes)
+    return { job: this.job, refusal: this.takeToken(user, call), responded: charge, sent: charge }
   }
 
   private limitedUser(call: Unary | Streaming): string | undefined {
@@ -88,18 +64,17 @@ export class UserRateLimit {
     return roles === undefined || roles.includes(rootName) ? undefined : user
   }
 
-  /** Takes a token, or rejects the call before its handler has seen it. */
-  private admit(user: string, call: Unary | Streaming): boolean {
+  /** Returns the error for the call if the user has no token left. */
+  private takeToken(user: string, call: Unary | Streaming): Status | undefined {
     const bucket = this.bucketOf(user)
     if (bucket.tokens >= 1) {
       bucket.tokens--
-      return true
+      return undefined
     }
     this.warning.warn(bucket.at, undefined, () => ({ client: call.peer, user, method: methodOf(call) }))
     const waitMs = Math.ceil((1000 * (1 - bucket.tokens)) / this.perSecond)
     const limit = `this user is limited to ${this.perSecond} requests per second (--user-rate-limit)`
-    refuse(call, tooManyRequests, `${limit}: retry in ${waitMs} ms`)
-    return false
+    return { ...tooManyRequests, reason: `${limit}: retry in ${waitMs} ms` }
   }
 
   private charge(user: string, responseBytes: number): void {
@@ -126,4 +101,6 @@ export class UserRateLimit {
   }
 }
 
-function ignore(): void {}
+function isLimited({ right, skipsRateLimit }: Rpc): boolean {
+  return right !== 'anybody' && skipsRateLimit !== true
+}

@@ -38,8 +38,8 @@ function* countWatches({ streams }: MemberWatches): Steps<LoadTables> {
   const one = { ...noAmounts, watches: 1 }
   let counted = 0
   for (const stream of streams) {
-    for (const { peer, user, keys } of stream.openWatches()) {
-      tables.add({ peer, user, method: 'Watch/Watch', prefix: prefixOfRange(keys) }, one)
+    for (const { peer, user, method, keys } of stream.openWatches()) {
+      tables.add({ peer, user, method, prefix: prefixOfRange(keys) }, one)
       if (++counted % watchesPerStep === 0) yield
     }
   }

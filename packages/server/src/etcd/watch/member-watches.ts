@@ -5,6 +5,7 @@ export interface OpenWatch {
   /** The client's address and port. */
   readonly peer: string
   readonly user: string | undefined
+  readonly method: string
   readonly keys: Interval
 }
 

@@ -7,6 +7,7 @@ import { readWatchRequest, watchFilters, writeWatchAnswer, RequestReader, TooLon
 import type { WatchAnswer, WatchCreate } from 'synod/internal/wire'
 import { memoryHere } from '../../config/memory.ts'
 import type { Needs } from '../parts.ts'
+import { methodOf } from '../summaries.ts'
 import { failCall, refuse, serverStopped } from '../failures.ts'
 import type { OpenWatch } from './member-watches.ts'
 import { encodedInParts, encodedTogether, fragmentsOf } from './watch-encoding.ts'
@@ -137,7 +138,8 @@ export class WatchStream implements StreamHandler {
 
   *openWatches(): Iterable<OpenWatch> {
     for (const { watch, caller } of this.own.values())
-      if (watch !== undefined) yield { peer: this.call.peer, user: caller?.user, keys: watch.interval }
+      if (watch !== undefined)
+        yield { peer: this.call.peer, user: caller?.user, method: methodOf(this.call), keys: watch.interval }
   }
 
   private create(request: WatchCreate): void {

@@ -54,3 +54,9 @@ export function readNumber(input: Reader): number {
   const magnitude = input.u53()
   return negative && magnitude > 0 ? -magnitude : magnitude
 }
+
+export function readKey(input: Reader): Uint8Array {
+  const key = input.bytes()
+  if (key.length === 0) throw new Malformed('an operation has an empty key')
+  return key
+}

@@ -10,7 +10,7 @@ import type {
 } from '../../wire/requests.ts'
 import { compareResults, compareTargets, sortOrders, sortTargets } from '../../wire/requests.ts'
 import { txnDepthMax } from '../requests/checks.ts'
-import { readId, readKind, readLeaseId, readNumber, writeId, writeKind, writeNumber } from './fields.ts'
+import { readId, readKey, readKind, readLeaseId, readNumber, writeId, writeKind, writeNumber } from './fields.ts'
 
 // The fields of key requests, which are encoded in the same way as operations and inside transactions.
 
@@ -94,12 +94,6 @@ function readFlags(input: Reader, known: number): number {
   const given = input.u8()
   if ((given & ~known) !== 0) throw new Malformed(`unknown flags ${given & ~known}`)
   return given
-}
-
-function readKey(input: Reader): Uint8Array {
-  const key = input.bytes()
-  if (key.length === 0) throw new Malformed('an operation has an empty key')
-  return key
 }
 
 const putFlags = flags.prevKv | flags.ignoreValue | flags.ignoreLease | flags.lease
