@@ -2,10 +2,11 @@ import { signPayment } from '../../../packages/synod/src/chain/payment.ts'
 import { paymentOperation, ReplicatedLedger } from '../../../packages/synod/src/chain/replicated-ledger.ts'
 import { crc32, Malformed, Reader, type StateMachine } from '../../../packages/synod/src/core/index.ts'
 import { HeadRecords, recordsOf } from '../../../packages/synod/src/machine/head-records.ts'
-import { decodeValue, encodeValue, notesIn, ReplicatedMachine } from '../../../packages/synod/src/machine/index.ts'
-import { DistrustfulMachine } from '../../../packages/synod/src/replicate/distrustful-machine.ts'
+import { decodeValue, encodeValue, notesIn } from '../../../packages/synod/src/machine/index.ts'
+import { ByzantineFilter } from '../../../packages/synod/src/replicate/byzantine-filter.ts'
 import { VirtualSignatures } from '../../../packages/synod/src/simulator/index.ts'
 import { Budget, ReplicatedStore } from '../../../packages/synod/src/store/index.ts'
+import { standaloneMachine } from '../../../packages/synod/test/fixtures/replicate/standalone-machine.ts'
 import { snapshotBytes, written } from '../../formats/format.ts'
 import { joined, mutate, pieces, type Draw } from '../draw.ts'
 import { accepts, checkRoundTrip, type Target, type Targets } from '../target.ts'
@@ -76,13 +77,12 @@ function store(): Machine {
 
 /** The machine of `replicate()` with PBFT. Its state is the last command. */
 function replicated(): Machine {
-  const machine = new DistrustfulMachine(
-    new ReplicatedMachine({ initial: (): unknown => null, apply: (_, command) => command }),
-  )
+  const filter = new ByzantineFilter()
+  const machine = standaloneMachine({ initial: (): unknown => null, apply: (_, command) => command }, { filter })
   return {
     apply(index, operations) {
       notesIn(operations)
-      machine.decided(index, 'a')
+      filter.decided(index, 'a')
       machine.apply(index, operations, undefined)
     },
     snapshot: () => machine.snapshot(),

@@ -32,7 +32,7 @@ export type {
   StorageProgress,
 } from '../machine/storage.ts'
 export { versioned, type VersionedDefinition } from '../machine/versioned.ts'
-export type { DirectoryBackup, DirectoryBackupOptions } from '../replicate/backup/directory-options.ts'
+export type { DirectoryBackup, DirectoryBackupOptions } from '../replicate/backup/recover.ts'
 export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../replicate/backup/offline.ts'
 export type { EffectDetails, Perform } from '../replicate/effects.ts'
 export type { ReplicatedEvent } from '../replicate/events.ts'

@@ -54,10 +54,14 @@ test('a state that may hide a difference has no content', () => {
 })
 
 test('states differ only if both their snapshots and their contents do', () => {
-  const reports = [1, 1, 2].map((sum, i) => ({ member: 'abc'.charAt(i), index: 9, sum, length: 1 }))
+  const reports = [1, 1, 2].map((sum, i) => ({ member: 'abc'.charAt(i), sum }))
   const differs = (others: number | null | undefined, own: number | null): boolean =>
-    findDifference(reports, 'c', undefined, ['a', 'b', 'c'], ({ member }) => (member === 'c' ? own : others)) !==
-    undefined
+    findDifference(
+      reports.map(({ member, sum }) => ({ member, sum, index: 9, length: 1, content: member === 'c' ? own : others })),
+      'c',
+      undefined,
+      ['a', 'b', 'c'],
+    ) !== undefined
   expect([differs(5, 5), differs(undefined, 5)]).toEqual([false, false])
   expect([differs(5, 6), differs(null, 5), differs(null, null)]).toEqual([true, true, true])
 })

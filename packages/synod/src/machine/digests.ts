@@ -47,7 +47,8 @@ export interface OwnDigest extends Omit<Digest, 'member'> {
   readonly extra?: ExtraSums | undefined
 }
 
-type Report = Digest & Pick<OwnDigest, 'extra'>
+/** `content` is null if a report has no content checksum, and undefined if it has one that is not known here. */
+export type Report = Digest & Compared
 type Sums = Omit<OwnDigest, 'index'>
 
 /** A state with many references to the same objects is not worth inspecting beyond this multiple of its snapshot. */
@@ -106,20 +107,11 @@ export class ContentSums {
   }
 
   /** Returns undefined if no note for this report is known. */
-  of(report: Digest): number | null | undefined {
-    return this.noteFor(report)?.content
-  }
-
-  withExtraSums(report: Digest): Report {
-    return { ...report, extra: this.noteFor(report)?.extra }
-  }
-
-  private noteFor({ member, index, sum }: Digest): ContentNote | undefined {
+  noteFor({ member, index, sum }: Digest): ContentNote | undefined {
     return this.notes.get(member)?.find((note) => note.index === index && note.sum === sum)
   }
 }
 
-/** `content` is undefined if the report should have a content checksum that is not known here. */
 interface Compared {
   readonly sum: number
   readonly content?: number | null | undefined
@@ -139,25 +131,21 @@ function isDifferent(a: Compared, b: Compared): boolean {
 /**
  * Returns why this member must halt: its state differs from that of a majority of the voters, or no majority agrees.
  * `own` is the digest that it computed itself, possibly again after a restart. Without it, its report in the log is
- * used. `contentOf` returns null for a report without a content checksum, and undefined if the checksum is not known
- * here.
+ * used.
  */
 export function findDifference(
   reports: readonly Report[],
   self: NodeId,
   own: OwnDigest | undefined,
   voters: readonly NodeId[],
-  contentOf: (report: Digest) => number | null | undefined = () => null,
 ): string | undefined {
   const isMajority = ({ length }: readonly unknown[]): boolean => 2 * length > voters.length
   for (const index of new Set(reports.map((report) => report.index))) {
-    const said = reports
-      .filter((one) => one.index === index)
-      .map((one) => ({ member: one.member, sum: one.sum, extra: one.extra, content: contentOf(one) }))
+    const reported = reports.filter((one) => one.index === index)
     const isFresh = own?.index === index
-    const mine = isFresh ? { content: null, ...own } : said.find(({ member }) => member === self)
+    const mine = isFresh ? { content: null, ...own } : reported.find(({ member }) => member === self)
     if (mine === undefined) continue
-    const votes = said.filter(({ member }) => voters.includes(member))
+    const votes = reported.filter(({ member }) => voters.includes(member))
     const others = votes.filter((vote) => isDifferent(mine, vote))
     if (others.some((one) => isMajority(others.filter((other) => isSame(one, other)))))
       return `its state at index ${index} differs from the majority’s`
@@ -182,20 +170,13 @@ export interface Tally {
 }
 
 /** The arguments are those of `findDifference`. */
-export function tallyOf(
-  reports: readonly Report[],
-  self: NodeId,
-  own: OwnDigest,
-  voters: readonly NodeId[],
-  contentOf: (report: Digest) => number | null | undefined,
-): Tally {
+export function tallyOf(reports: readonly Report[], self: NodeId, own: OwnDigest, voters: readonly NodeId[]): Tally {
   const mine = { content: null, ...own }
   const compare = (member: NodeId): Tally['logged'] => {
     const report = reports.find((one) => one.member === member && one.index === own.index)
     if (report === undefined) return undefined
-    const other = { ...report, content: contentOf(report) }
-    if (isSame(mine, other)) return 'same'
-    return isDifferent(mine, other) ? 'different' : undefined
+    if (isSame(mine, report)) return 'same'
+    return isDifferent(mine, report) ? 'different' : undefined
   }
   return {
     same: voters.filter((voter) => voter === self || compare(voter) === 'same'),

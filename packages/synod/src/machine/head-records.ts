@@ -11,6 +11,7 @@
  * @module
  */
 import { Malformed } from '../core/index.ts'
+import type { MachineState } from './machine-state.ts'
 import type { Outcome } from './sessions.ts'
 import { checkedHead, headText, type Head } from './snapshot.ts'
 import { isNumber } from './stored-json.ts'
@@ -40,7 +41,7 @@ function effectKey(id: number): string {
 /** Knows which records a storage has, and which of them are obsolete. */
 export class HeadRecords {
   /** The newest effect at the time of the last save. */
-  lastEffect = 0
+  private lastEffect = 0
   private performed: number[] = []
   private readonly results = new Map<string, { readonly session: number; readonly highest: number }>()
 
@@ -83,13 +84,17 @@ export class HeadRecords {
     if (id <= this.lastEffect) this.performed.push(id)
   }
 
-  /** `news` is the head with only the results and effects that are not saved yet. Undefined deletes a record. */
-  changes(news: Head): Map<string, string | undefined> {
-    const changes: Map<string, string | undefined> = recordsOf(news)
+  /** Returns the records that have changed since the last call. Undefined deletes a record. */
+  changes(state: MachineState): Map<string, string | undefined> {
+    const effects: [number, unknown][] = []
+    for (let id = this.lastEffect + 1; id <= state.lastEffect; id++)
+      if (state.effects.has(id)) effects.push([id, state.effects.get(id)])
+    const unsaved = state.headWith(state.sessions.takeUnsaved(), effects)
+    const changes: Map<string, string | undefined> = recordsOf(unsaved)
     for (const id of this.performed.splice(0)) changes.set(effectKey(id), undefined)
-    this.lastEffect = news.lastEffect
-    for (const { number, outcomes } of news.sessions) if (outcomes.length > 0) this.track(number, outcomes)
-    const lowest = new Map(news.sessions.map((session) => [session.number, session.lowest]))
+    this.lastEffect = unsaved.lastEffect
+    for (const { number, outcomes } of unsaved.sessions) if (outcomes.length > 0) this.track(number, outcomes)
+    const lowest = new Map(unsaved.sessions.map((session) => [session.number, session.lowest]))
     for (const [key, { session, highest }] of this.results) {
       if (highest >= (lowest.get(session) ?? Infinity)) continue
       this.results.delete(key)

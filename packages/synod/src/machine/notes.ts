@@ -24,18 +24,12 @@ export interface ClockNote {
   readonly time?: number
 }
 
-/** A member that responds to a `ClockNote` lists this among its features. */
-export const clockFeature = 'clock'
-
 /** Asks every member to report a digest of its state after this entry. */
 interface CompareNote {
   readonly type: 'compare'
   /** Set if the author lacks the running checksum among its `ExtraSums`. Every member then resets its own. */
   readonly reset?: true
 }
-
-/** A member that responds to a `CompareNote` lists this among its features. */
-export const compareFeature = 'compare'
 
 /** The author's outcomes of these commands. Commands are numbered from 1 in log order. */
 export interface VotesNote {
@@ -55,9 +49,6 @@ export interface ContentNote {
   readonly content: number | null
   readonly extra?: ExtraSums | undefined
 }
-
-/** A member that reads and writes notes lists this among the features in its contact. */
-export const notesFeature = 'notes'
 
 export function noteOperation(note: Note): Operation {
   return { type: 'command', session: 0, sequence: 0, lowest: 0, text: JSON.stringify(note) }
@@ -100,19 +91,8 @@ export function parseNote(text: string): Note | undefined {
 
 function isNote(value: unknown): value is Note {
   if (typeof value !== 'object' || value === null) return false
-  const {
-    type,
-    voters,
-    rejected,
-    applied,
-    index,
-    sum,
-    content,
-    extra = [],
-    id,
-    time,
-    seed,
-  } = value as Readonly<Record<string, unknown>>
+  const fields = value as Readonly<Record<string, unknown>>
+  const { type, voters, rejected, applied, index, sum, content, extra = [], id, time, seed } = fields
   if (type === 'compare') return true
   if (type === 'inputs') return isIntegers([time]) && typeof seed === 'string'
   if (type === 'clock') return isIntegers(time === undefined ? [id] : [id, time])

@@ -9,7 +9,7 @@ import {
   type Milliseconds,
   type Ports,
 } from '../core/index.ts'
-import type { CodeSums } from './code-change.ts'
+import type { CodeSums } from './machine-code.ts'
 import type { Thrown } from './sessions.ts'
 import { hasFields, parseStored } from './stored-json.ts'
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { crc32, DiskError, simpleMembership, Writer, type EngineStatus, type Halt, type Ports } from '../core/index.ts'
+import { entryOf, standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
+import { crc32, DiskError, simpleMembership, type EngineStatus, type Halt, type Ports } from '../core/index.ts'
 import { noteOperation, notesIn, type VotesNote } from './notes.ts'
-import { writeOperation, type Operation } from './operations.ts'
+import type { Operation } from './operations.ts'
 import { OutcomeGuard } from './outcome-guard.ts'
-import { ReplicatedMachine } from './replicated-machine.ts'
 import type { Thrown } from './sessions.ts'
 
 // Goal: the guard's file and votes in the cases that a simulated cluster rarely reaches. Method: one member, a file in
@@ -19,13 +19,11 @@ class Process {
   halted: Halt | undefined
   readonly guard: OutcomeGuard
   readonly member = {
-    phase: 'running',
     diskId: 'disk',
-    status: { committedMembership: simpleMembership(['a', 'b', 'c', 'd']) } as EngineStatus,
-    halt: (reason: Halt) => (this.halted = reason),
+    status: { committedMembership: simpleMembership(['a', 'b', 'c', 'd']), lastIndex: 0 } as EngineStatus,
   }
 
-  constructor(file?: Uint8Array, isByzantine = false) {
+  constructor(file?: Uint8Array, { isByzantine = false, isOpen = true, code = 1 } = {}) {
     this.file = file
     const disk: Partial<Ports['disk']> = {
       size: (_, done) => done(this.file?.length ?? new DiskError('not-found', 'no file')),
@@ -46,14 +44,17 @@ class Process {
       self: 'a',
       ports: ports as never,
       isByzantine,
-      quarantine: (reason) => this.member.halt({ ...reason, message: 'quarantined' }),
-      member: () => this.member,
+      code: { 0: code },
+      status: () => this.member.status,
+      diskId: () => this.member.diskId,
+      halt: (reason, isSaved) => (this.halted = isSaved === true ? { ...reason, message: 'quarantined' } : reason),
     })
     this.guard.load((failure) => (this.halted = failure))
+    if (isOpen) this.guard.opened()
   }
 
   run(command: number, thrown?: Thrown): Thrown | undefined {
-    const outcome = this.guard.outcomeOf(command, () => thrown)
+    const outcome = this.guard.outcomeOf(command, () => thrown, { index: command, version: 0 })
     this.guard.applied(command, command)
     return outcome
   }
@@ -97,7 +98,8 @@ test('a write that failed for lack of space is repeated', () => {
 test('commands long before the snapshot are forgotten', () => {
   const process = new Process()
   process.run(1, refusal)
-  for (let command = 2; command <= 20_002; command++) process.guard.outcomeOf(command, () => undefined)
+  for (let command = 2; command <= 20_002; command++)
+    process.guard.outcomeOf(command, () => undefined, { index: command, version: 0 })
   process.run(20_003, refusal)
   process.guard.snapshotAt(20_002)
   Object.assign(process.member.status, { snapshot: { index: 20_003 } })
@@ -112,8 +114,7 @@ test('a member whose snapshot contains an overruled command does not start', () 
   for (const author of ['b', 'c']) process.guard.decided(2, author, votes([1]))
   process.guard.applied(2, 1)
   expect(process.halted?.message).toContain('this member applied command 1, but a majority rejected it')
-  const again = new Process(process.file)
-  again.member.phase = 'opening'
+  const again = new Process(process.file, { isOpen: false })
   again.guard.snapshotAt(1)
   expect(again.halted?.message).toContain('quarantined')
 })
@@ -131,7 +132,7 @@ test.each([
 })
 
 test('a Byzantine member cannot reject a command by itself, and the others vote against it', () => {
-  const process = new Process(undefined, true)
+  const process = new Process(undefined, { isByzantine: true })
   for (const author of ['b', 'b', 'b', 'x', 'y']) process.guard.decided(2, author, votes([1], 1))
   expect(process.run(1)).toBeUndefined()
   process.guard.applied(2, 1)
@@ -139,23 +140,13 @@ test('a Byzantine member cannot reject a command by itself, and the others vote 
   expect(process.guard.votes()).toEqual({ type: 'votes', voters: 4, rejected: [], applied: [1] })
 })
 
-function entryOf(...operations: Operation[]): Uint8Array {
-  const entry = new Writer()
-  for (const operation of operations) {
-    const out = new Writer()
-    writeOperation(operation, out)
-    entry.bytes(out.control.subarray(0, out.length))
-  }
-  return entry.control.slice(0, entry.length)
-}
-
 test('notes leave the snapshot unchanged, and malformed ones are skipped', () => {
   const malformed = ['{', 'null', '{"type":"votes","rejected":1}', '{"type":"later"}']
   const others = malformed.map((text): Operation => ({ type: 'command', session: 0, sequence: 0, lowest: 0, text }))
   const entry = entryOf(...others, noteOperation(votes([1])))
   expect(notesIn(entry)).toEqual([votes([1])])
   expect(notesIn(entry.subarray(0, -1))).toEqual([])
-  const machine = new ReplicatedMachine({ initial: () => 0, apply: (count: number) => count + 1 })
+  const machine = standaloneMachine({ initial: () => 0, apply: (count: number) => count + 1 })
   const before = machine.snapshot().next()
   machine.apply(1, entry, undefined)
   expect(machine.snapshot().next()).toEqual(before)

@@ -1,35 +1,45 @@
-import type { EngineStatus, Halt, Index, Milliseconds, NodeId } from '../core/index.ts'
-import { CodeChange, type CodeSums, type Place } from './code-change.ts'
+import { present, type EngineStatus, type Halt, type Index, type Milliseconds, type NodeId } from '../core/index.ts'
+import type { CodeSums } from './machine-code.ts'
 import type { VotesNote } from './notes.ts'
 import { OutcomeFile, type OutcomePorts } from './outcome-file.ts'
 import type { Thrown } from './sessions.ts'
+import { storedOutcomes } from './stored-outcomes.ts'
 import { Verdicts, type Verdict } from './verdicts.ts'
-
-/** What the guard needs from its member. */
-export interface GuardedMember {
-  readonly status: EngineStatus
-  readonly phase: string
-  readonly diskId: string | undefined
-  halt(reason: Halt): void
-}
 
 export interface OutcomeGuardParts {
   readonly self: NodeId
   readonly ports: OutcomePorts
   readonly isByzantine: boolean
-  readonly member: () => GuardedMember
-  readonly code?: CodeSums
-  /** Returns a text to append to the reason for a halt. */
-  readonly hint?: () => string
-  /** Halts a member whose saved state is wrong, so that a restart cannot help. Default: the member's `halt`. */
-  readonly quarantine?: (reason: Halt & { readonly code: 'diverged' }) => void
+  readonly code: CodeSums
+  readonly status: () => EngineStatus
+  readonly diskId: () => string | undefined
+  /** Halts the member. With `isSaved`, its saved state is wrong, so a restart cannot help. */
+  readonly halt: (reason: Halt, isSaved?: boolean) => void
+  /** Called inside the member when there may be votes to send or new verdicts. It must not call the member. */
+  readonly votesChanged?: () => void
+}
+
+/** Where a command is in the log, and the version whose code runs it. */
+interface Place {
+  readonly index: Index
+  readonly version: number
+}
+
+/** The member applies nothing until there is a verdict on this command. */
+interface Waiting {
+  readonly type: 'waiting'
+  readonly command: number
+  readonly index: Index
+  readonly thrown: Thrown
+  since: Milliseconds
+  wake?: () => void
 }
 
 /** This many commands before the newest snapshot are remembered too, because votes on them may still be in flight. */
 const commandsKept = 20_000
 const votesPerNoteMax = 10_000
 /** How long a member that knows a leader waits for a verdict on a command that other code may have applied. */
-const doubtTimeout: Milliseconds = 5000
+const verdictTimeout: Milliseconds = 5000
 
 /**
  * Keeps a command applied or rejected, even if `apply` changes. The log holds only the command, so a replay with
@@ -40,21 +50,15 @@ const doubtTimeout: Milliseconds = 5000
  * - Members agree. One whose `apply` throws reports that in the log, and the others respond. The majority's verdict
  *   binds everyone, including members that first see the command with different code (`Verdicts`).
  * - A member does not vote against a command that its previous code may have applied. It waits for the others' verdict,
- *   and halts if there is none (`CodeChange`).
+ *   and halts if there is none.
  */
 export class OutcomeGuard {
-  /** Called inside the member when there may be votes to send or new verdicts. It must not call the member. */
-  onNews: (() => void) | undefined
-  /** Set once the guard has halted the member. The outcomes that it returns from then on are void. */
-  hasStopped = false
   private readonly parts: OutcomeGuardParts
   private readonly file: OutcomeFile
   private readonly verdicts: Verdicts
-  private readonly code: CodeChange
-  /** The command at which the member waits for a verdict. */
-  private doubt:
-    | { readonly command: number; readonly index: Index; readonly thrown: Thrown; since: Milliseconds }
-    | undefined
+  private stage: Waiting | { readonly type: 'running' | 'stopped' } = { type: 'running' }
+  /** The end of the log at startup. Undefined until the member has read its directory. */
+  private inheritedThrough: Index | undefined
   private readonly numbers = new WeakMap<Thrown, number>()
   /** Commands on which this member may have to vote. */
   private readonly unvoted = new Set<number>()
@@ -72,16 +76,21 @@ export class OutcomeGuard {
 
   constructor(parts: OutcomeGuardParts) {
     this.parts = parts
-    this.file = new OutcomeFile(parts.ports, (reason) => parts.member().halt(reason))
-    this.code = new CodeChange(parts.code ?? {}, () => {
-      const { status } = parts.member()
-      return status.lastAccepted ?? status.lastIndex
-    })
+    this.file = new OutcomeFile(parts.ports, parts.halt)
     this.verdicts = new Verdicts(parts.isByzantine ? () => this.voters : undefined)
   }
 
+  /** Whether the guard has halted the member. The outcomes that it returns from then on are void. */
+  get hasStopped(): boolean {
+    return this.stage.type === 'stopped'
+  }
+
+  get isWaiting(): boolean {
+    return this.stage.type === 'waiting'
+  }
+
   private get voters(): readonly NodeId[] {
-    return this.parts.member().status.committedMembership.voters
+    return this.parts.status().committedMembership.voters
   }
 
   /** The digests that this member has reported up to this index may be of a state that it has since discarded. */
@@ -91,7 +100,7 @@ export class OutcomeGuard {
 
   /** A repair has replaced the state whose digests this member reported up to this index. */
   repaired(index: Index): void {
-    this.file.belongTo(this.parts.member().diskId ?? '')
+    this.file.belongTo(this.parts.diskId() ?? '')
     this.file.markOverruled(0, index)
     this.file.flush()
   }
@@ -108,13 +117,16 @@ export class OutcomeGuard {
 
   /** Called once the member has read its log, before it hears from any peer. */
   opened(): void {
-    this.code.isInherited(0)
+    const { lastAccepted, lastIndex } = this.parts.status()
+    this.inheritedThrough = lastAccepted ?? lastIndex
   }
 
   /** Votes count as soon as they are decided, so a member that catches up usually knows a verdict before the command. */
   decided(index: Index, author: NodeId, note: VotesNote): void {
     this.verdicts.add(author, note)
     this.upcoming.push({ index, author, note })
+    const { stage } = this
+    if (stage.type === 'waiting' && this.verdicts.get(stage.command) !== undefined) this.resume(stage)
   }
 
   /**
@@ -122,10 +134,10 @@ export class OutcomeGuard {
    * changing the state, and returns what it threw. If `isWaiting` is true afterwards, the result is void, and the call
    * must be repeated later.
    */
-  outcomeOf(command: number, attempt: () => Thrown | undefined, place?: Place): Thrown | undefined {
+  outcomeOf(command: number, attempt: () => Thrown | undefined, place: Place): Thrown | undefined {
     if (this.hasStopped) return stopped
     const { file } = this
-    file.belongTo(this.parts.member().diskId ?? '')
+    file.belongTo(this.parts.diskId() ?? '')
     if (command === file.overruled) file.markOverruled(0)
     const [before, verdict] = [file.get(command), this.verdicts.get(command)]
     if (this.isOverruled(command)) return stopped
@@ -139,46 +151,60 @@ export class OutcomeGuard {
       )
       return stopped
     }
-    const isOpen = thrown !== undefined && (before ?? verdict) === undefined
-    if (isOpen && place !== undefined && this.code.affects(place, file.code) && !this.isReplaced(place.index)) {
-      this.doubt = { command, index: place.index, thrown, since: this.parts.ports.clock.now() }
+    if (place.index > present(this.inheritedThrough, 'the member is open')) file.setCode(this.parts.code)
+    else if (thrown !== undefined && (before ?? verdict) === undefined && this.mayHaveBeenApplied(place)) {
+      this.stage = { type: 'waiting', command, index: place.index, thrown, since: this.parts.ports.clock.now() }
       return thrown
     }
-    if (place !== undefined && !this.code.isInherited(place.index)) file.setCode(this.code.current)
     const outcome = thrown ?? (verdict === 'rejected' ? rejectedByMajority() : undefined)
     if (before === undefined) file.set(command, outcome ?? 'applied')
     return outcome && this.rejected(command, outcome)
   }
 
-  /** Whether the member must apply nothing yet, because it waits for a verdict. Halts it if none comes. */
-  isWaiting(): boolean {
-    const { doubt } = this
-    if (doubt === undefined) return false
-    if (this.verdicts.get(doubt.command) !== undefined || this.isReplaced(doubt.index)) {
-      this.doubt = undefined
-      return false
-    }
+  /**
+   * Whether other code may have applied a command that was in the log at startup, without leaving a record: a crash
+   * loses the newest outcomes. An acknowledged command is in the logs of a majority. If all those members withhold
+   * their vote on it, no majority can reject it.
+   */
+  private mayHaveBeenApplied({ index, version }: Place): boolean {
+    const previous = this.file.code?.[version]
+    return previous !== undefined && previous !== this.parts.code[version] && !this.isReplaced(index)
+  }
+
+  /** Calls `wake` inside the member when the wait is over, unless it ends with a halt. */
+  whenDecided(wake: () => void): void {
+    if (this.stage.type === 'waiting') this.stage.wake = wake
+    else wake()
+  }
+
+  private resume({ wake }: Waiting): void {
+    this.stage = { type: 'running' }
+    wake?.()
+  }
+
+  /** Ends a wait for which no verdict comes. The timeout runs only while there is a leader to commit votes. */
+  private reviewWait(waiting: Waiting): void {
+    if (this.isReplaced(waiting.index)) return this.resume(waiting)
     const now = this.parts.ports.clock.now()
-    if (this.parts.member().status.leader === undefined) doubt.since = now
-    if (now - doubt.since >= doubtTimeout && !this.hasStopped) this.stop(doubtMessage(doubt.command, doubt.thrown))
-    return true
+    if (this.parts.status().leader === undefined) waiting.since = now
+    if (now - waiting.since >= verdictTimeout) this.stop(noVerdictMessage(waiting.command, waiting.thrown))
   }
 
   /** Whether a peer's snapshot is about to replace the outcome of this entry. */
   private isReplaced(index: Index): boolean {
-    return (this.parts.member().status.snapshot?.index ?? 0) >= index
+    return (this.parts.status().snapshot?.index ?? 0) >= index
   }
 
   /** Whether this command is known to be rejected, before it is attempted. */
   isRejected(command: number): boolean {
-    this.file.belongTo(this.parts.member().diskId ?? '')
+    this.file.belongTo(this.parts.diskId() ?? '')
     return (this.verdicts.get(command) ?? this.ownVote(command)) === 'rejected'
   }
 
   private rejected(command: number, thrown: Thrown): Thrown {
     this.numbers.set(thrown, command)
     this.unvoted.add(command)
-    this.onNews?.()
+    this.parts.votesChanged?.()
     return thrown
   }
 
@@ -195,7 +221,7 @@ export class OutcomeGuard {
         else if (this.isOverruled(command)) return
         else this.unvoted.add(command)
       }
-      this.onNews?.()
+      this.parts.votesChanged?.()
     }
     this.file.write()
   }
@@ -218,10 +244,8 @@ export class OutcomeGuard {
   }
 
   private stop(message: string, isSaved = false): void {
-    this.hasStopped = true
-    const reason = { code: 'diverged', message: message + (this.parts.hint?.() ?? '') } as const
-    if (isSaved && this.parts.quarantine !== undefined) this.parts.quarantine(reason)
-    else this.parts.member().halt(reason)
+    this.stage = { type: 'stopped' }
+    this.parts.halt({ code: 'diverged', message }, isSaved)
   }
 
   /** The state after this many commands is being written to a snapshot, or was read from one. */
@@ -231,7 +255,7 @@ export class OutcomeGuard {
     const { overruled } = this.file
     if (overruled === 0 || commands < overruled || this.hasStopped) return
     // At startup it is the member's own snapshot, and later a peer's.
-    if (this.parts.member().phase === 'opening') this.stop(wrongSnapshotMessage(overruled), true)
+    if (this.inheritedThrough === undefined) this.stop(wrongSnapshotMessage(overruled), true)
     else this.file.markOverruled(0)
   }
 
@@ -258,9 +282,10 @@ export class OutcomeGuard {
     return count === 0 ? undefined : { type: 'votes', voters: voters.length, ...votes }
   }
 
-  /** Called periodically, inside the member: forgets the commands that no restart will replay, and syncs the file. */
+  /** Called periodically, inside the member. Also forgets the commands that no restart will replay, and syncs the file. */
   maintain(): void {
-    const relied = this.parts.member().status.snapshot?.index ?? -1
+    if (this.stage.type === 'waiting') this.reviewWait(this.stage)
+    const relied = this.parts.status().snapshot?.index ?? -1
     const newest = this.snapshots.findLast(({ index }) => index <= relied)
     if (newest !== undefined) {
       this.snapshots = this.snapshots.filter(({ index }) => index > relied)
@@ -274,9 +299,8 @@ export class OutcomeGuard {
 /** The outcome of the commands that still arrive in the tick in which the member stops. No caller receives it. */
 const stopped: Thrown = { type: 'thrown', name: 'Error', message: 'this member has stopped' }
 
-/** This outcome is stored in snapshots, so all releases must use the same text. Do not reword it. */
 function rejectedByMajority(): Thrown {
-  return { type: 'thrown', name: 'Error', message: '`apply` threw an error on a majority of the members' }
+  return { type: 'thrown', name: 'Error', message: storedOutcomes.rejectedByMajority }
 }
 
 function overruledMessage(command: number, verdict: Verdict, isSaved: boolean): string {
@@ -292,7 +316,7 @@ function overruledMessage(command: number, verdict: Verdict, isSaved: boolean): 
     : `${cause}. Restart this member with their version`
 }
 
-function doubtMessage(command: number, { name, message }: Thrown): string {
+function noVerdictMessage(command: number, { name, message }: Thrown): string {
   return (
     `\`apply\` has changed, and throws ${name} ${JSON.stringify(message.slice(0, 200))} at command ${command}, which ` +
     'was in flight when the members stopped. The previous code may have acknowledged it: start the members with that ' +

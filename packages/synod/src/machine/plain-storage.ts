@@ -1,15 +1,16 @@
 import { Malformed, present, type Checksum, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
+import { isLenient } from './command-marks.ts'
 import { contentOf } from './content.ts'
 import { DigestWork } from './digests.ts'
 import { freeze } from './freeze.ts'
-import { plainKind } from './kinds.ts'
 import { Reply, type Machine } from './machine.ts'
 import { PieceSink, PieceSource } from './pieces.ts'
 import { canonicalText, isPlainAfter, plainText } from './plain-value.ts'
-import { checkResult, seal, shapeOf, type Shape } from './state-checks.ts'
+import { checkResult, checkSynchronous, seal, shapeOf, type Shape } from './state-checks.ts'
 import type { ApplyContext, DigestSource, Storage, StorageMachine, StorageOptions } from './storage.ts'
-import { isLenient } from './strict-commands.ts'
-import { checkSynchronous } from './synchronous.ts'
+
+/** The kind of a `Machine`, and of a result of `versioned`. */
+export const plainKind = 'plain'
 
 /** One version of a machine whose state is an immutable value. Version 0 is a `Machine`, and gets no context. */
 export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'apply'> {

@@ -72,11 +72,11 @@ export function plainText(value: unknown, what: string): string {
  * Whether the value is plain, and its JSON has at most about `lengthMax` characters. It stops once that is exceeded.
  */
 export function isShortPlain(value: unknown, lengthMax: number): boolean {
-  return room(value, lengthMax, 0) >= 0
+  return budgetAfter(value, lengthMax, 0) >= 0
 }
 
 /** Returns the budget that remains after the value. It is negative if the value is too long or not plain. */
-function room(value: unknown, budget: number, depth: number): number {
+function budgetAfter(value: unknown, budget: number, depth: number): number {
   switch (typeof value) {
     case 'string':
       return budget - value.length - 2
@@ -85,7 +85,7 @@ function room(value: unknown, budget: number, depth: number): number {
     case 'number':
       return Number.isFinite(value) ? budget - 8 : -1
     case 'object':
-      return value === null ? budget - 4 : roomInside(value, budget - 2, depth + 1)
+      return value === null ? budget - 4 : budgetInside(value, budget - 2, depth + 1)
     case 'undefined':
     case 'bigint':
     case 'symbol':
@@ -94,11 +94,11 @@ function room(value: unknown, budget: number, depth: number): number {
   }
 }
 
-function roomInside(value: object, budget: number, depth: number): number {
+function budgetInside(value: object, budget: number, depth: number): number {
   if (depth > depthMax) return -1
   let left = budget
   if (Array.isArray(value)) {
-    for (let i = 0; i < value.length && left >= 0; i++) left = room(value[i], left - 1, depth)
+    for (let i = 0; i < value.length && left >= 0; i++) left = budgetAfter(value[i], left - 1, depth)
     return left
   }
   const prototype: unknown = Object.getPrototypeOf(value)
@@ -106,7 +106,7 @@ function roomInside(value: object, budget: number, depth: number): number {
   const fields = value as Readonly<Record<string, unknown>>
   for (const name of Object.keys(fields)) {
     if (left < 0) return left
-    if (fields[name] !== undefined) left = room(fields[name], left - name.length - 4, depth)
+    if (fields[name] !== undefined) left = budgetAfter(fields[name], left - name.length - 4, depth)
   }
   return left
 }

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
+import { standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
 import { Malformed, Writer, type SnapshotSink } from '../core/index.ts'
 import {
   asStrict,
   encodeValue,
   findDifference,
   reply,
-  ReplicatedMachine,
+  type ReplicatedMachine,
   sessionsMax,
   writeOperation,
 } from './index.ts'
@@ -15,11 +16,15 @@ import type { Machine, Operation, Outcome } from './index.ts'
 // apply encoded operations to one machine.
 
 class Log<State, Command, Result> {
-  readonly machine: ReplicatedMachine<State, Command, Result>
+  readonly machine: ReplicatedMachine
   private index = 0
 
   constructor(machine: Machine<State, Command, Result>) {
-    this.machine = new ReplicatedMachine(machine)
+    this.machine = standaloneMachine(machine)
+  }
+
+  get state(): State {
+    return this.machine.state.storage.state as State
   }
 
   apply(operation: Operation): { outcome: Outcome | undefined; session: number } | undefined {
@@ -79,7 +84,7 @@ test('pitfall G1: a retried command gets its first response, and changes nothing
   // Its proposer waits for no command below 4: a late copy is not applied.
   log.command(session, 4, 0, 4)
   expect(log.command(session, 2, 1)).toBeUndefined()
-  expect(log.machine.state).toBe(6)
+  expect(log.state).toBe(6)
 })
 
 test('pitfall G1: an expired session applies nothing, and the least recently used one expires first', () => {
@@ -90,7 +95,7 @@ test('pitfall G1: an expired session applies nothing, and the least recently use
   log.open('c')
   expect(log.command(second, 1, 10)).toBeUndefined()
   expect(log.command(first, 2, 1)).toEqual({ type: 'answer', answer: 2 })
-  expect(log.machine.sessions.count).toBe(sessionsMax)
+  expect(log.machine.state.sessions.count).toBe(sessionsMax)
 })
 
 test('a restart closes the previous session, and a delayed operation from before it opens none', () => {
@@ -100,7 +105,7 @@ test('a restart closes the previous session, and a delayed operation from before
   const late = log.open('a', 1)
   expect([before, late].map((session) => log.command(session, 1, 1))).toEqual([undefined, undefined])
   expect([now, other].map((session) => log.command(session, 1, 1)?.type)).toEqual(['answer', 'answer'])
-  expect(log.machine.sessions.count).toBe(2)
+  expect(log.machine.state.sessions.count).toBe(2)
 })
 
 test.each([1, 7, 100_000])('a snapshot in parts of %i bytes has sessions, effects and state', (partBytes) => {
@@ -116,8 +121,8 @@ test.each([1, 7, 100_000])('a snapshot in parts of %i bytes has sessions, effect
   for (const [at, name] of ['é', 'b', long].entries()) log.command(session, at + 1, name)
   log.apply({ type: 'performed', effect: 1 })
   log.copyTo(copy, partBytes)
-  expect(copy.machine.state).toEqual(log.machine.state)
-  expect([...copy.machine.effects]).toEqual([
+  expect(copy.state).toEqual(log.state)
+  expect([...copy.machine.state.effects]).toEqual([
     [2, { greet: 'b' }],
     [3, { greet: long }],
   ])
@@ -125,7 +130,7 @@ test.each([1, 7, 100_000])('a snapshot in parts of %i bytes has sessions, effect
   // Only short responses are kept in snapshots.
   expect(copy.command(session, 3, long)).toEqual({ type: 'forgotten' })
   expect(copy.open()).toBe(log.open())
-  expect(copy.machine.state.size).toBe(3)
+  expect(copy.state.size).toBe(3)
 })
 
 test('a truncated snapshot is rejected, and leaves the state unchanged', () => {
@@ -133,7 +138,7 @@ test('a truncated snapshot is rejected, and leaves the state unchanged', () => {
   const sink = log.machine.install()
   sink.write(log.machine.snapshot().next()?.slice(0, -4) ?? new Uint8Array(0))
   expect(() => sink.finish()).toThrow(Malformed)
-  expect(log.machine.state).toBe(0)
+  expect(log.state).toBe(0)
 })
 
 const head = {
@@ -164,9 +169,9 @@ test.each([
 ])('a snapshot with the head %j is rejected, and leaves the state as it was', (invalid) => {
   const log = new Log(adder)
   expect(() => install(log, invalid)).toThrow(Malformed)
-  expect(log.machine.state).toBe(0)
+  expect(log.state).toBe(0)
   install(log, head)
-  expect(log.machine.state).toBe(7)
+  expect(log.state).toBe(7)
 })
 
 test.each<[string, unknown]>([
@@ -182,7 +187,7 @@ test.each<[string, unknown]>([
   const session = log.open()
   const outcome = log.command(session, 1, false)
   expect(outcome).toMatchObject({ type: 'thrown', name: 'NotPlain', message: expect.stringContaining(why) })
-  expect(log.machine.state).toBe(good)
+  expect(log.state).toBe(good)
   expect(log.command(session, 2, true)).toMatchObject({ type: 'answer' })
 })
 
@@ -195,7 +200,8 @@ test('a state built from parts of the previous one is plain', () => {
 })
 
 test('pitfall G9: the first difference from the majority is found, and none between equal states', () => {
-  const reports = (...sums: number[]) => sums.map((sum, i) => ({ member: 'abcde'.charAt(i), index: 9, sum, length: 1 }))
+  const reports = (...sums: number[]) =>
+    sums.map((sum, i) => ({ member: 'abcde'.charAt(i), index: 9, sum, length: 1, content: null }))
   const voters = ['a', 'b', 'c']
   const difference = (self: string, sums: number[], own?: number): string | undefined =>
     findDifference(reports(...sums), self, own === undefined ? undefined : { index: 9, sum: own, length: 1 }, voters)
@@ -213,7 +219,7 @@ test('pitfall G9: the first difference from the majority is found, and none betw
 test('an effect that a snapshot would change is refused like an error of `apply`', () => {
   const log = new Log({ initial: () => 0, apply: (sum: number) => reply(sum + 1, sum, [{ at: new Date(0) }]) })
   expect(log.command(log.open(), 1, 1)).toMatchObject({ type: 'thrown', name: 'NotPlain' })
-  expect([log.machine.state, log.machine.effects.size]).toEqual([0, 0])
+  expect([log.state, log.machine.state.effects.size]).toEqual([0, 0])
 })
 
 test('rich results and effects survive a snapshot, but only those of strict commands', () => {
@@ -227,7 +233,7 @@ test('rich results and effects survive a snapshot, but only those of strict comm
   log.strict(session, 1, { at, mail: true })
   log.command(session, 2, { at: 7, mail: false })
   log.copyTo(copy, 5)
-  expect([...copy.machine.effects.values()]).toEqual([{ at, cents: 5n }])
+  expect([...copy.machine.state.effects.values()]).toEqual([{ at, cents: 5n }])
   expect(copy.command(session, 1, null)).toMatchObject({ type: 'answer', answer: new Set([at]) })
   expect(copy.command(session, 2, null)).toEqual({ type: 'forgotten' })
 })
@@ -251,7 +257,7 @@ test.each(mistakes)('a strict command is rejected, and the state kept, with the 
     const log = new Log({ initial: noHits, apply, ...format })
     const outcome = log.strict(log.open(), 1, null)
     expect(outcome).toMatchObject({ type: 'thrown', message: expect.stringContaining(why) })
-    expect(log.machine.state).toStrictEqual(noHits())
+    expect(log.state).toStrictEqual(noHits())
   }
 })
 
@@ -277,7 +283,7 @@ test('a Map in the state cannot be modified by a strict command', () => {
     'thrown',
     'answer',
   ])
-  expect(log.machine.state.size).toBe(2)
+  expect(log.state.size).toBe(2)
 })
 
 test('commands of an earlier release keep their outcomes, and a restored member accepts the same strict ones', () => {
@@ -293,6 +299,6 @@ test('commands of an earlier release keep their outcomes, and a restored member 
   for (const one of [log, copy]) {
     const outcomes = [one.strict(session, 2, false), one.strict(session, 3, true), one.command(session, 4, true)]
     expect(outcomes.map((outcome) => outcome?.type)).toEqual(['answer', 'thrown', 'answer'])
-    expect(one.machine.state).toStrictEqual({ hits: 3, note: undefined })
+    expect(one.state).toStrictEqual({ hits: 3, note: undefined })
   }
 })

@@ -91,6 +91,11 @@ export class Sessions {
     return outcome
   }
 
+  /** The member and the incarnation that opened each session. */
+  get owners(): ReadonlyMap<number, Pick<Session, 'member' | 'opening'>> {
+    return this.sessions
+  }
+
   get count(): number {
     return this.sessions.size
   }

@@ -55,25 +55,13 @@ export class MachineSink implements SnapshotSink {
   private length = 0
   /** The size of the head with its length, once that is known. */
   private needed: number | undefined
-  /** An error is reported at the end. */
-  private failure: Malformed | undefined
 
   constructor(begin: (head: Head) => SnapshotSink) {
     this.begin = begin
   }
 
-  write(bytes: Uint8Array): void {
-    if (this.failure !== undefined) return
-    try {
-      if (this.state === undefined) this.collectHead(bytes)
-      else this.state.write(bytes)
-    } catch (error) {
-      if (!(error instanceof Malformed)) throw error
-      this.failure = error
-    }
-  }
-
-  private collectHead(part: Uint8Array): void {
+  write(part: Uint8Array): void {
+    if (this.state !== undefined) return this.state.write(part)
     this.parts.push(Uint8Array.from(part))
     this.length += part.length
     if (this.length < (this.needed ?? 4)) return
@@ -87,13 +75,36 @@ export class MachineSink implements SnapshotSink {
   }
 
   prepare(): boolean {
-    return this.failure === undefined && this.state?.prepare?.() === true
+    return this.state?.prepare?.() === true
   }
 
   finish(): void {
-    if (this.failure !== undefined) throw this.failure
     if (this.state === undefined) throw new Malformed('the snapshot of the state machine has no end')
     this.state.finish()
+  }
+}
+
+/**
+ * Returns a sink that throws `Malformed` only from `finish`, as a member expects. Each call of `sink` goes through
+ * `run`, which may handle or convert other errors.
+ */
+export function deferringErrors(sink: SnapshotSink, run: (step: () => unknown) => unknown): SnapshotSink {
+  let failure: Malformed | undefined
+  const attempt = (step: () => unknown): unknown => {
+    try {
+      return failure ?? run(step)
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error
+      return (failure = error)
+    }
+  }
+  return {
+    write: (bytes) => void attempt(() => sink.write(bytes)),
+    prepare: () => attempt(() => sink.prepare?.()) === true,
+    finish: () => {
+      attempt(() => sink.finish())
+      if (failure !== undefined) throw failure
+    },
   }
 }
 

@@ -1,7 +1,6 @@
 // These errors become outcomes of commands, which are stored in snapshots. Do not reword them, or change when they occur.
 import { Reply } from './machine.ts'
 import { isPlainAfter, NotPlain, plainText } from './plain-value.ts'
-import { checkSynchronous } from './synchronous.ts'
 
 /** The outline of an initial state: the names of its fields, `array`, or undefined if it has no recognizable one. */
 export type Shape = readonly string[] | 'array' | undefined
@@ -52,4 +51,18 @@ function refuseInexact(value: unknown, path: string): void {
   if (typeof value !== 'object' || value === null) return
   for (const [name, part] of Object.entries(value))
     refuseInexact(part, Array.isArray(value) ? `${path}[${name}]` : `${path}.${name}`)
+}
+
+/** The result type of a function that must not be async. */
+export type Synchronous<Result> = Result extends PromiseLike<unknown> ? 'this function must not be async' : Result
+
+/** Throws if the function `name` has returned a promise. */
+export function checkSynchronous(result: unknown, name: string): void {
+  if (typeof result !== 'object' || result === null || typeof Reflect.get(result, 'then') !== 'function') return
+  // The error below reports the mistake. An unhandled rejection would also end every member's process.
+  const { catch: handle } = result as { readonly catch?: unknown }
+  if (typeof handle === 'function') Reflect.apply(handle, result, [() => undefined])
+  throw new TypeError(
+    `\`${name}\` must not be async: do asynchronous work before you propose the command, or request an effect`,
+  )
 }

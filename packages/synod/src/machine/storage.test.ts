@@ -1,21 +1,23 @@
 import { expect, test } from 'vitest'
+import { standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
 import { crc32, Writer, type Halt } from '../core/index.ts'
-import { OutcomeGuard, ReplicatedMachine, StorageFailure, writeOperation } from './index.ts'
+import { MachineCode, type ReplicatedMachine, StorageFailure, writeOperation } from './index.ts'
 import type { AnyMachine, ApplyContext, Operation, Storage, StorageFiles, StorageMachine } from './index.ts'
-import type { OutcomeGuardParts } from './outcome-guard.ts'
+import type { MachineParts } from './replicated-machine.ts'
 import { versioned } from './versioned.ts'
 
 // Goal: a storage gets the calls that its interface promises, and its own failures never count as rejections. Method:
 // apply encoded operations to one machine.
 
 class Log {
-  readonly machine: ReplicatedMachine<unknown, never, unknown>
+  readonly machine: ReplicatedMachine
   readonly halts: Halt[] = []
+  private readonly code: MachineCode
   private index = 0
 
-  constructor(machine: AnyMachine<unknown, never, unknown, unknown, unknown>) {
-    this.machine = new ReplicatedMachine(machine)
-    this.machine.onHalt = (reason) => this.halts.push(reason)
+  constructor(machine: AnyMachine<unknown, never, unknown, unknown, unknown>, parts: Partial<MachineParts> = {}) {
+    this.code = new MachineCode(machine)
+    this.machine = standaloneMachine(machine, { halt: (reason) => this.halts.push(reason), ...parts })
     this.apply({ type: 'open', member: 'a', opening: 0 })
   }
 
@@ -37,7 +39,7 @@ class Log {
   }
 
   upgrade(version: number): this {
-    this.apply({ type: 'upgrade', version, time: 0, kind: this.machine.kinds.get(version) ?? 'plain' })
+    this.apply({ type: 'upgrade', version, time: 0, kind: this.code.kinds.get(version) ?? 'plain' })
     return this
   }
 
@@ -77,10 +79,10 @@ test('each command and migration is followed by a commit or a rollback', () => {
   log.command(1)
   failures['apply'] = failures['migrate'] = new RangeError('no')
   expect(log.command(2)).toMatchObject({ type: 'thrown', message: 'no' })
-  expect(log.upgrade(2).machine.version).toBe(1)
+  expect(log.upgrade(2).machine.state.version).toBe(1)
   delete failures['migrate']
   // The second proposal of the same switch is ignored.
-  expect(log.upgrade(2).upgrade(2).machine.version).toBe(2)
+  expect(log.upgrade(2).upgrade(2).machine.state.version).toBe(2)
   expect(calls.join()).toBe('reset 1,apply,commit,apply,rollback,migrate,rollback,migrate,commit')
 })
 
@@ -96,10 +98,13 @@ test('a storage is not saved once the guard has halted the member', () => {
   const saves: number[] = []
   const machine = recording([])
   const files: StorageFiles = { saved: () => undefined, save: (index) => saves.push(index), sync: () => undefined }
-  const log = new Log({ ...machine, open: (options) => ({ ...machine.open(options), files }) }).upgrade(1)
-  log.machine.stored?.save(2)
-  log.machine.guard = new OutcomeGuard({} as OutcomeGuardParts)
-  log.machine.guard.hasStopped = true
+  const guard = { hasStopped: false, applied() {}, snapshotAt() {} }
+  const log = new Log(
+    { ...machine, open: (options) => ({ ...machine.open(options), files }) },
+    { guard: guard as never },
+  )
+  log.upgrade(1).machine.stored?.save(2)
+  guard.hasStopped = true
   expect(log.command(1)).toMatchObject({ name: 'Unknown' })
   log.machine.stored?.save(3)
   expect(saves).toEqual([2])
@@ -168,8 +173,8 @@ test('a restart finds the saved results and effects, and deletes them when they 
   }
   const reversed = new Map([...records].toReversed())
   const again = withRecords(reversed)
-  expect(again.machine.sessions.write()[0]).toEqual(log.machine.sessions.write()[0])
-  expect([...again.machine.effects]).toEqual([...log.machine.effects])
+  expect(again.machine.state.sessions.write()[0]).toEqual(log.machine.state.sessions.write()[0])
+  expect([...again.machine.state.effects]).toEqual([...log.machine.state.effects])
   for (let effect = 1; effect <= 12; effect++) again.apply({ type: 'performed', effect })
   propose(again, 13, 13)
   again.machine.stored?.save(0)
@@ -195,7 +200,7 @@ test('a storage with its own files is refused with PBFT, and closed again', () =
   const options = { directory: 'data', isByzantine: true, checksum: crc32 }
   const files = { saved: () => undefined, save: () => undefined, sync: () => undefined }
   const open = (): Storage<null, never, unknown> => ({ ...machine.open(options), files })
-  expect(() => new ReplicatedMachine({ ...machine, open }, options)).toThrow('does not work with the pbft engine')
+  expect(() => standaloneMachine({ ...machine, open }, { options })).toThrow('does not work with the pbft engine')
   expect(calls).toEqual(['close'])
 })
 
@@ -210,8 +215,8 @@ test('the time never goes backward, also after a snapshot, and the random number
   log.command(null, 5000)
   log.copyTo(copy)
   for (const each of [log, copy]) each.command(null, 4000)
-  expect(copy.machine.state).toEqual(log.machine.state)
-  expect(log.machine.state).toEqual([5000, 0.425253642257303])
+  expect(copy.machine.state.storage.state).toEqual(log.machine.state.storage.state)
+  expect(log.machine.state.storage.state).toEqual([5000, 0.425253642257303])
   expect(log.command(null, Number.MAX_SAFE_INTEGER)).toMatchObject({ answer: [8.64e15, expect.any(Number)] })
 })
 
@@ -219,7 +224,7 @@ test('a log of another kind of machine halts the member before it has a state', 
   const log = new Log(versioned(stamps))
   log.apply({ type: 'upgrade', version: 1, time: 0, kind: 'sqlite' })
   expect(log.halts).toMatchObject([{ code: 'incompatible', message: expect.stringContaining('a sqlite machine') }])
-  expect(log.machine.kind).toBeUndefined()
+  expect(log.machine.state.kind).toBeUndefined()
 })
 
 test('a snapshot of an unsupported version halts the member, and is not reported as damaged', () => {
@@ -229,7 +234,7 @@ test('a snapshot of an unsupported version halts the member, and is not reported
     const other = new Log(machine)
     log.copyTo(other)
     expect(other.halts).toMatchObject([{ code: 'incompatible' }])
-    expect(other.machine.commands).toBe(0)
+    expect(other.machine.state.commands).toBe(0)
   }
 })
 
@@ -241,8 +246,8 @@ test.each<[string, () => unknown]>([
   const previous = versioned(stamps)
   const log = new Log(versioned({ ...stamps, version: 2, previous, migrate: migrate as () => number[] })).upgrade(1)
   log.command(null)
-  const { state } = log.machine
-  expect([log.upgrade(2).machine.version, log.machine.state]).toEqual([1, state])
+  const { state } = log.machine.state.storage
+  expect([log.upgrade(2).machine.state.version, log.machine.state.storage.state]).toEqual([1, state])
   expect(log.command(null)).toMatchObject({ type: 'answer' })
 })
 

@@ -108,6 +108,11 @@ export interface StorageFiles {
   /** While this returns true, the member applies no commands, but keeps serving its peers and local reads. */
   isBusy?(): boolean
   /**
+   * Called when `isBusy` has returned true. Call `wake` once that may have changed, also after a failure. Without this
+   * method, the member calls `isBusy` again about every millisecond.
+   */
+  whenReady?(wake: () => void): void
+  /**
    * Checks a small part of the files, and throws a `StorageFailure` if they are damaged. It is called about 20 times a
    * second, between commands.
    */

@@ -72,12 +72,12 @@ class Encoder {
   private readonly path: (string | number)[] = []
   private readonly what: string
   private readonly depthMax: number
-  private room: number
+  private lengthLeft: number
 
   constructor(what: string, depthLimit: number, lengthMax: number) {
     this.what = what
     this.depthMax = depthLimit
-    this.room = lengthMax
+    this.lengthLeft = lengthMax
   }
 
   write(value: unknown): string {
@@ -131,8 +131,8 @@ class Encoder {
   }
 
   private spend(length: number): void {
-    this.room -= length
-    if (this.room < 0) throw new NotPlain(`${this.what} is too long`)
+    this.lengthLeft -= length
+    if (this.lengthLeft < 0) throw new NotPlain(`${this.what} is too long`)
   }
 
   private refuse(found: string): never {

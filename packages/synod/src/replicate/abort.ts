@@ -15,16 +15,15 @@ export function abortedMeanwhile(signal: AbortSignal): Unknown {
   )
 }
 
-/** Returns the result of `work`, or of `failure` if the signal is aborted first. */
+/** Returns the result of a read, or `Rejected` if the signal is aborted first. */
 export async function abortable<Result>(
   work: Promise<Result>,
   signal: AbortSignal | undefined,
-  failure: (signal: AbortSignal) => Failure,
 ): Promise<Result | Failure> {
   if (signal === undefined) return work
-  if (signal.aborted) return failure(signal)
+  if (signal.aborted) return abortedBefore(signal)
   const aborted = withResolvers<Failure>()
-  const abort = (): void => aborted.resolve(failure(signal))
+  const abort = (): void => aborted.resolve(abortedBefore(signal))
   signal.addEventListener('abort', abort, { once: true })
   try {
     return await Promise.race([work, aborted.promise])

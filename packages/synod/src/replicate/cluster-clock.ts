@@ -1,7 +1,6 @@
 import type { Logger, NodeId } from '../core/index.ts'
-import { clockFeature, noteOperation, type ClockNote } from '../machine/index.ts'
-import { peersHave } from './features.ts'
-import type { MemberCalls, MemberHost } from './member-calls.ts'
+import type { ClockNote } from '../machine/index.ts'
+import type { LocalMember, MemberHost } from './local-member.ts'
 
 /** Clocks that differ by less than this agree. */
 const toleranceMs = 1000
@@ -11,16 +10,13 @@ const disputedForMs = 10_000
 /** A clock that is this far behind the cluster's time is wrong, unless all are. */
 const pastMs = 10_000
 
-/** Connects the member's log to the clock, which is created later. */
-export interface ClockNotes {
-  listener: ((author: NodeId, note: ClockNote) => void) | undefined
-}
-
 interface ClockParts {
-  readonly clockNotes: ClockNotes
-  readonly host: MemberHost
-  readonly machine: { readonly clock: number }
+  readonly member: Pick<LocalMember, 'self' | 'status' | 'electionTimeout' | 'peersRespondTo' | 'note'>
+  readonly host: Pick<MemberHost, 'now' | 'wallClock' | 'random'>
+  readonly state: { readonly clock: number }
   readonly log: Logger
+  /** Called outside the member when a check has ended. */
+  readonly checked: () => void
 }
 
 /** A request for the voters' clocks. Each clock is kept as its distance from this member's monotonic clock. */
@@ -40,62 +36,52 @@ interface Check {
  * The rule that turns these times into `ApplyContext.now` is part of the replicated state, and is not involved.
  */
 export class ClusterClock {
-  /** Called outside the member when a check has ended. */
-  onChecked: () => void = () => undefined
+  /** The time at the last successful call of `read`. */
+  reading = 0
   private readonly parts: ClockParts
-  private readonly calls: MemberCalls
   private checked = { own: 0, correction: 0, until: -Infinity }
   private check: Check | undefined
   /** The newest request of each peer that has no response yet. */
   private readonly requests = new Map<NodeId, number>()
   private isResponding = false
-  private time = 0
 
-  constructor(parts: ClockParts, calls: MemberCalls) {
+  constructor(parts: ClockParts) {
     this.parts = parts
-    this.calls = calls
-    parts.clockNotes.listener = (author, note) => this.decided(author, note)
-  }
-
-  /** The time at the last successful call of `read`. */
-  get reading(): number {
-    return this.time
   }
 
   /** Updates `reading`. Returns false if the clock must be checked first, which then begins. */
   read(): boolean {
-    const { host } = this.parts
+    const { host, member } = this.parts
     const [wall, now] = [host.wallClock(), host.now()]
     const own = wall - now
     if (now >= this.checked.until || Math.abs(own - this.checked.own) > toleranceMs) {
-      const { committedMembership: membership } = host.member.status
-      const isAlone = membership.voters.every((voter) => voter === host.self)
-      if (!isAlone && peersHave(clockFeature, membership, host.self)) {
+      const isAlone = member.status.committedMembership.voters.every((voter) => voter === member.self)
+      if (!isAlone && member.peersRespondTo('clock')) {
         if (this.check === undefined) void this.ask(own)
         return false
       }
       this.adopt(own, own, disputedForMs)
     }
-    this.time = Math.max(0, wall + this.checked.correction)
+    this.reading = Math.max(0, wall + this.checked.correction)
     return true
   }
 
   private async ask(own: number): Promise<void> {
-    const { host } = this.parts
+    const { host, member } = this.parts
     const id = Math.floor(host.random() * 2 ** 48)
-    const check = { id, askedAt: host.now(), own, clocks: new Map([[host.self, own]]), until: Infinity }
+    const check = { id, askedAt: host.now(), own, clocks: new Map([[member.self, own]]), until: Infinity }
     this.check = check
-    await this.calls.submit(noteOperation({ type: 'clock', id }))
+    await member.note({ type: 'clock', id })
     // A response takes about as long as the request did, but its sender may have to catch up first.
-    const { electionTimeout } = host.member.options
+    const { electionTimeout } = member
     check.until = host.now() + electionTimeout + Math.min(2 * (host.now() - check.askedAt), 5 * electionTimeout)
   }
 
   /** Called inside the member. */
-  private decided(author: NodeId, { id, time }: ClockNote): void {
+  decided(author: NodeId, { id, time }: ClockNote): void {
     const { check } = this
-    const { host } = this.parts
-    if (author === host.self) return
+    const { host, member } = this.parts
+    if (author === member.self) return
     if (time === undefined) this.requests.set(author, id)
     else if (id === check?.id) {
       // The peer has read its clock at some moment between the request and now.
@@ -113,19 +99,17 @@ export class ClusterClock {
 
   /** A peer whose response is lost asks again. */
   private async respond(): Promise<void> {
-    const { host } = this.parts
-    const ids = host.member.status.membership.voters.includes(host.self) ? [...this.requests.values()] : []
+    const { host, member } = this.parts
+    const ids = member.status.membership.voters.includes(member.self) ? [...this.requests.values()] : []
     this.requests.clear()
     this.isResponding = true
-    await Promise.all(
-      ids.map(async (id) => this.calls.submit(noteOperation({ type: 'clock', id, time: host.wallClock() }))),
-    )
+    await Promise.all(ids.map(async (id) => member.note({ type: 'clock', id, time: host.wallClock() })))
     this.isResponding = false
   }
 
   private conclude({ own, clocks, until }: Check): void {
-    const { host, machine } = this.parts
-    const { voters } = host.member.status.committedMembership
+    const { host, member, state } = this.parts
+    const { voters } = member.status.committedMembership
     const majority = Math.floor(voters.length / 2) + 1
     const known = voters.flatMap((voter) => clocks.get(voter) ?? []).toSorted((a, b) => b - a)
     const leading = known.slice(0, majority)
@@ -137,24 +121,24 @@ export class ClusterClock {
     else if (known.length === voters.length) this.adopt(own, Math.min(...leading), agreedForMs)
     else {
       // Nobody can tell which clock is right. A time that is too early only holds the cluster's time for a while.
-      const plausible = leading.findLast((clock) => clock + host.now() > machine.clock - pastMs)
+      const plausible = leading.findLast((clock) => clock + host.now() > state.clock - pastMs)
       this.adopt(own, plausible ?? Math.min(...leading), disputedForMs)
     }
-    this.onChecked()
+    this.parts.checked()
   }
 
   private adopt(own: number, chosen: number, validForMs: number): void {
-    const { host, machine, log } = this.parts
+    const { host, state, log } = this.parts
     const correction = Math.round(chosen - own)
     this.checked = { own, correction, until: host.now() + validForMs }
     if (correction !== 0)
       log.warn('this member’s clock differs from its peers’ clocks: its commands use their time', {
         aheadMs: -correction,
       })
-    const aheadMs = Math.round(machine.clock - chosen - host.now())
+    const aheadMs = Math.round(state.clock - chosen - host.now())
     if (aheadMs > pastMs)
       log.warn(
-        'the cluster’s time is ahead of the members’ clocks, and stands still until they reach it: if the clocks are ' +
+        'the cluster’s time is ahead of the members’ clocks, and is paused until they reach it: if the clocks are ' +
           'right, write a backup and restore it',
         { aheadMs },
       )

@@ -1,5 +1,5 @@
 import type { Logger } from '../core/index.ts'
-import type { MemberCalls, MemberHost } from './member-calls.ts'
+import type { LocalMember } from './local-member.ts'
 
 /** The second argument of `perform`. */
 export interface EffectDetails {
@@ -13,9 +13,8 @@ export interface EffectDetails {
 export type Perform<Effect> = (effect: Effect, details: EffectDetails) => unknown
 
 export interface EffectsParts<Effect> {
-  readonly host: MemberHost
-  readonly calls: MemberCalls
-  readonly machine: { readonly effects: ReadonlyMap<number, unknown> }
+  readonly member: Pick<LocalMember, 'status' | 'now' | 'read' | 'submit'>
+  readonly state: { readonly effects: ReadonlyMap<number, unknown> }
   readonly perform: Perform<Effect>
   /** Maximum number of concurrent calls of `perform`. */
   readonly concurrency: number
@@ -54,42 +53,42 @@ export class Effects<Effect> {
 
   /** Called periodically, outside the member. Starts the pending effects. */
   advance(): void {
-    const { host, machine } = this.parts
+    const { member, state } = this.parts
     if (!this.leads) this.end()
-    const { leading, term } = host.member.status
-    if (!leading || machine.effects.size === 0) return
+    const { leading, term } = member.status
+    if (!leading || state.effects.size === 0) return
     if (this.leadership === undefined) {
       const leadership = { term, end: new AbortController(), ready: false }
       this.leadership = leadership
       void this.prepare(leadership)
     }
     this.failures = 0
-    this.pass ??= machine.effects.keys()
-    this.sliceEnd = host.now() + sliceMs
+    this.pass ??= state.effects.keys()
+    this.sliceEnd = member.now() + sliceMs
     this.beginMore()
   }
 
   private get leads(): boolean {
-    const { leading, term } = this.parts.host.member.status
+    const { leading, term } = this.parts.member.status
     return leading && this.leadership?.term === term
   }
 
   /** After a linearizable read, everything that earlier leaders recorded has been applied here. */
   private async prepare(leadership: { ready: boolean }): Promise<void> {
-    const read = await this.parts.calls.read(() => undefined)
+    const read = await this.parts.member.read(() => undefined)
     if (!(read instanceof Error)) leadership.ready = true
     else if (this.leadership === leadership) this.leadership = undefined
   }
 
   private beginMore(): void {
-    const { host, machine, concurrency } = this.parts
+    const { member, state, concurrency } = this.parts
     while (this.performing + this.failures < concurrency && this.begun.size < unrecordedMax) {
       const { leadership } = this
-      const now = host.now()
+      const now = member.now()
       if (leadership?.ready !== true || now >= this.sliceEnd || !this.leads) return
       const id = this.next(now)
       if (id === undefined) return
-      if (machine.effects.has(id)) void this.begin(id, machine.effects.get(id) as Effect, leadership.end.signal)
+      if (state.effects.has(id)) void this.begin(id, state.effects.get(id) as Effect, leadership.end.signal)
       else this.performed.delete(id)
     }
   }
@@ -107,17 +106,17 @@ export class Effects<Effect> {
   }
 
   private async begin(id: number, effect: Effect, signal: AbortSignal): Promise<void> {
-    const { host, log } = this.parts
+    const { member, log } = this.parts
     this.begun.add(id)
     try {
       if (!this.performed.has(id)) await this.performOne(effect, { id, signal })
       await this.record(id)
       this.performed.delete(id)
       // The record took at least one tick.
-      this.sliceEnd = host.now() + sliceMs
+      this.sliceEnd = member.now() + sliceMs
     } catch (error) {
       log.warn('an effect failed and will be retried', { id, error })
-      this.pausedUntil.set(id, host.now() + retryMs)
+      this.pausedUntil.set(id, member.now() + retryMs)
     }
     this.begun.delete(id)
     this.beginMore()
@@ -145,7 +144,7 @@ export class Effects<Effect> {
    */
   private async record(id: number): Promise<void> {
     for (;;) {
-      const recorded = await this.parts.calls.submit({ type: 'performed', effect: id })
+      const recorded = await this.parts.member.submit({ type: 'performed', effect: id })
       if (!(recorded instanceof Error) || recorded.detail.code === 'stopping') return
       if (recorded.detail.code === 'no-space' || recorded.detail.code === 'overloaded') throw recorded
     }

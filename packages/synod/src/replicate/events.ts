@@ -1,6 +1,6 @@
 import type { Index, NodeId } from '../core/index.ts'
 import { Feed } from './feed.ts'
-import type { MemberHost } from './member-calls.ts'
+import type { MachineMember, MemberHost } from './local-member.ts'
 import { nameIn } from './names.ts'
 
 /** A change in what one member knows about its cluster. See `Replicated.events`. */
@@ -14,6 +14,7 @@ export type ReplicatedEvent =
   /** This member cannot serve calls, for example because its disk is full, until the next `ready`. */
   | { readonly type: 'unhealthy'; readonly reason: string }
 
+type Host = Pick<MemberHost, 'now' | 'enter'> & { readonly member: MachineMember }
 type Condition = Exclude<ReplicatedEvent, { type: 'leader' }>
 
 /** Counted in checks, so that a pause of the whole process counts only once. An election takes up to two. */
@@ -21,7 +22,7 @@ const silentChecksMax = 3
 
 /** Watches a member's leader and health. It asks a quorum for a read index once per election timeout. */
 export class Events {
-  private readonly host: MemberHost
+  private readonly host: Host
   private readonly hasVersion: () => boolean
   private readonly stateProblem: () => string | undefined
   private readonly feed = new Feed<ReplicatedEvent>()
@@ -36,7 +37,7 @@ export class Events {
   private hasEnded = false
 
   /** `hasVersion` is false while a new cluster has yet to choose its machine's version. */
-  constructor(host: MemberHost, hasVersion: () => boolean, stateProblem: () => string | undefined) {
+  constructor(host: Host, hasVersion: () => boolean, stateProblem: () => string | undefined) {
     this.stateProblem = stateProblem
     this.host = host
     this.hasVersion = hasVersion

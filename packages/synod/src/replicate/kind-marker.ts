@@ -5,18 +5,14 @@
  * @module
  */
 import type { Ports } from '../core/index.ts'
-import { kindsOf, storageMachineOf, wrongKindMessage, type AnyMachine } from '../machine/index.ts'
+import { wrongKindMessage, type MachineCode } from '../machine/index.ts'
 import { HaltedAtStart } from '../runtime/index.ts'
 
 const prefix = 'kind-'
 
 /** Throws if the directory with these files belongs to another kind of machine. A migration may have left two markers. */
-export function checkKind(
-  directory: string,
-  names: readonly string[],
-  machine: AnyMachine<unknown, never, unknown, unknown, unknown>,
-): void {
-  const own = [...kindsOf(storageMachineOf(machine)).values()]
+export function checkKind(directory: string, names: readonly string[], code: MachineCode): void {
+  const own = [...code.kinds.values()]
   const found = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
   if (found.length === 0 || found.some((kind) => own.includes(kind))) return
   const message = wrongKindMessage(directory, found.join(' or '), own.at(-1) ?? '')

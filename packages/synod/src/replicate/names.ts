@@ -1,4 +1,5 @@
 import { isNodeId, type NodeId } from '../core/index.ts'
+import { writeContact } from '../member/index.ts'
 
 const nameForm = /^[A-Za-z0-9][\w.-]{0,31}$/
 /** The suffix that follows the name in the ID of an added member. */
@@ -13,4 +14,16 @@ export function checkName(name: string): void {
 /** An initial member's ID is its name. The name that a member publishes is ignored, since the member may be faulty. */
 export function nameIn(id: NodeId): string {
   return id.replace(idEnding, '')
+}
+
+/** A member that is to be added. */
+export interface JoiningMember {
+  readonly id: NodeId
+  readonly contact: string
+}
+
+/** `random` is in [0, 1). Each ID is new, because a removed member must never return under its old one. */
+export function joiningMember(name: string, url: string, random: number): JoiningMember {
+  const suffix = Math.floor(random * 2 ** 48).toString(16)
+  return { id: `${name}-${suffix.padStart(12, '0')}`, contact: writeContact({ name, peerUrls: [url] }) }
 }

@@ -3,7 +3,6 @@ import type { Logger } from '../core/index.ts'
 import type { EffectOf, Machine, StorageMachine } from '../machine/index.ts'
 import { checkAddresses, type Addresses, type AddressOptions } from '../runtime/member-addresses.ts'
 import { type Perform } from './effects.ts'
-import { noEffects } from './distrustful-machine.ts'
 import { checkName } from './names.ts'
 
 /** The Ed25519 keys with which PBFT members sign their messages, in PEM format. */
@@ -123,6 +122,10 @@ function checkByzantine(engine: EngineName, options: Omit<Checked, 'machine'>): 
   const missing = names.find((name) => signing?.publicKeys[name] === undefined)
   if (missing !== undefined)
     throw new TypeError(`signing: ${engine} needs every member's public key, but the key for ${missing} is missing`)
-  if (perform !== undefined) throw new TypeError(`perform: ${noEffects}`)
+  if (perform !== undefined)
+    throw new TypeError(
+      'perform: with pbft there are no effects, because the member that performs them may be faulty: let each member ' +
+        'act on `changes()`, and let the receiver wait for more requests than there can be faulty members',
+    )
   if (insecure) throw new TypeError('insecure: Byzantine fault tolerance requires authenticated members: use `tls`')
 }

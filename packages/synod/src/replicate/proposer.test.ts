@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { Rejected, Unknown, type Failure } from '../core/index.ts'
 import type { MachineContext, Operation } from '../machine/index.ts'
-import type { Applied } from './member-calls.ts'
+import type { Applied } from './local-member.ts'
 import { Proposer } from './proposer.ts'
 
 // Goal: pitfalls G1 and G2 when a member does not respond: what is retried, with which sequence number, and what the
@@ -33,9 +33,11 @@ function proposer(...answers: (Applied | Failure)[]): { readonly proposer: Propo
     )
     return 1
   }
-  const host = { self: 'a', opening: () => 1, now: () => asked.length, enter: (call: () => void) => call() }
+  const host = { self: 'a', incarnation: () => 1, now: () => asked.length, enter: (call: () => void) => call() }
   const calls = { submit, send, refusal: undefined, explained: <Answer>(answer: Answer) => answer }
-  return { proposer: new Proposer(calls, host, { isFinal: async () => true }, { mark }, 10), asked }
+  const upgrades = { isReady: true, ready: async () => undefined, timestamp: () => undefined }
+  const parts = { member: { ...host, ...calls }, rejections: { isFinal: async () => true }, upgrades, mark }
+  return { proposer: new Proposer({ ...parts, obstacle: () => undefined, timeout: 10 }), asked }
 }
 
 const numbers = (operations: readonly Operation[]): string[] =>

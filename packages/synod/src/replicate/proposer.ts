@@ -1,19 +1,26 @@
 import { Rejected, Unknown, type Failure } from '../core/index.ts'
 import { encodeValue, type MachineContext, type Outcome, type Thrown } from '../machine/index.ts'
-import type { CommandMarks } from './command-marks.ts'
-import { harmless, type MemberCalls, type MemberHost } from './member-calls.ts'
+import { asRejected, deferred, type LocalMember } from './local-member.ts'
 import { Proposal } from './proposal.ts'
 import { Queue } from './queue.ts'
 import type { Rejections } from './rejections.ts'
 import type { Upgrades } from './upgrades.ts'
 
-type ProposerCalls = Pick<MemberCalls, 'submit' | 'send' | 'refusal' | 'explained'>
-type Marks = Pick<CommandMarks, 'mark'>
-type Versions = Pick<Upgrades, 'isReady' | 'ready' | 'timestamp'>
-type FinalRejections = Pick<Rejections, 'isFinal'>
-type ProposerHost = Pick<MemberHost, 'self' | 'opening' | 'now' | 'enter'>
+interface ProposerParts {
+  readonly member: Pick<
+    LocalMember,
+    'self' | 'incarnation' | 'now' | 'enter' | 'submit' | 'send' | 'refusal' | 'explained'
+  >
+  readonly rejections: Pick<Rejections, 'isFinal'>
+  readonly upgrades: Pick<Upgrades, 'isReady' | 'ready' | 'timestamp'>
+  /** See `markCommand`. */
+  readonly mark: (text: string) => string
+  /** Returns why commands must wait instead of being sent, if so. */
+  readonly obstacle: () => string | undefined
+  readonly timeout: number
+}
 
-/** Limits on the commands in flight. They leave room within the member's own limits for all other operations. */
+/** Limits on the commands in flight. They leave capacity within the member's own limits for all other operations. */
 const inFlightMax = 5000
 const bytesInFlightMax = 32 * 1024 * 1024
 
@@ -65,14 +72,10 @@ class Numbered implements MachineContext {
  * Every command passes through this class, so the usual path creates no promise but the caller's.
  */
 export class Proposer {
-  /** Returns why commands must wait instead of being sent, if so. */
-  obstacle: () => string | undefined = () => undefined
-  private readonly calls: ProposerCalls
-  private readonly host: ProposerHost
-  private readonly rejections: FinalRejections
-  private readonly marks: Marks
-  private readonly versions: Versions | undefined
-  private readonly timeout: number
+  /** Calls `advance` soon. It may be called inside the member. */
+  readonly schedule: () => void = deferred(() => this.advance())
+  private readonly parts: ProposerParts
+  private readonly member: ProposerParts['member']
   private readonly unsent = new Queue<Proposal>()
   /** In the order of their sequence numbers. The first one is never retired. */
   private readonly sent = new Queue<Numbered>()
@@ -81,22 +84,10 @@ export class Proposer {
   private bytesInFlight = 0
   private session: Session | undefined
   private isOpening = false
-  private isScheduled = false
 
-  constructor(
-    calls: ProposerCalls,
-    host: ProposerHost,
-    rejections: FinalRejections,
-    marks: Marks,
-    timeout: number,
-    versions?: Versions,
-  ) {
-    this.versions = versions
-    this.marks = marks
-    this.rejections = rejections
-    this.calls = calls
-    this.host = host
-    this.timeout = timeout
+  constructor(parts: ProposerParts) {
+    this.parts = parts
+    this.member = parts.member
   }
 
   /** Number of commands that are in flight or wait to be sent. */
@@ -109,48 +100,40 @@ export class Proposer {
    */
   propose(command: unknown, signal: AbortSignal | undefined): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const proposal = new Proposal(encodeValue(command, 'command'), this.host.now() + this.timeout, resolve, reject)
+      const until = this.member.now() + this.parts.timeout
+      const proposal = new Proposal(encodeValue(command, 'command'), until, resolve, reject)
       if (signal !== undefined) proposal.abortWith(signal)
       this.unsent.push(proposal)
       this.schedule()
     })
   }
 
-  /** Calls `advance` as soon as the current call has returned, which may be inside the member. */
-  schedule(): void {
-    if (this.isScheduled) return
-    this.isScheduled = true
-    queueMicrotask(() => {
-      this.isScheduled = false
-      this.advance()
-    })
-  }
-
   /** Sends what can be sent. Also called periodically, outside the member. */
   advance(): void {
     if (this.failures.length > 0) this.retryFailures()
-    const { refusal } = this.calls
+    const { refusal } = this.member
     if (refusal !== undefined) return this.end(refusal)
     if (this.unsent.length === 0) return
     const { session } = this
     if (session === undefined) return this.isOpening ? undefined : void this.open()
-    const obstacle = this.obstacle()
+    const obstacle = this.parts.obstacle()
     if (obstacle !== undefined)
-      return this.rejectUnsent(this.host.now(), () => new Rejected(obstacle, { code: 'no-leader' }))
-    this.host.enter(() => this.sendUnsent(session))
-    if (this.unsent.length > 0) this.rejectUnsent(this.host.now(), overloaded)
+      return this.rejectUnsent(this.member.now(), () => new Rejected(obstacle, { code: 'no-leader' }))
+    this.member.enter(() => this.sendUnsent(session))
+    if (this.unsent.length > 0) this.rejectUnsent(this.member.now(), overloaded)
   }
 
   private async open(): Promise<void> {
     this.isOpening = true
-    const { versions, host } = this
-    const notReady = versions?.isReady === false ? await versions.ready(this.unsent.first?.until ?? 0) : undefined
-    const opened = notReady ?? (await this.calls.submit({ type: 'open', member: host.self, opening: host.opening() }))
+    const { upgrades, member } = this.parts
+    const notReady = upgrades.isReady ? undefined : await upgrades.ready(this.unsent.first?.until ?? 0)
+    const opened =
+      notReady ?? (await member.submit({ type: 'open', member: member.self, opening: member.incarnation() }))
     this.isOpening = false
     // If the session was opened but the response was lost, it simply expires.
     if (opened instanceof Error)
-      this.rejectUnsent(mayPass(opened) ? this.host.now() : Infinity, () =>
-        opened instanceof Unknown ? harmless(opened) : opened,
+      this.rejectUnsent(isRetryable(opened) ? this.member.now() : Infinity, () =>
+        opened instanceof Unknown ? asRejected(opened) : opened,
       )
     else this.session = { number: opened.session, last: 0 }
     this.advance()
@@ -175,7 +158,7 @@ export class Proposer {
   /** Needs an open session, by which time this member knows its peers. Returns undefined if it rejects the command. */
   private marked(proposal: Proposal): string | undefined {
     try {
-      return this.marks.mark(proposal.text)
+      return this.parts.mark(proposal.text)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
       proposal.reject(error)
@@ -188,8 +171,8 @@ export class Proposer {
     const oldest = this.sent.first
     // Commands of an expired session may still be ahead of this session's.
     const lowest = oldest?.session === session ? oldest.sequence : 1
-    const time = this.versions?.timestamp()
-    return this.calls.send({ type: 'command', session: session.number, sequence, lowest, text, time }, numbered)
+    const time = this.parts.upgrades.timestamp()
+    return this.member.send({ type: 'command', session: session.number, sequence, lowest, text, time }, numbered)
   }
 
   /** Called inside the member. `outcome` is undefined if the session has expired. */
@@ -207,7 +190,8 @@ export class Proposer {
   }
 
   private async rejectOnceFinal(proposal: Proposal, thrown: Thrown): Promise<void> {
-    proposal.reject((await this.rejections.isFinal(thrown, proposal.until)) ? rejection(thrown) : unconfirmed(thrown))
+    const isFinal = await this.parts.rejections.isFinal(thrown, proposal.until)
+    proposal.reject(isFinal ? rejection(thrown) : unconfirmed(thrown))
   }
 
   /** Called inside the member. */
@@ -217,13 +201,13 @@ export class Proposer {
   }
 
   private retryFailures(): void {
-    const now = this.host.now()
+    const now = this.member.now()
     for (const [numbered, reported] of this.failures.splice(0)) {
       const { proposal } = numbered
-      const failure = this.calls.explained(reported)
+      const failure = this.member.explained(reported)
       if (failure instanceof Unknown) numbered.unknown = failure
-      if (mayPass(failure) && now < proposal.until && !proposal.isSettled) {
-        this.host.enter(() => this.send(numbered))
+      if (isRetryable(failure) && now < proposal.until && !proposal.isSettled) {
+        this.member.enter(() => this.send(numbered))
         continue
       }
       this.retire(numbered)
@@ -281,6 +265,6 @@ function unconfirmed({ message }: Thrown): Unknown {
 }
 
 /** Whether the same operation may succeed at the next attempt. */
-function mayPass({ detail }: Failure): boolean {
+function isRetryable({ detail }: Failure): boolean {
   return detail.code === 'timeout' || detail.code === 'no-leader'
 }

@@ -1,32 +1,12 @@
-import {
-  membersOf,
-  Rejected,
-  type Failure,
-  type Halt,
-  type Logger,
-  type MembershipChange,
-  type NodeId,
-  type SnapshotSource,
-} from '../core/index.ts'
-import type { AnswerOf, ContentSums, OutcomeGuard, ReplicatedMachine } from '../machine/index.ts'
+import { membersOf, Rejected } from '../core/index.ts'
+import type { Failure, Halt, MembershipChange, NodeId, SnapshotSource } from '../core/index.ts'
+import type { AnswerOf } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
-import { withResolvers } from '../platform/with-resolvers.ts'
-import { abortable, abortedBefore } from './abort.ts'
-import { sendInputs } from './ambient/entry-inputs.ts'
-import { Changes } from './changes.ts'
-import { ClusterClock, type ClockNotes } from './cluster-clock.ts'
-import { CommandMarks } from './command-marks.ts'
-import { Comparison } from './comparison.ts'
-import type { Quarantine } from './divergence/quarantine.ts'
-import { Effects, type Perform } from './effects.ts'
-import { Events, type ReplicatedEvent } from './events.ts'
-import { LeaderTransfers } from './leader-transfers.ts'
-import { harmless, MemberCalls, type MemberHost } from './member-calls.ts'
-import { checkName, nameIn } from './names.ts'
-import { newcomerOf, type Newcomer } from './newcomer.ts'
-import { Proposer } from './proposer.ts'
-import { Rejections } from './rejections.ts'
-import { Upgrades } from './upgrades.ts'
+import { abortable } from './abort.ts'
+import type { ReplicatedEvent } from './events.ts'
+import { asRejected } from './local-member.ts'
+import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
+import type { Replica } from './replica.ts'
 
 /** How long a backup waits for a comparison. A large immutable state is compared too rarely to insist on one. */
 const backupComparisonMs = 5000
@@ -96,20 +76,13 @@ export interface ReplicatedMetrics {
   readonly journalSyncSeconds: number
 }
 
-export interface ReplicatedParts<State, Command, Result> {
-  readonly host: MemberHost
-  readonly machine: ReplicatedMachine<State, Command, Result>
-  readonly outcomes: OutcomeGuard
-  readonly contents: ContentSums
-  readonly quarantine: Quarantine
-  readonly clockNotes: ClockNotes
-  /** Publishes the versions that this member supports. */
-  readonly advertise: (versions: readonly number[]) => void
-  readonly perform: Perform<never> | undefined
-  readonly concurrentEffects?: number | undefined
-  readonly log: Logger
-  /** How long a call waits for its outcome, in milliseconds. */
-  readonly timeout: number
+export type HostCounters = Pick<ReplicatedMetrics, 'leaderChanges' | `journal${'Bytes' | 'Syncs' | 'SyncSeconds'}`>
+
+/** What the handle needs from the process or the simulation that has started its member. */
+interface ReplicatedParts {
+  readonly counters: () => HostCounters
+  /** Transfers leadership, waits briefly for requests in flight, and stops the member. */
+  readonly stop: () => Promise<void>
   /** `https` if the members use TLS. */
   readonly scheme: 'http' | 'https'
   /** Undefined in a simulation. */
@@ -120,68 +93,19 @@ export interface ReplicatedParts<State, Command, Result> {
     approve: () => Promise<void>,
   ) => Promise<void>
   /** Describes a new member if members sign their messages. Throws a `TypeError` if its key is unusable. */
-  readonly signingNewcomer?: ((name: string, url: string, publicKey: string | undefined) => Newcomer) | undefined
+  readonly withKey?: ((name: string, url: string, publicKey: string | undefined) => JoiningMember) | undefined
 }
 
 /** This process's handle to a replicated state machine. `replicate` returns it. */
 export class Replicated<State, Command, Result> implements AsyncDisposable {
-  private readonly parts: ReplicatedParts<State, Command, Result>
-  private readonly calls: MemberCalls
-  private readonly proposer: Proposer
-  private readonly rejections: Rejections
-  private readonly clock: ClusterClock
-  private readonly upgrades: Upgrades
-  private readonly feed: Changes<State>
-  private readonly monitor: Events
-  private readonly transfers: LeaderTransfers
-  private readonly comparison: Comparison
-  private readonly effects: Effects<never> | undefined
-  private readonly end = withResolvers<Halt | undefined>()
-  /** Calls that wait for the next call of `advance`. */
-  private readonly paused: (() => void)[] = []
-  private closing: Promise<void> | undefined
-  private hasWarned = false
+  private readonly replica: Replica
+  private readonly parts: ReplicatedParts
+  private closing: Promise<unknown> | undefined
 
   /** @internal Use `replicate`. */
-  constructor(parts: ReplicatedParts<State, Command, Result>) {
-    const { host, machine, perform, log } = parts
+  constructor(replica: Replica, parts: ReplicatedParts) {
+    this.replica = replica
     this.parts = parts
-    this.calls = new MemberCalls(host)
-    this.rejections = new Rejections(host, this.calls, parts.outcomes)
-    const marks = new CommandMarks(
-      () => host.member.status.membership,
-      () => machine.version,
-    )
-    sendInputs(host)
-    this.clock = new ClusterClock(parts, this.calls)
-    this.clock.onChecked = () => this.proposer.schedule()
-    this.upgrades = new Upgrades(parts, this.calls, this.clock)
-    this.proposer = new Proposer(this.calls, host, this.rejections, marks, parts.timeout, this.upgrades)
-    this.comparison = new Comparison(parts, this.calls)
-    this.proposer.obstacle = () =>
-      this.comparison.problem ??
-      (machine.version === 0 || this.clock.read() ? undefined : 'no quorum of the members has confirmed the time')
-    if (perform !== undefined) {
-      const { concurrentEffects: concurrency = 16 } = parts
-      this.effects = new Effects({ host, calls: this.calls, machine, perform, concurrency, log })
-    }
-    this.feed = new Changes(
-      host,
-      () => machine.state,
-      () => this.comparison.problem !== undefined,
-    )
-    this.calls.onCompleted = () => this.feed.caughtUp()
-    this.monitor = new Events(
-      host,
-      () => this.upgrades.isReady,
-      () => this.comparison.problem,
-    )
-    this.transfers = new LeaderTransfers(host, this.calls)
-    machine.observer = {
-      changed: (state) => this.feed.add(state),
-      thrown: (error) => log.debug('`apply` threw an error', { error }),
-      migrated: (version, failure) => this.upgrades.migrated(version, failure),
-    }
   }
 
   /**
@@ -192,7 +116,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * may still be. The response may share objects with the member's state, so do not modify it.
    */
   propose(command: Command, options?: CallOptions): Promise<AnswerOf<Result>> {
-    return this.proposer.propose(command, options?.signal) as Promise<AnswerOf<Result>>
+    return this.replica.proposer.propose(command, options?.signal) as Promise<AnswerOf<Result>>
   }
 
   /**
@@ -200,8 +124,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * that needs a version is safe to propose once this has reached it. It is 0 for a `Machine` without a version.
    */
   get version(): number {
-    const { version, versions } = this.parts.machine
-    return Math.max(version, versions[0] ?? 0)
+    return Math.max(this.replica.machine.state.version, this.replica.parts.code.versions[0] ?? 0)
   }
 
   /**
@@ -213,47 +136,50 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   /** Returns the result of calling `select` on the state. Set `options.consistency` to `local` to allow a stale read. */
   async read<Selected>(select: (state: State) => Selected, options?: ReadOptions): Promise<Selected>
   async read(select: (state: State) => unknown = (state) => state, options: ReadOptions = {}): Promise<unknown> {
-    const { machine } = this.parts
     // A stopped member serves no reads: it may have stopped because its state is wrong.
-    const { refusal } = this.calls
+    const { refusal } = this.replica.local
     if (refusal !== undefined) throw refusal
     const isLocal = options.consistency === 'local'
-    if (isLocal && this.servesLocally) return select(machine.state)
-    const read = await abortable(isLocal ? this.afterReplay() : this.linearizableState(), options.signal, abortedBefore)
+    if (isLocal && this.servesLocally) return select(this.state)
+    const read = await abortable(isLocal ? this.afterReplay() : this.linearizableState(), options.signal)
     if (read instanceof Error) throw read
     return select(read.state)
   }
 
+  private get state(): State {
+    return this.replica.machine.state.storage.state as State
+  }
+
   private get servesLocally(): boolean {
-    return this.parts.host.member.replay.isComplete && this.comparison.problem === undefined
+    return this.replica.member.replay.isComplete && this.replica.comparison.problem === undefined
   }
 
   /** If the member cannot tell from its own disk which commands it had applied, it must ask the leader. */
   private async afterReplay(): Promise<{ readonly state: State } | Failure> {
-    await new Promise<void>((resolve) => this.parts.host.member.replay.whenSettled(resolve))
-    return this.calls.refusal ?? (this.servesLocally ? { state: this.parts.machine.state } : this.linearizableState())
+    await new Promise<void>((resolve) => this.replica.member.replay.whenSettled(resolve))
+    return this.replica.local.refusal ?? (this.servesLocally ? { state: this.state } : this.linearizableState())
   }
 
   private async linearizableState(): Promise<{ readonly state: State } | Failure> {
-    return this.linearizable(() => this.parts.machine.state)
+    return this.linearizable(() => this.state)
   }
 
   /** Calls `take` inside the member, when the state is recent enough. */
   private async linearizable<Taken>(take: () => Taken): Promise<{ readonly state: Taken } | Failure> {
-    const { host, timeout } = this.parts
-    const until = host.now() + timeout
-    const failure = this.upgrades.isReady ? undefined : await this.upgrades.ready(until)
+    const { local, upgrades, comparison, parts } = this.replica
+    const until = local.now() + parts.timeout
+    const failure = upgrades.isReady ? undefined : await upgrades.ready(until)
     if (failure !== undefined) return failure
     for (;;) {
-      const read = await this.calls.read(() => this.comparison.problem ?? { state: take() })
+      const read = await local.read(() => comparison.problem ?? { state: take() })
       if (!(read instanceof Error)) {
         if (typeof read.state !== 'string') return read.state
-        if (host.now() >= until) return new Rejected(read.state, { code: 'no-leader' })
-        if (this.calls.refusal === undefined) await new Promise<void>((resume) => this.paused.push(resume))
+        if (local.now() >= until) return new Rejected(read.state, { code: 'no-leader' })
+        await local.waitFor(() => comparison.problem === undefined, until)
         continue
       }
-      if (read.detail.code !== 'timeout') return harmless(read)
-      if (host.now() < until) continue
+      if (read.detail.code !== 'timeout') return asRejected(read)
+      if (local.now() < until) continue
       return new Rejected(`${read.message}: this member reaches no quorum, or has not caught up`, { code: 'no-leader' })
     }
   }
@@ -269,7 +195,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * for all commands since the reader's last turn, so read what you need from it before the next `await`.
    */
   changes({ signal }: CallOptions = {}): AsyncIterableIterator<State> {
-    return this.feed.from(signal)
+    return this.replica.changes.from(signal) as AsyncIterableIterator<State>
   }
 
   /**
@@ -277,17 +203,17 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * `changes`, it ends after `close`, and throws `Rejected` if the member stops by itself.
    */
   events({ signal }: CallOptions = {}): AsyncIterableIterator<ReplicatedEvent> {
-    return this.monitor.from(signal)
+    return this.replica.events.from(signal)
   }
 
   /** Whether this member is running, has caught up with the log, and reaches a quorum. Use it for a readiness probe. */
   get ready(): boolean {
-    return this.monitor.isReady
+    return this.replica.events.isReady
   }
 
   /** The members of the cluster, according to the latest committed membership that this member knows. */
   get members(): readonly MemberDetails[] {
-    const { committedMembership, leader } = this.parts.host.member.status
+    const { committedMembership, leader } = this.replica.member.status
     const { voters, contacts } = committedMembership
     return membersOf(committedMembership).map((id) => {
       const [url = ''] = readContact(contacts[id]).peerUrls
@@ -298,7 +224,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
 
   /** Whether this member is the leader, as far as it knows. */
   get leads(): boolean {
-    return this.parts.host.member.status.leading
+    return this.replica.member.status.leading
   }
 
   /**
@@ -307,7 +233,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * `Rejected` or `Unknown`, as `propose` does.
    */
   async addMember(name: string, address: string, { publicKey, votes = true }: AddMemberOptions = {}): Promise<void> {
-    const { host, scheme, signingNewcomer } = this.parts
+    const { scheme, withKey } = this.parts
     checkName(name)
     if (typeof votes !== 'boolean') throw new TypeError('votes must be true or false')
     const url = `${scheme}://${address}`
@@ -315,10 +241,10 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     const known = this.members.find((member) => member.name === name || member.address === address)
     if (known !== undefined)
       throw new Rejected(`member ${known.name} at ${known.address} already exists`, { code: 'exists' })
-    if (signingNewcomer === undefined && publicKey !== undefined)
+    if (withKey === undefined && publicKey !== undefined)
       throw new TypeError('publicKey: only the pbft engine uses signing keys')
-    const newcomer = signingNewcomer?.(name, url, publicKey) ?? newcomerOf(name, url, host.random())
-    await this.change({ type: votes ? 'addVoter' : 'addLearner', ...newcomer })
+    const joining = withKey?.(name, url, publicKey) ?? joiningMember(name, url, this.replica.parts.host.random())
+    await this.change({ type: votes ? 'addVoter' : 'addLearner', ...joining })
   }
 
   /**
@@ -343,18 +269,18 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * `Unknown` if it has not succeeded after five election timeouts.
    */
   async transferLeadership(name?: string): Promise<void> {
-    const failure = await this.transfers.transfer(name === undefined ? undefined : this.idOf(name))
+    const failure = await this.replica.local.transfer(name === undefined ? undefined : this.idOf(name))
     if (failure !== undefined) throw failure
   }
 
   private idOf(name: string): NodeId {
-    const id = membersOf(this.parts.host.member.status.committedMembership).find((member) => nameIn(member) === name)
+    const id = membersOf(this.replica.member.status.committedMembership).find((member) => nameIn(member) === name)
     if (id === undefined) throw new Rejected(`member ${name} does not exist`, { code: 'unknown-member' })
     return id
   }
 
   private async change(change: MembershipChange): Promise<void> {
-    const outcome = await this.calls.change([change])
+    const outcome = await this.replica.local.change([change])
     // The engines name a member by its ID, which callers never see.
     if (outcome instanceof Rejected)
       throw new Rejected(outcome.message.replaceAll(change.id, nameIn(change.id)), outcome.detail)
@@ -369,15 +295,16 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * the backup. None of these stops the member, unless the backup finds the member's own files damaged.
    */
   async backup(file: string, { signal }: CallOptions = {}): Promise<void> {
-    const { machine, writeBackup } = this.parts
+    const { writeBackup } = this.parts
+    const { machine } = this.replica
     if (writeBackup === undefined) throw new TypeError('a simulated member cannot write a backup')
     let commands = 0
     const open = async (): Promise<SnapshotSource> => {
       const reading = this.linearizable(() => (signal?.aborted === true ? undefined : beginBackup(machine)))
-      const read = await abortable(reading, signal, abortedBefore)
+      const read = await abortable(reading, signal)
       if (read instanceof Error || read.state === undefined) throw signal?.aborted === true ? signal.reason : read
       if (read.state instanceof Error) throw read.state
-      commands = machine.commands
+      commands = machine.state.commands
       return read.state
     }
     await writeBackup(file, open, signal, async () => this.approveBackup(commands, signal))
@@ -385,34 +312,29 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
 
   /** A member that has just diverged does not know it yet, and must not replace a good backup with its state. */
   private async approveBackup(commands: number, signal: AbortSignal | undefined): Promise<void> {
-    const { host, log } = this.parts
-    const until = host.now() + backupComparisonMs
-    while (this.comparison.isPendingFor(commands)) {
-      signal?.throwIfAborted()
-      const { refusal } = this.calls
-      if (refusal !== undefined) throw refusal
-      if (host.now() >= until) {
-        const { problem } = this.comparison
-        if (problem !== undefined) throw new Rejected(problem, { code: 'no-leader' })
-        return log.warn('the backup contains recent commands whose results the members have not compared yet')
-      }
-      await new Promise<void>((resume) => this.paused.push(resume))
-    }
+    const { local, comparison, parts } = this.replica
+    const isCompared = (): boolean => !comparison.isPendingFor(commands)
+    await local.waitFor(() => isCompared() || signal?.aborted === true, local.now() + backupComparisonMs)
+    if (isCompared()) return
+    signal?.throwIfAborted()
+    if (local.refusal !== undefined) throw local.refusal
+    if (comparison.problem !== undefined) throw new Rejected(comparison.problem, { code: 'no-leader' })
+    parts.log.warn('the backup contains recent commands whose results the members have not compared yet')
   }
 
   /** Returns this member's counters and gauges, for export to your monitoring system. */
   metrics(): ReplicatedMetrics {
-    const { host, machine } = this.parts
-    const { term, leading, decided } = host.member.status
+    const { local, machine, proposer } = this.replica
+    const { term, leading, decided } = local.status
     return {
       term,
       leads: leading ? 1 : 0,
       decidedIndex: decided,
-      commands: machine.commands,
-      sessions: machine.sessions.count,
-      waitingEffects: machine.effects.size,
-      waitingCalls: this.calls.count + this.proposer.count,
-      ...host.counters(),
+      commands: machine.state.commands,
+      sessions: machine.state.sessions.count,
+      waitingEffects: machine.state.effects.size,
+      waitingCalls: local.count + proposer.count,
+      ...this.parts.counters(),
     }
   }
 
@@ -421,68 +343,24 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * itself, for example after a disk failure.
    */
   get closed(): Promise<Halt | undefined> {
-    return this.end.promise
+    return this.replica.closed
   }
 
   /** Transfers leadership, waits up to 3 seconds for calls in flight, and releases the directory and the port. */
   async close(): Promise<void> {
+    const { replica } = this
     // Commands that were proposed in this tick count as in flight.
-    this.proposer.advance()
-    this.monitor.stop()
-    this.closing ??= this.parts.host.stop().then(() => this.stopped(undefined))
-    return this.closing
+    replica.proposer.advance()
+    replica.events.stop()
+    // The host closes a halted member, and may first have to save its state.
+    if (replica.local.refusal !== undefined) this.closing ??= replica.closed
+    this.closing ??= this.parts.stop().then(() => replica.stopped(undefined))
+    await this.closing
   }
 
   /** Calls `close`, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     return this.close()
-  }
-
-  /** @internal Called periodically, outside the member. */
-  advance(): void {
-    this.proposer.advance()
-    this.monitor.advance()
-    this.feed.advance()
-    if (this.ready) this.feed.caughtUp()
-    this.transfers.advance()
-    if (this.parts.machine.stored !== undefined) this.parts.host.enter(() => this.parts.machine.verify())
-    this.comparison.advance()
-    this.rejections.advance()
-    this.clock.advance()
-    this.upgrades.advance()
-    for (const resume of this.paused.splice(0)) resume()
-    if (this.comparison.problem === undefined) this.effects?.advance()
-    else this.effects?.end()
-    if (this.effects !== undefined || this.hasWarned || this.parts.machine.effects.size === 0) return
-    this.hasWarned = true
-    this.parts.log.error('`apply` returned effects, but they cannot be performed: set the `perform` option')
-  }
-
-  /** @internal The member has halted, and responds to no more calls. */
-  halted(reason: Halt): void {
-    this.calls.end(`this member has stopped: ${reason.message}`)
-    // The host closes a halted member, and may first have to save its state.
-    this.closing ??= this.closed.then(() => undefined)
-    this.monitor.stop()
-    this.proposer.schedule()
-    this.rejections.schedule()
-    this.upgrades.release()
-  }
-
-  /** @internal The member has stopped, and released its directory and its port. */
-  stopped(reason: Halt | undefined): void {
-    const why = reason === undefined ? 'this member was closed' : `this member has stopped: ${reason.message}`
-    this.calls.end(why)
-    for (const resume of this.paused.splice(0)) resume()
-    this.proposer.schedule()
-    this.rejections.schedule()
-    this.upgrades.release()
-    this.feed.end(reason === undefined ? undefined : why)
-    this.monitor.end(reason === undefined ? undefined : why)
-    this.transfers.advance()
-    this.effects?.end()
-    this.end.resolve(reason)
-    this.closing ??= Promise.resolve()
   }
 }
 

@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto'
 import { encodeUtf8, sha256, type NodeId } from '../core/index.ts'
 import { mergeContact, writeContact, writeNewcomer } from '../member/index.ts'
 import { Ed25519Signatures, newcomerKeyProblem, type SigningKeys } from '../runtime/index.ts'
-import type { Newcomer } from './newcomer.ts'
+import type { JoiningMember } from './names.ts'
 import type { ReplicateSigning } from './options.ts'
 
 /** Returns the public keys by member name. Throws a `TypeError` if a key is missing or unsuitable. */
@@ -44,18 +44,18 @@ export function keysOfMember({ privateKey, publicKeys }: SigningKeys, node: stri
 
 /**
  * Describes a new PBFT member. Its ID is derived from its key, so that all members that consent mean the same one.
- * Throws a `TypeError` if the key is unusable. `first` has the keys of the initial members.
+ * Throws a `TypeError` if the key is unusable. `initialKeys` has the keys of the initial members.
  */
-export function newcomerWithKey(
+export function joiningMemberWithKey(
   name: string,
   url: string,
   publicKey: string | undefined,
   contacts: Readonly<Record<NodeId, string>>,
-  first: readonly KeyObject[],
-): Newcomer {
+  initialKeys: readonly KeyObject[],
+): JoiningMember {
   if (publicKey === undefined) throw new TypeError('publicKey: pbft requires the public key of the new member')
   const key = signerOf(publicKey)
-  const problem = newcomerKeyProblem(key, contacts, first)
+  const problem = newcomerKeyProblem(key, contacts, initialKeys)
   if (problem !== undefined) throw new TypeError(`publicKey: ${problem}`)
   return { id: idWithKey(name, publicKey), contact: mergeContact(writeNewcomer([url], key), writeContact({ name })) }
 }

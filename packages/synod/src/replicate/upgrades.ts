@@ -1,17 +1,27 @@
-import { present, Rejected, type Failure, type Logger, type Membership } from '../core/index.ts'
-import type { ReplicatedMachine } from '../machine/index.ts'
+import { present, Rejected, type Failure, type Logger } from '../core/index.ts'
+import type { MachineCode, MachineState } from '../machine/index.ts'
 import type { ClusterClock } from './cluster-clock.ts'
-import type { MemberCalls, MemberHost } from './member-calls.ts'
-import { migrationConflict } from './migration-texts.ts'
+import {
+  blockersOf,
+  differingLibraries,
+  hasDialects,
+  isMajorityKind,
+  maySwitch,
+  migrationConflict,
+} from './features.ts'
+import type { LocalMember } from './local-member.ts'
 import { nameIn } from './names.ts'
-import { blockersOf, differingLibraries, hasDialects, isMajorityKind, maySwitch } from './version-support.ts'
 
-export interface UpgradesParts {
-  readonly host: MemberHost
-  readonly machine: Pick<
-    ReplicatedMachine<unknown, unknown, unknown>,
-    'version' | 'versions' | 'kinds' | 'migrations' | 'commands' | 'isSupported'
+interface UpgradesParts {
+  readonly member: Pick<
+    LocalMember,
+    'self' | 'status' | 'now' | 'refusal' | 'enter' | 'read' | 'submit' | 'waitFor' | 'checkWaits'
   >
+  readonly code: MachineCode
+  readonly state: Pick<MachineState, 'version' | 'commands' | 'isSupported'>
+  readonly clock: Pick<ClusterClock, 'read' | 'reading'>
+  /** Whether the other initial members have yet to accept this one. */
+  readonly isJoining: () => boolean
   /** Publishes the versions that this member supports. */
   readonly advertise: (versions: readonly number[]) => void
   readonly log: Logger
@@ -23,41 +33,38 @@ const retryMs = 1000
 /** Proposes the switch to the newest version that all voters support. Every member does; only the first one counts. */
 export class Upgrades {
   private readonly parts: UpgradesParts
-  private readonly calls: MemberCalls
-  private readonly clock: ClusterClock
   /** Why the last attempt to switch was given up, if the members have different migrations. */
   private conflict: string | undefined
   /** The versions that this member would switch to, and the list that it has published. */
   private offered: readonly number[]
   private published: readonly number[]
   private nextAttempt = -Infinity
-  private libraries: { readonly of: Membership; readonly differing: string | undefined } | undefined
+  private libraries: string | undefined
   private isProposing = false
-  private readonly waiting = new Set<{ readonly until: number; readonly resolve: (failure?: Failure) => void }>()
 
-  constructor(parts: UpgradesParts, calls: MemberCalls, clock: ClusterClock) {
-    this.clock = clock
+  constructor(parts: UpgradesParts) {
     this.parts = parts
-    this.calls = calls
-    this.published = this.offered = parts.machine.versions
+    this.published = this.offered = parts.code.versions
   }
 
   /** The time to send with a command. At version 0 there is none, since earlier releases could not read it. */
   timestamp(): number | undefined {
-    return this.parts.machine.version === 0 ? undefined : this.clock.reading
+    return this.parts.state.version === 0 ? undefined : this.parts.clock.reading
   }
 
   /** False while a new cluster has yet to choose its first version. Calls wait, so that they never see an older one. */
   get isReady(): boolean {
-    const { machine, host } = this.parts
+    const { state, member } = this.parts
     const newest = this.offered.at(-1) ?? 0
-    if (machine.commands > 0 || machine.version >= newest) return true
-    return machine.isSupported && blockersOf(host.member.status.committedMembership, newest).length > 0
+    if (state.commands > 0 || state.version >= newest) return true
+    return state.isSupported && blockersOf(member.status.committedMembership, newest).length > 0
   }
 
   /** Resolves once `isReady` is true, or with the reason why it is not. */
   async ready(until: number): Promise<Failure | undefined> {
-    return this.calls.refusal ?? new Promise((resolve) => this.waiting.add({ until, resolve }))
+    const { member } = this.parts
+    const isReady = await member.waitFor(() => this.isReady, until)
+    return member.refusal ?? (isReady ? undefined : this.notReady())
   }
 
   /**
@@ -65,11 +72,11 @@ export class Upgrades {
    * again only when all voters have been restarted, presumably with a fix.
    */
   migrated(version: number, failure: { readonly error: unknown } | undefined): void {
-    const { log, machine } = this.parts
+    const { log, state } = this.parts
     if (failure === undefined) return log.info('the cluster has switched to a new version', { version })
     this.offered = this.offered.filter((one) => one < version)
     log.error(
-      `the migration to version ${version} has failed, so the cluster stays on version ${machine.version}: ` +
+      `the migration to version ${version} has failed, so the cluster stays on version ${state.version}: ` +
         'fix it, and restart every member',
       { version, ...failure },
     )
@@ -77,76 +84,63 @@ export class Upgrades {
 
   /** Called periodically, outside the member. */
   advance(): void {
-    const { host, machine, advertise } = this.parts
+    const { member, state, advertise } = this.parts
     const { offered } = this
-    if (offered !== this.published) host.enter(() => advertise(offered))
+    if (offered !== this.published) member.enter(() => advertise(offered))
     this.published = offered
-    this.release()
-    this.reportLibraries(host.member.status.committedMembership)
-    if (this.isProposing || host.now() < this.nextAttempt) return
-    const { membership, committedMembership } = host.member.status
+    this.reportLibraries()
+    if (this.isProposing || member.now() < this.nextAttempt) return
+    const { membership, committedMembership } = member.status
     const version = offered.findLast(
-      (one) => one > machine.version && maySwitch(membership, one) && maySwitch(committedMembership, one),
+      (one) => one > state.version && maySwitch(membership, one) && maySwitch(committedMembership, one),
     )
     if (version !== undefined) void this.propose(version)
   }
 
-  private reportLibraries(membership: Membership): void {
-    const before = this.libraries
-    if (before?.of === membership) return
-    const differing = differingLibraries(membership)
-    this.libraries = { of: membership, differing }
-    if (differing === undefined || differing === before?.differing) return
+  private reportLibraries(): void {
+    const membership = this.parts.member.status.committedMembership
+    const [before, differing] = [this.libraries, differingLibraries(membership)]
+    this.libraries = differing
+    if (differing === undefined || differing === before) return
     const also = hasDialects(membership) ? '. Migrations wait until then' : ''
     this.parts.log.warn(`the members may compute different results until all are updated: ${differing}${also}`)
   }
 
   private async propose(version: number): Promise<void> {
-    const { host, machine } = this.parts
+    const { member, state, code, clock } = this.parts
     this.isProposing = true
     // A member that lags has an outdated membership, and may not know that the switch has happened or failed.
-    const read = await this.calls.read(() => undefined)
-    const isDue = version > machine.version && this.offered.includes(version)
-    const { membership } = host.member.status
-    const kind = present(machine.kinds.get(version), 'each version has a kind')
+    const read = await member.read(() => undefined)
+    const isDue = version > state.version && this.offered.includes(version)
+    const { membership } = member.status
+    const kind = present(code.kinds.get(version), 'each version has a kind')
     const isAllowed =
       !(read instanceof Error) &&
       isDue &&
-      (machine.commands === 0 || !hasDialects(membership)) &&
+      (state.commands === 0 || !hasDialects(membership)) &&
       maySwitch(membership, version) &&
       isMajorityKind(membership, version, kind) &&
       !this.hasConflict(version)
-    const awaitsClock = isAllowed && !this.clock.read()
-    if (isAllowed && !awaitsClock) await this.calls.submit({ type: 'upgrade', version, time: this.clock.reading, kind })
-    if (!awaitsClock) this.nextAttempt = host.now() + retryMs
+    const awaitsClock = isAllowed && !clock.read()
+    if (isAllowed && !awaitsClock) await member.submit({ type: 'upgrade', version, time: clock.reading, kind })
+    if (!awaitsClock) this.nextAttempt = member.now() + retryMs
     this.isProposing = false
-    this.release()
+    member.checkWaits()
   }
 
   private hasConflict(version: number): boolean {
-    const { host, machine, log } = this.parts
-    const conflict = migrationConflict(host.member.status.membership, host.self, machine, version)
+    const { member, state, code, log } = this.parts
+    const conflict = migrationConflict(member.status.membership, member.self, code, state.version, version)
     if (conflict !== undefined && conflict !== this.conflict)
       log.error(`the cluster cannot switch to version ${version}: ${conflict}`, { version })
     this.conflict = conflict
     return conflict !== undefined
   }
 
-  /** Ends the waits that are over. Also called when the member stops. */
-  release(): void {
-    for (const waiting of this.waiting) {
-      const { refusal } = this.calls
-      const { isReady } = this
-      if (!isReady && refusal === undefined && this.parts.host.now() < waiting.until) continue
-      this.waiting.delete(waiting)
-      waiting.resolve(refusal ?? (isReady ? undefined : this.notReady()))
-    }
-  }
-
   private whyWithoutBlockers(version: number): string {
     if (this.conflict !== undefined) return this.conflict
-    const { committedMembership: membership } = this.parts.host.member.status
-    const kind = this.parts.machine.kinds.get(version) ?? ''
+    const { committedMembership: membership } = this.parts.member.status
+    const kind = this.parts.code.kinds.get(version) ?? ''
     return maySwitch(membership, version) && !isMajorityKind(membership, version, kind)
       ? `this member has a ${kind} machine, but no majority of the members does`
       : 'no quorum of the members responds'
@@ -154,8 +148,8 @@ export class Upgrades {
 
   private notReady(): Rejected {
     const newest = this.offered.at(-1) ?? 0
-    const { phase, status } = this.parts.host.member
-    if (phase === 'joining')
+    const { status } = this.parts.member
+    if (this.parts.isJoining())
       return new Rejected(
         `a new cluster starts once all of its initial members (${status.membership.voters.join(', ')}) have connected ` +
           'to each other: start those that are missing, with the same `members`',

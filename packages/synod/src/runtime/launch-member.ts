@@ -27,7 +27,7 @@ export interface LaunchOptions<Assembled extends WithMember> extends Omit<StartM
   identify(ports: Ports): Promise<MemberIdentity>
   /** Returns undefined if the engine does not sign its messages. */
   keys(identity: MemberIdentity): SigningKeys | undefined
-  assemble(parts: ProcessParts): Assembled | Promise<Assembled>
+  assemble(parts: ProcessParts, enter: RunningMember['enter']): Assembled | Promise<Assembled>
   /** Checks the membership in the directory before any peer is contacted. */
   check?(identity: MemberIdentity, membership: Membership): void
 }
@@ -47,12 +47,12 @@ export async function launchMember<Assembled extends WithMember>(
   const made = withResolvers<Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>>()
   const running = await startMember({
     ...options,
-    open: async (ports) => {
+    open: async (ports, enter) => {
       const identity = await options.identify(ports)
       const keys = options.keys(identity)
       const contacts = (): Membership['contacts'] => ({ ...identity.introducers, ...member.status.membership.contacts })
       const diskId = randomBytes(16).toString('hex')
-      const assembled = await options.assemble({
+      const parts = {
         ports,
         settings: {
           ...identity,
@@ -63,7 +63,8 @@ export async function launchMember<Assembled extends WithMember>(
           watermarks: true,
         },
         ...(keys !== undefined && { signatures: signaturesOf(keys, contacts), digests: { digest: nativeDigest } }),
-      })
+      }
+      const assembled = await options.assemble(parts, enter)
       const member: WithMember['member'] = assembled.member
       made.resolve({ identity, assembled })
       const checked = open(member).then((opened) => {

@@ -34,7 +34,7 @@ export interface StartMemberOptions {
    * the disk was read, because an earlier response could contradict the disk. The member configures its peers itself,
    * through its links.
    */
-  open(ports: Ports): OpeningMember | Promise<OpeningMember>
+  open(ports: Ports, enter: RunningMember['enter']): OpeningMember | Promise<OpeningMember>
   /**
    * Called at most once, after the start, if the member halts. Nothing more is sent, but `close` must still be called.
    */
@@ -131,7 +131,7 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
   }
   try {
     // A halted member gets no more callbacks, so a step that waits for one would never finish.
-    const open = async (): Promise<OpeningMember> => options.open(ports)
+    const open = async (): Promise<OpeningMember> => options.open(ports, enter)
     const { host, identity } = await Promise.race([halted.promise, open()])
     guard.bind(host)
     const self = await Promise.race([halted.promise, identity])

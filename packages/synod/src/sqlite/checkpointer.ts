@@ -23,6 +23,7 @@ const program = `
       db?.close()
       Atomics.store(state, 0, ${idle})
       Atomics.notify(state, 0)
+      parentPort.postMessage(undefined)
     }
   })`
 
@@ -35,6 +36,7 @@ export class Checkpointer {
   /** How many frames the previous checkpoint had to copy. */
   private lastBacklog = Infinity
   private isFinal = false
+  private readonly waiting: (() => void)[] = []
 
   constructor(files: OpenFiles) {
     this.files = files
@@ -47,6 +49,16 @@ export class Checkpointer {
   /** Whether the next transaction should wait, so that the WAL can start over. */
   get isDraining(): boolean {
     return this.isFinal && this.isBusy
+  }
+
+  /** Calls `wake` when the checkpoint in progress has ended, failed or been cancelled, and possibly earlier. */
+  whenIdle(wake: () => void): void {
+    if (this.isBusy) this.waiting.push(wake)
+    else wake()
+  }
+
+  private wakeAll(): void {
+    for (const wake of this.waiting.splice(0)) wake()
   }
 
   /** Called after each commit, unless a snapshot is being read. Throws if an earlier checkpoint has failed. */
@@ -80,7 +92,11 @@ export class Checkpointer {
   private startWorker(): Worker {
     const workerData = { path: this.files.path, state: this.state }
     const worker = new Worker(program, { eval: true, workerData, execArgv: ['--no-warnings'] })
-    worker.on('error', (error: Error) => (this.failure = error))
+    worker.on('message', () => this.wakeAll())
+    worker.on('error', (error: Error) => {
+      this.failure = error
+      this.wakeAll()
+    })
     worker.unref()
     return worker
   }
@@ -90,5 +106,6 @@ export class Checkpointer {
     Atomics.compareExchange(this.state, 0, requested, idle)
     Atomics.wait(this.state, 0, running)
     void this.worker?.terminate()
+    this.wakeAll()
   }
 }

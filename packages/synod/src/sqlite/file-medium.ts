@@ -68,6 +68,10 @@ export class FileMedium implements Medium {
     return this.opened.checkpointer.isDraining
   }
 
+  whenReady(wake: () => void): void {
+    this.opened.checkpointer.whenIdle(wake)
+  }
+
   commit(): void {
     this.opened.file.commit()
     this.isUnused = false

@@ -123,6 +123,7 @@ export class SqliteStorage<Command, Result, Effect>
         }),
       save: (index, changes) => this.save(index, changes),
       isBusy: () => file.isBusy,
+      whenReady: (wake) => file.whenReady(wake),
       verify: () => {
         this.connection.check()
         orFail(() => file.verify())

@@ -1,7 +1,7 @@
 import type { AnswerOf, EffectOf, Machine } from '../machine.ts'
 import { migrationText, PlainMachine, sourceText, storageMachineOf } from '../plain-storage.ts'
 import type { ApplyContext, Storage, StorageMachine, StorageOptions } from '../storage.ts'
-import type { Synchronous } from '../synchronous.ts'
+import type { Synchronous } from '../state-checks.ts'
 import { ConvertingStorage } from './converting-storage.ts'
 import type { ReadonlyTables, Tables, TableSchema } from './table.ts'
 import { TableStorage, type TablesDefinition } from './table-storage.ts'

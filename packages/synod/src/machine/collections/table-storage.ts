@@ -1,6 +1,6 @@
 import { encodeUtf8, present, type Checksum, type SnapshotSink, type SnapshotSource } from '../../core/index.ts'
 import { StorageFailure, type ApplyContext, type DigestSource, type Storage } from '../storage.ts'
-import { checkSynchronous } from '../synchronous.ts'
+import { checkSynchronous } from '../state-checks.ts'
 import { checkValue } from '../values.ts'
 import type { TableKey } from './keys.ts'
 import { headerOf, TablesSink, TablesSource, type Trees } from './table-snapshot.ts'

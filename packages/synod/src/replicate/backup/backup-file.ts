@@ -2,7 +2,9 @@ import { existsSync } from 'node:fs'
 import { mkdtemp, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setImmediate as nextTick, setTimeout as sleep } from 'node:timers/promises'
-import { Malformed, simpleMembership, type Digest, type SnapshotId, type SnapshotSource } from '../../core/index.ts'
+import { Malformed, simpleMembership } from '../../core/index.ts'
+import type { Digest, SnapshotId, SnapshotSink, SnapshotSource } from '../../core/index.ts'
+import { deferringErrors } from '../../machine/index.ts'
 import { readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
 import { nativeChecksum, nativeDigest, NodeDisk, ReadOnlyDisk, syncDirectory } from '../../runtime/index.ts'
 
@@ -92,4 +94,15 @@ export async function readBackup(file: string, chunk: (bytes: Uint8Array) => voi
   if (read.index !== noPosition.index)
     throw new Error(`${file} is a member's snapshot, not a backup: call \`backupFromDirectory\` for its directory`)
   return digest.finish()
+}
+
+/** A sink runs in callbacks of the file system, where an error from the user's `restore` would end the process. */
+export function reportingErrors(sink: SnapshotSink, explain: (error: unknown) => string): SnapshotSink {
+  return deferringErrors(sink, (step) => {
+    try {
+      return step()
+    } catch (cause) {
+      throw new Malformed(explain(cause), { cause })
+    }
+  })
 }

@@ -1,5 +1,5 @@
 import type { ReplicateOptions } from '../options.ts'
-import type { DirectoryBackup, DirectoryBackupOptions } from './directory-options.ts'
+import type { DirectoryBackup, DirectoryBackupOptions } from './recover.ts'
 
 /**
  * Writes a backup from the directory of a stopped member, for disaster recovery after a quorum is lost for good. It

@@ -5,41 +5,45 @@ import { join, resolve } from 'node:path'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { engines, neverStarted } from '../../assembly/index.ts'
 import { isEngineName, type EngineName } from '../../assembly/names/index.ts'
-import {
-  isByzantineEngine,
-  Malformed,
-  present,
-  type Halt,
-  type LogEngine,
-  type SnapshotSink,
-} from '../../core/index.ts'
-import { notesIn, OutcomeGuard, ReplicatedMachine, StorageFailure } from '../../machine/index.ts'
+import { isByzantineEngine, Malformed, present } from '../../core/index.ts'
+import type { EngineStatus, Halt, LogEngine, SnapshotSink } from '../../core/index.ts'
+import { MachineCode, notesIn, OutcomeGuard, ReplicatedMachine, StorageFailure } from '../../machine/index.ts'
 import { Directory, salvageMember, type Identity, type Salvaged } from '../../member/index.ts'
 import { lockDirectory, nativeChecksum, nativeDigest, NodeDisk, ReadOnlyDisk } from '../../runtime/index.ts'
 import { withInputs } from '../ambient/command-scope.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
-import { DistrustfulMachine } from '../distrustful-machine.ts'
+import { ByzantineFilter } from '../byzantine-filter.ts'
 import { loadKeptState } from '../divergence/kept-state.ts'
 import { checkKind } from '../kind-marker.ts'
-import { silent } from '../options.ts'
-import { check, writeBackup } from './backup-file.ts'
-import type { DirectoryBackup, DirectoryBackupOptions } from './directory-options.ts'
+import { silent, type ReplicateOptions } from '../options.ts'
+import { reportingErrors, writeBackup } from './backup-file.ts'
 
-type Options = Pick<DirectoryBackupOptions<never, never, never, never, never>, 'data' | 'skipDamaged'>
-type Machine = ReplicatedMachine<unknown, unknown, unknown>
-type Engine = LogEngine<unknown, unknown, unknown>
-type Member = Identity & { readonly protocol: EngineName }
-
-interface Log {
-  readonly log: Salvaged
-  /** The engine that has read the journal. Undefined if the journal is unreadable. */
-  readonly engine: Engine | undefined
+/** Options for `backupFromDirectory`. The stopped member's options for `replicate` will do. */
+export interface DirectoryBackupOptions<State, Command, Result, Piece, Effect> extends Pick<
+  ReplicateOptions<State, Command, Result, Piece, Effect>,
+  'data' | 'machine'
+> {
+  /** Set this to save the newest intact state of a damaged directory, instead of throwing. Default: false. */
+  readonly skipDamaged?: boolean
 }
+
+/** The result of `backupFromDirectory`. */
+export interface DirectoryBackup {
+  /** Number of commands in the backup, as in `metrics()`. If several directories survive, restore the highest. */
+  readonly commands: number
+  /** Number of included log entries that the member did not know to be committed. They may have been acknowledged. */
+  readonly uncommittedEntries: number
+  /** Describes each damaged part that `skipDamaged` has left out. */
+  readonly damage: readonly string[]
+}
+
+type Member = Identity & { readonly protocol: EngineName }
 
 /** These files are read where they are. All others may be the machine's, which writes to them. */
 const readInPlace = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
 
 const sliceMs = 15
+const enter = (call: () => void): void => call()
 
 /** See `backupFromDirectory`. */
 export async function recover<State, Command, Result, Piece, Effect>(
@@ -47,42 +51,32 @@ export async function recover<State, Command, Result, Piece, Effect>(
   file: string,
 ): Promise<DirectoryBackup> {
   const member = await memberIn(options.data)
-  checkKind(options.data, await readdir(options.data), options.machine)
+  const code = new MachineCode(options.machine)
+  checkKind(options.data, await readdir(options.data), code)
   const lock = await lockDirectory(options.data)
+  let recovery: Recovery | undefined
   let result: DirectoryBackup | undefined
   try {
     await writeBackup(file, async (scratch) => {
-      const directory = join(scratch, 'data')
-      await copyFiles(options.data, directory, resolve(scratch))
-      const { isByzantine } = engines[member.protocol].faultModel
-      const machine = openCopy(options, directory, isByzantine)
+      const copy = join(scratch, 'data')
+      await copyFiles(options.data, copy, resolve(scratch))
+      const disk = new NodeDisk(copy, enter)
       try {
-        result = await rebuild(machine, member, directory, options)
-        const source = machine.backup()
-        return { next: (isBorrowed) => source.next(isBorrowed), close: () => machine.close() }
+        recovery = new Recovery(options.data, copy, disk, member, code)
+        result = await recovery.rebuild(options.skipDamaged ?? false)
+        const source = recovery.machine.backup()
+        return { next: (isBorrowed) => source.next(isBorrowed), close: () => recovery?.machine.close() }
       } catch (error) {
-        machine.close()
+        recovery?.machine.close()
         throw error
+      } finally {
+        await disk.close()
       }
     })
   } finally {
     lock.release()
   }
   return present(result, 'the state was rebuilt')
-}
-
-/** A failure names the member's directory, because the copy is gone by the time anyone reads the message. */
-function openCopy<State, Command, Result, Piece, Effect>(
-  { machine, data }: DirectoryBackupOptions<State, Command, Result, Piece, Effect>,
-  directory: string,
-  isByzantine: boolean,
-): ReplicatedMachine<State, Command, Result> {
-  try {
-    return new ReplicatedMachine(machine, { directory, isByzantine, checksum: nativeChecksum })
-  } catch (cause) {
-    if (!(cause instanceof StorageFailure) || cause.code !== 'corrupt') throw cause
-    throw new StorageFailure(cause.message.split(directory).join(data), { code: cause.code, cause })
-  }
 }
 
 export async function memberIn(data: string): Promise<Member> {
@@ -104,79 +98,110 @@ async function copyFiles(from: string, to: string, except: string): Promise<void
   }
 }
 
-/** Brings the machine to the end of the member's log, under the same rules as in a restart. */
-async function rebuild(machine: Machine, member: Member, copy: string, options: Options): Promise<DirectoryBackup> {
-  const { data, skipDamaged = false } = options
-  let halted: Halt | undefined
-  const halt = (reason: Halt): void => void (halted ??= reason)
-  const checkRunning = (): void => {
+/** Brings a machine to the end of a stopped member's log, under the same rules as in a restart. */
+class Recovery {
+  readonly machine: ReplicatedMachine
+  private readonly data: string
+  private readonly protocol: EngineName
+  private readonly guard: OutcomeGuard
+  private readonly filter: ByzantineFilter | undefined
+  /** The engine that has read the journal. Undefined if the journal is unreadable. */
+  private engine: LogEngine<unknown, unknown, unknown> | undefined
+  private halted: Halt | undefined
+
+  /** The machine and `disk` write to the directory `copy`, which has copies of their files from `data`. */
+  constructor(data: string, copy: string, disk: NodeDisk, { self, diskId, protocol }: Member, code: MachineCode) {
+    const { isByzantine } = engines[protocol].faultModel
+    const halt = (reason: Halt): void => void (this.halted ??= reason)
+    this.data = data
+    this.protocol = protocol
+    const ports = { disk, checksum: nativeChecksum, log: silent, clock: performance }
+    const status = (): EngineStatus => present(this.engine, 'votes come from a journal').status
+    this.guard = new OutcomeGuard({ self, ports, isByzantine, code: code.sums, status, diskId: () => diskId, halt })
+    this.filter = isByzantine ? new ByzantineFilter() : undefined
+    const options = { directory: copy, isByzantine, checksum: nativeChecksum }
+    const { guard, filter } = this
+    try {
+      this.machine = new ReplicatedMachine({ code, options, guard, filter, withInputs, halt, enter })
+    } catch (cause) {
+      if (!(cause instanceof StorageFailure) || cause.code !== 'corrupt') throw cause
+      // The copy is gone by the time anyone reads the message.
+      throw new StorageFailure(cause.message.split(copy).join(data), { code: cause.code, cause })
+    }
+  }
+
+  async rebuild(skipDamaged: boolean): Promise<DirectoryBackup> {
+    const { data, guard, machine } = this
+    wrapPlatform({ crypto, syncBuiltinESMExports })
+    const log = await this.readLog()
+    this.checkRunning()
+    if (log.damage.length > 0 && !skipDamaged)
+      throw new Error(
+        `${data} is damaged: ${log.damage.join('; ')}. Use another member's directory, or set \`skipDamaged\` to save what is left`,
+      )
+    const loaded = await loadKeptState(data, log.snapshotIndex, this.install)
+    this.halted ??= await new Promise<Halt | undefined>((done) => guard.load(done))
+    guard.snapshotAt(machine.state.commands)
+    if (this.engine !== undefined) guard.opened()
+    await this.replay(log, loaded)
+    this.checkRunning()
+    const uncommittedEntries = log.snapshotIndex + log.commands.length - log.decided
+    return { commands: machine.state.commands, uncommittedEntries, damage: log.damage }
+  }
+
+  private checkRunning(): void {
+    const { data, halted } = this
     if (halted !== undefined) throw new Error(`${data} cannot be recovered: ${halted.message}`, { cause: halted.cause })
   }
-  machine.onHalt = halt
-  machine.withInputs = withInputs
-  wrapPlatform({ crypto, syncBuiltinESMExports })
-  const { log, engine } = await readLog(machine, member, data)
-  checkRunning()
-  if (log.damage.length > 0 && !skipDamaged)
-    throw new Error(
-      `${data} is damaged: ${log.damage.join('; ')}. Use another member's directory, or set \`skipDamaged\` to save what is left`,
-    )
-  const loaded = await loadKeptState(data, log.snapshotIndex, () => reportingErrors(machine.install()))
-  const { isByzantine } = engines[member.protocol].faultModel
-  const disk = new NodeDisk(copy, (call) => call())
-  try {
-    const ports = { disk, checksum: nativeChecksum, log: silent, clock: performance }
-    const guarded = {
-      get status() {
-        return present(engine, 'votes come from a journal').status
-      },
-      phase: 'opening',
-      diskId: member.diskId,
-      halt,
-    }
-    const guard = new OutcomeGuard({ self: member.self, ports, isByzantine, member: () => guarded, code: machine.code })
-    halted ??= await new Promise<Halt | undefined>((done) => guard.load(done))
-    guard.snapshotAt(machine.commands)
-    machine.guard = guard
-    await replay(machine, guard, { log, engine, isByzantine, loaded }, checkRunning)
-    checkRunning()
-  } finally {
-    await disk.close()
-  }
-  const uncommittedEntries = log.snapshotIndex + log.commands.length - log.decided
-  return { commands: machine.commands, uncommittedEntries, damage: log.damage }
-}
 
-async function replay(
-  machine: Machine,
-  guard: OutcomeGuard,
-  { log, engine, isByzantine, loaded }: Log & { readonly isByzantine: boolean; readonly loaded: number },
-  checkRunning: () => void,
-): Promise<void> {
-  const distrustful = isByzantine ? new DistrustfulMachine(machine) : undefined
-  const entries = log.commands.flatMap((command, i) =>
-    command === undefined ? [] : { ...command, index: log.snapshotIndex + 1 + i },
-  )
-  for (const { index, origin, bytes } of entries) {
-    for (const note of notesIn(bytes)) if (note.type === 'votes') guard.decided(index, origin, note)
-    distrustful?.decided(
-      index,
-      origin,
-      engine !== undefined && isByzantineEngine(engine) ? engine.membershipAt(index) : undefined,
+  private readonly install = (index?: number): SnapshotSink =>
+    reportingErrors(this.machine.install(index), (error) =>
+      error instanceof Malformed ? error.message : `the machine cannot load it: ${String(error)}`,
     )
+
+  /** Loads the newest intact snapshot into the machine, and returns the entries after it. */
+  private async readLog(): Promise<Salvaged> {
+    const { data, install, machine } = this
+    const { codec, create } = engines[this.protocol]
+    const parts = { disk: new ReadOnlyDisk(data), checksum: nativeChecksum, codec, install, stored: machine.stored }
+    const settings = neverStarted({ digest: nativeDigest })
+    const log = await new Promise<Salvaged | Error>((done) =>
+      salvageMember({ ...parts, engine: (env) => (this.engine = create(env, settings)) }, done),
+    )
+    if (log instanceof Error) throw new Error(`${data} cannot be recovered: ${log.message}`, { cause: log })
+    if (log.snapshotIndex + log.commands.length === 0)
+      throw new Error(`${data} has no data to recover: ${log.damage.join('; ') || 'its member never received any'}`)
+    return log
   }
-  let pauseAt = 0
-  machine.shouldPause = () => performance.now() >= pauseAt
-  for (const { index, bytes } of entries.filter((entry) => entry.index > loaded)) {
-    checkRunning()
-    let isUnfinished = (distrustful ?? machine).applyInSteps(index, bytes, undefined)
-    while (isUnfinished || machine.shouldPause()) {
-      // All votes in the log are counted already, and no more can arrive.
-      if (guard.isWaiting()) machine.onHalt({ code: 'diverged', message: undecidedMessage(machine.commands + 1) })
-      checkRunning()
-      await nextTick()
-      pauseAt = performance.now() + sliceMs
-      isUnfinished &&= machine.proceed()
+
+  private async replay(log: Salvaged, loaded: number): Promise<void> {
+    const { machine, guard, engine, filter } = this
+    const entries = log.commands.flatMap((command, i) =>
+      command === undefined ? [] : { ...command, index: log.snapshotIndex + 1 + i },
+    )
+    for (const { index, origin, bytes } of entries) {
+      for (const note of notesIn(bytes)) if (note.type === 'votes') guard.decided(index, origin, note)
+      if (engine !== undefined && isByzantineEngine(engine)) filter?.decided(index, origin, engine.membershipAt(index))
+    }
+    let pauseAt = 0
+    const control = {
+      get isSliceOver() {
+        return performance.now() >= pauseAt
+      },
+      // The loop below continues in each tick, so it needs no wake-up.
+      block: () => () => undefined,
+    }
+    for (const { index, bytes } of entries.filter((entry) => entry.index > loaded)) {
+      this.checkRunning()
+      let isUnfinished = machine.applyInSteps(index, bytes, undefined, control)
+      while (isUnfinished || control.isSliceOver) {
+        // All votes in the log are counted already, and no more can arrive.
+        if (guard.isWaiting) this.halted ??= { code: 'diverged', message: undecidedMessage(machine.state.commands + 1) }
+        this.checkRunning()
+        await nextTick()
+        pauseAt = performance.now() + sliceMs
+        isUnfinished &&= machine.proceed(control)
+      }
     }
   }
 }
@@ -186,48 +211,4 @@ function undecidedMessage(command: number): string {
     `\`apply\` has changed, and throws at command ${command}, which the previous code may have acknowledged: ` +
     'pass the machine that this member last ran'
   )
-}
-
-/** Loads the newest intact snapshot into the machine, and returns the entries after it. */
-async function readLog(machine: Machine, member: Member, data: string): Promise<Log> {
-  const { codec, create } = engines[member.protocol]
-  let engine: Engine | undefined
-  const log = await new Promise<Salvaged | Error>((done) =>
-    salvageMember(
-      {
-        disk: new ReadOnlyDisk(data),
-        checksum: nativeChecksum,
-        codec,
-        engine: (env) => (engine = create(env, neverStarted({ digest: nativeDigest }))),
-        install: (index) => reportingErrors(machine.install(index)),
-        stored: machine.stored,
-      },
-      done,
-    ),
-  )
-  if (log instanceof Error) throw new Error(`${data} cannot be recovered: ${log.message}`, { cause: log })
-  if (log.snapshotIndex + log.commands.length === 0)
-    throw new Error(`${data} has no data to recover: ${log.damage.join('; ') || 'its member never received any'}`)
-  return { log, engine }
-}
-
-/** The sink runs in a callback of the file system, where an error from the user's `restore` would end the process. */
-function reportingErrors(sink: SnapshotSink): SnapshotSink {
-  let failure: Malformed | undefined
-  const attempt = (step: () => unknown): unknown => {
-    try {
-      return failure === undefined ? step() : undefined
-    } catch (error) {
-      failure = error instanceof Malformed ? error : new Malformed(`the machine cannot load it: ${String(error)}`)
-      return undefined
-    }
-  }
-  return {
-    write: (bytes) => void attempt(() => sink.write(bytes)),
-    prepare: () => attempt(() => sink.prepare?.()) === true,
-    finish: () => {
-      attempt(() => sink.finish())
-      check(failure)
-    },
-  }
 }

@@ -1,16 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import { readdir, rm } from 'node:fs/promises'
+import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { engines } from '../../assembly/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
-import { encodeUtf8, present, sha256, type DiskError } from '../../core/index.ts'
+import { encodeUtf8, present, sha256, type DiskError, type Halt } from '../../core/index.ts'
+import { MachineCode, ReplicatedMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
 import { snapshotName, SnapshotWriter } from '../../member/index.ts'
 import { createDirectory, lockDirectory, nativeChecksum, NodeDisk } from '../../runtime/index.ts'
 import { initialIdentity } from '../identity.ts'
 import { checkOptions, type ReplicateOptions } from '../options.ts'
-import { check, readBackup } from './backup-file.ts'
-import { checkLoadable } from './trial.ts'
+import { check, readBackup, reportingErrors } from './backup-file.ts'
 
 /** See `restoreFromBackup`. */
 export async function restore<State, Command, Result, Piece, Effect>(
@@ -28,7 +29,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
   const { codec, restored, faultModel } = engines[engine]
   const beginning = restored(restoredSnapshot(present(initial.membership, 'there are members')), () => digest)
   await inEmptyDirectory(data, async (disk) => {
-    await checkLoadable(file, options.machine, { directory: join(data, 'trial'), isByzantine: faultModel.isByzantine })
+    await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
     const writer = new SnapshotWriter(disk, snapshotName(beginning.snapshot), nativeChecksum)
     let failure = writer.head(beginning.snapshot)
     const copied = await readBackup(file, (chunk) => void (failure ??= writer.piece(chunk)))
@@ -40,6 +41,28 @@ export async function restore<State, Command, Result, Piece, Effect>(
     const member = { ...beginning, ...journal, disk, checksum: nativeChecksum, identity }
     check(await new Promise<DiskError | undefined>((done) => formatRestored(member, done)))
   })
+}
+
+/** Loads a backup into the machine, and throws if that fails. `directory` is created for its files, and removed again. */
+async function checkLoadable(file: string, code: MachineCode, directory: string, isByzantine: boolean): Promise<void> {
+  const options = { directory, isByzantine, checksum: nativeChecksum }
+  const halt = ({ cause }: Halt): never => {
+    throw cause
+  }
+  let machine: ReplicatedMachine | undefined
+  await mkdir(directory)
+  try {
+    machine = new ReplicatedMachine({ code, options, halt, enter: (call) => call() })
+    const sink = reportingErrors(machine.install(), (error) => {
+      return `${file} cannot be restored with this machine: ${error instanceof Error ? error.message : String(error)}`
+    })
+    await readBackup(file, (bytes) => sink.write(bytes))
+    while (sink.prepare?.() === true) await sleep(0)
+    sink.finish()
+  } finally {
+    machine?.close()
+    await rm(directory, { recursive: true })
+  }
 }
 
 /** Leaves the directory empty again if `write` fails. */

@@ -20,12 +20,12 @@ export class Quarantine {
   /** Whether this process has found the state to be wrong. */
   hasVerdict = false
   private readonly ports: Pick<Ports, 'disk' | 'log'>
-  private readonly halt: (reason: Halt) => void
+  private readonly haltMember: (reason: Halt) => void
   private isRemoving = false
 
   constructor(ports: Pick<Ports, 'disk' | 'log'>, halt: (reason: Halt) => void) {
     this.ports = ports
-    this.halt = halt
+    this.haltMember = halt
   }
 
   /** `done` gets the names of the directory's files, or the reason why the member must not start. */
@@ -43,12 +43,18 @@ export class Quarantine {
     })
   }
 
+  /** Halts the member. Damage to its files also keeps it from starting again. */
+  halt(reason: Halt): void {
+    if (reason.code === 'corrupt') this.stop({ ...reason, code: reason.code })
+    else this.haltMember(reason)
+  }
+
   /** Stops the member until it is repaired. */
   stop(verdict: Verdict): void {
     if (this.hasVerdict) return
     this.hasVerdict = true
     this.create(verdictFiles[verdict.code], `${verdict.message}\n`)
-    this.halt({ ...verdict, message: `${verdict.message}. ${remedy}` })
+    this.haltMember({ ...verdict, message: `${verdict.message}. ${remedy}` })
   }
 
   suspect(): void {

@@ -2,7 +2,7 @@ import { constants, copyFile, mkdir, open, readdir, rename, rm, writeFile } from
 import { join } from 'node:path'
 import { faultModels } from '../../assembly/names/index.ts'
 import { present } from '../../core/index.ts'
-import { storageMachineOf } from '../../machine/index.ts'
+import { MachineCode } from '../../machine/index.ts'
 import { addressIn } from '../../member/index.ts'
 import { fixedTls } from '../../runtime/fixed-tls.ts'
 import { askForIntroduction, lockDirectory, nativeChecksum, syncDirectory } from '../../runtime/index.ts'
@@ -26,17 +26,18 @@ export async function repair<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<string> {
   const { urls } = checkOptions(options)
-  const { data, node, machine } = options
+  const { data, node } = options
+  const code = new MachineCode(options.machine)
   const member = await memberIn(data)
   if (nameIn(member.self) !== node)
     throw new TypeError(`data: ${data} belongs to member ${nameIn(member.self)}, not to ${node}`)
   const lock = await lockDirectory(data)
   try {
-    checkKind(data, await readdir(data), machine)
+    checkKind(data, await readdir(data), code)
     await checkQuorum(member, urls, options.tls && fixedTls(options.tls, Object.keys(urls)))
     const partial = await setAside(data)
     const { isByzantine } = faultModels[member.protocol]
-    const storage = storageMachineOf(machine).open({ directory: data, isByzantine, checksum: nativeChecksum })
+    const storage = code.machine.open({ directory: data, isByzantine, checksum: nativeChecksum })
     try {
       if (storage.files?.saved() !== undefined)
         throw new Error(`the storage keeps its own files in ${data}: move them to ${partial}, and call this again`)
@@ -59,16 +60,21 @@ async function checkQuorum(
   const responses = await Promise.all(
     others.map(async ([name, url]) => {
       const address = present(addressIn(url), 'the options have valid addresses')
-      return { name, said: await askForIntroduction(address, responseTimeoutMs, tls).catch((error: Error) => error) }
+      return {
+        name,
+        response: await askForIntroduction(address, responseTimeoutMs, tls).catch((error: Error) => error),
+      }
     }),
   )
-  const running = responses.flatMap(({ name, said }) =>
-    said instanceof Error || said.cluster !== cluster ? [] : { name, ...said },
+  const running = responses.flatMap(({ name, response }) =>
+    response instanceof Error || response.cluster !== cluster ? [] : { name, ...response },
   )
   const voters = running.toSorted((a, b) => b.decided - a.decided)[0]?.membership.voters.map(nameIn) ?? []
   const faulty = faultModels[engine].witnesses(voters.length) - 1
   if (2 * running.filter(({ name }) => voters.includes(name)).length > voters.length + faulty) return
-  const failures = responses.flatMap(({ name, said }) => (said instanceof Error ? `; ${name}: ${said.message}` : []))
+  const failures = responses.flatMap(({ name, response }) =>
+    response instanceof Error ? `; ${name}: ${response.message}` : [],
+  )
   throw new Error(
     `a repair needs a quorum of voters besides ${nameIn(self)} to be running and listed in \`members\`${failures.join('')}. ` +
       'Nothing was changed. If no quorum is intact, choose one member’s state with `backupFromDirectory`',

@@ -1,7 +1,6 @@
 import { defaultEngine, faultModels, type EngineName } from '../../assembly/names/index.ts'
 import {
   choose,
-  crc32,
   present,
   random,
   sha256,
@@ -10,12 +9,12 @@ import {
   type Ports,
   type RandomState,
 } from '../../core/index.ts'
-import { isSame, ReplicatedMachine, type EffectOf, type Machine, type StorageMachine } from '../../machine/index.ts'
+import { isSame, MachineCode, type EffectOf, type Machine, type StorageMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, writeContact } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
-import { assembleReplica, openingOf, type MachineMember } from '../../replicate/assembly.ts'
 import type { Perform } from '../../replicate/effects.ts'
-import type { MemberHost } from '../../replicate/member-calls.ts'
+import type { MachineMember, MemberHost } from '../../replicate/local-member.ts'
+import { Replica } from '../../replicate/replica.ts'
 import { Replicated } from '../../replicate/replicated.ts'
 import { VirtualSignatures, World } from '../../simulator/index.ts'
 import { smallMemberOptions } from '../member-world.ts'
@@ -71,8 +70,8 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
   private faultCause: Error | undefined
   private readonly options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>
   private readonly world: World<MachineMember>
-  private readonly replicas = new Map<NodeId, Replicated<State, Command, Result>>()
-  private readonly machines = new Map<NodeId, ReplicatedMachine<State, Command, Result>>()
+  private readonly handles = new Map<NodeId, Replicated<State, Command, Result>>()
+  private readonly replicas = new Map<NodeId, Replica>()
   private readonly deployed = new Map<NodeId, Deployed>()
   private readonly clockErrors = new Map<NodeId, number>()
   private failedMigration: Error | undefined
@@ -104,46 +103,39 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
       this.faultCause = cause
     })
     const { isByzantine } = faultModels[engine]
-    this.machines.get(self)?.close()
-    const replicated = new ReplicatedMachine(strict as StorageMachine<State, Command, Result, unknown>, {
-      directory: undefined,
-      isByzantine,
-      checksum: crc32,
-    })
+    this.replicas.get(self)?.machine.close()
     const contacts = this.members.map((name) => [name, writeContact({ name })])
     const membership = simpleMembership(this.members, Object.fromEntries(contacts) as Record<NodeId, string>)
     const own = { self, cluster: '00000000000000c1', membership, diskId }
-    const { member, ...readers } = assembleReplica({
-      engine,
-      ports,
-      machine: replicated,
-      settings: { ...smallMemberOptions, ...impatient, ...own },
-      timing: isByzantine ? byzantineTiming : timing,
-      ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
-      description: { name: self, clientUrls: [] },
-    })
-    const host = this.hostOf(self, member, ports)
     const error = (message: string, fields: object = {}): void => {
       // Only the report of a failed migration has a version.
       if ('version' in fields && 'error' in fields)
         this.failedMigration = new Error(`${message}\n${String(fields.error)}`, { cause: fields.error })
     }
-    const log = { debug: nothing, info: nothing, warn: nothing, error }
-    const parts = { host, machine: replicated, perform, log, timeout: 30_000, scheme: 'http' } as const
-    this.machines.set(self, replicated)
-    this.replicas.set(self, new Replicated({ ...parts, ...readers }))
-    return member
+    const replica = new Replica({
+      engine,
+      ports,
+      code: new MachineCode(strict),
+      settings: { ...smallMemberOptions, ...impatient, ...own },
+      timing: isByzantine ? byzantineTiming : timing,
+      ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
+      description: { name: self, clientUrls: [] },
+      host: this.hostOf(self, ports),
+      perform,
+      log: { debug: nothing, info: nothing, warn: nothing, error },
+      timeout: 30_000,
+    })
+    this.replicas.set(self, replica)
+    this.handles.set(self, this.handleOf(self, replica))
+    return replica.member
   }
 
   /** Calls reach only the incarnation in which the member was created. */
-  private hostOf(self: NodeId, member: MachineMember, ports: Ports): MemberHost {
+  private hostOf(self: NodeId, ports: Ports): MemberHost {
     const { world } = this
     const { life } = world.node(self)
     const seeds = world.draws.for(`seeds of ${self}`)
     return {
-      self,
-      opening: () => openingOf(member),
-      member,
       enter: (call) => {
         if (world.node(self).lives(life)) world.act(self, call)
       },
@@ -151,12 +143,20 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
       wallClock: () => epoch + Math.floor(this.world.now + (this.clockErrors.get(self) ?? 0)),
       seed: () => `${self} ${life} ${random(seeds)} ${random(seeds)}`,
       random: () => ports.random(),
+    }
+  }
+
+  private handleOf(self: NodeId, replica: Replica): Replicated<State, Command, Result> {
+    const { world } = this
+    const { life } = world.node(self)
+    return new Replicated(replica, {
+      scheme: 'http',
       counters: () => ({ leaderChanges: 0, journalBytes: 0, journalSyncs: 0, journalSyncSeconds: 0 }),
       stop: async () => {
-        await new Promise<void>((resolve) => world.act(self, () => member.stop(resolve)))
+        await new Promise<void>((resolve) => world.act(self, () => replica.member.stop(resolve)))
         if (world.node(self).lives(life)) world.kill(self)
       },
-    }
+    })
   }
 
   /** Returns a member's replica. Without an argument, the seed chooses one of the running members. */
@@ -165,7 +165,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
     const running = this.members.filter((each) => this.world.isUp(each))
     const choices = member === undefined && running.length > 0 ? running : [member ?? this.members[0]]
     const chosen = choices[choose(this.dice, choices.length)] ?? ''
-    return present(this.replicas.get(chosen), `there is a member ${chosen}`)
+    return present(this.handles.get(chosen), `there is a member ${chosen}`)
   }
 
   private checkMember(member: NodeId): void {
@@ -226,7 +226,9 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
       this.deploy(member)
       await this.sleep(200 + this.choose(800))
     }
-    while ([...this.machines.values()].some(({ version, versions }) => version !== versions.at(-1))) {
+    while (
+      [...this.replicas.values()].some(({ machine, parts }) => machine.state.version !== parts.code.versions.at(-1))
+    ) {
       if (this.failedMigration !== undefined) throw this.failedMigration
       await this.sleep(advanceEveryMs)
     }
@@ -248,9 +250,9 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
   async heal(): Promise<void> {
     this.disturbances?.end()
     for (const member of this.members) this.start(member)
-    const machines = (): ReplicatedMachine<State, Command, Result>[] => [...this.machines.values()]
-    for (const replica of this.replicas.values()) await replica.read()
-    while (new Set(machines().map(({ commands }) => commands)).size > 1) await this.sleep(advanceEveryMs)
+    const counts = (): number[] => [...this.replicas.values()].map(({ machine }) => machine.state.commands)
+    for (const replica of this.handles.values()) await replica.read()
+    while (new Set(counts()).size > 1) await this.sleep(advanceEveryMs)
   }
 
   /** Runs the simulation until the scenario ends. Rejects with the scenario's error, or with the first `fault`. */
@@ -259,23 +261,22 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
       await this.run(scenario)
       await this.run(async () => this.compareStates(), this.world.now + longestScenario)
     } finally {
-      for (const machine of this.machines.values()) machine.close()
+      for (const { machine } of this.replicas.values()) machine.close()
     }
   }
 
   /** The scenario may have ended before the members' next comparison. Members that it has stopped stay down. */
   private async compareStates(): Promise<void> {
     this.disturbances?.end()
-    const running = (): [NodeId, ReplicatedMachine<State, Command, Result>][] =>
-      [...this.machines].filter(([member]) => this.world.isUp(member))
+    const running = (): [NodeId, Replica][] => [...this.replicas].filter(([member]) => this.world.isUp(member))
     const until = this.world.now + catchUpMs
-    while (this.world.now < until && new Set(running().map(([, { commands }]) => commands)).size > 1)
+    while (this.world.now < until && new Set(running().map(([, { machine }]) => machine.state.commands)).size > 1)
       await this.sleep(advanceEveryMs)
-    const digests = running().flatMap(([member, machine]) => {
-      if (machine.commands === 0) return []
-      machine.beginDigest(0)
-      let digest = machine.stepDigest()
-      while (digest === undefined) digest = machine.stepDigest()
+    const digests = running().flatMap(([member, { machine }]) => {
+      if (machine.state.commands === 0) return []
+      machine.digests.begin(0)
+      let digest = machine.digests.step()
+      while (digest === undefined) digest = machine.digests.step()
       return { member, digest }
     })
     for (const { member, digest } of digests) {

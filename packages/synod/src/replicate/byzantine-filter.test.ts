@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
+import { standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
 import { simpleMembership, Writer, type Membership } from '../core/index.ts'
 import {
   reply,
-  ReplicatedMachine,
-  strictFeature,
+  type ReplicatedMachine,
   writeOperation,
   type AnyMachine,
   type MachineContext,
@@ -11,8 +11,8 @@ import {
 } from '../machine/index.ts'
 import { versioned } from '../machine/versioned.ts'
 import { writeContact } from '../member/index.ts'
-import { DistrustfulMachine } from './distrustful-machine.ts'
-import { kindFeatures, versionsFeature } from './version-support.ts'
+import { ByzantineFilter } from './byzantine-filter.ts'
+import { kindFeatures, versionsFeature } from './features.ts'
 
 // Goal: a Byzantine member can propose only its own commands. It cannot use another member's session or name, or send
 // bytes that halt the others. Method: call the machine directly, and tell it who proposed each command.
@@ -20,14 +20,13 @@ import { kindFeatures, versionsFeature } from './version-support.ts'
 const adder = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
 
 class Log {
-  readonly counter: ReplicatedMachine<number, number, number>
+  readonly counter: ReplicatedMachine
   membership: Membership | undefined
-  private readonly machine: DistrustfulMachine
+  readonly filter = new ByzantineFilter()
   private index = 0
 
   constructor(machine: AnyMachine<number, number, number> = adder) {
-    this.counter = new ReplicatedMachine(machine)
-    this.machine = new DistrustfulMachine(this.counter)
+    this.counter = standaloneMachine(machine, { filter: this.filter })
   }
 
   /** Applies a member's entry, and returns whether its operations had an effect. */
@@ -38,8 +37,8 @@ class Log {
       readable: () => undefined,
       failed: () => undefined,
     }))
-    this.machine.decided(++this.index, proposer, this.membership)
-    this.machine.apply(this.index, framed(operations), contexts)
+    this.filter.decided(++this.index, proposer, this.membership)
+    this.counter.apply(this.index, framed(operations), contexts)
     return isApplied
   }
 }
@@ -67,7 +66,7 @@ test('pitfall G1: a Byzantine member cannot use up the sequence numbers of anoth
   expect(log.decide('b', add(2, 1), add(1, 1, '100'))).toBe(false)
   expect(log.decide('a', add(1, 1))).toBe(true)
   expect(log.decide('b', add(2, 1))).toBe(true)
-  expect(log.counter.state).toBe(2)
+  expect(log.counter.state.storage.state).toBe(2)
 })
 
 test('a Byzantine member can neither impersonate others nor close their sessions', () => {
@@ -91,33 +90,36 @@ test('malformed operations halt no member', () => {
   log.decide('a', open('a'))
   for (const bytes of [Uint8Array.of(), Uint8Array.of(9), add(1, 1).subarray(0, 5), add(1, 1, '{')])
     expect(log.decide('b', bytes)).toBe(false)
-  const machine = new DistrustfulMachine(log.counter)
+  const { counter: machine, filter } = log
   for (const entry of [Uint8Array.of(1), Uint8Array.of(255, 255, 255, 255, 1)]) {
-    machine.decided(9, 'b')
+    filter.decided(9, 'b')
     machine.apply(9, entry, undefined)
   }
-  expect(log.counter.state).toBe(0)
+  expect(log.counter.state.storage.state).toBe(0)
 })
 
 test('a command with effects fails on every member, since none can prove that it has performed them', () => {
-  const mailer = new ReplicatedMachine({
-    initial: () => 0,
-    apply: (sent: number, mails: number) =>
-      reply(
-        sent + mails,
-        sent,
-        Array.from({ length: mails }, () => 'mail'),
-      ),
-  })
-  const machine = new DistrustfulMachine(mailer)
+  const filter = new ByzantineFilter()
+  const machine = standaloneMachine(
+    {
+      initial: () => 0,
+      apply: (sent: number, mails: number) =>
+        reply(
+          sent + mails,
+          sent,
+          Array.from({ length: mails }, () => 'mail'),
+        ),
+    },
+    { filter },
+  )
   const outcomes: unknown[] = []
   const context = { applied: (outcome: unknown) => outcomes.push(outcome), readable: () => 0, failed: () => 0 }
   for (const [i, operation] of [open('a'), add(1, 1, '1'), add(1, 2, '0')].entries()) {
-    machine.decided(i + 1, 'a')
+    filter.decided(i + 1, 'a')
     machine.apply(i + 1, framed([operation]), [context])
   }
   expect(outcomes).toMatchObject([undefined, { type: 'thrown', name: 'TypeError' }, { type: 'answer', answer: 0 }])
-  expect(mailer.effects.size).toBe(0)
+  expect(machine.state.effects.size).toBe(0)
 })
 
 /** Four voters that advertise these versions. */
@@ -140,7 +142,7 @@ test('a Byzantine member cannot switch the version, or send a time, before all v
   log.membership = supporting([0, 1], [0, 1, 9], [0, 1], [0, 1])
   expect(log.decide('b', upgrade(1, 'sqlite'))).toBe(false)
   expect([upgrade(9), upgrade(1), timed].map((one) => log.decide('b', one))).toEqual([false, true, true])
-  expect([log.counter.version, log.counter.state]).toEqual([1, 2])
+  expect([log.counter.state.version, log.counter.state.storage.state]).toEqual([1, 2])
 })
 
 test('a Byzantine member cannot halt a new cluster with a command before its first version', () => {
@@ -162,8 +164,8 @@ test('a Byzantine member cannot split two releases with a strict command', () =>
   // An earlier release skips what is not JSON, and accepts a state of -0.
   expect(log.decide('b', add(1, 1, '~5'))).toBe(false)
   log.decide('b', add(1, 2, '7'), add(1, 3, ' -0'))
-  expect(log.counter.state).toBe(-0)
-  log.membership = withFeatures(strictFeature)
+  expect(log.counter.state.storage.state).toBe(-0)
+  log.membership = withFeatures('strict')
   log.decide('b', add(1, 4, '~5'), add(1, 5, ' -0'))
-  expect(log.counter.state).toBe(5)
+  expect(log.counter.state.storage.state).toBe(5)
 })

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { simpleMembership, type Membership } from '../core/index.ts'
+import { encodeValue } from '../machine/index.ts'
 import { writeContact } from '../member/index.ts'
-import { maySwitch, versionsFeature } from './version-support.ts'
+import { maySwitch, versionsFeature, markCommand } from './features.ts'
 
 const supporting = (...versions: number[]): string =>
   writeContact({ disk: '5f', features: [versionsFeature(versions)] })
@@ -25,4 +26,17 @@ test.each<[string, Membership, boolean]>([
   ['most voters have published nothing', cluster('', undefined, ''), false],
 ])('whether the cluster may switch to a version if %s', (_, membership, expected) => {
   expect(maySwitch(membership, 1)).toBe(expected)
+})
+
+test('commands are strict, and may be rich, only while no member is known to run an earlier release', () => {
+  const contact = (...features: string[]): string => JSON.stringify({ v: 1, disk: '5f', features })
+  let membership = { ...simpleMembership(['a', 'b', 'c']), contacts: { a: contact('strict'), b: contact() } }
+  const mark = (text: string, version = 0): string => markCommand(text, membership, version)
+  const rich = encodeValue(1n, 'command')
+  expect(mark('{"add":1}')).toBe('{"add":1}')
+  expect(() => mark(rich)).toThrow('which member b cannot read')
+  expect(mark(rich, 1)).toBe(rich)
+
+  membership = { ...membership, contacts: { ...membership.contacts, b: contact('strict') } }
+  expect([mark('{"add":1}'), mark(rich)]).toEqual([' {"add":1}', rich])
 })

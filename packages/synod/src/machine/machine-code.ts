@@ -1,0 +1,71 @@
+import { crc32, encodeUtf8 } from '../core/index.ts'
+import { plainKind, storageMachineOf, type AnyMachine } from './plain-storage.ts'
+import type { Head } from './snapshot.ts'
+import { StorageFailure, type StorageMachine } from './storage.ts'
+
+/** A checksum of the source of each version of a machine. */
+export type CodeSums = Readonly<Record<number, number>>
+
+/** Describes the running code, and checks whether it can continue from a log entry or a snapshot. */
+export class MachineCode {
+  readonly machine: StorageMachine<unknown, unknown, unknown, unknown>
+  /** The versions that this code supports, in ascending order. */
+  readonly versions: readonly number[]
+  /** The kind of each of those versions. */
+  readonly kinds: Map<number, string> = new Map()
+  readonly sums: Record<number, number> = {}
+  /** A checksum of the migration to each version that has one. */
+  readonly migrations: Map<number, number> = new Map()
+
+  /** Throws a `TypeError` if a kind could not be part of a file name. */
+  constructor(given: AnyMachine<unknown, never, unknown, unknown, unknown>) {
+    const machine = storageMachineOf(given)
+    this.machine = machine
+    this.versions = machine.versions
+    for (const version of machine.versions) {
+      const kind = machine.kindOf?.(version) ?? 'custom'
+      if (!/^[a-z\d-]{1,64}$/.test(kind))
+        throw new TypeError(`kindOf must return 1 to 64 lowercase letters, digits or hyphens, not "${kind}"`)
+      this.kinds.set(version, kind)
+      this.sums[version] = crc32(encodeUtf8(machine.sourceOf?.(version) ?? ''))
+      const migration = machine.migrationOf?.(version)
+      if (migration !== undefined) this.migrations.set(version, crc32(encodeUtf8(migration)))
+    }
+  }
+
+  checkUsable({ version = 0, commands, kind }: Head): void {
+    this.checkKind('the snapshot', version, version === 0 && commands > 0 ? plainKind : kind)
+    if (commands > 0 ? !this.versions.includes(version) : this.isOlderThan(version)) throw this.unsupported(version)
+  }
+
+  /** For a version that this code lacks, the version is the better explanation, unless no version has that kind. */
+  checkKind(what: string, version: number, kind: string | undefined): void {
+    const kinds = [...this.kinds.values()]
+    const own = this.kinds.get(version) ?? kinds.findLast((one) => one === kind) ?? kinds.at(-1)
+    if (kind === undefined || own === undefined || own === kind) return
+    const also = this.kinds.has(version) ? '' : `. Also, ${this.unsupported(version).message}`
+    throw new StorageFailure(wrongKindMessage(what, kind, own) + also, { code: 'incompatible' })
+  }
+
+  isOlderThan(version: number): boolean {
+    return this.versions.every((known) => known < version)
+  }
+
+  /** Explains why this code cannot run the state or the commands of `version`. */
+  unsupported(version: number): StorageFailure {
+    const { versions } = this
+    const own = `this code supports only ${versions.length === 1 ? 'version' : 'versions'} ${versions.join(', ')}`
+    const name = version === 0 ? 'version 0 (a machine without `version`)' : `version ${version}`
+    const message = this.isOlderThan(version)
+      ? `the cluster has switched to version ${version} of the state machine, but ${own}. A cluster cannot be ` +
+        `downgraded: start this member with code that supports version ${version}`
+      : `this member must read a snapshot or commands of ${name} of the state machine, but ${own}. Pass that version's ` +
+        'definition as `previous`'
+    return new StorageFailure(message, { code: 'incompatible' })
+  }
+}
+
+/** Explains that `what` was written by another kind of machine than `own`. */
+export function wrongKindMessage(what: string, kind: string, own: string): string {
+  return `${what} holds the state of a ${kind} machine, but \`machine\` is a ${own} machine: pass the machine that wrote it`
+}

@@ -1,0 +1,235 @@
+import { assembleMember, engines, type AssemblyParts } from '../assembly/index.ts'
+import type { EngineName } from '../assembly/names/index.ts'
+import { isByzantineEngine, Writer, type Command, type Halt, type Index, type Logger } from '../core/index.ts'
+import { notesIn, OutcomeGuard, ReplicatedMachine, type MachineCode, type MachineContext } from '../machine/index.ts'
+import type { MemberDescription } from '../member/index.ts'
+import { withResolvers } from '../platform/with-resolvers.ts'
+import { withInputs } from './ambient/command-scope.ts'
+import { ByzantineFilter } from './byzantine-filter.ts'
+import { Changes } from './changes.ts'
+import { ClusterClock } from './cluster-clock.ts'
+import { Comparison } from './comparison.ts'
+import { Quarantine } from './divergence/quarantine.ts'
+import { Effects, type Perform } from './effects.ts'
+import { Events } from './events.ts'
+import { featuresOf, libraryHint, markCommand } from './features.ts'
+import { deferred, inputsNote, LocalMember, type MachineMember, type MemberHost } from './local-member.ts'
+import { nameIn } from './names.ts'
+import { Proposer } from './proposer.ts'
+import { Rejections } from './rejections.ts'
+import { Upgrades } from './upgrades.ts'
+
+interface ReplicaParts extends Omit<AssemblyParts<unknown, unknown, MachineContext>, 'engine' | 'machine' | 'hooks'> {
+  readonly engine: EngineName
+  readonly code: MachineCode
+  /** The data directory, and a function that records in it which kind of machine it holds. A simulation has neither. */
+  readonly directory?: string
+  readonly markKind?: (kind: string) => void
+  readonly description: Omit<MemberDescription, 'features'>
+  readonly host: MemberHost
+  readonly perform: Perform<never> | undefined
+  readonly concurrentEffects?: number | undefined
+  readonly log: Logger
+  /** How long a call waits for its outcome, in milliseconds. */
+  readonly timeout: number
+}
+
+/**
+ * A member with a user's state machine, and all the parts that work beside it, for production and simulation alike.
+ * The caller opens `member`, calls `advance` periodically, and reports when the member has `halted` and `stopped`.
+ */
+export class Replica {
+  readonly parts: ReplicaParts
+  readonly quarantine: Quarantine
+  readonly machine: ReplicatedMachine
+  readonly member: MachineMember
+  readonly local: LocalMember
+  readonly upgrades: Upgrades
+  readonly comparison: Comparison
+  readonly proposer: Proposer
+  readonly changes: Changes
+  readonly events: Events
+  private readonly guard: OutcomeGuard
+  private readonly filter: ByzantineFilter | undefined
+  private readonly rejections: Rejections
+  private readonly clock: ClusterClock
+  private readonly effects: Effects<never> | undefined
+  private readonly end = withResolvers<Halt | undefined>()
+  readonly closed: Promise<Halt | undefined> = this.end.promise
+  private hasWarned = false
+
+  /** Opens the machine's storage, so it throws if the initial state is invalid. */
+  constructor(parts: ReplicaParts) {
+    const { code, host, log, perform, timeout, concurrentEffects: concurrency = 16 } = parts
+    const { faultModel } = engines[parts.engine]
+    const { isByzantine } = faultModel
+    this.parts = parts
+    this.quarantine = new Quarantine(parts.ports, (reason) => this.member.halt(reason))
+    this.filter = isByzantine ? new ByzantineFilter() : undefined
+    this.guard = this.createGuard(isByzantine)
+    this.machine = this.createMachine(isByzantine)
+    this.member = this.createMember(isByzantine)
+    this.local = new LocalMember(this.member, host, () => this.changes.caughtUp())
+    const { local: member, machine, guard, quarantine, hint, advertise } = this
+    const { state } = machine
+    this.rejections = new Rejections(member, guard)
+    this.clock = new ClusterClock({ member, host, state, log, checked: () => this.proposer.schedule() })
+    const isJoining = (): boolean => this.member.phase === 'joining'
+    this.upgrades = new Upgrades({ member, code, state, clock: this.clock, isJoining, advertise, log })
+    this.comparison = new Comparison({ member, machine, guard, quarantine, faultModel, hint, log })
+    this.effects = perform && new Effects({ member, state, perform, concurrency, log })
+    const { rejections, upgrades, comparison, clock } = this
+    const mark = (text: string): string => markCommand(text, member.status.membership, state.version)
+    const obstacle = (): string | undefined =>
+      comparison.problem ??
+      (state.version === 0 || clock.read() ? undefined : 'no quorum of the members has confirmed the time')
+    this.proposer = new Proposer({ member, rejections, upgrades, mark, obstacle, timeout })
+    this.changes = new Changes({
+      present: () => state.storage.state,
+      isDoubted: () => comparison.problem !== undefined,
+      isNewCluster: () => member.incarnation() === 1 && nameIn(member.self) === member.self,
+      hasRestoredData: () => this.member.replay.hasRestoredData,
+    })
+    this.events = new Events(
+      { ...host, member: this.member },
+      () => upgrades.isReady,
+      () => comparison.problem,
+    )
+    // Publish before the member opens, so that its metadata never looks like that of a release without notes.
+    advertise(code.versions)
+  }
+
+  private readonly advertise = (versions: readonly number[]): void =>
+    this.member.publish({ ...this.parts.description, features: featuresOf(this.parts.code, versions) })
+
+  private readonly hint = (): string =>
+    libraryHint(this.member.status.membership, this.local.self, this.parts.code.machine.library)
+
+  private createGuard(isByzantine: boolean): OutcomeGuard {
+    const { settings, ports, code } = this.parts
+    return new OutcomeGuard({
+      self: settings.self,
+      ports,
+      isByzantine,
+      code: code.sums,
+      status: () => this.member.status,
+      diskId: () => this.member.diskId,
+      halt: (reason, isSaved = false) => {
+        const message = reason.message + (reason.code === 'diverged' ? this.hint() : '')
+        if (isSaved) this.quarantine.stop({ code: 'diverged', message })
+        else this.member.halt({ ...reason, message })
+      },
+      votesChanged: deferred(() => {
+        void this.rejections.sendVotes()
+        this.local.checkWaits()
+      }),
+    })
+  }
+
+  private createMachine(isByzantine: boolean): ReplicatedMachine {
+    const { code, directory, ports, host, log } = this.parts
+    return new ReplicatedMachine({
+      code,
+      options: { directory, isByzantine, checksum: ports.checksum },
+      guard: this.guard,
+      filter: this.filter,
+      withInputs,
+      halt: (reason) => this.quarantine.halt(reason),
+      // A storage may also call back at once, while the member is still inside another call.
+      enter: (call) => queueMicrotask(() => host.enter(call)),
+      observer: {
+        changed: () => this.changes.changed(),
+        thrown: (error) => log.debug('`apply` threw an error', { error }),
+        migrated: (version, failure) => this.upgrades.migrated(version, failure),
+        reachedKind: (kind) => this.parts.markKind?.(kind),
+      },
+    })
+  }
+
+  private createMember(isByzantine: boolean): MachineMember {
+    const { engine, settings, host } = this.parts
+    const out = new Writer(128)
+    return assembleMember({
+      ...this.parts,
+      engine: engines[engine],
+      machine: this.machine,
+      settings: {
+        ...settings,
+        acknowledgesFirst: !isByzantine,
+        // Commands and the records of effects each have a lower limit, and wait instead of being rejected.
+        proposals: { ...settings.proposals, operations: 12_000 },
+      },
+      hooks: {
+        prepare: (done) => this.prepare(done),
+        opened: () => this.guard.opened(),
+        decided: (index, command) => this.decided(index, command),
+        preface: () => inputsNote(host, out),
+      },
+    })
+  }
+
+  /** Reads what earlier runs have recorded about the state, before the member opens its journal. */
+  private prepare(done: (outcome: { readonly isSetAside: boolean } | Halt) => void): void {
+    const { quarantine, guard, machine } = this
+    quarantine.load((names) => {
+      if ('code' in names) return done(names)
+      const hasState = (machine.stored?.index ?? 0) > 0 || names.some((name) => /^snapshot-\d/.test(name))
+      guard.load((failure) => {
+        if (failure === undefined && machine.stored !== undefined) guard.snapshotAt(machine.state.commands)
+        done(failure ?? { isSetAside: quarantine.doubt === 'repairing' && !hasState })
+      })
+    })
+  }
+
+  /** Passes each note to its reader as soon as its entry is decided, even while the machine waits at an earlier one. */
+  private decided(index: Index, { origin, bytes }: Command): void {
+    for (const note of notesIn(bytes)) {
+      if (note.type === 'votes') this.guard.decided(index, origin, note)
+      else if (note.type === 'compare') this.machine.digests.request(index)
+      else if (note.type === 'clock') this.clock.decided(origin, note)
+      else if (note.type === 'content') this.comparison.contents.add(origin, note)
+    }
+    const { engine } = this.member
+    if (isByzantineEngine(engine)) this.filter?.decided(index, origin, engine.membershipAt(index))
+  }
+
+  /** Called periodically, outside the member. */
+  advance(): void {
+    const { local, machine } = this
+    this.proposer.advance()
+    this.events.advance()
+    this.changes.advance()
+    if (this.events.isReady) this.changes.caughtUp()
+    if (machine.stored !== undefined) local.enter(() => machine.verify())
+    this.comparison.advance()
+    local.enter(() => this.guard.maintain())
+    void this.rejections.sendVotes()
+    this.clock.advance()
+    this.upgrades.advance()
+    local.checkWaits()
+    if (this.comparison.problem === undefined) this.effects?.advance()
+    else this.effects?.end()
+    if (this.effects !== undefined || this.hasWarned || machine.state.effects.size === 0) return
+    this.hasWarned = true
+    this.parts.log.error('`apply` returned effects, but they cannot be performed: set the `perform` option')
+  }
+
+  /** The member responds to no more calls. `reason` is undefined if it was closed. */
+  halted(reason: Halt | undefined): void {
+    this.local.end(whyStopped(reason))
+    this.events.stop()
+    this.proposer.schedule()
+  }
+
+  /** The member has also released its directory and its port. */
+  stopped(reason: Halt | undefined): void {
+    this.halted(reason)
+    for (const feed of [this.changes, this.events]) feed.end(reason && whyStopped(reason))
+    this.effects?.end()
+    this.end.resolve(reason)
+  }
+}
+
+function whyStopped(reason: Halt | undefined): string {
+  return reason === undefined ? 'this member was closed' : `this member has stopped: ${reason.message}`
+}
