@@ -88,7 +88,10 @@ export class Comparison {
     const made = this.makeDigest()
     if (made !== undefined) {
       this.own = made
-      void this.report(made)
+      void this.report(made).then((isLogged) => {
+        // Even if this member needs no further comparison, two peers that differ may wait for its report.
+        if (!isLogged) this.settledCommands = undefined
+      })
     }
     if (made !== undefined || this.parts.machine.state.schedule.reports !== this.compared) this.compare()
   }
@@ -215,12 +218,14 @@ export class Comparison {
     }
   }
 
-  /** If the report is lost, this member asks for another comparison. */
-  private async report({ index, sum, length, content, extra }: CountedDigest): Promise<void> {
+  /** Returns false if the report may be lost. */
+  private async report({ index, sum, length, content, extra }: CountedDigest): Promise<boolean> {
+    const { member } = this.parts
     // A member that lags may be about to learn that it has applied a rejected command. It must not report that state.
-    if (!(await this.catchUp())) return
-    if (content !== undefined) void this.parts.member.note({ type: 'content', index, sum, content, extra })
-    await this.parts.member.submit({ type: 'digest', digest: { member: this.parts.member.self, index, sum, length } })
+    if (!(await this.catchUp())) return false
+    if (content !== undefined) void member.note({ type: 'content', index, sum, content, extra })
+    const submitted = await member.submit({ type: 'digest', digest: { member: member.self, index, sum, length } })
+    return !(submitted instanceof Error)
   }
 
   /** A replay that went wrong has left the disk intact, so a start with the previous code can be confirmed. */
