@@ -13,8 +13,7 @@ const exceptions = [
   'synod/src/simulator/world.ts: visit',
   // A protected getter that users inherit through each of our own subprotocols.
   'synod/src/core/subprotocol.ts: own',
-  // The store and the server create these objects.
-  'server/src/server.ts: seat',
+  // The store creates these objects.
   'synod/src/store/mvcc/keys.ts: last',
   'synod/src/store/mvcc/revisions.ts: changedSince',
 ]

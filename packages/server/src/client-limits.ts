@@ -19,7 +19,7 @@ export function clientLimits(
 ): Partial<Limits> & Pick<Limits, 'messageBytesMax'> {
   return {
     messageBytesMax: config.maxRequestBytes + transportAllowance,
-    concurrentStreamsMax: config.maxConcurrentStreams ?? Infinity,
+    concurrentStreamsMax: config.maxConcurrentStreams,
     headerListBytesMax: headerBytesMax,
     // A client may cancel a whole burst of calls, for example when their deadlines pass together.
     resetsPerSecondMax: 100_000,

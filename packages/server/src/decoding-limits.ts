@@ -1,4 +1,4 @@
-import { txnOperationsMax, type TxnRequest } from 'synod/internal/store'
+import type { TxnRequest } from 'synod/internal/store'
 import { listLengthMax, readTxnWithin } from 'synod/internal/wire'
 import { memoryHere } from './config/memory.ts'
 import type { ServerConfig } from './config/server-config.ts'
@@ -12,7 +12,7 @@ const { heapBytes } = memoryHere()
 const totalOperationsMax = Math.floor(heapBytes / 2048)
 
 /** Decodes a client's transaction. Throws `TooMany` before one that is too long can fill the heap. */
-export function decodeTxn({ maxTxnOps = txnOperationsMax }: TxnSettings, message: Uint8Array): TxnRequest {
+export function decodeTxn({ maxTxnOps }: TxnSettings, message: Uint8Array): TxnRequest {
   return readTxnWithin(message, maxTxnOps, totalOperationsMax)
 }
 
@@ -23,6 +23,6 @@ export interface JsonLimits {
   readonly valuesMax: number
 }
 
-export function jsonLimits({ maxTxnOps = txnOperationsMax }: TxnSettings): JsonLimits {
+export function jsonLimits({ maxTxnOps }: TxnSettings): JsonLimits {
   return { arrayLengthMax: Math.max(maxTxnOps, listLengthMax), valuesMax: Math.floor(heapBytes / 1024) }
 }

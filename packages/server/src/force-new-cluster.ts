@@ -36,7 +36,7 @@ export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger):
   const { directory, bumpRevision } = config
   try {
     await replaceFiles(directory, log)
-    if (config.forceNewCluster !== true) forgetForcedStart(directory)
+    if (!config.forceNewCluster) forgetForcedStart(directory)
     else if (existsSync(join(directory, marker))) {
       if (bumpRevision !== undefined && readFileSync(join(directory, marker), 'utf8') !== String(bumpRevision))
         throw new CommandError(`${applied}, but not with --bump-revision ${bumpRevision}. ${howToRepeat(directory)}`)

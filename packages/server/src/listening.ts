@@ -59,7 +59,7 @@ export type ClientPort = Pick<ServeOptions, 'routes' | 'tls' | 'other' | 'pages'
 
 /** Opens the client ports, and returns the URLs that serve gRPC. They serve HTTP too, unless that has its own URLs. */
 export async function listenForClients(
-  { clientAddresses, httpAddresses = [] }: ServerConfig,
+  { clientAddresses, httpAddresses }: ServerConfig,
   { routes, tls, ...http }: ClientPort,
   open: (port: ClientPort) => GrpcServer,
 ): Promise<string[]> {
@@ -96,8 +96,7 @@ export async function listenForMetrics(
 /** Checks all listen addresses early, before the directory is formatted or recovered, which can take minutes. */
 export async function checkListenAddresses(config: ServerConfig): Promise<void> {
   for (const address of config.clientAddresses) await listenOnClientAddress(briefly, address, '--listen-client-urls')
-  for (const address of config.httpAddresses ?? [])
-    await listenOnClientAddress(briefly, address, '--listen-client-http-urls')
+  for (const address of config.httpAddresses) await listenOnClientAddress(briefly, address, '--listen-client-http-urls')
   for (const address of config.metricsAddresses) await listen(briefly, address, '--listen-metrics-urls')
   for (const address of peerAddressesOf(config)) await listen(briefly, address, '--listen-peer-urls')
 }

@@ -3,7 +3,7 @@ import { assembleMember, engines, pbftEngineWith } from 'synod/internal/assembly
 import type { Engine, MemberIdentity } from 'synod/internal/assembly'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Halt, LeaseQueryLink, Logger, Membership, NodeId, StateMachine } from 'synod/internal/core'
-import { defaultMemberOptions, readContact } from 'synod/internal/member'
+import { readContact } from 'synod/internal/member'
 import type { Member, MemberCounters, Replica } from 'synod/internal/member'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, withResolvers } from 'synod/internal/runtime'
 import type { DiskCounters, PeerTls, ProcessParts, RunningMember } from 'synod/internal/runtime'
@@ -165,7 +165,7 @@ async function assemble(
     timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },
     settings: {
       ...parts.settings,
-      segmentBytes: config.journalSegmentBytes ?? defaultMemberOptions.segmentBytes,
+      segmentBytes: config.journalSegmentBytes,
       changes: { learners: config.maxLearners },
       // A snapshot piece holds about 800 revisions, which take about as long as one tick's puts.
       snapshots: { entries: config.snapshotEntries, piecesPerTurn: 1, fetchBytesMax },

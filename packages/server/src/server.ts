@@ -3,8 +3,6 @@ import { serve } from 'synod/internal/grpc'
 import type { GrpcServer, MethodCounters } from 'synod/internal/grpc'
 import { guardedLogger, withResolvers } from 'synod/internal/runtime'
 import { clientLimits, clientMemoryBudget } from './client-limits.ts'
-import { withDefaults } from './config/given-config.ts'
-import type { GivenConfig } from './config/given-config.ts'
 import { peerUrlsOf } from './config/identity.ts'
 import type { ServerConfig } from './config/server-config.ts'
 import { openConsole } from './console/console.ts'
@@ -35,8 +33,6 @@ export interface RunningServer {
   readonly metricsUrls: readonly string[]
   /** The IDs of the cluster and of this member. */
   readonly identity: { readonly cluster: string; readonly self: string }
-  /** @deprecated Use `identity`. */
-  readonly seat: { readonly cluster: string; readonly self: string }
   /** Resolves when the member has joined its cluster and has a leader. Stays pending if the member stops before. */
   readonly ready: Promise<void>
   /**
@@ -57,19 +53,9 @@ export interface RunningServer {
   stop(graceMs: number): Promise<void>
 }
 
-/**
- * Starts one member. It opens or creates the data directory, connects to its peers, and then listens for clients.
- *
- * @param given The member's configuration, usually from `resolveConfig`.
- * @param log Receives the member's log messages.
- * @throws An error that names the setting at fault, for example if a port is in use, a certificate is invalid, or the
- * data directory belongs to another member.
- */
-export async function startServer(given: GivenConfig, log: Logger): Promise<RunningServer> {
-  return start(withDefaults(given), guardedLogger(log))
-}
-
-async function start(config: ServerConfig, log: Logger): Promise<RunningServer> {
+/** Opens or creates the data directory, connects to the member's peers, and then listens for clients. */
+export async function startServer(config: ServerConfig, logger: Logger): Promise<RunningServer> {
+  const log = guardedLogger(logger)
   checkRecordPaths(config)
   const halted = withResolvers<Halt>()
   const credentials = openCredentials(config, log)
@@ -122,7 +108,6 @@ async function start(config: ServerConfig, log: Logger): Promise<RunningServer> 
       clientUrls,
       metricsUrls,
       identity: opened.identity,
-      seat: opened.identity,
       ready: readiness.ready,
       halted: halted.promise,
       reloadCertificates: () => credentials.reload(),

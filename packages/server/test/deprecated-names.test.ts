@@ -337,6 +337,7 @@ test('a server starts from a configuration without the later fields', async () =
   }
   const server = await startServer(config, silent)
   try {
+    expect(server.seat).toBe(server.identity)
     const body = JSON.stringify({ key: btoa('k'), value: btoa('v') })
     const answer = await fetch(`${server.clientUrls[0]}/v3/kv/put`, { method: 'POST', body })
     expect(await answer.json()).toMatchObject({ header: { revision: '2' } })

@@ -9,7 +9,6 @@
  *
  * @module
  */
-export type { GivenConfig as ServerConfig } from '../config/given-config.ts'
 export { resolveConfig } from '../config/server-config.ts'
 export type { StartOptions } from '../config/start-settings.ts'
-export { startServer, type RunningServer } from '../server.ts'
+export { startServer, type GivenConfig as ServerConfig, type RunningServer } from './legacy/adapters/server.ts'

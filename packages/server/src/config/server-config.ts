@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { faultModels, type EngineName } from 'synod/internal/assembly/names'
 import { assert } from 'synod/internal/core'
-import { contactLengthMax, writeContact } from 'synod/internal/member'
+import { contactLengthMax, defaultMemberOptions, writeContact } from 'synod/internal/member'
 import { budgetLimits, txnOperationsMax } from 'synod/internal/store'
 import type { Attack } from 'synod/internal/lab/pbft'
 import { isLoopback, isWildcard, parseAddress, parseAddresses, parseClientAddresses } from './addresses.ts'
@@ -36,25 +36,25 @@ export interface ServerConfig {
   readonly directory: string
   readonly clientAddresses: readonly Address[]
   /** Addresses that serve everything but gRPC. If there are any, `clientAddresses` serve only gRPC. */
-  readonly httpAddresses?: readonly Address[]
+  readonly httpAddresses: readonly Address[]
   /** Addresses that serve only metrics and health endpoints. */
   readonly metricsAddresses: readonly Address[]
   /** The client URLs to advertise, if they differ from the listening addresses. */
   readonly advertisedClientUrls: readonly string[] | undefined
   readonly peerAddress: Address
   /** Further addresses to listen on for peers, with the same scheme. */
-  readonly otherPeerAddresses?: readonly Address[]
+  readonly otherPeerAddresses: readonly Address[]
   /** TLS settings for the client and peer ports. Each is undefined if its port has no certificate. */
   readonly tls: { readonly clients: TlsSettings | undefined; readonly peers: TlsSettings | undefined }
   /** The ports that have no certificate file, and create a self-signed certificate. */
-  readonly autoTls?: AutoTls
+  readonly autoTls: AutoTls
   readonly cluster: ClusterIdentity
   readonly self: FirstMember
   readonly state: 'new' | 'existing'
   /** If true, the member leaves its cluster and forms a new one with its data. */
-  readonly forceNewCluster?: boolean
+  readonly forceNewCluster: boolean
   /** With `forceNewCluster`, the amount to add to the revision. */
-  readonly bumpRevision?: number | undefined
+  readonly bumpRevision: number | undefined
   readonly engine: EngineName
   /** Signing keys. Set only for PBFT. */
   readonly signing: SigningSettings | undefined
@@ -70,34 +70,38 @@ export interface ServerConfig {
   /** Undefined if automatic compaction is off. */
   readonly autoCompaction: AutoCompaction | undefined
   readonly snapshotEntries: number
-  /** Undefined for the default of 16 MiB. */
-  readonly journalSegmentBytes: number | undefined
+  readonly journalSegmentBytes: number
   readonly maxRequestBytes: number
-  /** Undefined for the default of 128. */
-  readonly maxTxnOps?: number | undefined
+  readonly maxTxnOps: number
   /** In milliseconds. */
   readonly watchProgressInterval: number
   readonly console: ConsoleMode
   /** The origins whose web pages may use the JSON gateway. `*` stands for all. */
-  readonly corsOrigins?: readonly string[] | undefined
+  readonly corsOrigins: readonly string[]
   readonly auth: AuthSettings
-  /** Undefined for the default. The limit on open files may lower it. */
+  /** Undefined if it depends only on the limit on open files, which may also lower a given value. */
   readonly maxClientConnections: number | undefined
-  /** Open calls on one client connection. Without it, only memory limits them. */
-  readonly maxConcurrentStreams?: number | undefined
+  /** Open calls on one client connection. If it is `Infinity`, only memory limits them. */
+  readonly maxConcurrentStreams: number
   /** Requests per second for each user without the root role. Undefined if there is no limit. */
-  readonly userRateLimit?: number | undefined
+  readonly userRateLimit: number | undefined
   /** Requests that take longer than this many milliseconds are logged. 0 turns this off. */
   readonly slowRequestThreshold: number
   readonly slowSyncThreshold: number
   /** Undefined if this member saves no backups. */
-  readonly backups?: BackupSettings | undefined
+  readonly backups: BackupSettings | undefined
   /** Undefined if this member has no audit log. */
-  readonly auditLog?: AuditLogSettings | undefined
-  /** Undefined for the defaults. */
-  readonly corruptionChecks?: CorruptionCheckSettings | undefined
+  readonly auditLog: AuditLogSettings | undefined
+  readonly corruptionChecks: CorruptionCheckSettings
   /** Warnings that are logged at every start. */
   readonly warnings: readonly string[]
+}
+
+/** The values of the limits whose flags are not set. */
+export const defaultLimits: Pick<ServerConfig, 'journalSegmentBytes' | 'maxTxnOps' | 'maxConcurrentStreams'> = {
+  journalSegmentBytes: defaultMemberOptions.segmentBytes,
+  maxTxnOps: txnOperationsMax,
+  maxConcurrentStreams: Infinity,
 }
 
 /** A shell does not expand `~` in `--data-dir=~/x`. An existing directory with that name stays usable. */
@@ -122,12 +126,15 @@ export function resolveConfig(options: StartOptions): ServerConfig {
   const corsOrigins = checks.run(() => corsOriginsOf(options.cors, warnings))
   const { error } = checks
   if (error !== undefined) throw error
-  assert(config !== undefined, 'settings without a fault make a configuration')
+  assert(
+    config !== undefined && corruptionChecks !== undefined && corsOrigins !== undefined,
+    'settings without a fault make a configuration',
+  )
   return { ...config, backups, auditLog, corruptionChecks, corsOrigins, warnings }
 }
 
 export function peerAddressesOf(config: Pick<ServerConfig, 'peerAddress' | 'otherPeerAddresses'>): Address[] {
-  return [config.peerAddress, ...(config.otherPeerAddresses ?? [])]
+  return [config.peerAddress, ...config.otherPeerAddresses]
 }
 
 function directoryOf({ dataDir, name }: StartOptions): string {
@@ -135,7 +142,10 @@ function directoryOf({ dataDir, name }: StartOptions): string {
 }
 
 /** Returns undefined if `checks` found an error that prevents resolving the rest. */
-function resolved(options: StartOptions, checks: SettingChecks): ServerConfig | undefined {
+function resolved(
+  options: StartOptions,
+  checks: SettingChecks,
+): Omit<ServerConfig, 'backups' | 'auditLog' | 'corruptionChecks' | 'corsOrigins'> | undefined {
   const { name } = options
   for (const error of options.unread ?? []) checks.add(error)
   checks.run(() => checkDirectoryAndName(options))
@@ -195,7 +205,7 @@ function resolved(options: StartOptions, checks: SettingChecks): ServerConfig | 
     storeHeapBytes: storeHeapMax(memory),
     autoCompaction: compaction,
     snapshotEntries: options.snapshotCount,
-    journalSegmentBytes: options.journalSegmentBytes,
+    journalSegmentBytes: options.journalSegmentBytes ?? defaultLimits.journalSegmentBytes,
     ...servingSettings(options),
     watchProgressInterval,
     auth,
@@ -218,10 +228,13 @@ function servingSettings(
 > {
   return {
     maxRequestBytes: options.maxRequestBytes,
-    maxTxnOps: options.maxTxnOps,
+    maxTxnOps: options.maxTxnOps ?? defaultLimits.maxTxnOps,
     console: options.console ?? 'read',
     maxClientConnections: options.maxClientConnections,
-    maxConcurrentStreams: options.maxConcurrentStreams === 0 ? undefined : options.maxConcurrentStreams,
+    maxConcurrentStreams:
+      options.maxConcurrentStreams === 0
+        ? Infinity
+        : (options.maxConcurrentStreams ?? defaultLimits.maxConcurrentStreams),
     userRateLimit: options.userRateLimit === 0 ? undefined : options.userRateLimit,
     slowRequestThreshold: options.slowRequestThreshold ?? slowRequest,
     slowSyncThreshold: options.slowSyncThreshold ?? slowSync,
@@ -366,7 +379,7 @@ function clientListeners(text: string, flag: string, warnings: string[]): readon
 function resolveClients(
   options: StartOptions,
   warnings: string[],
-): Required<Pick<ServerConfig, 'clientAddresses' | 'httpAddresses' | 'advertisedClientUrls'>> {
+): Pick<ServerConfig, 'clientAddresses' | 'httpAddresses' | 'advertisedClientUrls'> {
   const { listenClientUrls, listenClientHttpUrls: httpUrls } = options
   const clientAddresses = clientListeners(listenClientUrls, '--listen-client-urls', warnings)
   const httpAddresses = httpUrls === undefined ? [] : clientListeners(httpUrls, '--listen-client-http-urls', warnings)

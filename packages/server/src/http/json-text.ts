@@ -1,4 +1,5 @@
 import { TooMany } from 'synod/internal/wire'
+import { defaultLimits } from '../config/server-config.ts'
 import { jsonLimits, type JsonLimits } from '../decoding-limits.ts'
 
 /** A JSON value, with its position in the text. */
@@ -56,7 +57,7 @@ export class JsonReader {
   private values = 0
   private readonly limits: JsonLimits
 
-  constructor(source: string, limits: JsonLimits = jsonLimits({})) {
+  constructor(source: string, limits: JsonLimits = jsonLimits(defaultLimits)) {
     this.limits = limits
     this.source = source
   }

@@ -60,7 +60,7 @@ export class Web {
     const { health } = this
     const clients: HttpPort = new HttpPort((exchange) => servePage(pages, exchange), log, options.budget, limits)
     this.gateway = new Gateway({ routes, log, messageBytesMax, jsonLimits: jsonLimits(etcd.config) })
-    const origins = etcd.config.corsOrigins ?? []
+    const origins = etcd.config.corsOrigins
     const pages: Pages = { gateway: this.gateway, console: this.console, origins, health, metrics, log }
     const plain: Pages = { ...pages, gateway: undefined, console: undefined, origins: [] }
     const overHttp2 = (served: Pages, i: 0 | 1): Http2Pages => ({

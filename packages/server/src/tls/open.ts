@@ -91,8 +91,8 @@ function automaticCredentials(config: ServerConfig): Pick<MemberCredentials, 'cl
   const forClients = clientHosts(config).map(({ host }) => host)
   const forPeers = peerHosts(config).map(({ host }) => host)
   return {
-    clients: autoTls?.clients && { ...selfSigned(name, forClients, autoTls.clients), requiresCertificate: false },
-    peers: autoTls?.peers && { ...selfSigned(name, forPeers, autoTls.peers), firstNames: {}, trustsAnybody: true },
+    clients: autoTls.clients && { ...selfSigned(name, forClients, autoTls.clients), requiresCertificate: false },
+    peers: autoTls.peers && { ...selfSigned(name, forPeers, autoTls.peers), firstNames: {}, trustsAnybody: true },
   }
 }
 

@@ -70,11 +70,11 @@ export async function checkMachine(options: StartOptions, replacesEtcd: boolean)
   ]
   for (const address of config.clientAddresses)
     findings.push(await checkPort('--listen-client-urls', address, directory.owner, replacesEtcd))
-  for (const address of config.httpAddresses ?? [])
+  for (const address of config.httpAddresses)
     findings.push(await checkPort('--listen-client-http-urls', address, directory.owner, replacesEtcd))
   for (const address of config.metricsAddresses)
     findings.push(await checkPort('--listen-metrics-urls', address, directory.owner, replacesEtcd))
-  for (const address of [config.peerAddress, ...(config.otherPeerAddresses ?? [])])
+  for (const address of [config.peerAddress, ...config.otherPeerAddresses])
     findings.push(await checkPort('--listen-peer-urls', address, directory.owner, replacesEtcd))
   findings.push(checkClock(clocks))
   return findings

@@ -118,7 +118,7 @@ async function run(
 function lying(config: ServerConfig, attack: Attack): ServerConfig {
   const reached = [
     ...config.clientAddresses,
-    ...(config.httpAddresses ?? []),
+    ...config.httpAddresses,
     ...config.metricsAddresses,
     ...peerAddressesOf(config),
   ]

@@ -6,7 +6,7 @@ import { readContact } from 'synod/internal/member'
 import { startInterval, syncDirectory, withResolvers } from 'synod/internal/runtime'
 import { StateHash } from 'synod/internal/store'
 import type { HashReportOperation, HashRequestOperation, StoreObserver } from 'synod/internal/store'
-import { corruptionCheckSettingsOf, type CorruptionCheckSettings } from '../../config/corruption-checks.ts'
+import { type CorruptionCheckSettings } from '../../config/corruption-checks.ts'
 import { messageOf } from '../../config/exit.ts'
 import { hexadecimal } from '../../config/identity.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
@@ -57,9 +57,9 @@ export class CorruptionCheck implements StoreObserver {
   /** Set while this member must not serve clients. */
   private release: (() => void) | undefined
 
-  constructor(member: LocalMember, config: Pick<ServerConfig, 'corruptionChecks' | 'engine' | 'directory'>) {
+  constructor(member: LocalMember, config: Pick<ServerConfig, 'corruptionChecks' | 'directory'>) {
     this.member = member
-    this.settings = config.corruptionChecks ?? corruptionCheckSettingsOf(config)
+    this.settings = config.corruptionChecks
     this.directory = config.directory
   }
 

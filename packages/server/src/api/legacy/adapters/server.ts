@@ -1,0 +1,83 @@
+import type { Logger } from 'synod/internal/core'
+import { authSettingsOf } from '../../../config/auth-settings.ts'
+import { corruptionCheckSettingsOf } from '../../../config/corruption-checks.ts'
+import { memoryHere, storeHeapMax } from '../../../config/memory.ts'
+import { defaultLimits, progressInterval } from '../../../config/server-config.ts'
+import type { ServerConfig as FullConfig } from '../../../config/server-config.ts'
+import * as living from '../../../server.ts'
+
+/** The fields that a configuration may lack if it was built by hand for an earlier release. */
+type Later =
+  | 'httpAddresses'
+  | 'otherPeerAddresses'
+  | 'autoTls'
+  | 'forceNewCluster'
+  | 'bumpRevision'
+  | 'signing'
+  | 'storeHeapBytes'
+  | 'autoCompaction'
+  | 'journalSegmentBytes'
+  | 'maxTxnOps'
+  | 'watchProgressInterval'
+  | 'console'
+  | 'corsOrigins'
+  | 'auth'
+  | 'maxClientConnections'
+  | 'maxConcurrentStreams'
+  | 'userRateLimit'
+  | 'backups'
+  | 'auditLog'
+  | 'corruptionChecks'
+
+type Optional<Fields> = { [Name in keyof Fields]?: Fields[Name] | undefined }
+
+/**
+ * The validated settings that a member starts with. Get them from `resolveConfig`. An omitted optional field has the
+ * default of its flag.
+ */
+export interface GivenConfig extends Omit<FullConfig, Later>, Optional<Pick<FullConfig, Later>> {}
+
+/** A running member that serves the etcd API, as returned by {@link startServer}. */
+export interface RunningServer extends living.RunningServer {
+  /** @deprecated Use `identity`. */
+  readonly seat: { readonly cluster: string; readonly self: string }
+}
+
+/**
+ * Starts one member. It opens or creates the data directory, connects to its peers, and then listens for clients.
+ *
+ * @param given The member's configuration, usually from `resolveConfig`.
+ * @param log Receives the member's log messages.
+ * @throws An error that names the setting at fault, for example if a port is in use, a certificate is invalid, or the
+ * data directory belongs to another member.
+ */
+export async function startServer(given: GivenConfig, log: Logger): Promise<RunningServer> {
+  const server = await living.startServer(withDefaults(given), log)
+  return { ...server, seat: server.identity }
+}
+
+function withDefaults(given: GivenConfig): FullConfig {
+  return {
+    ...given,
+    httpAddresses: given.httpAddresses ?? [],
+    otherPeerAddresses: given.otherPeerAddresses ?? [],
+    autoTls: given.autoTls ?? { clients: undefined, peers: undefined },
+    forceNewCluster: given.forceNewCluster ?? false,
+    bumpRevision: given.bumpRevision,
+    signing: given.signing,
+    storeHeapBytes: given.storeHeapBytes ?? storeHeapMax(memoryHere()),
+    autoCompaction: given.autoCompaction,
+    journalSegmentBytes: given.journalSegmentBytes ?? defaultLimits.journalSegmentBytes,
+    maxTxnOps: given.maxTxnOps ?? defaultLimits.maxTxnOps,
+    watchProgressInterval: given.watchProgressInterval ?? progressInterval(),
+    console: given.console ?? 'read',
+    corsOrigins: given.corsOrigins ?? [],
+    auth: given.auth ?? authSettingsOf({}),
+    maxClientConnections: given.maxClientConnections,
+    maxConcurrentStreams: given.maxConcurrentStreams ?? defaultLimits.maxConcurrentStreams,
+    userRateLimit: given.userRateLimit,
+    backups: given.backups,
+    auditLog: given.auditLog,
+    corruptionChecks: given.corruptionChecks ?? corruptionCheckSettingsOf(given),
+  }
+}
