@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { assembleMember, engines, pbftEngineWith } from 'synod/internal/assembly'
 import type { Engine, MemberIdentity } from 'synod/internal/assembly'
 import { faultModels } from 'synod/internal/assembly/names'
-import type { Halt, LeaseQueryLink, Logger, Membership, NodeId, StateMachine } from 'synod/internal/core'
+import type { Halt, LeaseQueryLink, Logger, Membership, NodeId } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
 import type { Member, MemberCounters, Replica } from 'synod/internal/member'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, withResolvers } from 'synod/internal/runtime'
@@ -156,12 +156,13 @@ const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
 async function assemble(
   config: ServerConfig,
   parts: ProcessParts,
-  machine: StateMachine<StoreContext>,
+  machine: SlowLog,
 ): Promise<Member<unknown, unknown, StoreContext>> {
   return assembleMember({
     ...parts,
     engine: await engineOf(config),
     machine,
+    hooks: { synced: (duration) => machine.synced(duration) },
     timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },
     settings: {
       ...parts.settings,

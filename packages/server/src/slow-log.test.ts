@@ -37,7 +37,6 @@ class Around {
   readonly member: Watched = {
     proposals: { timings: { opened: 0, proposed: 0, decided: 0, operations: 3, bytes: 60 } },
     reads: { timings: undefined },
-    syncWatch: { onDuration: undefined },
   }
   readonly log: SlowLog
 
@@ -59,7 +58,7 @@ class Around {
 
 test('a slow write is logged with a time breakdown, including the local sync', () => {
   const around = new Around()
-  around.member.syncWatch.onDuration?.(80)
+  around.log.synced(80)
   around.write({ waiting: 10, replication: 120, apply: 5 })
   expect(around.said).toEqual([
     ['slow sync of the journal', { ms: 80 }],
@@ -102,7 +101,7 @@ test('reads that shared a leader confirmation are logged once', () => {
 
 test('a threshold of 0 turns it off', () => {
   const around = new Around({ slowRequestThreshold: 0, slowSyncThreshold: 0 })
-  around.member.syncWatch.onDuration?.(1e6)
+  around.log.synced(1e6)
   around.write({ waiting: 1e6, replication: 0, apply: 0 })
   expect(around.said).toEqual([])
 })

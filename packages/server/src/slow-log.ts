@@ -25,7 +25,6 @@ type StoreMember = Member<unknown, unknown, StoreContext>
 export interface Watched {
   readonly proposals: Pick<StoreMember['proposals'], 'timings'>
   readonly reads: Pick<StoreMember['reads'], 'timings'>
-  readonly syncWatch: Pick<StoreMember['syncWatch'], 'onDuration'>
 }
 
 /** A state machine that splits long commands into steps, as the store does. */
@@ -74,10 +73,9 @@ export class SlowLog implements StateMachine<StoreContext> {
     this.failures = new RateLimitedWarning(log, 'requests failed without an answer')
   }
 
-  /** Attaches the member that applies commands to this machine, and starts recording its syncs. */
+  /** Attaches the member that applies commands to this machine. */
   watch(member: Watched): void {
     this.member = member
-    member.syncWatch.onDuration = (time) => this.synced(time)
   }
 
   get increments(): Increments | undefined {
@@ -151,7 +149,7 @@ export class SlowLog implements StateMachine<StoreContext> {
     return this.machine.install()
   }
 
-  private synced(time: Milliseconds): void {
+  synced(time: Milliseconds): void {
     const now = this.clock()
     this.ended[this.next] = now
     this.took[this.next] = time

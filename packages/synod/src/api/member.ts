@@ -10,6 +10,6 @@ export type { ChangeAnswer, MembershipChanged } from '../member/membership/membe
 export type { MemberDescription } from '../member/membership/self-description.ts'
 export { defaultMemberOptions, type ChangeLimits, type MemberOptions } from '../member/options.ts'
 export type { ParticipantEnvironment, ParticipantObserver } from '../member/participant.ts'
-export type { Phase } from '../member/member-core.ts'
+export type { Phase } from '../member/states.ts'
 export { Member, type MemberParts, type Replica } from './legacy/adapters/member.ts'
 export * from './legacy/member.ts'

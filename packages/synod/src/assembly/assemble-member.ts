@@ -1,6 +1,5 @@
 import { simpleMembership, type Membership, type NodeId, type Ports, type StateMachine } from '../core/index.ts'
 import {
-  ConsentingMember,
   defaultMemberOptions,
   Member,
   type MemberHooks,
@@ -44,8 +43,7 @@ export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSet
 export function assembleMember<Message, Durable, Context>(
   parts: AssemblyParts<Message, Durable, Context>,
 ): Member<Message, Durable, Context> {
-  const MemberClass = parts.engine.faultModel?.isByzantine === true ? ConsentingMember : Member
-  return new MemberClass(memberPartsOf(parts))
+  return new Member(memberPartsOf(parts))
 }
 
 /** Completes the settings with the defaults, and derives the engine's settings from them. */

@@ -1,3 +1,4 @@
+import { assert } from '../core/index.ts'
 import type {
   AnswersReads,
   ChangesMembership,
@@ -62,8 +63,9 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
   readonly self: NodeId
   private readonly dependencies: EffectsDependencies<Message, Durable>
   private held: Held<Message>[] = []
-  private appended = 0
-  private durable = 0
+  /** The number of journal records up to the last one that was persisted here, and how many are durable. */
+  appended = 0
+  durable = 0
   /** This member's messages to itself that are ready for delivery. */
   readonly inbox: Message[] = []
   /** The member drains these after each handler. */
@@ -130,12 +132,25 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
 
   /** Runs an action once everything persisted so far is durable. */
   onceDurable(action: () => void): void {
-    if (this.appended <= this.durable) action()
-    else this.held.push({ after: this.appended, action })
+    this.onceSynced(this.appended, action)
+  }
+
+  /** Runs an action once the journal's first `records` are durable. */
+  onceSynced(records: number, action: () => void): void {
+    assert(records >= (this.held.at(-1)?.after ?? 0), 'effects wait for the disk in order')
+    if (records <= this.durable) action()
+    else this.held.push({ after: records, action })
+  }
+
+  takeOutputs(): readonly Output[] {
+    const { outputs } = this
+    this.outputs = []
+    return outputs
   }
 
   /** The first `count` records are durable. */
   durableUpTo(count: number): void {
+    assert(count >= this.durable, 'a durable record stays durable')
     this.durable = count
     let ready = 0
     while (ready < this.held.length && (this.held[ready]?.after ?? Infinity) <= count) ready++
@@ -144,6 +159,7 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
   }
 
   private release(held: Held<Message>): void {
+    assert(held.after <= this.durable, 'a message leaves only after the records before it are durable')
     if ('action' in held) held.action()
     else this.deliver(held.to, held.message)
   }

@@ -1,17 +1,19 @@
 import type { NodeId } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 
+type Core = Pick<MemberCore, 'options' | 'state' | 'engine' | 'status' | 'afterEngineCall'>
+
 /**
  * Turns connection events into hints for the engine, so that an election need not wait for a timeout. A hint may be
  * wrong or missing: the engine replaces a leader only if a quorum has lost it.
  */
 export class Failover {
-  private readonly member: MemberCore
+  private readonly core: Core
   /** The peers that this process has connected to. */
   private readonly reached = new Set<NodeId>()
 
-  constructor(member: MemberCore) {
-    this.member = member
+  constructor(core: Core) {
+    this.core = core
   }
 
   /** The initial members of a new cluster connect before their engines start. */
@@ -35,9 +37,9 @@ export class Failover {
 
   /** Gives the hint if `leader` is the one that the engine follows. */
   private suspect(leader: NodeId | undefined): void {
-    const { options, phase, status, engine } = this.member
-    if (options.fastFailover !== true || phase !== 'running' || status.leader !== leader) return
+    const { options, state, status, engine } = this.core
+    if (options.fastFailover !== true || state.phase !== 'running' || status.leader !== leader) return
     engine.suspectLeader?.()
-    this.member.afterEngineCall()
+    this.core.afterEngineCall()
   }
 }

@@ -3,12 +3,10 @@ import type { DiskManager } from './disk/disk-manager.ts'
 import type { MemberCore } from './member-core.ts'
 import type { Reads } from './reads.ts'
 
-interface CheckedMember extends MemberCore {
-  readonly disk: Pick<DiskManager<unknown>, 'space' | 'isSyncing'>
-  readonly journal: { readonly durable: number }
-  readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
-  readonly applyLoop: { readonly isInLongCommand: boolean }
-}
+type Core = Pick<MemberCore, 'ports' | 'state' | 'status'>
+
+type Disk = Pick<DiskManager<unknown>, 'space' | 'isSyncing'> & { readonly journal: { readonly durable: number } }
+type Probes = Pick<Reads<never>, 'probe' | 'confirmations'>
 
 /** A condition must hold at this many consecutive checks, so that a short pause is not reported. */
 const checksMax = 3
@@ -57,59 +55,66 @@ class Lag {
  * read index, which writes nothing. A slow member counts as healthy unless it falls further and further behind.
  */
 export class HealthCheck {
-  private readonly member: CheckedMember
-  private readonly disk = new Wait()
+  private readonly core: Core
+  private readonly disk: Disk
+  private readonly reads: Probes
+  private readonly sync = new Wait()
   private readonly leader = new Wait()
   private readonly entries = new Wait()
   private readonly lag = new Lag()
   private reported: string | undefined
 
-  constructor(member: CheckedMember) {
-    this.member = member
+  constructor(core: Core, disk: Disk, reads: Probes) {
+    this.core = core
+    this.disk = disk
+    this.reads = reads
   }
 
   /** Why this member cannot apply new entries. It is undefined again as soon as the cause is gone. */
   get problem(): string | undefined {
-    if (!this.member.disk.space.hasSpaceHere) return 'the disk is full, or too many files are open'
-    if (this.disk.isStuckAt(this.waitsAfterSync)) return 'the disk does not respond'
+    if (!this.disk.space.hasSpaceHere) return 'the disk is full, or too many files are open'
+    if (this.sync.isStuckAt(this.waitsAfterSync)) return 'the disk does not respond'
     if (this.leader.isStuckAt(this.waitsAfterResponse)) return 'the other members do not respond to this member'
-    const { applied, reads } = this.member
-    if (this.entries.isStuckAt(this.waitsAfterEntry) || this.lag.isGrowingAt(applied, reads.confirmations.index))
+    const { state } = this.core
+    if (
+      this.entries.isStuckAt(this.waitsAfterEntry) ||
+      this.lag.isGrowingAt(state.applied, this.reads.confirmations.index)
+    )
       return 'this member is behind the leader and not catching up'
     return undefined
   }
 
   /** Called once per election timeout. */
   check(): void {
-    this.disk.check(this.waitsAfterSync)
-    const { applied, reads, status, applyLoop } = this.member
+    this.sync.check(this.waitsAfterSync)
+    const { state, status } = this.core
     // An election does not restart this count: only a response shows that this member's messages arrive.
     if (status.leader !== undefined) this.leader.check(this.waitsAfterResponse)
     this.entries.check(this.waitsAfterEntry)
-    if (status.leading || applyLoop.isInLongCommand) this.lag.reset()
-    else this.lag.check(applied, reads.confirmations.index)
-    if (this.member.disk.space.hasSpaceHere) this.member.reads.probe()
+    if (status.leading || state.stage.type === 'inEntry') this.lag.reset()
+    else this.lag.check(state.applied, this.reads.confirmations.index)
+    if (this.disk.space.hasSpaceHere) this.reads.probe()
     this.report()
   }
 
   private get waitsAfterSync(): number | undefined {
-    return this.member.disk.isSyncing ? this.member.journal.durable : undefined
+    return this.disk.isSyncing ? this.disk.journal.durable : undefined
   }
 
   /** The absence of a leader is reported by the engine's status. */
   private get waitsAfterResponse(): number | undefined {
-    const { status, reads, disk } = this.member
-    return status.leader === undefined || !disk.space.hasSpaceHere ? undefined : reads.confirmations.count
+    const { status } = this.core
+    return status.leader === undefined || !this.disk.space.hasSpaceHere ? undefined : this.reads.confirmations.count
   }
 
   private get waitsAfterEntry(): Index | undefined {
-    const { applied, reads, applyLoop } = this.member
-    return applied < reads.confirmations.index && !applyLoop.isInLongCommand ? applied : undefined
+    const { state } = this.core
+    return state.applied < this.reads.confirmations.index && state.stage.type !== 'inEntry' ? state.applied : undefined
   }
 
   private report(): void {
     const { problem } = this
-    const { ports, status } = this.member
+    const { ports, status } = this.core
     if (problem === this.reported || (problem === undefined && status.leader === undefined)) return
     this.reported = problem
     if (problem === undefined) ports.log.info('this member is healthy again')

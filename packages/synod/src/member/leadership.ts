@@ -2,9 +2,7 @@ import type { Index, NodeId } from '../core/index.ts'
 import type { DiskSpace } from './disk/disk-space.ts'
 import type { MemberCore } from './member-core.ts'
 
-interface LeadingMember extends MemberCore {
-  readonly applyLoop: { readonly isInstalling: boolean }
-}
+type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers'>
 
 // Durations are counted in checks, so that a pause of the whole process counts only once.
 /** A successor has one election timeout to take over. */
@@ -25,7 +23,7 @@ const backOffChecks = 8
  * this one at least serves reads and rejects writes with the right error. `SyncWatch` covers a disk that hangs.
  */
 export class Leadership {
-  private readonly member: LeadingMember
+  private readonly core: Core
   private readonly diskSpace: DiskSpace
   private isEligible = true
   /** Checks since the handover began; undefined if none is in progress. */
@@ -37,15 +35,15 @@ export class Leadership {
   private stalledAt: Index = 0
   private hasLeftForSnapshot = false
 
-  constructor(member: LeadingMember, diskSpace: DiskSpace) {
-    this.member = member
+  constructor(core: Core, diskSpace: DiskSpace) {
+    this.core = core
     this.diskSpace = diskSpace
-    member.timers.on('leadership', () => this.check())
+    core.timers.on('leadership', () => this.check())
   }
 
   /** True if this member is about to give up leadership, so that new commands should wait for its successor. */
   get isLeaving(): boolean {
-    return !this.isEligible && this.member.status.leading
+    return !this.isEligible && this.core.status.leading
   }
 
   /**
@@ -53,10 +51,10 @@ export class Leadership {
    * fill up together, and by then the peers have reported it.
    */
   update(): void {
-    const { status, applyLoop, timers, options } = this.member
-    const isUnfit = !this.diskSpace.hasSpaceHere || applyLoop.isInstalling || this.backOff > 0
+    const { status, state, timers, options } = this.core
+    const isUnfit = !this.diskSpace.hasSpaceHere || state.stage.type === 'installing' || this.backOff > 0
     const isEligible = !isUnfit || !this.othersCouldCommit()
-    if (isEligible !== this.isEligible) this.member.engine.setEligible?.(isEligible)
+    if (isEligible !== this.isEligible) this.core.engine.setEligible?.(isEligible)
     this.isEligible = isEligible
     if (!this.isLeaving) this.handover = undefined
     if (!status.leading) this.stalled = 0
@@ -65,7 +63,7 @@ export class Leadership {
 
   /** Runs every half election timeout while this member leads or is unfit to lead. */
   private check(): void {
-    const { leader, leading, decided } = this.member.status
+    const { leader, leading, decided } = this.core.status
     const isSuccessorStalled = leader !== undefined && !leading && decided === this.stalledAt
     if (this.backOff > 0) this.backOff = isSuccessorStalled ? backOffChecks : this.backOff - 1
     if (leading) this.checkProgress()
@@ -77,14 +75,14 @@ export class Leadership {
    * Transfers leadership to `to`, or to the most up-to-date voter. A member that reports a full disk is never chosen.
    */
   transfer(to?: NodeId): boolean {
-    const { options, status, ports } = this.member
+    const { options, status, ports } = this.core
     const now = ports.clock.now()
     const others = status.membership.voters.filter((id) => id !== options.self)
     const able = others.filter((id) => !this.diskSpace.isPeerFull(id, now))
-    if (able.length === others.length) return this.member.engine.transfer(to)
+    if (able.length === others.length) return this.core.engine.transfer(to)
     const reached = (id: NodeId): number => status.reached?.(id) ?? 0
     const successor = to ?? able.toSorted((a, b) => reached(b) - reached(a))[0]
-    return successor !== undefined && able.includes(successor) && this.member.engine.transfer(successor)
+    return successor !== undefined && able.includes(successor) && this.core.engine.transfer(successor)
   }
 
   /** A peer is fetching a snapshot. The next commit may have to wait for it, under any leader. */
@@ -97,10 +95,9 @@ export class Leadership {
    * until it has saved one again: the other members may have the same problem.
    */
   snapshotFailed(): void {
-    if (this.hasLeftForSnapshot || !this.member.status.leading || !this.othersCouldCommit()) return
+    if (this.hasLeftForSnapshot || !this.core.status.leading || !this.othersCouldCommit()) return
     this.hasLeftForSnapshot = this.transfer()
-    if (this.hasLeftForSnapshot)
-      this.member.ports.log.warn('the leader cannot save a snapshot: transferring leadership')
+    if (this.hasLeftForSnapshot) this.core.ports.log.warn('the leader cannot save a snapshot: transferring leadership')
   }
 
   snapshotSaved(): void {
@@ -109,15 +106,15 @@ export class Leadership {
 
   private handOver(): void {
     if (this.handover === undefined) {
-      this.member.ports.log.warn('the leader cannot store or apply entries: transferring leadership')
+      this.core.ports.log.warn('the leader cannot store or apply entries: transferring leadership')
       this.handover = 0
-      if (!this.transfer()) this.member.engine.resign()
-    } else if (++this.handover >= handoverChecks) this.member.engine.resign()
+      if (!this.transfer()) this.core.engine.resign()
+    } else if (++this.handover >= handoverChecks) this.core.engine.resign()
   }
 
   /** Progress is a commit, or a voter that gets closer to the first uncommitted entry. */
   private checkProgress(): void {
-    const { status, ports } = this.member
+    const { status, ports } = this.core
     const { decided, lastIndex, membership } = status
     let progress = decided
     for (const id of [...membership.voters, ...membership.outgoing])
@@ -128,12 +125,12 @@ export class Leadership {
     ports.log.warn('the leader has committed nothing for five election timeouts: stepping down')
     this.backOff = backOffChecks
     this.stalledAt = decided
-    this.member.engine.resign()
+    this.core.engine.resign()
   }
 
   /** The others may not know an uncommitted membership yet, so they must be a quorum of the committed one too. */
   private othersCouldCommit(): boolean {
-    const { options, status, ports } = this.member
+    const { options, status, ports } = this.core
     const now = ports.clock.now()
     return [status.membership, status.committedMembership].every((membership) =>
       this.diskSpace.hasQuorumWithSpace(membership, now, options.self),

@@ -2,6 +2,11 @@ import type { LeaseQuery, LeaseQueryLink, Milliseconds, NodeId } from '../core/i
 import type { MemberCore } from './member-core.ts'
 import type { PeerMessage } from './peer-messages.ts'
 
+type Core = Pick<
+  MemberCore,
+  'ports' | 'options' | 'state' | 'engine' | 'status' | 'trust' | 'timers' | 'sequences' | 'transmit'
+>
+
 type QueryMessage = Extract<PeerMessage<never>, { type: 'leaseQuery' }>
 
 interface Pending {
@@ -21,17 +26,12 @@ const pairVotersMax = 3
  */
 export class LeaseQueries implements LeaseQueryLink {
   responder: LeaseQueryLink['responder']
-  private readonly member: MemberCore
+  private readonly core: Core
   private readonly pending = new Map<number, Pending>()
-  private lastId = 0
+  private sent = 0
 
-  constructor(member: MemberCore) {
-    this.member = member
-  }
-
-  /** Starts the IDs above all those used before the restart, whose responses may still arrive. */
-  beginAt(id: number): void {
-    this.lastId = id
+  constructor(core: Core) {
+    this.core = core
   }
 
   get outstanding(): number {
@@ -39,28 +39,30 @@ export class LeaseQueries implements LeaseQueryLink {
   }
 
   send(query: LeaseQuery, responded: Pending['responded']): boolean {
-    const { status, trust, options, phase, ports } = this.member
+    const { status, trust, options, state, ports } = this.core
     const { leader, term } = status
-    if (!trust.forwardsToLeader || phase !== 'running' || leader === undefined || leader === options.self) return false
+    if (!trust.forwardsToLeader || state.phase !== 'running' || leader === undefined || leader === options.self)
+      return false
     // A member that has lost part of its journal may have forgotten a vote in a later term.
     if (!query.followsRead && (status.repairing || status.membership.voters.length > pairVotersMax)) return false
-    const id = ++this.lastId
-    if (!this.member.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
+    // Responses to the queries from before a restart may still arrive.
+    const id = this.core.sequences.first + ++this.sent
+    if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
     this.pending.set(id, { responded, until: ports.clock.now() + options.retry })
-    this.member.timers.ensure('repeat', options.retry)
+    this.core.timers.ensure('repeat', options.retry)
     return true
   }
 
   handleQuery(from: NodeId, message: QueryMessage): void {
     const seconds = this.mayRespond(from, message) ? this.responder?.(message.query) : undefined
-    this.member.transmit(from, { type: 'leaseTime', id: message.id, seconds })
+    this.core.transmit(from, { type: 'leaseTime', id: message.id, seconds })
   }
 
   private mayRespond(from: NodeId, { term, query }: QueryMessage): boolean {
-    const { status, engine, applied } = this.member
+    const { status, engine, state } = this.core
     if (!status.leading || status.term !== term) return false
     // Another member may already have reported that the lease was revoked, or granted again with a shorter TTL.
-    if (applied < status.decided) return false
+    if (state.applied < status.decided) return false
     return query.followsRead || engine.isConfirmedBy?.(from) === true
   }
 
@@ -77,7 +79,10 @@ export class LeaseQueries implements LeaseQueryLink {
     return this.pending.size > 0
   }
 
-  /** Gives up all queries, because the leader has changed or the member has halted. */
+  leaderChanged(): void {
+    this.stop()
+  }
+
   stop(): void {
     this.repeat(Infinity)
   }

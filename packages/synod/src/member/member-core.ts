@@ -1,38 +1,120 @@
-import type { DiskError, EngineStatus, Halt, Index, LogEngine, NodeId, Ports, StateMachine } from '../core/index.ts'
-import type { Effects } from './effects.ts'
-import type { MemberCounters } from './member-counters.ts'
+import { assert } from '../core/index.ts'
+import type {
+  Command,
+  DiskError,
+  EngineStatus,
+  Halt,
+  Index,
+  LogEngine,
+  NodeId,
+  Ports,
+  StateMachine,
+} from '../core/index.ts'
+import { ApplyTime } from './apply-time.ts'
+import { DeferredMessages } from './deferred-messages.ts'
+import { diskHalt } from './disk/directory.ts'
+import { Effects } from './effects.ts'
+import { MemberCounters } from './member-counters.ts'
+import type { MemberParts } from './member-parts.ts'
 import type { MemberOptions } from './options.ts'
+import { PeerLinks } from './peer-links.ts'
 import type { PeerMessage } from './peer-messages.ts'
-import type { Timers } from './timers.ts'
-import type { TrustPolicy } from './trust-policy.ts'
+import { Sequences } from './sequences.ts'
+import { MemberState } from './states.ts'
+import { Timers } from './timers.ts'
+import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
+
+/** What only the member as a whole can do. */
+interface Owner<Durable> {
+  /** Appends a record to the journal, and returns the number of records so far. */
+  append(record: Durable): number
+  decided(index: Index, command: Command): void
+  readonly reserveEpoch: (epoch: number, done: () => void) => void
+  readonly afterEngineCall: () => void
+  readonly scheduleFlush: () => void
+  readonly halt: (reason: Halt) => void
+}
 
 /**
- * A member's lifecycle phase. While `opening`, it is reading its disk. While `joining`, its disk is new and it waits
- * for all other initial members to accept it.
+ * The engine and the services below a member's parts. Each part picks those that it needs. No part can be reached from
+ * here: one that needs another gets it as an argument of its constructor.
  */
-export type Phase = 'opening' | 'joining' | 'running' | 'stopping' | 'halted'
-
-/**
- * The view of a `Member` that all of its parts share. A part that needs another part names it in an interface that
- * extends this one.
- */
-export interface MemberCore<Context = never> {
+export class MemberCore<Context = never, Message = unknown, Durable = unknown> {
+  readonly state: MemberState = new MemberState()
+  readonly counters: MemberCounters = new MemberCounters()
   readonly ports: Ports
   readonly options: MemberOptions
-  readonly engine: LogEngine<unknown, never, unknown>
   readonly machine: StateMachine<Context>
-  readonly trust: TrustPolicy
-  readonly effects: Pick<Effects<never, never>, 'onceDurable'>
   readonly timers: Timers
-  readonly counters: MemberCounters
-  readonly phase: Phase
-  readonly diskId: string | undefined
-  readonly status: EngineStatus
-  readonly applied: Index
-  nextSequence(): number
-  transmit(to: NodeId, message: PeerMessage<never>): boolean
-  afterEngineCall(): void
-  scheduleFlush(): void
-  diskFailed(error: DiskError): void
-  halt(reason: Halt): void
+  readonly applyTime: ApplyTime
+  readonly sequences: Sequences
+  readonly links: PeerLinks<Message>
+  readonly deferredMessages: DeferredMessages<Message>
+  readonly effects: Effects<Message, Durable>
+  readonly engine: LogEngine<unknown, Message, Durable>
+  readonly trust: TrustPolicy
+  /** Must follow a call into the engine, unless the member is handling a message, a timer or the end of a tick. */
+  readonly afterEngineCall: () => void
+  readonly scheduleFlush: () => void
+  readonly halt: (reason: Halt) => void
+
+  constructor(parts: MemberParts<Message, Durable, Context>, owner: Owner<Durable>) {
+    const { ports, options, codec } = parts
+    const timers = new Timers(ports.clock)
+    this.ports = ports
+    this.options = options
+    this.machine = parts.machine
+    this.timers = timers
+    this.afterEngineCall = owner.afterEngineCall
+    this.scheduleFlush = owner.scheduleFlush
+    this.halt = owner.halt
+    this.applyTime = new ApplyTime(ports.clock)
+    this.sequences = new Sequences(owner.reserveEpoch)
+    this.links = new PeerLinks(ports, codec)
+    this.deferredMessages = new DeferredMessages({
+      delay: options.newsDelay,
+      now: () => ports.clock.now(),
+      scheduleSend: (delay) => timers.ensure('deferred', delay),
+      supersedes: (message) => codec.urgency(message) === 'bulk',
+      transmit: (to, message) => {
+        if (this.transmit(to, { type: 'protocol', message })) return true
+        if (codec.urgency(message) === 'urgent' && this.status.leading) this.counters.heartbeatsDropped++
+        return false
+      },
+    })
+    timers.on('deferred', () => this.deferredMessages.sendDue())
+    this.effects = new Effects({
+      self: options.self,
+      append: (record) => {
+        assert(!this.state.isStarting, 'an engine persists nothing before it is started')
+        return owner.append(record)
+      },
+      transmit: (to, message, deferrable) => {
+        assert(
+          !this.state.isStarting,
+          'an engine sends nothing before its records are durable and its disk is accepted',
+        )
+        this.deferredMessages.send(to, message, deferrable)
+      },
+      setTimer: (timer, delay) => timers.set(timers.engine.name(timer), delay),
+      clearTimer: (timer) => timers.clear(timers.engine.name(timer)),
+      random: () => ports.random(),
+      decided: (index, command) => owner.decided(index, command),
+    })
+    this.engine = parts.engine(this.effects)
+    this.trust = trustPolicyOf(this.engine, parts.digests)
+  }
+
+  get status(): EngineStatus {
+    return this.engine.status
+  }
+
+  /** Returns false if the message was dropped. */
+  transmit(to: NodeId, message: PeerMessage<Message>): boolean {
+    return this.state.lifecycle.type !== 'reverted' && this.links.transmit(to, message)
+  }
+
+  diskFailed(error: DiskError): void {
+    this.halt(diskHalt(error))
+  }
 }

@@ -1,57 +1,34 @@
-import {
-  beginFrame,
-  isJoint,
-  Malformed,
-  openFrame,
-  Rejected,
-  sealFrame,
-  Writer,
-  type Codec,
-  type DiskError,
-  type EngineStatus,
-  type Halt,
-  type Hello,
-  type Host,
-  type Index,
-  type Introduction,
-  type LogEngine,
-  type MembershipChange,
-  type Milliseconds,
-  type NodeId,
-  type Ports,
-  type Refusal,
-  type StateMachine,
-  type Watermark,
-} from '../core/index.ts'
+import { assert, isJoint } from '../core/index.ts'
+import type { Codec, EngineStatus, Halt, Hello, Host, Index, Introduction, LogEngine } from '../core/index.ts'
+import type { MembershipChange, NodeId, Ports, Refusal, Rejected, StateMachine, Watermark } from '../core/index.ts'
 import type { Journal } from '../journal/index.ts'
 import { ApplyLoop } from './apply-loop.ts'
-import { DeferredMessages } from './deferred-messages.ts'
 import { DiskManager } from './disk/disk-manager.ts'
-import { noSpace } from './disk/disk-space.ts'
-import { openMember, type Opened } from './disk/opening.ts'
+import { DiskSpace, noSpace } from './disk/disk-space.ts'
+import { openMember, type Opened, type Recovered } from './disk/opening.ts'
 import { Replay } from './disk/replay.ts'
 import { StartupSlices } from './disk/startup-slices.ts'
-import type { SyncWatch } from './disk/sync-watch.ts'
+import { SyncWatch } from './disk/sync-watch.ts'
 import { Watermarks } from './disk/watermarks.ts'
-import { Effects } from './effects.ts'
 import { Failover } from './failover.ts'
 import { HealthCheck } from './health-check.ts'
 import { Leadership } from './leadership.ts'
 import { LeaseQueries } from './lease-queries.ts'
-import type { Phase } from './member-core.ts'
-import { MemberCounters } from './member-counters.ts'
+import { MemberCore } from './member-core.ts'
+import type { MemberCounters } from './member-counters.ts'
+import type { MemberHooks, MemberParts } from './member-parts.ts'
 import type { ChangeAnswer } from './membership/membership-changes.ts'
 import { MembershipManager } from './membership/membership-manager.ts'
 import type { MemberDescription } from './membership/self-description.ts'
 import type { MemberOptions } from './options.ts'
-import { channelOf, readPeerMessage, writePeerMessage, type PeerMessage } from './peer-messages.ts'
+import { needsTrust, type PeerMessage } from './peer-messages.ts'
 import { Proposals } from './proposals.ts'
 import { Reads } from './reads.ts'
-import type { MemberHooks, MemberParts, Replica } from './replica.ts'
-import { epochOf, Sequences } from './sequences.ts'
+import type { Replica } from './replica.ts'
+import { Requests } from './requests.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
-import { Timers } from './timers.ts'
-import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
+import type { MemberState, Phase } from './states.ts'
+import type { Timers } from './timers.ts'
 
 /**
  * One member of a cluster. It connects an engine, a journal and a state machine, and orders their effects. All I/O goes
@@ -68,91 +45,90 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   readonly engine: LogEngine<unknown, Message, Durable>
   readonly machine: StateMachine<Context>
   readonly journal: Journal<Durable>
-  readonly syncWatch: SyncWatch
-  readonly counters: MemberCounters = new MemberCounters()
-  phase: Phase = 'opening'
-  /** This member's disk ID, which the transport sends in handshakes. It is set once the directory has been read. */
-  diskId: string | undefined
-
-  // The member's parts. They see the member as a `MemberCore`, and register their own timers.
-  readonly trust: TrustPolicy
+  readonly counters: MemberCounters
   readonly timers: Timers
-  private readonly startup: StartupSlices
-  readonly effects: Effects<Message, Durable>
-  readonly deferredMessages: DeferredMessages<Message>
+  /** @internal */
+  readonly state: MemberState
+  /** @internal */
+  readonly core: MemberCore<Context, Message, Durable>
+
+  // The parts, in the order of their dependencies. They register their own timers.
+  readonly leadership: Leadership
+  readonly disk: DiskManager<Durable>
   readonly proposals: Proposals<Context>
   readonly reads: Reads<Context>
-  readonly applyLoop: ApplyLoop<Message, Context>
-  readonly replay: Replay
-  readonly disk: DiskManager<Durable>
+  readonly leaseQueries: LeaseQueries
   readonly snapshots: Snapshots<Message>
   readonly membership: MembershipManager
-  readonly leadership: Leadership
-  readonly leaseQueries: LeaseQueries = new LeaseQueries(this)
-  /** @internal Set once the directory has been read, if `MemberOptions.watermarks` is. */
-  watermarks: Watermarks | undefined
+  private readonly requests: Requests
+  readonly applyLoop: ApplyLoop<Context>
   private readonly health: HealthCheck
-  private readonly failover: Failover = new Failover(this)
+  private readonly failover: Failover
+  private readonly startup: StartupSlices
+  readonly replay: Replay = new Replay()
+  /** @internal Created from the directory's contents, if `MemberOptions.watermarks` is set. */
+  watermarks: Watermarks | undefined
 
   private readonly hooks: MemberHooks<Context>
-  private readonly out = new Writer(4096)
-  private readonly sequences = new Sequences((epoch, done) => this.disk.reserveEpoch(epoch, done))
-  /** The end of the log at startup. */
-  private restoredIndex: Index = 0
-  /** Rejections are delivered at the end of the tick, never inside the call. */
-  private refusals: (() => void)[] = []
+  private readonly stopCallbacks: (() => void)[] = []
   private wasRepairing = false
-  private flushScheduled = false
-  /** Set by `stop`. The phase changes only if the engine has started. */
-  protected isStopping = false
-  /** The rest of `open`. It waits for the first sync, after which everything that was read is durable. */
-  private begun: (() => void) | undefined
-  private stopped: (() => void) | undefined
+  private isFlushScheduled = false
 
-  constructor({ ports, options, codec, machine, engine, digests, hooks = {} }: MemberParts<Message, Durable, Context>) {
-    this.ports = ports
-    this.hooks = hooks
-    this.options = options
-    this.codec = codec
-    this.machine = machine
-    this.timers = new Timers(ports.clock)
-    this.startup = new StartupSlices(ports.clock, this.timers)
-    this.replay = new Replay()
-    this.disk = new DiskManager(this, (count) => this.durable(count))
-    this.journal = this.disk.journal
-    this.syncWatch = this.disk.syncWatch
-    this.deferredMessages = new DeferredMessages({
-      delay: options.newsDelay,
-      now: () => ports.clock.now(),
-      scheduleSend: (delay) => this.timers.ensure('deferred', delay),
-      supersedes: (message) => codec.urgency(message) === 'bulk',
-      transmit: (to, message) => this.transmit(to, { type: 'protocol', message }),
-    })
-    this.effects = new Effects({
-      self: options.self,
-      append: (record) => {
-        this.journal.append(record)
-        return this.journal.appended
+  constructor(parts: MemberParts<Message, Durable, Context>) {
+    const { ports, codec, hooks = {} } = parts
+    const core = new MemberCore(parts, {
+      append: (record) => this.disk.append(record),
+      decided: (index, command) => {
+        this.watermarks?.decided(index, command)
+        if (this.state.runsEngine) hooks.decided?.(index, command)
       },
-      transmit: (to, message, deferrable) => this.deferredMessages.send(to, message, deferrable),
-      setTimer: (timer, delay) => this.timers.set(this.timers.engine.name(timer), delay),
-      clearTimer: (timer) => this.timers.clear(this.timers.engine.name(timer)),
-      random: () => ports.random(),
-      decided: (index, command) => hooks.decided?.(index, command),
+      reserveEpoch: (epoch, done) => this.disk.reserveEpoch(epoch, done),
+      afterEngineCall: () => this.afterEngineCall(),
+      scheduleFlush: () => this.scheduleFlush(),
+      halt: (reason) => this.halt(reason),
     })
-    this.engine = engine(this.effects)
-    this.trust = trustPolicyOf(this.engine, digests)
-    this.proposals = new Proposals(this)
-    this.proposals.preface = hooks.preface?.bind(hooks)
-    this.syncWatch.onDuration = hooks.synced?.bind(hooks)
-    this.reads = new Reads(this)
-    this.applyLoop = new ApplyLoop(this)
-    this.snapshots = new Snapshots(this)
-    this.membership = new MembershipManager(this, this.disk.directory)
-    this.leadership = new Leadership(this, this.disk.space)
-    this.health = new HealthCheck(this)
-    this.timers.on('deferred', () => this.deferredMessages.sendDue())
-    this.timers.on('repeat', (now) => this.repeatRequests(now))
+    this.core = core
+    this.ports = ports
+    this.codec = codec
+    this.hooks = hooks
+    this.options = core.options
+    this.engine = core.engine
+    this.machine = core.machine
+    this.counters = core.counters
+    this.timers = core.timers
+    this.state = core.state
+
+    const space = new DiskSpace()
+    const leadership = (this.leadership = new Leadership(core, space))
+    const syncWatch = new SyncWatch(core, leadership, hooks)
+    this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable: (count) => this.durable(count) })
+    const journal = (this.journal = this.disk.journal)
+    const proposals = (this.proposals = new Proposals(core, hooks))
+    const reads = (this.reads = new Reads(core, proposals))
+    this.leaseQueries = new LeaseQueries(core)
+    const snapshots = (this.snapshots = new Snapshots(core, journal, leadership))
+    this.membership = new MembershipManager(core, {
+      protocol: codec.protocol,
+      directory: this.disk.directory,
+      change: (changes, answer) => this.change(changes, answer),
+      accepted: () => this.join(),
+      removed: () => this.removed(),
+    })
+    const { changes } = this.membership
+    const requests = (this.requests = new Requests(core, [proposals, reads, changes, this.leaseQueries]))
+    this.applyLoop = new ApplyLoop(core, { journal, proposals, reads, changes, snapshots, leadership, requests })
+    this.health = new HealthCheck(core, this.disk, reads)
+    this.failover = new Failover(core)
+    this.startup = new StartupSlices(ports.clock, core.timers)
+  }
+
+  get phase(): Phase {
+    return this.state.phase
+  }
+
+  /** This member's disk ID, which the transport sends in handshakes. It is set once the directory has been read. */
+  get diskId(): string | undefined {
+    return this.state.diskId
   }
 
   get status(): EngineStatus {
@@ -161,7 +137,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   /** The index of the last entry that the state machine has applied. */
   get applied(): Index {
-    return this.applyLoop.applied
+    return this.state.applied
   }
 
   get isRemoved(): boolean {
@@ -172,114 +148,171 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return this.health.problem
   }
 
-  private get takesPart(): boolean {
-    return (this.phase === 'running' || this.phase === 'stopping') && !this.isReverted
-  }
-
-  /** @internal The directory is an older copy. The member does nothing more, and halts once it has recorded that. */
-  get isReverted(): boolean {
-    return this.watermarks?.isReverted === true
-  }
-
-  private get halted(): boolean {
-    return this.phase === 'halted'
-  }
-
-  // Starting
+  // The life cycle. All of its transitions are made here, and states.ts lists them.
 
   /**
    * Recovers from the data directory. `done` is called when links may open, which can be before the member
    * participates. It receives undefined if the member halted instead.
    */
   open(done: (opened: Opened | undefined) => void): void {
-    if (this.hooks.prepare === undefined) return this.recover(done)
-    this.hooks.prepare((outcome) => {
-      if ('code' in outcome) {
-        this.halt(outcome)
-        return done(undefined)
-      }
-      this.snapshots.store.isSetAside = outcome.isSetAside
-      this.recover(done)
+    const { core, journal, codec, hooks, state } = this
+    assert(state.diskId === undefined, 'a member is opened only once')
+    const [{ directory }, snapshots] = [this.disk, this.snapshots.store]
+    openMember({ core, directory, journal, snapshots, codec, hooks, run: this.startup.run }, (outcome) => {
+      if ('code' in outcome) this.halt(outcome)
+      else if (!state.isHalted) return this.beginRun(outcome, done)
+      done(undefined)
     })
   }
 
-  private recover(done: (opened: Opened | undefined) => void): void {
-    const { ports, options, journal, engine, codec, trust } = this
-    const { directory } = this.disk
-    const snapshots = this.snapshots.store
-    openMember(
-      { ports, options, directory, journal, snapshots, engine, codec, trust, run: this.startup.run },
-      (outcome) => {
-        if (this.halted) return
-        if ('code' in outcome) {
-          this.halt(outcome)
-          return done(undefined)
-        }
-        this.diskId = outcome.identity.diskId
-        this.applyLoop.startAfter(outcome.snapshot)
-        this.replay.opened(this.status, this.applied)
-        this.restoredIndex = this.status.lastIndex
-        if (options.watermarks === true) this.watermarks = new Watermarks(this, outcome.history, outcome.epoch)
-        this.sequences.begin(outcome.epoch, options.watermarks === true ? ports.random() : 0)
-        this.reads.beginAt(this.sequences.first)
-        this.leaseQueries.beginAt(this.sequences.first)
-        this.begun = () => this.beginJoining(outcome, done)
-        if (this.watermarks === undefined) journal.begin(outcome.epoch)
-        else this.watermarks.closePreviousRun(() => journal.begin(outcome.epoch))
-      },
-    )
+  /** Everything that was read is durable once this run's first record is. */
+  private beginRun(opened: Recovered, done: (opened: Opened | undefined) => void): void {
+    const { core, journal, state } = this
+    const { epoch, history } = opened
+    state.diskId = opened.identity.diskId
+    this.applyLoop.startAfter(opened.snapshot)
+    this.replay.opened(this.status, this.applied)
+    const begin = (): void => {
+      core.effects.onceSynced(1, () => this.beginJoining(opened, done))
+      journal.begin(epoch)
+    }
+    if (this.options.watermarks !== true) {
+      core.sequences.begin(epoch, 0)
+      return begin()
+    }
+    const reverted = (): void => state.enter({ type: 'reverted' })
+    const { knownDisks } = this.membership
+    this.watermarks = new Watermarks(core, { journal, knownDisks, reverted }, history, epoch)
+    core.sequences.begin(epoch, this.ports.random())
+    this.watermarks.closePreviousRun(begin)
   }
 
   private beginJoining(opened: Opened, done: (opened: Opened | undefined) => void): void {
+    const { state } = this
     const { peerSet, knownDisks } = this.membership
-    this.phase = 'joining'
-    this.snapshots.compaction.removeSuperseded(opened.snapshot)
-    peerSet.begin(opened.peers?.introducers ?? {})
-    if (this.halted) return done(undefined)
+    if (!state.isHalted) {
+      state.enter(state.lifecycle.type === 'cancelled' ? { type: 'cancelled', isOpen: true } : { type: 'joining' })
+      this.snapshots.compaction.removeSuperseded(opened.snapshot)
+      peerSet.begin(opened.peers?.introducers ?? {})
+    }
+    if (state.isHalted) return done(undefined)
     this.hooks.opened?.()
     done(opened)
     knownDisks.restore(opened.peers)
-    if (knownDisks.isConfirmed) this.join()
-    else
-      this.ports.log.info(
-        'this member has a new data directory: waiting until all other initial members have accepted it',
-      )
+    if (knownDisks.isConfirmed) return this.join()
+    this.ports.log.info(
+      'this member has a new data directory: waiting until all other initial members have accepted it',
+    )
   }
 
   /** Starts the engine. Everything that was read is durable, and the other initial members have accepted this disk. */
   join(): void {
-    if (this.phase !== 'joining' || this.isStopping) return
-    this.phase = 'running'
+    if (this.state.lifecycle.type !== 'joining') return
+    assert(this.journal.durable > 0, 'the engine starts only after everything that it restored is durable')
+    this.state.enter({ type: 'running' })
     this.engine.start()
     this.leadership.update()
     this.replay.started(this.status)
-    this.membership.selfDescription.begin()
+    this.membership.selfDescription.publishIfNew()
     this.afterEngineCall()
     this.failover.engineStarted()
+  }
+
+  /** In any other state, the member serves no new requests anyway. */
+  private removed(): void {
+    if (this.state.lifecycle.type === 'running') this.state.enter({ type: 'removed' })
+  }
+
+  /**
+   * Stops gracefully: rejects new requests, transfers leadership, and completes the requests in flight. `done` is
+   * called once none is left. That may never happen, so the caller must apply a timeout.
+   */
+  stop(done: () => void): void {
+    const { state } = this
+    switch (state.lifecycle.type) {
+      case 'opening':
+      case 'joining':
+        state.enter({ type: 'cancelled', isOpen: state.isOpen })
+        break
+      case 'running':
+      case 'removed':
+        state.enter({ type: 'stopping' })
+        break
+      case 'stopping':
+      case 'cancelled':
+      case 'reverted':
+        break
+      case 'halted':
+        return done()
+    }
+    this.stopCallbacks.push(done)
+    this.membership.consents?.stop()
+    if (!state.runsEngine) this.failRequests()
+    this.membership.changes.close()
+    if (state.runsEngine && this.status.leading) this.leadership.transfer()
+    this.afterEngineCall()
+  }
+
+  private finishStopping(): void {
+    const { state } = this
+    const { leading, membership } = this.status
+    const needsSuccessor = leading && (membership.voters.length > 1 || isJoint(membership))
+    if (state.runsEngine && (needsSuccessor || this.requests.areOutstanding || !state.allows.stopping)) return
+    const callbacks = this.stopCallbacks.splice(0)
+    const done = (): void => callbacks.forEach((callback) => callback())
+    if (!state.runsEngine || !this.disk.space.hasSpaceHere) return done()
+    this.snapshots.saveStored()
+    // Record the commit index, so that the next start knows everything that was committed.
+    this.engine.persistDecided?.()
+    this.core.effects.onceDurable(() => {
+      if (this.watermarks === undefined) return done()
+      this.watermarks.report()
+      this.watermarks.save(done)
+    })
+    this.journal.flush()
+  }
+
+  /** Stops immediately and permanently, and fails all requests in flight. */
+  halt(reason: Halt): void {
+    if (this.state.isHalted) return
+    this.state.enter({ type: 'halted', reason })
+    this.timers.clearAll()
+    this.membership.consents?.stop()
+    this.failRequests()
+    this.requests.deliverRejections()
+    this.ports.halt(reason)
+  }
+
+  private failRequests(): void {
+    this.requests.failAll()
+    this.replay.stop()
   }
 
   // Client requests
 
   submit(operation: Uint8Array, context: Context): void {
-    const refused = this.unavailable() ?? (this.hasSpace() ? this.proposals.submit(operation, context) : noSpace())
+    const refused =
+      this.requests.unavailable() ?? (this.hasSpace() ? this.proposals.submit(operation, context) : noSpace())
     if (refused !== undefined) this.counters.proposalsFailed++
     this.accepted(context, refused)
   }
 
   read(context: Context): void {
-    const refused = this.unavailable() ?? this.reads.read(context)
+    const refused = this.requests.unavailable() ?? this.reads.read(context)
     if (refused !== undefined) this.counters.readsFailed++
     this.accepted(context, refused)
   }
 
-  change(changes: readonly MembershipChange[], answer: ChangeAnswer): void {
-    const refused = this.unavailable() ?? this.membership.changes.submit(changes, answer)
-    if (refused !== undefined) this.refuseChange(answer, refused)
+  private accepted(context: Context, refused: Rejected | undefined): void {
+    if (refused !== undefined) this.requests.rejectLater(() => this.machine.fail(context, refused))
     this.scheduleFlush()
   }
 
-  protected refuseChange(answer: ChangeAnswer, refused: Rejected): void {
-    this.refusals.push(() => answer(refused))
+  change(changes: readonly MembershipChange[], answer: ChangeAnswer): void {
+    const tracker = this.membership.consents ?? this.membership.changes
+    const refused = this.requests.unavailable() ?? tracker.submit(changes, answer)
+    if (refused !== undefined) this.requests.rejectLater(() => answer(refused))
+    this.scheduleFlush()
   }
 
   publish(description: MemberDescription): void {
@@ -304,34 +337,19 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return space.noneReportedFull || space.allowsWrites(this.status, this.options.self, this.ports.clock.now())
   }
 
-  private unavailable(): Rejected | undefined {
-    if (this.isRemoved) return new Rejected('this member was removed from the cluster', { code: 'stopping' })
-    if (!this.isStopping && !this.halted) return undefined
-    return new Rejected('the member is stopping', { code: 'stopping' })
-  }
-
-  private accepted(context: Context, refused: Rejected | undefined): void {
-    if (refused !== undefined) this.refusals.push(() => this.machine.fail(context, refused))
-    this.scheduleFlush()
-  }
-
-  private get outstandingRequests(): number {
-    const { proposals, reads, leaseQueries, membership } = this
-    return proposals.outstanding + reads.outstanding + leaseQueries.outstanding + membership.changes.outstanding
-  }
-
-  /** Resends the requests that the links may have dropped, and fails those that have timed out. */
-  private repeatRequests(now: Milliseconds): void {
-    const waiting = [this.proposals.repeat(now), this.reads.repeat(now), this.membership.changes.repeat(now)]
-    if (this.leaseQueries.repeat(now) || waiting.includes(true)) this.timers.ensure('repeat', this.options.retry)
+  /** Returns a new sequence number. No number is ever reused, not even after a restart. */
+  nextSequence(): number {
+    return this.core.sequences.take()
   }
 
   // Handshakes
 
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    if (this.phase === 'opening' || this.halted)
-      answer({ code: 'busy', message: `member ${this.options.self} is not ready` })
-    else this.membership.knownDisks.greeted(hello, (refusal) => answer(refusal ?? this.watermarks?.greeted(hello)))
+    if (!this.state.isOpen) return answer({ code: 'busy', message: `member ${this.options.self} is not ready` })
+    this.membership.knownDisks.greeted(hello, (refusal) => {
+      if (refusal === undefined) this.core.links.greeted(hello)
+      answer(refusal ?? this.watermarks?.greeted(hello))
+    })
   }
 
   lastSeen(peer: NodeId): Watermark | undefined {
@@ -339,19 +357,22 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   introduce(): Introduction | undefined {
-    if (this.phase === 'opening' || this.halted) return undefined
+    if (!this.state.isOpen) return undefined
     const { decided, committedMembership } = this.status
     return { cluster: this.options.cluster, protocol: this.codec.protocol, decided, membership: committedMembership }
   }
 
   connected(to: NodeId): void {
-    if (!this.halted) this.membership.knownDisks.handshakeAccepted(to)
-    if (!this.halted) this.watermarks?.report()
+    if (this.state.isHalted) return
+    this.membership.knownDisks.handshakeAccepted(to)
+    this.watermarks?.report()
     this.failover.connected(to)
   }
 
   disconnected(from: NodeId): void {
-    if (!this.halted) this.watermarks?.disconnected(from)
+    if (this.state.isHalted) return
+    this.core.links.disconnected(from)
+    this.watermarks?.disconnected(from)
     this.failover.disconnected(from)
   }
 
@@ -362,17 +383,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   // Messages, timers and syncs
 
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
-    if (!this.takesPart) return
-    let message: PeerMessage<Message>
-    try {
-      message = readPeerMessage(openFrame(frame, this.ports.checksum, version), this.codec)
-    } catch (error) {
-      if (!(error instanceof Malformed)) throw error
-      // The frame counts as lost, which protocols must handle anyway.
-      this.ports.log.warn('dropped a damaged frame', { from, why: error.message })
-      return
-    }
-    if (this.trust.acceptsMessage(message.type)) this.dispatch(from, message)
+    const message = this.state.runsEngine ? this.core.links.read(from, frame, version) : undefined
+    if (message === undefined) return
+    if (this.core.trust.forwardsToLeader || !needsTrust(message)) this.dispatch(from, message)
     this.afterEngineCall()
   }
 
@@ -425,78 +438,83 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   alarm(): void {
+    const { state, timers } = this
     // Nothing else may run while the engine is only partly restored.
-    if (this.halted || this.startup.resume()) return
+    if (state.isHalted || this.startup.resume()) return
     const now = this.ports.clock.now()
-    for (let name = this.timers.due(now); name !== undefined; name = this.timers.due(now)) {
-      const engineTimer = this.timers.engine.timer(name)
-      if (engineTimer === undefined) this.timers.fire(name, now)
-      else this.engine.timeout(engineTimer)
-      this.applyLoop.run()
-      if (this.halted) return
+    for (let name = timers.due(now); name !== undefined; name = timers.due(now)) {
+      const engineTimer = timers.engine.timer(name)
+      if (engineTimer === undefined) timers.fire(name, now)
+      else if (state.runsEngine) this.engine.timeout(engineTimer)
+      this.drainEngine()
+      if (this.state.isHalted) return
     }
-    this.timers.rearm()
+    timers.rearm()
     this.scheduleFlush()
   }
 
   /** The first `count` journal records are durable, so the messages that waited for them can be sent. */
   private durable(count: number): void {
-    this.effects.durableUpTo(count)
-    const { begun } = this
-    this.begun = undefined
-    begun?.()
-    if (!this.halted) this.watermarks?.journalSynced()
-    this.applyLoop.run()
+    this.core.effects.durableUpTo(count)
+    if (!this.state.isHalted) this.watermarks?.journalSynced()
+    this.drainEngine()
   }
 
-  // The end of a tick
+  // The order of effects
 
   /** Carries out what the engine has requested. It must follow every call into the engine. */
   afterEngineCall(): void {
-    this.applyLoop.run()
+    this.drainEngine()
     this.scheduleFlush()
+  }
+
+  /** Delivers the engine's messages to itself, and then passes its outputs to the apply loop. */
+  private drainEngine(): void {
+    const { effects, state } = this.core
+    if (!state.runsEngine) return
+    for (let message = effects.inbox.shift(); message !== undefined; message = effects.inbox.shift())
+      this.engine.receive(message, this.options.self)
+    if (effects.outputs.length === 0) return
+    this.applyLoop.accept(effects.takeOutputs())
+    this.membership.peerSet.refresh()
   }
 
   /** Schedules `flush` for the end of this tick. */
   scheduleFlush(): void {
-    if (this.flushScheduled) return
-    this.flushScheduled = true
+    if (this.isFlushScheduled) return
+    this.isFlushScheduled = true
     this.ports.endOfTurn()
   }
 
   flush(): void {
-    this.flushScheduled = false
-    const { applyLoop } = this
-    if (!this.halted) applyLoop.resumeIfSynced()
-    if (this.halted) return
-    this.deliverRefusals()
-    if (this.takesPart) {
-      this.membership.changes.flush()
-      this.followRepair()
-      this.proposals.flush()
-      this.reads.flush()
-      applyLoop.run()
-      this.snapshots.saver?.advance()
-      if (this.halted) return
-      if (!applyLoop.isInstalling && !applyLoop.isInLongCommand) this.snapshots.compaction.takeSnapshotIfDue()
-    }
-    // Requests must time out even if this member never gets to participate.
-    if (this.outstandingRequests > 0) this.timers.ensure('repeat', this.options.retry)
-    if (this.takesPart) {
+    const { state, requests } = this
+    this.isFlushScheduled = false
+    this.applyLoop.resumeIfSynced()
+    requests.deliverRejections()
+    if (state.runsEngine) this.sendRequests()
+    // The state machine may halt the member whenever it is called.
+    if (state.isHalted) return
+    // Requests must time out even if the engine never starts.
+    if (requests.areOutstanding) requests.scheduleRepeat()
+    if (state.runsEngine) {
       this.replay.advance(this.status, this.applied)
       this.disk.followDecided()
     }
+    // The write comes last, so that one sync covers all records of this tick.
     this.disk.flush()
-    applyLoop.time.beginSlice()
-    if (this.stopped !== undefined && this.outstandingRequests === 0 && !applyLoop.isInLongCommand)
-      this.finishStopping()
+    this.core.applyTime.beginSlice()
+    if (this.stopCallbacks.length > 0) this.finishStopping()
+    this.membership.consents?.respond()
   }
 
-  private deliverRefusals(): void {
-    if (this.refusals.length === 0) return
-    const refusals = this.refusals
-    this.refusals = []
-    for (const refuse of refusals) refuse()
+  /** Gives the requests of this tick to the engine or the leader, and carries out what follows from that. */
+  private sendRequests(): void {
+    this.membership.changes.flush()
+    this.followRepair()
+    this.proposals.flush()
+    this.reads.flush()
+    this.drainEngine()
+    this.snapshots.advance()
   }
 
   private followRepair(): void {
@@ -504,81 +522,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     if (this.wasRepairing && !repairing) this.ports.log.info('repair complete: the lost data was recovered from peers')
     this.wasRepairing = repairing
     // Such a repair needs new decisions, and an idle cluster makes none.
-    if (this.trust.rebuildsAfterLoss && repairing) this.proposals.proposeNothing()
-  }
-
-  /** Returns false if the links have dropped the message. */
-  transmit(to: NodeId, message: PeerMessage<Message>): boolean {
-    if (this.isReverted) return false
-    const channel = channelOf(message, this.codec)
-    beginFrame(this.out, this.ports.links.version?.(to, channel))
-    writePeerMessage(message, this.codec, this.out)
-    if (this.ports.links.send(to, channel, sealFrame(this.out, this.ports.checksum))) return true
-    if (message.type === 'protocol' && channel === 'urgent' && this.status.leading) this.counters.heartbeatsDropped++
-    return false
-  }
-
-  /** Returns a new sequence number. No number is ever reused, not even after a restart. */
-  nextSequence(): number {
-    return this.sequences.take()
-  }
-
-  /**
-   * @internal Called before one of this member's commands is applied. It reveals a revert that no peer has noticed, for
-   * example because they run an earlier release.
-   */
-  checkOwnCommand(index: Index, sequence: number): void {
-    if (index <= this.restoredIndex || !this.sequences.isForeign(sequence)) return
-    this.watermarks?.revert(epochOf(sequence), `log entry ${index} comes from a later run of this member`)
-  }
-
-  // Stopping
-
-  /**
-   * Stops gracefully: rejects new requests, transfers leadership, and completes the requests in flight. `done` is
-   * called once none is left. That may never happen, so the caller must apply a timeout.
-   */
-  stop(done: () => void): void {
-    if (this.halted) return done()
-    this.isStopping = true
-    if (this.phase === 'running') this.phase = 'stopping'
-    // The engine will never start, so no request can complete.
-    if (!this.takesPart) for (const part of [this.proposals, this.reads, this.replay]) part.stop()
-    this.stopped = done
-    this.membership.changes.close()
-    if (this.status.leading) this.leadership.transfer()
-    this.afterEngineCall()
-  }
-
-  private finishStopping(): void {
-    const { leading, membership } = this.status
-    if (leading && (membership.voters.length > 1 || isJoint(membership))) return
-    const done = this.stopped
-    this.stopped = undefined
-    if (this.phase !== 'stopping' || !this.disk.space.hasSpaceHere) return done?.()
-    this.snapshots.saver?.save()
-    // Record the commit index, so that the next start knows everything that was committed.
-    this.engine.persistDecided?.()
-    this.effects.onceDurable(() => {
-      if (this.watermarks === undefined) return done?.()
-      this.watermarks.report()
-      this.watermarks.save(done)
-    })
-    this.journal.flush()
-  }
-
-  diskFailed(error: DiskError): void {
-    this.halt({ code: 'disk', message: error.message, cause: error })
-  }
-
-  /** Stops immediately and permanently, and fails all requests in flight. */
-  halt(reason: Halt): void {
-    if (this.halted) return
-    this.phase = 'halted'
-    this.timers.clearAll()
-    for (const part of [this.proposals, this.reads, this.leaseQueries, this.membership.changes, this.replay])
-      part.stop()
-    this.deliverRefusals()
-    this.ports.halt(reason)
+    if (this.core.trust.rebuildsAfterLoss && repairing) this.proposals.proposeNothing()
   }
 }

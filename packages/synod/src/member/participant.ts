@@ -22,8 +22,10 @@ import {
   type Term,
   type TimerName,
 } from '../core/index.ts'
-import { isSegmentFileName, Journal, JournalUnreadable, UnknownFormat, type Scan } from '../journal/index.ts'
+import { isSegmentFileName, Journal, segmentFileName, type Scan } from '../journal/index.ts'
 import type { Admission } from './membership/admission.ts'
+import { diskHalt, runOpening } from './disk/directory.ts'
+import { outcomeOf, resultOf, type Task } from './disk/task.ts'
 import { Effects } from './effects.ts'
 import { Timers } from './timers.ts'
 
@@ -129,34 +131,14 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Reads the disk, after which links may open. If the disk is unusable, it halts and `done` receives undefined. */
   open(done: (opened: this | undefined) => void): void {
-    const { ports, admission } = this.parts
-    ports.disk.list((names) => {
-      if (names instanceof DiskError) return this.unusable(diskHalt(names), done)
-      const hasJournal = names.some(isSegmentFileName)
-      admission.open(hasJournal, (refused) => {
-        if (refused !== undefined) return this.unusable(refused, done)
-        if (hasJournal) return this.read(names, done)
-        this.journal.format(undefined, (error) => {
-          if (error !== undefined) return this.unusable(diskHalt(error), done)
-          this.read(['journal-0000000001'], done)
-        })
-      })
-    })
-  }
-
-  private read(names: readonly string[], done: (opened: this | undefined) => void): void {
-    this.journal.open(names, (found) => {
-      if (found instanceof DiskError) return this.unusable(diskHalt(found), done)
-      if (found instanceof JournalUnreadable || found instanceof UnknownFormat)
-        return this.unusable({ code: 'corrupt', message: found.message, cause: found }, done)
-      const records = recordsOf(found)
-      if (records === undefined) {
-        const message = 'the journal has lost records that were synced, and this protocol has no way to repair it'
-        return this.unusable({ code: 'corrupt', message }, done)
+    const { ports, admission, contacts } = this.parts
+    runOpening(this.readJournal(), (records) => {
+      if ('code' in records) {
+        this.halt(records)
+        return done(undefined)
       }
       for (const record of records) this.protocol.restore(record)
       this.begun = () => {
-        const { admission, ports, contacts } = this.parts
         this.phase = 'joining'
         this.diskId = admission.diskId
         done(this)
@@ -167,9 +149,19 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     })
   }
 
-  private unusable(reason: Halt, done: (opened: undefined) => void): void {
-    this.halt(reason)
-    done(undefined)
+  private *readJournal(): Task<Durable[] | Halt> {
+    const { ports, admission } = this.parts
+    const names = yield* resultOf<readonly string[]>((done) => ports.disk.list(done))
+    const hasJournal = names.some(isSegmentFileName)
+    const refused = yield* outcomeOf<Halt | undefined>((done) => admission.open(hasJournal, done))
+    if (refused !== undefined) return refused
+    if (!hasJournal) yield* resultOf((done) => this.journal.format(undefined, done))
+    const files = hasJournal ? names : [segmentFileName(1)]
+    const found = yield* outcomeOf<Scan<Durable | undefined> | Error>((done) => this.journal.open(files, done))
+    if (found instanceof DiskError) throw found
+    if (found instanceof Error) return { code: 'corrupt', message: found.message, cause: found }
+    const message = 'the journal has lost records that were synced, and this protocol has no way to repair it'
+    return recordsOf(found) ?? { code: 'corrupt', message }
   }
 
   private start(records: readonly Durable[]): void {
@@ -314,10 +306,6 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.timers.clearAll()
     this.ports.halt(reason)
   }
-}
-
-function diskHalt(error: DiskError): Halt {
-  return { code: 'disk', message: error.message, cause: error }
 }
 
 /** Returns the protocol's records in order, or undefined if any synced record is lost. */

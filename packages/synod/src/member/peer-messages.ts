@@ -1,5 +1,8 @@
 import {
+  assert,
   Malformed,
+  readOptional,
+  writeOptional,
   readWatermark,
   writeWatermark,
   type Codec as ProtocolCodec,
@@ -65,169 +68,133 @@ export type PeerMessage<Message> =
   | { readonly type: 'leaseQuery'; readonly term: Term; readonly id: number; readonly query: LeaseQuery }
   /** `seconds` is undefined if the query is declined. */
   | { readonly type: 'leaseTime'; readonly id: number; readonly seconds: number | undefined }
-  /** How far the sender has synced its journal. It is sent only to a peer whose handshake had a watermark. */
+  /** How far the sender has synced its journal. */
   | { readonly type: 'watermark'; readonly watermark: Watermark }
 
 type Codec<Message> = Pick<ProtocolCodec<Message, never>, 'message' | 'readMessage'>
 
-const kinds = [
-  'protocol',
-  'forward',
-  'refused',
-  'full',
-  'read',
-  'readable',
-  'unreadable',
-  'fetch',
-  'chunk',
-  'gone',
-  'change',
-  'changing',
-  'unchanged',
-  'leaseQuery',
-  'leaseTime',
-  'watermark',
-] as const
-const reasons = ['overloaded', 'no-space'] as const
+type OwnMessage = Exclude<PeerMessage<never>, { type: 'protocol' }>
 
-export function writePeerMessage<Message>(message: PeerMessage<Message>, codec: Codec<Message>, out: Writer): void {
-  out.u8(kinds.indexOf(message.type))
-  switch (message.type) {
-    case 'protocol':
-      return codec.message(message.message, out)
-    case 'forward':
-      out.u53(message.term)
-      out.u53(message.lowest)
-      return out.command(message.command)
-    case 'refused':
-      out.u53(message.term)
-      out.u53(message.sequence)
-      return out.u8(reasons.indexOf(message.reason))
-    case 'full':
-      return
-    case 'read':
-      out.u53(message.term)
-      return out.u53(message.id)
-    case 'readable':
-      out.u53(message.id)
-      return out.u53(message.index)
-    case 'unreadable':
-      return out.u53(message.id)
-    case 'fetch':
-      out.u53(message.index)
-      out.u53(message.term)
-      return out.u53(message.offset)
-    case 'chunk':
-      out.u53(message.index)
-      out.u53(message.term)
-      out.u53(message.offset)
-      out.u53(message.total)
-      return out.bytes(message.bytes)
-    case 'gone':
-      out.u53(message.index)
-      return out.u53(message.term)
-    case 'change':
-      out.u53(message.term)
-      out.u53(message.id)
-      return writeChanges(message.changes, out)
-    case 'changing':
-      out.u53(message.id)
-      return out.u53(message.index)
-    case 'unchanged':
-      out.u53(message.id)
-      out.u8(changeRefusals.indexOf(message.code))
-      return out.text(message.message)
-    case 'leaseQuery':
-      out.u53(message.term)
-      out.u53(message.id)
-      return writeLeaseQuery(message.query, out)
-    case 'leaseTime':
-      out.u53(message.id)
-      out.flag(message.seconds !== undefined)
-      return message.seconds === undefined ? undefined : out.u53(message.seconds)
-    case 'watermark':
-      return writeWatermark(message.watermark, out)
+/** How one field of a message is encoded. */
+interface Field<Value> {
+  write(value: Value, out: Writer): void
+  read(input: Reader): Value
+}
+
+interface MessageType<Fields> {
+  /** The message's first byte. 0 is an engine's message. */
+  readonly code: number
+  /** Entries and snapshots have their own channels, so votes and heartbeats never wait behind them. */
+  readonly channel: Channel
+  /** Whether the receiver relies on an honest sender. A Byzantine cluster ignores such a message. */
+  readonly needsTrust: boolean
+  /** In the order in which they are sent. */
+  readonly fields: { readonly [Name in keyof Fields]-?: Field<Fields[Name]> }
+}
+
+const u53: Field<number> = { write: (value, out) => out.u53(value), read: (input) => input.u53() }
+const text: Field<string> = { write: (value, out) => out.text(value), read: (input) => input.text() }
+const bytes: Field<Uint8Array> = { write: (value, out) => out.bytes(value), read: (input) => input.bytes() }
+const command: Field<Command> = { write: (value, out) => out.command(value), read: (input) => input.command() }
+const changes: Field<readonly MembershipChange[]> = { write: writeChanges, read: readChanges }
+const watermark: Field<Watermark> = { write: writeWatermark, read: readWatermark }
+const reason = oneOf(['overloaded', 'no-space'])
+const code = oneOf(changeRefusals)
+const seconds: Field<number | undefined> = {
+  write: (value, out) => writeOptional(value, (given) => out.u53(given), out),
+  read: (input) => readOptional(input, () => input.u53()),
+}
+const query: Field<LeaseQuery> = {
+  write({ lease, renews, followsRead }, out) {
+    out.u32(Number(BigInt.asUintN(32, lease)))
+    out.u32(Number(BigInt.asUintN(32, lease >> 32n)))
+    out.flag(renews)
+    out.flag(followsRead)
+  },
+  read(input) {
+    const lease = BigInt.asIntN(64, BigInt(input.u32()) | (BigInt(input.u32()) << 32n))
+    return { lease, renews: input.flag(), followsRead: input.flag() }
+  },
+}
+
+/** Encodes a value as its position in the list. */
+function oneOf<const Value>(values: readonly Value[]): Field<Value> {
+  return {
+    write: (value, out) => out.u8(values.indexOf(value)),
+    read(input) {
+      const value = values[input.u8()]
+      if (value === undefined) throw new Malformed(`a field is none of ${values.join(', ')}`)
+      return value
+    },
   }
 }
 
-function writeLeaseQuery({ lease, renews, followsRead }: LeaseQuery, out: Writer): void {
-  out.u32(Number(BigInt.asUintN(32, lease)))
-  out.u32(Number(BigInt.asUintN(32, lease >> 32n)))
-  out.flag(renews)
-  out.flag(followsRead)
+type FieldsOf<Type> = Omit<Extract<OwnMessage, { type: Type }>, 'type'>
+
+export const messageTypes: { readonly [Type in OwnMessage['type']]: MessageType<FieldsOf<Type>> } = {
+  forward: { code: 1, channel: 'bulk', needsTrust: true, fields: { term: u53, lowest: u53, command } },
+  refused: { code: 2, channel: 'urgent', needsTrust: true, fields: { term: u53, sequence: u53, reason } },
+  full: { code: 3, channel: 'urgent', needsTrust: true, fields: {} },
+  read: { code: 4, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53 } },
+  readable: { code: 5, channel: 'urgent', needsTrust: true, fields: { id: u53, index: u53 } },
+  unreadable: { code: 6, channel: 'urgent', needsTrust: true, fields: { id: u53 } },
+  fetch: { code: 7, channel: 'urgent', needsTrust: false, fields: { index: u53, term: u53, offset: u53 } },
+  chunk: {
+    code: 8,
+    channel: 'snapshot',
+    needsTrust: false,
+    fields: { index: u53, term: u53, offset: u53, total: u53, bytes },
+  },
+  gone: { code: 9, channel: 'urgent', needsTrust: false, fields: { index: u53, term: u53 } },
+  change: { code: 10, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53, changes } },
+  changing: { code: 11, channel: 'urgent', needsTrust: true, fields: { id: u53, index: u53 } },
+  unchanged: { code: 12, channel: 'urgent', needsTrust: true, fields: { id: u53, code, message: text } },
+  leaseQuery: { code: 13, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53, query } },
+  leaseTime: { code: 14, channel: 'urgent', needsTrust: true, fields: { id: u53, seconds } },
+  watermark: { code: 15, channel: 'urgent', needsTrust: false, fields: { watermark } },
 }
 
-function readLeaseQuery(input: Reader): LeaseQuery {
-  const lease = BigInt.asIntN(64, BigInt(input.u32()) | (BigInt(input.u32()) << 32n))
-  return { lease, renews: input.flag(), followsRead: input.flag() }
+const layouts = new Map(
+  Object.entries(messageTypes).map(([type, row]) => [
+    row.code,
+    { type, fields: Object.entries<Field<unknown>>(row.fields) },
+  ]),
+)
+
+/** The other messages are sent only to peers that skip those that they do not know. */
+export function isSafeForEarlierReleases({ type }: PeerMessage<unknown>): boolean {
+  return type === 'protocol' || messageTypes[type].code < messageTypes.watermark.code
+}
+
+export function needsTrust({ type }: PeerMessage<unknown>): boolean {
+  return type !== 'protocol' && messageTypes[type].needsTrust
+}
+
+/** An intact message of a type that a later release has added. */
+export class UnknownMessage extends Malformed {}
+
+export function writePeerMessage<Message>(message: PeerMessage<Message>, codec: Codec<Message>, out: Writer): void {
+  const first = message.type === 'protocol' ? 0 : messageTypes[message.type].code
+  out.u8(first)
+  if (message.type === 'protocol') return codec.message(message.message, out)
+  const layout = layouts.get(first)
+  assert(layout?.type === message.type, 'each type of peer message has its own code')
+  const values: Readonly<Record<string, unknown>> = message
+  for (const [name, field] of layout.fields) field.write(values[name], out)
 }
 
 /** Throws `Malformed` for bytes that no member of this version writes. */
 export function readPeerMessage<Message>(input: Reader, codec: Codec<Message>): PeerMessage<Message> {
-  const message = readBody(input, codec)
+  const first = input.u8()
+  const message = first === 0 ? { type: 'protocol' as const, message: codec.readMessage(input) } : readOwn(first, input)
   input.done()
   return message
 }
 
-function readBody<Message>(input: Reader, codec: Codec<Message>): PeerMessage<Message> {
-  const kind = input.u8()
-  const type = kinds[kind]
-  if (type === undefined) throw new Malformed(`a frame of unknown kind ${kind}`)
-  switch (type) {
-    case 'protocol':
-      return { type, message: codec.readMessage(input) }
-    case 'forward':
-      return { type, term: input.u53(), lowest: input.u53(), command: input.command() }
-    case 'refused': {
-      const [term, sequence, reason] = [input.u53(), input.u53(), reasons[input.u8()]]
-      if (reason === undefined) throw new Malformed('a refusal without a known reason')
-      return { type, term, sequence, reason }
-    }
-    case 'full':
-      return { type }
-    case 'read':
-      return { type, term: input.u53(), id: input.u53() }
-    case 'readable':
-      return { type, id: input.u53(), index: input.u53() }
-    case 'unreadable':
-      return { type, id: input.u53() }
-    case 'fetch':
-      return { type, index: input.u53(), term: input.u53(), offset: input.u53() }
-    case 'chunk':
-      return {
-        type,
-        index: input.u53(),
-        term: input.u53(),
-        offset: input.u53(),
-        total: input.u53(),
-        bytes: input.bytes(),
-      }
-    case 'gone':
-      return { type, index: input.u53(), term: input.u53() }
-    case 'change':
-      return { type, term: input.u53(), id: input.u53(), changes: readChanges(input) }
-    case 'changing':
-      return { type, id: input.u53(), index: input.u53() }
-    case 'unchanged': {
-      const [id, code, message] = [input.u53(), changeRefusals[input.u8()], input.text()]
-      if (code === undefined) throw new Malformed('a refusal without a known code')
-      return { type, id, code, message }
-    }
-    case 'leaseQuery':
-      return { type, term: input.u53(), id: input.u53(), query: readLeaseQuery(input) }
-    case 'leaseTime':
-      return { type, id: input.u53(), seconds: input.flag() ? input.u53() : undefined }
-    case 'watermark':
-      return { type, watermark: readWatermark(input) }
-  }
-}
-
-/** Entries and snapshots have their own channels, so votes and heartbeats never wait behind them. */
-export function channelOf<Message>(
-  message: PeerMessage<Message>,
-  codec: Pick<ProtocolCodec<Message, never>, 'urgency'>,
-): Channel {
-  if (message.type === 'protocol') return codec.urgency(message.message)
-  if (message.type === 'chunk') return 'snapshot'
-  return message.type === 'forward' ? 'bulk' : 'urgent'
+function readOwn(first: number, input: Reader): OwnMessage {
+  const layout = layouts.get(first)
+  if (layout === undefined) throw new UnknownMessage(`a frame of unknown kind ${first}`)
+  const message: Record<string, unknown> = { type: layout.type }
+  for (const [name, field] of layout.fields) message[name] = field.read(input)
+  return message as OwnMessage
 }

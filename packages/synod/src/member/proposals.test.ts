@@ -13,7 +13,7 @@ function forwardTimes(bytes: number): number[] {
     trust: { forwardsToLeader: true },
     ports: { clock: { now: () => now }, checksum: () => 0 },
     timers: { ensureWithin: () => {} },
-    nextSequence: () => 1,
+    sequences: { take: () => 1 },
     transmit: () => times.push(now),
   }
   const proposals = new Proposals(follower as unknown as MemberCore<undefined>)

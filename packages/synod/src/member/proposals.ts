@@ -12,6 +12,13 @@ import {
 import type { MemberCore } from './member-core.ts'
 import type { ProposalLimits } from './options.ts'
 import type { PeerMessage } from './peer-messages.ts'
+import type { MemberHooks } from './member-parts.ts'
+import type { RequestTracker } from './requests.ts'
+
+type Core<Context> = Pick<
+  MemberCore<Context>,
+  'ports' | 'options' | 'engine' | 'status' | 'machine' | 'trust' | 'timers' | 'sequences' | 'counters' | 'transmit'
+>
 
 /** Every release and every engine can replicate an operation of this size. */
 export const defaultOperationBytes: number = 14 * 1024 * 1024
@@ -61,13 +68,12 @@ type ForwardOutcome = 'taken' | Refusal
  * A Byzantine cluster has no such guarantee, because a faulty member can keep a signed command and any later leader can
  * propose it. There, one command is in flight at a time, and the engine retries it until it is decided.
  */
-export class Proposals<Context> {
-  private readonly member: MemberCore<Context>
+export class Proposals<Context> implements RequestTracker {
+  private readonly core: Core<Context>
   readonly limits: ProposalLimits
   /** The timings of the last decided command. The object is reused. */
   readonly timings: CommandTimings = { opened: 0, proposed: 0, decided: 0, operations: 0, bytes: 0 }
-  /** Returns an operation with which each new command begins, for data that its other operations share. */
-  preface: (() => { readonly operation: Uint8Array; readonly context: Context } | undefined) | undefined
+  private readonly hooks: Pick<MemberHooks<Context>, 'preface'>
   /** Batches that are not proposed yet or are known to be lost, oldest first. */
   private readonly queue: Batch<Context>[] = []
   /** Proposed commands by sequence, in the order in which they were proposed. */
@@ -91,9 +97,10 @@ export class Proposals<Context> {
    */
   private pausedUntil: Milliseconds = 0
 
-  constructor(member: MemberCore<Context>) {
-    this.member = member
-    this.limits = member.options.proposals
+  constructor(core: Core<Context>, hooks: Pick<MemberHooks<Context>, 'preface'> = {}) {
+    this.core = core
+    this.hooks = hooks
+    this.limits = core.options.proposals
   }
 
   /** Number of operations that wait for a response. */
@@ -115,7 +122,7 @@ export class Proposals<Context> {
     }
     let batch = this.queue.at(-1)
     if (batch === undefined || this.isClosed(batch, operation.length)) batch = this.open()
-    const preface = batch.length === 0 ? this.preface?.() : undefined
+    const preface = batch.length === 0 ? this.hooks.preface?.() : undefined
     if (preface !== undefined) this.append(batch, preface.operation, preface.context)
     this.append(batch, operation, context)
     return undefined
@@ -146,13 +153,13 @@ export class Proposals<Context> {
    */
   private isClosed(batch: Batch<Context>, bytes: number): boolean {
     if (batch.length > 0 && batch.length + bytes > this.limits.commandBytes) return true
-    return batch.deadline < this.member.ports.clock.now() + 0.9 * this.limits.patience
+    return batch.deadline < this.core.ports.clock.now() + 0.9 * this.limits.patience
   }
 
   private open(): Batch<Context> {
     const bytes = this.spareBuffer ?? new Uint8Array(4096)
     this.spareBuffer = undefined
-    const batch = { bytes, length: 0, contexts: [], deadline: this.member.ports.clock.now() + this.limits.patience }
+    const batch = { bytes, length: 0, contexts: [], deadline: this.core.ports.clock.now() + this.limits.patience }
     this.queue.push(batch)
     return batch
   }
@@ -160,22 +167,23 @@ export class Proposals<Context> {
   /** Called once per tick. Proposes the waiting commands, or forwards them to the leader. */
   flush(): void {
     while (this.queue.length > 0) {
-      const { options, status } = this.member
-      const forwards = this.member.trust.forwardsToLeader
+      const { options, status } = this.core
+      const forwards = this.core.trust.forwardsToLeader
       const { leading, term } = status
       const leader = forwards ? status.leader : options.self
       if (leader === undefined || !this.hasRoom(term)) return
-      const quiet = this.pausedUntil === 0 ? 0 : this.pausedUntil - this.member.ports.clock.now()
-      if (quiet > 0) return this.member.timers.ensureWithin('repeat', quiet)
+      const quiet = this.pausedUntil === 0 ? 0 : this.pausedUntil - this.core.ports.clock.now()
+      if (quiet > 0) return this.core.timers.ensureWithin('repeat', quiet)
       const [batch] = this.queue
       if (batch === undefined) return
       const command = this.seal(batch)
       const isTakenHere = leading || !forwards
-      if (isTakenHere && !this.member.engine.propose(command)) return this.pause()
+      if (isTakenHere && !this.core.engine.propose(command)) return this.pause()
       this.pausedUntil = 0
       this.queue.shift()
-      const now = this.member.ports.clock.now()
+      const now = this.core.ports.clock.now()
       const pending = { ...batch, bytes: command.bytes, command, term, leader, proposed: now, forwarded: now }
+      assert(!this.pending.has(command.sequence), 'no command is proposed twice')
       this.pending.set(command.sequence, pending)
       if (batch.bytes.length <= 4 * this.limits.commandBytes) this.spareBuffer = batch.bytes
       if (!isTakenHere) this.forward(pending)
@@ -187,7 +195,7 @@ export class Proposals<Context> {
    * messages, so a batch that can still grow waits until it is as large as the command before it.
    */
   private hasRoom(term: Term): boolean {
-    if (!this.member.trust.forwardsToLeader) return this.pending.size === 0
+    if (!this.core.trust.forwardsToLeader) return this.pending.size === 0
     let count = 0
     let operationsOfLast = 0
     for (const pending of this.pending.values()) {
@@ -207,9 +215,9 @@ export class Proposals<Context> {
   private seal(batch: Batch<Context>): Command {
     const bytes = this.slab.copy(batch.bytes, batch.length)
     const command = {
-      origin: this.member.options.self,
-      sequence: this.member.nextSequence(),
-      checksum: this.member.ports.checksum(bytes),
+      origin: this.core.options.self,
+      sequence: this.core.sequences.take(),
+      checksum: this.core.ports.checksum(bytes),
       bytes,
     }
     return Object.freeze(command)
@@ -217,14 +225,14 @@ export class Proposals<Context> {
 
   private forward(pending: Pending<Context>): void {
     const lowest = this.pending.keys().next().value ?? pending.command.sequence
-    this.member.transmit(pending.leader, { type: 'forward', term: pending.term, lowest, command: pending.command })
+    this.core.transmit(pending.leader, { type: 'forward', term: pending.term, lowest, command: pending.command })
   }
 
   /** Resends a command once the retry interval has passed, since the link may have lost it or the response. */
   private forwardAgain(pending: Pending<Context>, now: Milliseconds): void {
     const intervals = Math.max(1, Math.floor(pending.length / bytesPerRetry))
-    const left = pending.forwarded + intervals * this.member.options.retry - now
-    if (left > 0) return this.member.timers.ensureWithin('repeat', left)
+    const left = pending.forwarded + intervals * this.core.options.retry - now
+    if (left > 0) return this.core.timers.ensureWithin('repeat', left)
     pending.forwarded = now
     this.forward(pending)
   }
@@ -235,7 +243,7 @@ export class Proposals<Context> {
     { term, lowest, command }: Extract<PeerMessage<never>, { type: 'forward' }>,
     hasSpace: boolean,
   ): void {
-    const status = this.member.status
+    const status = this.core.status
     // Only the current leader of that term may refuse. A former leader may already have proposed an earlier copy.
     if (!status.leading || status.term !== term) return
     if (term !== this.forwardTerm) this.forwardOutcomes.clear()
@@ -253,13 +261,13 @@ export class Proposals<Context> {
     // Refuse every duplicate too. The link may have dropped the last refusal, and until one arrives the command counts
     // against the origin's limit of undecided commands.
     if (outcome !== 'taken') {
-      this.member.transmit(from, { type: 'refused', term, sequence: command.sequence, reason: outcome })
+      this.core.transmit(from, { type: 'refused', term, sequence: command.sequence, reason: outcome })
     }
   }
 
   private proposeForwarded(command: Command, hasSpace: boolean): ForwardOutcome {
     if (!hasSpace) return 'no-space'
-    return this.member.engine.propose(command) ? 'taken' : 'overloaded'
+    return this.core.engine.propose(command) ? 'taken' : 'overloaded'
   }
 
   /** Handles the leader's report that it did not propose this member's command, and never will. */
@@ -277,12 +285,12 @@ export class Proposals<Context> {
 
   /** A leader refuses commands while it hands over. Its successor need not wait for that backoff to end. */
   leaderChanged(): void {
-    if (this.member.options.fastFailover === true) this.pausedUntil = 0
+    if (this.core.options.fastFailover === true) this.pausedUntil = 0
   }
 
   private pause(): void {
-    this.pausedUntil = this.member.ports.clock.now() + this.limits.pause
-    this.member.timers.ensureWithin('repeat', this.limits.pause)
+    this.pausedUntil = this.core.ports.clock.now() + this.limits.pause
+    this.core.timers.ensureWithin('repeat', this.limits.pause)
   }
 
   /** Called for this member's decided commands. Returns their contexts if this process's clients are still waiting. */
@@ -301,7 +309,7 @@ export class Proposals<Context> {
     const { timings } = this
     timings.opened = deadline - this.limits.patience
     timings.proposed = proposed
-    timings.decided = this.member.ports.clock.now()
+    timings.decided = this.core.ports.clock.now()
     timings.operations = contexts.length
     timings.bytes = length - 4 * contexts.length
   }
@@ -310,7 +318,7 @@ export class Proposals<Context> {
    * Called when an entry of `term` is decided. Undecided commands of earlier terms are now lost, so they are requeued.
    */
   termDecided(term: Term): void {
-    if (!this.member.trust.forwardsToLeader) return
+    if (!this.core.trust.forwardsToLeader) return
     const lost = [...this.pending.values()].filter((pending) => pending.term < term)
     if (lost.length === 0) return
     for (const pending of lost) this.pending.delete(pending.command.sequence)
@@ -341,7 +349,7 @@ export class Proposals<Context> {
    * Returns true if any are left.
    */
   repeat(now: Milliseconds): boolean {
-    const { term, leading } = this.member.status
+    const { term, leading } = this.core.status
     for (const pending of this.pending.values()) {
       if (pending.deadline <= now && pending.contexts.length > 0) {
         this.fail(
@@ -349,7 +357,7 @@ export class Proposals<Context> {
           new Unknown('timed out: the operation may have been applied, or may still be', { code: 'timeout' }),
         )
       }
-      if (!leading && pending.term === term && pending.leader !== this.member.options.self)
+      if (!leading && pending.term === term && pending.leader !== this.core.options.self)
         this.forwardAgain(pending, now)
     }
     while (this.queue[0] !== undefined && this.queue[0].deadline <= now) {
@@ -377,8 +385,8 @@ export class Proposals<Context> {
     this.operations -= batch.contexts.length
     this.bytes -= batch.length - 4 * batch.contexts.length
     for (const context of batch.contexts) {
-      this.member.counters.proposalsFailed++
-      this.member.machine.fail(context, error)
+      this.core.counters.proposalsFailed++
+      this.core.machine.fail(context, error)
     }
     batch.contexts = []
     batch.length = 0

@@ -10,11 +10,22 @@ import {
 import type { MemberCore } from './member-core.ts'
 import type { PeerMessage } from './peer-messages.ts'
 import type { Proposals } from './proposals.ts'
+import type { RequestTracker } from './requests.ts'
 
-interface ReadingMember<Context> extends MemberCore<Context> {
-  readonly applyLoop: { readonly isInLongCommand: boolean }
-  readonly proposals: Pick<Proposals<Context>, 'proposeNothing'>
-}
+type Core<Context> = Pick<
+  MemberCore<Context>,
+  | 'ports'
+  | 'options'
+  | 'state'
+  | 'engine'
+  | 'status'
+  | 'machine'
+  | 'trust'
+  | 'timers'
+  | 'sequences'
+  | 'counters'
+  | 'transmit'
+>
 
 interface Waiting<Context> {
   readonly context: Context
@@ -48,8 +59,9 @@ interface Confirmed<Context> extends ReadTimings {
  * Linearizable reads. All waiting reads share one read index request, which is sent to the leader after they arrived.
  * They are served once the state machine has applied the index that the leader confirmed (Ongaro §6.4).
  */
-export class Reads<Context> {
-  private readonly member: ReadingMember<Context>
+export class Reads<Context> implements RequestTracker {
+  private readonly core: Core<Context>
+  private readonly proposals: Pick<Proposals<Context>, 'proposeNothing'>
   readonly patience: Milliseconds
   /** How long to wait for the leader's response before resending the request. */
   readonly retry: Milliseconds
@@ -65,23 +77,24 @@ export class Reads<Context> {
   private confirmed: Confirmed<Context>[] = []
   /** On the leader: other members' requests, by the ID that was passed to the engine. */
   private readonly forwarded = new Map<ReadId, { readonly from: NodeId; readonly id: ReadId }>()
-  private lastId: ReadId = 0
+  private requests = 0
   /** The last request that was counted as slow. */
   private lastSlowId: ReadId | undefined = undefined
   private count = 0
   private wantsProbe = false
 
-  constructor(member: ReadingMember<Context>) {
-    const { proposals, retry } = member.options
-    this.member = member
-    this.patience = proposals.patience
+  constructor(core: Core<Context>, proposals: Pick<Proposals<Context>, 'proposeNothing'>) {
+    const { proposals: limits, retry } = core.options
+    this.proposals = proposals
+    this.core = core
+    this.patience = limits.patience
     this.retry = retry
-    this.limit = proposals.operations
+    this.limit = limits.operations
   }
 
-  /** Starts the IDs above all those used before the restart. */
-  beginAt(id: ReadId): void {
-    this.lastId = id
+  /** IDs are above all those used before the restart, whose responses may still arrive. */
+  private nextId(): ReadId {
+    return this.core.sequences.first + ++this.requests
   }
 
   get outstanding(): number {
@@ -92,7 +105,7 @@ export class Reads<Context> {
     if (this.count >= this.limit)
       return new Rejected('too many reads are in flight: try again later', { code: 'overloaded' })
     this.count++
-    this.waiting.push({ context, deadline: this.member.ports.clock.now() + this.patience })
+    this.waiting.push({ context, deadline: this.core.ports.clock.now() + this.patience })
     return undefined
   }
 
@@ -108,19 +121,19 @@ export class Reads<Context> {
    */
   flush(): void {
     if ((this.waiting.length === 0 && !this.wantsProbe) || this.rounds.size > 0) return
-    const { options, status } = this.member
-    const forwards = this.member.trust.forwardsToLeader
+    const { options, status } = this.core
+    const forwards = this.core.trust.forwardsToLeader
     const { leading, term } = status
     const leader = forwards ? status.leader : options.self
     if (leader === undefined) return this.scheduleRepeat()
     this.wantsProbe = false
-    const id = ++this.lastId
-    this.rounds.set(id, { reads: this.waiting, leader, term, until: this.member.ports.clock.now() + this.retry })
+    const id = this.nextId()
+    this.rounds.set(id, { reads: this.waiting, leader, term, until: this.core.ports.clock.now() + this.retry })
     this.waiting = []
     if (!leading && forwards) {
-      this.member.transmit(leader, { type: 'read', term, id })
+      this.core.transmit(leader, { type: 'read', term, id })
       this.scheduleRepeat()
-    } else if (!this.member.engine.read(id)) {
+    } else if (!this.core.engine.read(id)) {
       this.requeue(id)
       this.scheduleRepeat()
     }
@@ -128,13 +141,13 @@ export class Reads<Context> {
 
   /** On the leader: handles another member's request for a read index. */
   handleRequest(from: NodeId, { term, id }: Extract<PeerMessage<never>, { type: 'read' }>): void {
-    const status = this.member.status
-    const own = ++this.lastId
+    const status = this.core.status
+    const own = this.nextId()
     this.forwarded.set(own, { from, id })
-    if (status.leading && status.term === term && this.forwarded.size <= this.limit && this.member.engine.read(own))
+    if (status.leading && status.term === term && this.forwarded.size <= this.limit && this.core.engine.read(own))
       return
     this.forwarded.delete(own)
-    this.member.transmit(from, { type: 'unreadable', id })
+    this.core.transmit(from, { type: 'unreadable', id })
   }
 
   /** The engine, or the leader that was asked, confirmed `index`. */
@@ -142,7 +155,7 @@ export class Reads<Context> {
     const question = this.forwarded.get(id)
     if (question !== undefined) {
       this.forwarded.delete(id)
-      this.member.transmit(question.from, { type: 'readable', id: question.id, index })
+      this.core.transmit(question.from, { type: 'readable', id: question.id, index })
       return
     }
     const round = this.rounds.get(id)
@@ -154,7 +167,7 @@ export class Reads<Context> {
     const timings = {
       opened,
       asked: round.until - this.retry,
-      confirmed: this.member.ports.clock.now(),
+      confirmed: this.core.ports.clock.now(),
       reads: round.reads.length,
     }
     this.confirmed.push({ ...timings, index, waiting: round.reads })
@@ -166,7 +179,7 @@ export class Reads<Context> {
   handleAnswer(from: NodeId, id: ReadId, index: Index): void {
     if (this.rounds.get(id)?.leader === from) this.readable(id, index)
     // A late response serves no read, but shows that the leader can hear this member.
-    else if (from === this.member.status.leader) this.countConfirmation(index)
+    else if (from === this.core.status.leader) this.countConfirmation(index)
   }
 
   private countConfirmation(index: Index): void {
@@ -178,7 +191,7 @@ export class Reads<Context> {
     const question = this.forwarded.get(id)
     if (question !== undefined) {
       this.forwarded.delete(id)
-      this.member.transmit(question.from, { type: 'unreadable', id: question.id })
+      this.core.transmit(question.from, { type: 'unreadable', id: question.id })
       return
     }
     this.requeue(id)
@@ -200,34 +213,33 @@ export class Reads<Context> {
       this.timings = ready
       for (const { context } of ready?.waiting ?? []) {
         this.count--
-        this.member.machine.read(context)
+        this.core.machine.read(context)
       }
     }
   }
 
-  /** A read must never see a partly applied command. */
   private isApplied(index: Index): boolean {
-    return index <= this.member.applied && !this.member.applyLoop.isInLongCommand
+    return index <= this.core.state.applied && this.core.state.allows.reads
   }
 
   /** Called when the leader or the term has changed, so the old leader will not respond. */
   leaderChanged(): void {
-    if (!this.member.trust.forwardsToLeader) return
-    const { leader, term } = this.member.status
+    if (!this.core.trust.forwardsToLeader) return
+    const { leader, term } = this.core.status
     for (const [id, round] of this.rounds) if (round.leader !== leader || round.term !== term) this.requeue(id)
   }
 
   /** Called periodically. Retries requests and fails reads that have timed out. Returns true if any are left. */
   repeat(now: Milliseconds): boolean {
-    const { self } = this.member.options
-    const forwards = this.member.trust.forwardsToLeader
+    const { self } = this.core.options
+    const forwards = this.core.trust.forwardsToLeader
     for (const [id, round] of this.rounds) {
       if (round.until > now) continue
-      if (id !== this.lastSlowId) this.member.counters.slowReadIndexes++
+      if (id !== this.lastSlowId) this.core.counters.slowReadIndexes++
       this.lastSlowId = id
       if (forwards && round.leader !== self) this.requeue(id)
       // A new decision shows the engine where the log ends. A health probe alone must not write.
-      if (!forwards && this.count > 0) this.member.proposals.proposeNothing()
+      if (!forwards && this.count > 0) this.proposals.proposeNothing()
     }
     this.waiting = this.expire(this.waiting, now)
     this.confirmed = this.confirmed.map((one) => ({ ...one, waiting: this.expire(one.waiting, now) }))
@@ -257,11 +269,11 @@ export class Reads<Context> {
   }
 
   private fail(context: Context, error: Failure): void {
-    this.member.counters.readsFailed++
-    this.member.machine.fail(context, error)
+    this.core.counters.readsFailed++
+    this.core.machine.fail(context, error)
   }
 
   private scheduleRepeat(): void {
-    this.member.timers.ensure('repeat', this.retry)
+    this.core.timers.ensure('repeat', this.retry)
   }
 }

@@ -8,7 +8,6 @@ import {
   type NodeId,
   type SnapshotId,
 } from '../core/index.ts'
-import type { PeerMessage } from './peer-messages.ts'
 import { StateDigest } from './snapshots/state-digest.ts'
 
 type Engine = ByzantineEngine<unknown, unknown, unknown>
@@ -19,7 +18,6 @@ export interface TrustPolicy {
   readonly forwardsToLeader: boolean
   /** If set, a member changes only its own metadata in the membership, and does so through this function. */
   readonly publishContact: Engine['publishContact'] | undefined
-  acceptsMessage(type: PeerMessage<never>['type']): boolean
   /** Whether a node that this member does not know may connect. A faulty replica could do so under a second id. */
   readonly admitsStrangers: boolean
   /**
@@ -50,7 +48,6 @@ export interface TrustPolicy {
 export const crashFaults: TrustPolicy = {
   forwardsToLeader: true,
   publishContact: undefined,
-  acceptsMessage: () => true,
   admitsStrangers: true,
   ignoresLearnersWithoutDisk: true,
   believes: () => true,
@@ -61,20 +58,10 @@ export const crashFaults: TrustPolicy = {
   limitsTransfers: false,
 }
 
-/** The other messages pass between a member and a leader that it trusts. */
-const byzantineMessages: ReadonlySet<PeerMessage<never>['type']> = new Set([
-  'protocol',
-  'fetch',
-  'chunk',
-  'gone',
-  'watermark',
-])
-
 function byzantineFaults(engine: Engine): TrustPolicy {
   return {
     forwardsToLeader: false,
     publishContact: (contact, sequence) => engine.publishContact(contact, sequence),
-    acceptsMessage: (type) => byzantineMessages.has(type),
     admitsStrangers: false,
     ignoresLearnersWithoutDisk: false,
     believes: (reporters) => [...reporters].filter((id) => isWitness(engine, id)).length >= engine.witnesses,

@@ -117,7 +117,7 @@ async function supervise(running: LaunchedMember<Replica>, halted: Promise<Halt>
 /** Saves the state in memory of a member that has just halted as diverged. */
 async function keepDiverged({ member, machine, quarantine }: Replica, data: string, log: Logger): Promise<void> {
   if (!quarantine.hasVerdict || machine.stored !== undefined) return
-  if (machine.hasHalted || !member.applyLoop.isBetweenEntries)
+  if (machine.hasHalted || !member.state.allows.saving)
     return log.warn('the diverged state is not kept, because the member stopped in the middle of a log entry')
   await keepState(data, member.applied, () => machine.snapshot()).catch((error: unknown) =>
     log.error('cannot keep the diverged state for inspection', { error }),

@@ -1,4 +1,5 @@
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import type { ApplyControl } from '../../src/core/index.ts'
 import type { NodeId } from '../../src/core/index.ts'
 import { defaultMemberOptions } from '../../src/member/index.ts'
 import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
@@ -109,12 +110,21 @@ describe.each(['raft', 'multi-paxos'])('%s', (engine) => {
     const cluster = new Cluster(engine)
     const [slow = ''] = cluster.followers()
     const member = cluster.present(slow)
-    let applied = member.applied
-    using position = vi.spyOn(member, 'applied', 'get')
+    let allowed = 0
+    let wake = (): void => undefined
+    const proceed = (control: ApplyControl): boolean => {
+      if (allowed > 0) return allowed-- < 0
+      wake = control.block('storage')
+      return true
+    }
+    Object.assign(member.machine, {
+      proceed,
+      applyInSteps: (...given: ApplyControl[]) => proceed(given[3] as ApplyControl),
+    })
     const writeAndApply = (written: number, caughtUp: number) => (): void => {
       for (let i = 0; i < written; i++) cluster.write(cluster.leading)
-      applied += caughtUp
-      position.mockReturnValue(applied)
+      allowed += caughtUp
+      wake()
     }
     expect(cluster.check(6, writeAndApply(10, 1))).toEqual({})
     expect(cluster.check(3, writeAndApply(10, 1))).toEqual({

@@ -1,13 +1,13 @@
 import { expect, test, vi } from 'vitest'
 import { present, simpleMembership } from '../../src/core/index.ts'
-import { ConsentingMember, defaultMemberOptions, type ChangeAnswer } from '../../src/member/index.ts'
+import { Member, defaultMemberOptions, type ChangeAnswer } from '../../src/member/index.ts'
 import type { Durable, Message } from '../../src/protocols/pbft/index.ts'
 import { World } from '../../src/simulator/index.ts'
 import { smallMemberOptions } from '../../src/testing/member-world.ts'
 import { TallyMachine, type TallyContext } from '../../src/testing/tally-machine.ts'
 import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
 
-type Consenting = ConsentingMember<Message, Durable, TallyContext>
+type Consenting = Member<Message, Durable, TallyContext>
 
 const nodes = ['a', 'b', 'c', 'd']
 const halt = (member: Consenting): void => member.halt({ code: 'disk', message: 'the disk has failed' })
@@ -25,7 +25,7 @@ test.each([
     nodes,
     member: (self, ports, diskId) => {
       const options = { ...common, self, diskId, membership: simpleMembership(nodes) }
-      return new ConsentingMember({ ...parts, ports, options, machine: new TallyMachine() })
+      return new Member({ ...parts, ports, options, machine: new TallyMachine() })
     },
   })
   const onB = (call: (member: Consenting) => void): void =>

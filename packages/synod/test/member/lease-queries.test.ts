@@ -42,7 +42,7 @@ function started(parts: Parts = raftParts(), members: readonly NodeId[] = ['a', 
   /** Sends a query without the sender's own checks. */
   const transmit = (followsRead: boolean, term = cluster.present(leader).status.term): void => {
     const query = { lease: 1n, renews: true, followsRead }
-    cluster.present(follower).transmit(leader, { type: 'leaseQuery', term, id: 1, query })
+    cluster.present(follower).core.transmit(leader, { type: 'leaseQuery', term, id: 1, query })
     cluster.run(50)
   }
   return { cluster, asked, follower, leader, send, transmit }
@@ -76,7 +76,8 @@ test('pitfall G5: a deposed leader declines a query from a later term', () => {
 test('pitfall G5: a leader declines while it has not applied a committed entry', () => {
   const { cluster, leader, send } = started()
   const member = cluster.present(leader)
-  vi.spyOn(member, 'applied', 'get').mockReturnValue(member.applied - 1)
+  Object.assign(member.machine, { applyInSteps: () => true, proceed: () => true })
+  cluster.put(leader, 1, 100)
   expect([send(5n, false), send(6n, true)]).toEqual([[undefined], [undefined]])
 })
 

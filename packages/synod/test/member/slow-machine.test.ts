@@ -13,10 +13,10 @@ function started(): TallyCluster {
 }
 
 function slowDown(cluster: TallyCluster, id: string, milliseconds: number): void {
-  const { machine, applyLoop } = cluster.present(id)
+  const { machine, core } = cluster.present(id)
   const apply = machine.apply.bind(machine)
   vi.spyOn(machine, 'apply').mockImplementation((...given) => {
-    applyLoop.time.total += milliseconds
+    core.applyTime.total += milliseconds
     apply(...given)
   })
 }

@@ -411,7 +411,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   /** A member with a bad block that it cannot know about is excluded, because it halts when it writes there. */
   takesPart(id: NodeId): boolean {
     const { member, disk } = this.stage.world.node(id)
-    if (this.reverts.isUnnoticed(id) || member?.isReverted === true) return false
+    if (this.reverts.isUnnoticed(id) || member?.state.lifecycle.type === 'reverted') return false
     return member?.phase === 'running' && !member.status.repairing && !disk.hasMissedBlock
   }
 

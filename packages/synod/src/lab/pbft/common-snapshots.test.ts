@@ -145,7 +145,7 @@ test('a joining member becomes a voter in an idle cluster, which decides nothing
 test("a joining member that cannot verify its peers' signatures stays a learner", () => {
   const cluster = withoutD()
   addE(cluster)
-  Object.assign(cluster.present('e').effects, { verify: () => false })
+  Object.assign(cluster.present('e').core.effects, { verify: () => false })
   cluster.run(1000)
   expect(cluster.present('e').applied).toBeGreaterThan(0)
   expect(stateOf(cluster, 'a').membership.learners).toEqual(['e'])

@@ -64,7 +64,7 @@ test('a faulty member that wins every snapshot fetch and sends one byte cannot k
   cluster.puts(6, 70, () => 'a')
   const liar = cluster.present('b')
   liar.snapshots.server.serve = (to, { index, term }) =>
-    void liar.transmit(to, { type: 'chunk', index, term, offset: 0, total: 999_999, bytes: new Uint8Array(1) })
+    void liar.core.transmit(to, { type: 'chunk', index, term, offset: 0, total: 999_999, bytes: new Uint8Array(1) })
   cluster.start('d')
   const { snapshots } = cluster.present('d')
   const fetch = snapshots.fetcher.fetch.bind(snapshots.fetcher)
@@ -88,7 +88,7 @@ test('a snapshot above the size limit is refused before any of it is stored, and
   const liar = cluster.present('b')
   const bytes = new Uint8Array(777)
   const serve = vi.spyOn(liar.snapshots.server, 'serve').mockImplementation((to, { index, term, offset }) => {
-    liar.transmit(to, { type: 'chunk', index, term, offset, total: 2 ** 40, bytes })
+    liar.core.transmit(to, { type: 'chunk', index, term, offset, total: 2 ** 40, bytes })
   })
   cluster.start('d')
   const { snapshots, ports } = cluster.present('d')
@@ -112,7 +112,7 @@ test('a faulty member that aborts each fetch and offers again cannot keep a memb
   const liar = cluster.present('b')
   const offered = liar.status.snapshot
   if (offered === undefined) throw new Error('b has a snapshot')
-  liar.snapshots.server.serve = (to, { index, term }) => void liar.transmit(to, { type: 'gone', index, term })
+  liar.snapshots.server.serve = (to, { index, term }) => void liar.core.transmit(to, { type: 'gone', index, term })
   cluster.start('d')
   const { snapshots } = cluster.present('d')
   const [fetch, handleGone] = [
@@ -143,7 +143,7 @@ test('a faulty member that keeps requesting an old snapshot cannot pin the file 
   if (old === undefined) throw new Error('a has a snapshot')
   const isHeld = [0, 1, 2, 3].map((round) => {
     cluster.act('d', () =>
-      cluster.present('d').transmit('a', { type: 'fetch', index: old.index, term: 0, offset: 1e9 }),
+      cluster.present('d').core.transmit('a', { type: 'fetch', index: old.index, term: 0, offset: 1e9 }),
     )
     cluster.puts(31 + 20 * round, 50 + 20 * round, () => 'a')
     cluster.run(20_000)

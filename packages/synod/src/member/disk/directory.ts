@@ -1,4 +1,14 @@
-import { DiskError, Malformed, Reader, Writer, type Checksum, type Disk, type NodeId } from '../../core/index.ts'
+import {
+  DiskError,
+  Malformed,
+  Reader,
+  Writer,
+  type Checksum,
+  type Disk,
+  type Halt,
+  type NodeId,
+} from '../../core/index.ts'
+import { publishFile, removeIfPresent, resultOf, runTask, type Task } from './task.ts'
 import { readStoredWatermarks, writeStoredWatermarks, type StoredWatermarks } from './watermark-file.ts'
 
 /**
@@ -220,29 +230,43 @@ export class Directory {
     view.setUint32(12, this.checksum(body), true)
     bytes.set(body, 16)
     const write = (): void =>
-      this.put(name, bytes, (error) => {
+      runTask(this.put(name, bytes), (error) => {
         if (error?.lacks !== undefined && this.mayWait(error)) this.waiting.push(write)
         else done(error)
       })
     write()
   }
 
-  private put(name: string, bytes: Uint8Array, done: (error: DiskError | undefined) => void): void {
+  private *put(name: string, bytes: Uint8Array): Task<DiskError | undefined> {
     const aside = `${name}-aside`
     // A longer file from an interrupted attempt would leave stale bytes after the new contents.
-    this.disk.remove(aside, (absent) => {
-      if (absent !== undefined && absent.code !== 'not-found') return done(absent)
-      const failure = this.disk.write(aside, 0, bytes)
-      if (failure !== undefined) return done(failure)
-      this.disk.sync(aside, (unsynced) => {
-        if (unsynced !== undefined) return done(unsynced)
-        this.disk.rename(aside, name, (unnamed) => {
-          if (unnamed !== undefined) return done(unnamed)
-          this.disk.syncDirectory(done)
-        })
-      })
-    })
+    yield* removeIfPresent(this.disk, aside)
+    return this.disk.write(aside, 0, bytes) ?? (yield* publishFile(this.disk, aside, name))
   }
+}
+
+/** The identity is written last, so that a directory with one is complete. */
+export function* writeIdentityFiles(directory: Directory, identity: Identity, introducers = {}): Task<undefined> {
+  yield* resultOf((done) => directory.writePeers({ ...noPeers, introducers }, done))
+  return yield* resultOf((done) => directory.writeIdentity(identity, done))
+}
+
+/** Runs a task that opens a directory. An unusable disk or metadata file becomes a reason to halt. */
+export function runOpening<Result>(task: Task<Result | Halt>, done: (outcome: Result | Halt) => void): void {
+  runTask(orHalt(task), (outcome) => done(outcome instanceof DiskError ? diskHalt(outcome) : outcome))
+}
+
+function* orHalt<Result>(task: Task<Result>): Task<Result | Halt> {
+  try {
+    return yield* task
+  } catch (error) {
+    if (!(error instanceof DirectoryUnusable)) throw error
+    return { code: 'corrupt', message: error.message, cause: error }
+  }
+}
+
+export function diskHalt(error: DiskError): Halt {
+  return { code: 'disk', message: error.message, cause: error }
 }
 
 function damaged(name: string, cause: Error): DirectoryUnusable {

@@ -1,15 +1,23 @@
-import { membersOf, type Codec, type DiskError, type Index, type LogEngine, type NodeId } from '../../core/index.ts'
+import { membersOf, type Codec, type DiskError, type Index, type NodeId } from '../../core/index.ts'
 import { Journal } from '../../journal/index.ts'
 import type { Leadership } from '../leadership.ts'
 import type { MemberCore } from '../member-core.ts'
 import { Directory } from './directory.ts'
-import { DiskSpace } from './disk-space.ts'
-import { SyncWatch } from './sync-watch.ts'
+import type { DiskSpace } from './disk-space.ts'
+import type { SyncWatch } from './sync-watch.ts'
 
-interface StoringMember<Durable> extends MemberCore {
-  readonly engine: LogEngine<unknown, never, Durable>
+type Core<Durable> = Pick<
+  MemberCore<never, unknown, Durable>,
+  'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers' | 'transmit' | 'scheduleFlush' | 'diskFailed'
+>
+
+interface Parts<Durable> {
   readonly codec: Codec<unknown, Durable>
-  readonly leadership: Leadership
+  readonly space: DiskSpace
+  readonly syncWatch: SyncWatch
+  readonly leadership: Pick<Leadership, 'update'>
+  /** Called after each sync of the journal, with the number of records that are durable. */
+  durable(count: number): void
 }
 
 /** How long after the last decision an idle member records its commit index. */
@@ -19,31 +27,33 @@ const idleMs = 100
 export class DiskManager<Durable> {
   readonly journal: Journal<Durable>
   readonly directory: Directory
-  readonly space: DiskSpace = new DiskSpace()
+  readonly space: DiskSpace
   readonly syncWatch: SyncWatch
-  private readonly member: StoringMember<Durable>
+  private readonly core: Core<Durable>
+  private readonly leadership: Parts<Durable>['leadership']
   private lastDecided: Index = 0
 
-  /** `durable` is called after each sync of the journal, with the number of records that are durable. */
-  constructor(member: StoringMember<Durable>, durable: (count: number) => void) {
-    const { ports, options, timers } = member
+  constructor(core: Core<Durable>, parts: Parts<Durable>) {
+    const { ports, options, timers } = core
     const { disk, checksum } = ports
-    this.member = member
+    this.core = core
+    this.space = parts.space
+    this.syncWatch = parts.syncWatch
+    this.leadership = parts.leadership
     this.directory = new Directory(disk, checksum, (error) => this.waitsForSpace(error))
     const journalOptions = { segmentBytes: options.segmentBytes, checksum, random: () => ports.random() }
-    this.journal = new Journal(disk, member.codec, journalOptions, {
-      checkpoint: () => ({ record: member.engine.checkpoint(), index: member.status.lastIndex }),
-      mark: () => member.engine.mark?.() ?? member.engine.checkpoint(),
+    this.journal = new Journal(disk, parts.codec, journalOptions, {
+      checkpoint: () => ({ record: core.engine.checkpoint(), index: core.status.lastIndex }),
+      mark: () => core.engine.mark?.() ?? core.engine.checkpoint(),
       durable: (count) => {
         this.syncWatch.done()
-        durable(count)
+        parts.durable(count)
         timers.set('mark', options.markAfter)
-        member.scheduleFlush()
+        core.scheduleFlush()
       },
-      failed: (error) => member.diskFailed(error),
+      failed: (error) => core.diskFailed(error),
       room: (state, cause) => this.spaceChanged(state, cause),
     })
-    this.syncWatch = new SyncWatch(member)
     timers.on('mark', () => this.journal.mark())
     timers.on('decided', () => this.persistDecided())
     timers.on('directory', () => this.directory.retry())
@@ -58,6 +68,12 @@ export class DiskManager<Durable> {
     return this.journal.busy || this.journal.rolling
   }
 
+  /** Returns the number of records appended so far, including this one. */
+  append(record: Durable): number {
+    this.journal.append(record)
+    return this.journal.appended
+  }
+
   /** Writes the records of this tick, with one sync. */
   flush(): void {
     this.journal.flush()
@@ -66,7 +82,7 @@ export class DiskManager<Durable> {
 
   /** Records the commit index together with other records, or by itself once the member is idle. */
   followDecided(): void {
-    const { engine, status, timers } = this.member
+    const { engine, status, timers } = this.core
     if (this.journal.hasOpenBatch) engine.persistDecided?.()
     if (status.decided === this.lastDecided) return
     this.lastDecided = status.decided
@@ -75,42 +91,42 @@ export class DiskManager<Durable> {
 
   private persistDecided(): void {
     // Without space the record could not be written, and the engine's later messages would wait for it.
-    if (this.space.hasSpaceHere) this.member.engine.persistDecided?.()
+    if (this.space.hasSpaceHere) this.core.engine.persistDecided?.()
   }
 
   /** Records that the running member uses another epoch, so that the next start does not. */
   reserveEpoch(epoch: number, done: () => void): void {
-    this.directory.writeOpenings({ epoch }, (error) => (error === undefined ? done() : this.member.diskFailed(error)))
+    this.directory.writeOpenings({ epoch }, (error) => (error === undefined ? done() : this.core.diskFailed(error)))
   }
 
   /** Whether the journal can accept entries from this peer. If the disk is full, the peer is notified. */
   admitsEntries(from: NodeId): boolean {
-    const { member } = this
-    if (this.space.hasSpaceHere) return this.journal.waiting <= member.options.waitingBytes
-    if (this.space.shouldReport(member.ports.clock.now())) member.transmit(from, { type: 'full' })
+    const { core } = this
+    if (this.space.hasSpaceHere) return this.journal.waiting <= core.options.waitingBytes
+    if (this.space.shouldReport(core.ports.clock.now())) core.transmit(from, { type: 'full' })
     return false
   }
 
   private spaceChanged(state: 'ready' | 'low', cause: DiskError | undefined): void {
-    const { member } = this
-    if (this.space.journalChanged(state, cause, member.ports.log)) this.reportFullDisk()
-    if (member.phase === 'running') member.leadership.update()
-    member.scheduleFlush()
+    const { core } = this
+    if (this.space.journalChanged(state, cause, core.ports.log)) this.reportFullDisk()
+    if (core.state.phase === 'running') this.leadership.update()
+    core.scheduleFlush()
   }
 
   /** Tells the peers that the disk is full, and checks again later. */
   reportFullDisk(): void {
-    const { member } = this
-    member.timers.set('disk-space', 1000)
-    if (member.phase !== 'running') return
-    for (const id of membersOf(member.status.membership))
-      if (id !== member.options.self) member.transmit(id, { type: 'full' })
+    const { core } = this
+    core.timers.set('disk-space', 1000)
+    if (core.state.phase !== 'running') return
+    for (const id of membersOf(core.status.membership))
+      if (id !== core.options.self) core.transmit(id, { type: 'full' })
   }
 
   /** Whether to retry a failed write of a metadata file. During startup, the error halts the member instead. */
   private waitsForSpace(error: DiskError): boolean {
-    const { phase, ports, timers } = this.member
-    if (phase === 'opening') return false
+    const { state, ports, timers } = this.core
+    if (state.phase === 'opening') return false
     ports.log.warn(`cannot record a membership change (no ${error.lacks} available): will retry`, {
       error: error.message,
     })

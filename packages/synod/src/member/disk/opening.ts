@@ -1,46 +1,32 @@
-import {
-  DiskError,
-  Malformed,
-  membersOf,
-  type Codec,
-  type Disk,
-  type Halt,
-  type LogEngine,
-  type Ports,
-  type RunSteps,
-  type SnapshotId,
-  type Steps,
-} from '../../core/index.ts'
+import { DiskError, Malformed, membersOf } from '../../core/index.ts'
+import type { Codec, Halt, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
 import { isSegmentFileName, JournalUnreadable, UnknownFormat, type Journal, type Scan } from '../../journal/index.ts'
-import { DirectoryUnusable, noPeers, type Directory, type Identity, type Peers } from './directory.ts'
-import type { MemberOptions } from '../options.ts'
+import type { MemberCore } from '../member-core.ts'
+import type { MemberHooks } from '../member-parts.ts'
 import { removedHalt } from '../membership/removal.ts'
-import { isSnapshot } from '../snapshots/snapshot-files.ts'
+import type { MemberOptions } from '../options.ts'
 import { fetchingFile } from '../snapshots/snapshot-fetcher.ts'
+import { isSnapshot } from '../snapshots/snapshot-files.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
-import type { TrustPolicy } from '../trust-policy.ts'
-import {
-  checkJournalOwner,
-  expectedPosition,
-  historyBefore,
-  lastEpoch,
-  type StoredWatermarks,
-} from './watermark-file.ts'
+import { runOpening, writeIdentityFiles } from './directory.ts'
+import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
+import { outcomeOf, removeIfPresent, resultOf, type Task } from './task.ts'
+import { checkJournalOwner, expectedPosition, historyBefore, lastEpoch } from './watermark-file.ts'
+import type { StoredWatermarks } from './watermark-file.ts'
 
 const firstSegment = 'journal-0000000001'
 const rescueAdvice =
   'restore a backup, or save the data that is left (docs/operate/troubleshooting.md#a-member-has-halted)'
+const replaceAdvice = 'remove the member and add it again with an empty directory'
 
 /** The parts of a member that startup needs. */
-export interface Opening<Message, Durable> {
-  readonly ports: Ports
-  readonly options: MemberOptions
+interface Opening {
+  readonly core: Pick<MemberCore, 'ports' | 'options' | 'engine' | 'trust'>
   readonly directory: Directory
-  readonly journal: Journal<Durable>
+  readonly journal: Journal<unknown>
   readonly snapshots: SnapshotStore
-  readonly trust: TrustPolicy
-  readonly engine: LogEngine<unknown, Message, Durable>
-  readonly codec: Codec<Message, Durable>
+  readonly codec: Pick<Codec<never, never>, 'protocol'>
+  readonly hooks: Pick<MemberHooks<never>, 'prepare'>
   readonly run: RunSteps
 }
 
@@ -53,65 +39,80 @@ export interface Opened {
   readonly epoch: number
 }
 
-/** What startup has read before it loads the snapshot. */
-interface Found {
-  readonly identity: Identity
-  readonly peers: Peers | undefined
-  readonly watermarks: StoredWatermarks | undefined
-  readonly scan: Scan<unknown>
-}
-
 /** An open directory, with the member's earlier runs. */
-type Recovered = Opened & { readonly history: StoredWatermarks }
+export type Recovered = Opened & { readonly history: StoredWatermarks }
 
 /**
  * Opens a member's data directory. It formats an empty directory, and rejects one that belongs to another cluster or
  * member. It then restores the engine from the journal and loads the snapshot into the state machine.
  */
-export function openMember<Message, Durable>(
-  opening: Opening<Message, Durable>,
-  done: (outcome: Recovered | Halt) => void,
-): void {
-  const { ports, directory } = opening
-  ports.disk.list((names) => {
-    if (names instanceof DiskError) return done(broken(names))
-    directory.readIdentity((identity) => {
-      if (identity instanceof Error) return done(broken(identity))
-      if (identity === undefined) return formatDirectory(opening, names, done)
-      const wrongEngine = engineMismatch(identity, opening.codec)
-      if (wrongEngine !== undefined) return done(wrongEngine)
-      const mismatch = identityMismatch(identity, opening.options)
-      if (mismatch !== undefined) return formatAgain(opening, names, mismatch, done)
-      unlessRemoved(directory, done, () =>
-        removeUnfinished(ports.disk, names, (error) =>
-          error === undefined ? readDirectory(opening, identity, names, done) : done(broken(error)),
-        ),
-      )
-    })
-  })
+export function openMember(opening: Opening, done: (outcome: Recovered | Halt) => void): void {
+  const start = (isSetAside: boolean): void => runOpening(open(opening, isSetAside), done)
+  if (opening.hooks.prepare === undefined) return start(false)
+  opening.hooks.prepare((outcome) => ('code' in outcome ? done(outcome) : start(outcome.isSetAside)))
 }
 
-/** A removed member halts again with the same reason, even if no peer is left to report the removal. */
-function unlessRemoved(directory: Directory, done: (outcome: Halt) => void, go: () => void): void {
-  directory.readRemoved((removed) => {
-    if (removed instanceof Error) return done(broken(removed))
-    if (removed !== undefined) return done(removedHalt(removed.reason))
-    go()
-  })
+function* open(opening: Opening, isSetAside: boolean): Task<Recovered | Halt> {
+  const { core, directory, snapshots } = opening
+  const claimed = yield* claimDirectory(opening)
+  if ('code' in claimed) return claimed
+  const { identity, names } = claimed
+  snapshots.files.add(names)
+  const peers = yield* resultOf<Peers | undefined>((done) => directory.readPeers(done))
+  const watermarks = yield* readWatermarks(opening, identity)
+  const scan = yield* readJournal(opening, names, watermarks)
+  if ('code' in scan) return scan
+  const loaded = yield* loadSnapshot(opening, isSetAside)
+  if ('code' in loaded) return loaded
+  const { snapshot, damage } = loaded
+  const hopeless = whyUnrepairable(opening, peers, damage ?? lostRecords(scan))
+  if (hopeless !== undefined) return corrupt(hopeless)
+  if (core.engine.status.repairing) {
+    const { trust, ports } = core
+    // An engine that rebuilds its log may be offered a snapshot whose file is here but was never verified.
+    if (trust.rebuildsAfterLoss && snapshot === undefined) snapshots.forget()
+    const does = trust.rebuildsAfterLoss ? 'does not vote' : 'neither votes nor serves'
+    const meanwhile = `this member ${does} until its peers have repaired it`
+    if (isSetAside) ports.log.warn(`the state was set aside: ${meanwhile}`)
+    else ports.log.error(`the disk has lost records that were synced: ${meanwhile}`)
+  }
+  const epoch = yield* countOpening(opening, lastEpoch(watermarks))
+  const history = historyBefore(watermarks, { diskId: identity.diskId, epoch }, scan)
+  return { identity, peers, snapshot, epoch, history }
 }
 
-/**
- * Removes files that were being written when the process stopped. Nothing refers to them, and they may take as much
- * space as all other files together.
- */
-function removeUnfinished(disk: Disk, names: readonly string[], done: (error: DiskError | undefined) => void): void {
-  const [name, ...others] = names.filter((each) => each.endsWith('-aside') || each === fetchingFile)
-  if (name === undefined) return done(undefined)
-  disk.remove(name, (error) => (error === undefined ? removeUnfinished(disk, others, done) : done(error)))
+function corrupt(message: string): Halt {
+  return { code: 'corrupt', message }
+}
+
+// Whose directory it is
+
+/** A directory that belongs to this member, and the names of its files. */
+interface Claimed {
+  readonly identity: Identity
+  readonly names: readonly string[]
+}
+
+function* claimDirectory(opening: Opening): Task<Claimed | Halt> {
+  const { core, directory } = opening
+  const { disk } = core.ports
+  const names = yield* resultOf<readonly string[]>((done) => disk.list(done))
+  const identity = yield* resultOf<Identity | undefined>((done) => directory.readIdentity(done))
+  if (identity === undefined) return (yield* checkUnused(opening, names)) ?? (yield* format(opening, names))
+  const wrongEngine = engineMismatch(identity, opening.codec)
+  if (wrongEngine !== undefined) return wrongEngine
+  const mismatch = identityMismatch(identity, core.options)
+  if (mismatch !== undefined) return (yield* formatAgain(opening, names)) ?? mismatch
+  // A removed member halts again with the same reason, even if no peer is left to report the removal.
+  const removed = yield* resultOf<Removed | undefined>((done) => directory.readRemoved(done))
+  if (removed !== undefined) return removedHalt(removed.reason)
+  // Nothing refers to the files that were being written, and they may take as much space as all others together.
+  for (const name of names) if (name.endsWith('-aside') || name === fetchingFile) yield* removeIfPresent(disk, name)
+  return { identity, names }
 }
 
 /** An engine cannot honor the promises that a different engine has made. */
-function engineMismatch({ protocol }: Identity, codec: Opening<unknown, unknown>['codec']): Halt | undefined {
+function engineMismatch({ protocol }: Identity, codec: Opening['codec']): Halt | undefined {
   if (protocol === codec.protocol) return undefined
   const message =
     `this directory was written by the engine ${protocol}, but the member is set to ${codec.protocol}: use ${protocol}, ` +
@@ -135,195 +136,88 @@ function identityMismatch(identity: Identity, { cluster, self }: MemberOptions):
 
 /**
  * Reformats the directory of an initial member whose settings were corrected before it voted or acknowledged anything.
- * A directory that was already in use is rejected.
+ * Returns undefined if the directory was already in use.
  */
-function formatAgain<Message, Durable>(
-  opening: Opening<Message, Durable>,
-  names: readonly string[],
-  mismatch: Halt,
-  done: (outcome: Recovered | Halt) => void,
-): void {
-  const { directory, ports } = opening
-  directory.readPeers((peers) => {
-    if (peers instanceof DiskError) return done(broken(peers))
-    const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
-    if (!isUnused || names.some(isSnapshot)) return done(mismatch)
-    ports.log.info('the settings were corrected before this member took part: reformatting its data directory')
-    removeSpares(
-      opening,
-      names.filter((name) => isSegmentFileName(name) && name !== firstSegment),
-      (error) => {
-        if (error !== undefined) return done(broken(error))
-        writeFormat(opening, names, done)
-      },
-    )
-  })
+function* formatAgain(opening: Opening, names: readonly string[]): Task<Claimed | undefined> {
+  const { disk, log } = opening.core.ports
+  const peers = yield* outcomeOf<Peers | Error | undefined>((done) => opening.directory.readPeers(done))
+  if (peers instanceof DiskError) throw peers
+  const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
+  if (!isUnused || names.some(isSnapshot)) return undefined
+  log.info('the settings were corrected before this member took part: reformatting its data directory')
+  // These segments were preallocated but never used.
+  for (const name of names.filter(isLaterSegment)) yield* removeIfPresent(disk, name)
+  return yield* format(opening, names)
 }
 
-/** Removes segments that were preallocated but never used. */
-function removeSpares<Message, Durable>(
-  opening: Opening<Message, Durable>,
-  [next, ...rest]: readonly string[],
-  done: (error: DiskError | undefined) => void,
-): void {
-  if (next === undefined) return done(undefined)
-  opening.ports.disk.remove(next, (error) => {
-    if (error !== undefined && error.code !== 'not-found') return done(error)
-    removeSpares(opening, rest, done)
-  })
-}
-
-function broken(error: DiskError | DirectoryUnusable): Halt {
-  return { code: error instanceof DirectoryUnusable ? 'corrupt' : 'disk', message: error.message, cause: error }
+function isLaterSegment(name: string): boolean {
+  return isSegmentFileName(name) && name !== firstSegment
 }
 
 /**
  * The identity is written last. A directory without one was therefore never in use, unless it contains more than an
  * interrupted format leaves behind.
  */
-function formatDirectory<Message, Durable>(
-  opening: Opening<Message, Durable>,
-  names: readonly string[],
-  done: (outcome: Recovered | Halt) => void,
-): void {
-  if (names.some(isSnapshot) || names.some((name) => isSegmentFileName(name) && name !== firstSegment)) {
-    const message =
-      'the directory has data but no "identity" file: restore that file from a copy, or remove the member and add it again with an empty directory'
-    return done({ code: 'corrupt', message })
-  }
-  if (opening.snapshots.storedIndex > 0) {
-    const message =
-      'the directory has the state machine’s files but no "identity" file: restore the other files from a copy, or remove the member and add it again with an empty directory'
-    return done({ code: 'corrupt', message })
-  }
-  if (!names.some(isSegmentFileName)) return writeFormat(opening, names, done)
+function* checkUnused({ snapshots, journal }: Opening, names: readonly string[]): Task<Halt | undefined> {
+  if (names.some(isSnapshot) || names.some(isLaterSegment)) return lacksIdentity('data')
+  if (snapshots.storedIndex > 0) return lacksIdentity('the state machine’s files', 'the other files')
+  if (!names.some(isSegmentFileName)) return undefined
   // An interrupted format leaves an empty journal behind. A journal with records was in use.
-  opening.journal.open(names, (found) => {
-    if (found instanceof DiskError) return done(broken(found))
-    const used = !('items' in found)
-      ? !(found instanceof JournalUnreadable) || found.cause !== undefined
-      : found.items.some((item) => item.type !== 'checkpoint')
-    if (!used) return writeFormat(opening, names, done)
-    const message =
-      'the directory has a journal with records but no "identity" file: restore that file from a copy, or remove the member and add it again with an empty directory'
-    done({ code: 'corrupt', message })
-  })
+  const found = yield* outcomeOf<Scan<unknown> | Error>((done) => journal.open(names, done))
+  if (found instanceof DiskError) throw found
+  const used = !('items' in found)
+    ? !(found instanceof JournalUnreadable) || found.cause !== undefined
+    : found.items.some((item) => item.type !== 'checkpoint')
+  return used ? lacksIdentity('a journal with records') : undefined
 }
 
-function writeFormat<Message, Durable>(
-  opening: Opening<Message, Durable>,
-  names: readonly string[],
-  done: (outcome: Recovered | Halt) => void,
-): void {
-  const { options, directory, journal, engine, ports } = opening
-  journal.format(engine.bootstrap(options.membership), (error) => {
-    if (error !== undefined) return done(broken(error))
-    const { cluster, self, diskId } = options
-    const identity = { cluster, self, diskId, protocol: opening.codec.protocol }
-    directory.writePeers({ ...noPeers, introducers: options.introducers }, (unknown) => {
-      if (unknown !== undefined) return done(broken(unknown))
-      directory.writeIdentity(identity, (unwritten) => {
-        if (unwritten !== undefined) return done(broken(unwritten))
-        ports.log.info('formatted an empty directory', identity)
-        readDirectory(opening, identity, [...names.filter((name) => !isSegmentFileName(name)), firstSegment], done)
-      })
-    })
-  })
+function lacksIdentity(contents: string, missing = 'that file'): Halt {
+  return corrupt(
+    `the directory has ${contents} but no "identity" file: restore ${missing} from a copy, or ${replaceAdvice}`,
+  )
 }
 
-function readDirectory<Message, Durable>(
-  opening: Opening<Message, Durable>,
-  identity: Identity,
-  names: readonly string[],
-  done: (outcome: Recovered | Halt) => void,
-): void {
-  const { directory, snapshots, options, ports } = opening
-  snapshots.files.add(names)
-  directory.readPeers((peers) => {
-    if (peers instanceof Error) return done(broken(peers))
-    const proceed = (watermarks?: StoredWatermarks): void =>
-      readJournal(opening, { identity, peers, watermarks }, names, done)
-    if (options.watermarks !== true) return proceed()
-    directory.readWatermarks(identity.diskId, (watermarks) => {
-      if (watermarks instanceof DiskError) return done(broken(watermarks))
-      if (!(watermarks instanceof Error)) return proceed(watermarks)
-      ports.log.warn('the file "watermarks" is damaged, and will be written again: check the disk')
-      proceed()
-    })
-  })
+function* format({ core, directory, journal, codec }: Opening, names: readonly string[]): Task<Claimed> {
+  const { cluster, self, diskId, membership, introducers } = core.options
+  const identity = { cluster, self, diskId, protocol: codec.protocol }
+  yield* resultOf((done) => journal.format(core.engine.bootstrap(membership), done))
+  yield* writeIdentityFiles(directory, identity, introducers)
+  core.ports.log.info('formatted an empty directory', identity)
+  return { identity, names: [...names.filter((name) => !isSegmentFileName(name)), firstSegment] }
 }
 
-function readJournal<Message, Durable>(
-  opening: Opening<Message, Durable>,
-  files: Omit<Found, 'scan'>,
+// Its contents
+
+function* readWatermarks({ core, directory }: Opening, { diskId }: Identity): Task<StoredWatermarks | undefined> {
+  if (core.options.watermarks !== true) return undefined
+  const found = yield* outcomeOf<StoredWatermarks | Error | undefined>((done) => directory.readWatermarks(diskId, done))
+  if (found instanceof DiskError) throw found
+  if (!(found instanceof Error)) return found
+  core.ports.log.warn('the file "watermarks" is damaged, and will be written again: check the disk')
+  return undefined
+}
+
+function* readJournal(
+  opening: Opening,
   names: readonly string[],
-  done: (outcome: Recovered | Halt) => void,
-): void {
+  watermarks?: StoredWatermarks,
+): Task<Scan<unknown> | Halt> {
   const { journal, run } = opening
-  const scanned = (scan: Scan<Durable> | JournalUnreadable | UnknownFormat | DiskError): void => {
-    const found = scan instanceof Error ? scan : (checkJournalOwner(files.watermarks, scan) ?? scan)
-    if (found instanceof DiskError) return done(broken(found))
-    if (found instanceof UnknownFormat) return done({ code: 'incompatible', message: found.message, cause: found })
-    if (found instanceof JournalUnreadable) {
-      // Unreadable hard state is as bad as a wiped disk: the member may have voted, and does not know for whom.
-      const message = `${found.message}: the member has lost its record of votes. If the other members have a quorum, remove it and add it again with an empty directory. Otherwise ${rescueAdvice}`
-      return done({ code: 'corrupt', message, cause: found })
-    }
-    run(replayJournal(opening, found), () => finishOpening(opening, { ...files, scan: found }, done))
+  const expected = expectedPosition(watermarks)
+  const scan = yield* outcomeOf<Scan<unknown> | Error>((done) => journal.open(names, done, run, expected))
+  const found = scan instanceof Error ? scan : (checkJournalOwner(watermarks, scan) ?? scan)
+  if (found instanceof DiskError) throw found
+  if (found instanceof UnknownFormat) return { code: 'incompatible', message: found.message, cause: found }
+  if (found instanceof Error) {
+    // Unreadable hard state is as bad as a wiped disk: the member may have voted, and does not know for whom.
+    const message = `${found.message}: the member has lost its record of votes. If the other members have a quorum, remove it and add it again with an empty directory. Otherwise ${rescueAdvice}`
+    return { code: 'corrupt', message, cause: found }
   }
-  journal.open(names, scanned, run, expectedPosition(files.watermarks))
+  yield* outcomeOf((done) => run(replayJournal(opening.core, found), done))
+  return found
 }
 
-function finishOpening<Message, Durable>(
-  opening: Opening<Message, Durable>,
-  { identity, peers, watermarks, scan }: Found,
-  done: (outcome: Recovered | Halt) => void,
-): void {
-  const { snapshots, ports, engine, trust } = opening
-  loadSnapshot(opening, (snapshot, damage) => {
-    if (snapshot instanceof DiskError) return done(broken(snapshot))
-    if (snapshot !== undefined && 'code' in snapshot) return done(snapshot)
-    if (engine.status.repairing && isAlone(opening, peers)) {
-      const lostRecords = `the journal has lost records that were synced${scan.lostEnd === undefined ? '' : ` (${scan.lostEnd})`}`
-      const message = `${damage ?? lostRecords}, and this is the only member, so no peer can repair it: ${rescueAdvice}. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
-      return done({ code: 'corrupt', message })
-    }
-    if (engine.status.unrepairable) {
-      const message =
-        'the journal has lost records that were synced, including the latest vote, and the rest does not name the other members: remove this member and add it again with an empty directory'
-      return done({ code: 'corrupt', message })
-    }
-    if (engine.status.repairing) {
-      // An engine that rebuilds its log may be offered a snapshot whose file is here but was never verified.
-      if (trust.rebuildsAfterLoss && snapshot === undefined) snapshots.forget()
-      const does = trust.rebuildsAfterLoss ? 'does not vote' : 'neither votes nor serves'
-      const meanwhile = `this member ${does} until its peers have repaired it`
-      if (snapshots.isSetAside) ports.log.warn(`the state was set aside: ${meanwhile}`)
-      else ports.log.error(`the disk has lost records that were synced: ${meanwhile}`)
-    }
-    countOpening(opening, lastEpoch(watermarks), (epoch) => {
-      if (typeof epoch !== 'number') return done(epoch)
-      const history = historyBefore(watermarks, { diskId: identity.diskId, epoch }, scan)
-      done({ identity, peers, snapshot, epoch, history })
-    })
-  })
-}
-
-/**
- * Whether this is the cluster's only member: no surviving record names another member, and no peer was ever seen. A
- * member records each peer before it acts on that peer's messages, so a membership that was lost with part of the log
- * cannot have named another member either.
- */
-function isAlone<Message, Durable>({ engine, options }: Opening<Message, Durable>, peers: Peers | undefined): boolean {
-  const members = membersOf(engine.status.membership)
-  const met = { ...peers?.disks, ...peers?.introducers }
-  return members.length > 0 && [...members, ...Object.keys(met)].every((id) => id === options.self)
-}
-
-function* replayJournal<Message, Durable>(
-  { engine, ports }: Opening<Message, Durable>,
-  found: Scan<Durable>,
-): Steps<void> {
+function* replayJournal({ engine, ports }: Opening['core'], found: Scan<unknown>): Steps<void> {
   for (const range of found.unreadable) ports.log.error('part of the journal is unreadable: replace the disk', range)
   if (found.lostEnd !== undefined) ports.log.error(`the end of the journal is lost: ${found.lostEnd}`)
   for (const item of found.items) {
@@ -340,30 +234,30 @@ function* replayJournal<Message, Durable>(
   if (found.torn > 0) ports.log.info('discarded a torn write at the end of the journal', { bytes: found.torn })
 }
 
-function loadSnapshot<Message, Durable>(
-  opening: Opening<Message, Durable>,
-  done: (outcome: SnapshotId | undefined | DiskError | Halt, damage?: string) => void,
-): void {
-  const { engine, snapshots, ports } = opening
-  const { snapshot, compacted } = engine.status
-  const lost = (why: string): void => {
-    if (!snapshots.isSetAside) ports.log.error('the snapshot cannot be used', { why, snapshot })
+/** The snapshot that the state machine now holds, or why the one that the journal needs cannot be used. */
+interface Loaded {
+  readonly snapshot?: SnapshotId
+  readonly damage?: string
+}
+
+function* loadSnapshot({ core, snapshots }: Opening, isSetAside: boolean): Task<Loaded | Halt> {
+  const { snapshot, compacted } = core.engine.status
+  const lost = (why: string): Loaded => {
+    if (!isSetAside) core.ports.log.error('the snapshot cannot be used', { why, snapshot })
     snapshots.forget()
-    engine.lost('snapshot')
-    done(undefined, `the snapshot cannot be used (${why})`)
+    core.engine.lost('snapshot')
+    return { damage: `the snapshot cannot be used (${why})` }
   }
-  if (snapshots.isSetAside) return lost('the state was set aside for a repair')
-  if (snapshot === undefined || snapshot.index === 0)
-    return compacted === 0 ? done(undefined) : lost(`the log begins after ${compacted}`)
-  if (compacted > snapshot.index) return lost(`the log begins after ${compacted}`)
-  snapshots.load(snapshot, (outcome) => {
-    if (outcome instanceof Malformed) return lost(outcome.message)
-    if (!(outcome instanceof DiskError)) return done(outcome)
-    if (outcome.code === 'not-found' && snapshots.isStored) return done(filesMissing(snapshots.storedIndex, snapshot))
-    if (outcome.code === 'not-found' || outcome.code === 'unreadable')
-      return lost(snapshots.files.describeGap(snapshot) ?? outcome.message)
-    done(outcome)
-  })
+  if (isSetAside) return lost('the state was set aside for a repair')
+  if (compacted > (snapshot?.index ?? 0)) return lost(`the log begins after ${compacted}`)
+  if (snapshot === undefined || snapshot.index === 0) return {}
+  const outcome = yield* outcomeOf<SnapshotId | Malformed | DiskError>((done) => snapshots.load(snapshot, done))
+  if (outcome instanceof Malformed) return lost(outcome.message)
+  if (!(outcome instanceof DiskError)) return { snapshot: outcome }
+  if (outcome.code === 'not-found' && snapshots.isStored) return filesMissing(snapshots.storedIndex, snapshot)
+  if (outcome.code === 'not-found' || outcome.code === 'unreadable')
+    return lost(snapshots.files.describeGap(snapshot) ?? outcome.message)
+  throw outcome
 }
 
 /** A repair would discard the log for good, although the files may only have been moved, perhaps on every member. */
@@ -375,18 +269,36 @@ function filesMissing(storedIndex: number, { index }: SnapshotId): Halt {
   return { code: 'corrupt', message }
 }
 
+function lostRecords({ lostEnd }: Scan<unknown>): string {
+  return `the journal has lost records that were synced${lostEnd === undefined ? '' : ` (${lostEnd})`}`
+}
+
+function whyUnrepairable({ core }: Opening, peers: Peers | undefined, damage: string): string | undefined {
+  if (core.engine.status.repairing && isAlone(core, peers))
+    return `${damage}, and this is the only member, so no peer can repair it: ${rescueAdvice}. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
+  if (core.engine.status.unrepairable)
+    return 'the journal has lost records that were synced, including the latest vote, and the rest does not name the other members: remove this member and add it again with an empty directory'
+  return undefined
+}
+
+/**
+ * Whether this is the cluster's only member: no surviving record names another member, and no peer was ever seen. A
+ * member records each peer before it acts on that peer's messages, so a membership that was lost with part of the log
+ * cannot have named another member either.
+ */
+function isAlone({ engine, options }: Opening['core'], peers: Peers | undefined): boolean {
+  const members = membersOf(engine.status.membership)
+  const met = { ...peers?.disks, ...peers?.introducers }
+  return members.length > 0 && [...members, ...Object.keys(met)].every((id) => id === options.self)
+}
+
 /**
  * Counts this startup in a separate file, because the journal's count is lost with its last records. Writing the file
  * also syncs the directory. After that, every file name that startup has found is durable, and peers may rely on it.
  */
-function countOpening<Message, Durable>(
-  { directory, journal }: Opening<Message, Durable>,
-  usedEpoch: number,
-  done: (outcome: number | Halt) => void,
-): void {
-  directory.readOpenings((openings) => {
-    if (openings instanceof Error) return done(broken(openings))
-    const epoch = Math.max(journal.epoch, (openings?.epoch ?? 0) + 1, usedEpoch + 1)
-    directory.writeOpenings({ epoch }, (error) => done(error === undefined ? epoch : broken(error)))
-  })
+function* countOpening({ directory, journal }: Opening, usedEpoch: number): Task<number> {
+  const openings = yield* resultOf<Openings | undefined>((done) => directory.readOpenings(done))
+  const epoch = Math.max(journal.epoch, (openings?.epoch ?? 0) + 1, usedEpoch + 1)
+  yield* resultOf((done) => directory.writeOpenings({ epoch }, done))
+  return epoch
 }

@@ -11,7 +11,7 @@ import {
 import { Journal, UnknownFormat, type Scan } from '../../journal/index.ts'
 import { Effects } from '../effects.ts'
 import { loadFiles } from '../snapshots/load-snapshot.ts'
-import type { MemberParts } from '../replica.ts'
+import type { MemberParts } from '../member-parts.ts'
 import { SnapshotFiles, snapshotName, type Position } from '../snapshots/snapshot-files.ts'
 import { trustPolicyOf } from '../trust-policy.ts'
 import { Directory } from './directory.ts'

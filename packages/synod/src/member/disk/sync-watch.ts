@@ -1,10 +1,9 @@
 import { isJoint, type Milliseconds } from '../../core/index.ts'
 import type { Leadership } from '../leadership.ts'
 import type { MemberCore } from '../member-core.ts'
+import type { MemberHooks } from '../member-parts.ts'
 
-interface SyncingMember extends MemberCore {
-  readonly leadership: Pick<Leadership, 'transfer'>
-}
+type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'timers'>
 
 /**
  * Watches for slow syncs. A leader that cannot sync serves no clients, although it still sends heartbeats (the "faux
@@ -12,37 +11,39 @@ interface SyncingMember extends MemberCore {
  * the sync returns, because its vote requests wait for that sync.
  */
 export class SyncWatch {
-  /** Called with the duration of each sync, from the tick that started it to the tick that saw it complete. */
-  onDuration: ((time: Milliseconds) => void) | undefined
-  private readonly member: SyncingMember
+  private readonly core: Core
+  private readonly leadership: Pick<Leadership, 'transfer'>
+  private readonly hooks: Pick<MemberHooks<never>, 'synced'>
   private began: Milliseconds | undefined
 
-  constructor(member: SyncingMember) {
-    this.member = member
-    member.timers.on('sync', () => this.handleTimeout())
-    member.timers.on('resign', () => member.engine.resign())
+  constructor(core: Core, leadership: Pick<Leadership, 'transfer'>, hooks: Pick<MemberHooks<never>, 'synced'>) {
+    this.core = core
+    this.leadership = leadership
+    this.hooks = hooks
+    core.timers.on('sync', () => this.handleTimeout())
+    core.timers.on('resign', () => core.engine.resign())
   }
 
   begin(): void {
-    if (this.onDuration !== undefined) this.began ??= this.member.ports.clock.now()
-    this.member.timers.ensure('sync', this.member.options.electionTimeout)
+    if (this.hooks.synced !== undefined) this.began ??= this.core.ports.clock.now()
+    this.core.timers.ensure('sync', this.core.options.electionTimeout)
   }
 
   done(): void {
-    this.member.timers.clear('sync')
-    this.member.timers.clear('resign')
-    if (this.onDuration === undefined || this.began === undefined) return
-    const time = this.member.ports.clock.now() - this.began
+    this.core.timers.clear('sync')
+    this.core.timers.clear('resign')
+    if (this.began === undefined) return
+    const time = this.core.ports.clock.now() - this.began
     this.began = undefined
-    this.onDuration(time)
+    this.hooks.synced?.(time)
   }
 
   handleTimeout(): void {
-    const { leading, membership } = this.member.engine.status
+    const { leading, membership } = this.core.engine.status
     // Without other voters there is no better leader.
     if (!leading || (membership.voters.length === 1 && !isJoint(membership))) return
-    this.member.ports.log.warn('a disk sync is taking longer than the election timeout: transferring leadership')
-    if (this.member.leadership.transfer()) this.member.timers.set('resign', this.member.options.electionTimeout)
-    else this.member.engine.resign()
+    this.core.ports.log.warn('a disk sync is taking longer than the election timeout: transferring leadership')
+    if (this.leadership.transfer()) this.core.timers.set('resign', this.core.options.electionTimeout)
+    else this.core.engine.resign()
   }
 }

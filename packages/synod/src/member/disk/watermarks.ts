@@ -1,12 +1,20 @@
 import { noWatermark } from '../../core/index.ts'
-import type { Hello, Milliseconds, NodeId, Refusal, Watermark } from '../../core/index.ts'
+import type { Command, Hello, Index, Milliseconds, NodeId, Refusal, Watermark } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
+import { epochOf } from '../sequences.ts'
 import { Directory } from './directory.ts'
 import { isBeyond, type Run, type StoredWatermarks } from './watermark-file.ts'
 
-interface WatermarkedMember extends MemberCore {
+type Core = Pick<
+  MemberCore,
+  'ports' | 'options' | 'state' | 'status' | 'trust' | 'timers' | 'sequences' | 'transmit' | 'diskFailed' | 'halt'
+>
+
+interface Parts {
   readonly journal: { readonly synced: number; readonly segments: { readonly lastId: number } }
-  readonly membership: { readonly knownDisks: { diskOf(id: NodeId): string | undefined } }
+  readonly knownDisks: { diskOf(id: NodeId): string | undefined }
+  /** Called as soon as the directory is known to be an older copy. */
+  reverted(): void
 }
 
 const reportInterval: Milliseconds = 250
@@ -30,10 +38,11 @@ export class Watermarks {
   readonly history: StoredWatermarks
   /** The contents of the file, once this run has written it. */
   saved: StoredWatermarks | undefined
-  /** Once this is set, the member must not handle or send any message, nor apply any entry. */
-  isReverted = false
 
-  private readonly member: WatermarkedMember
+  private readonly core: Core
+  private readonly parts: Parts
+  /** The end of the log at startup. */
+  private readonly restoredIndex: Index
   private readonly directory: Directory
   private readonly run: Omit<Run, 'position'>
   private readonly peers: Map<NodeId, Watermark>
@@ -42,15 +51,18 @@ export class Watermarks {
   /** The peers whose watermark is beyond this directory, with its epoch. */
   private readonly witnesses = new Map<NodeId, number>()
   private settledEpoch: number
+  private isReverted = false
   private segment = 0
   private isSaving = false
   private isFailing = false
   /** The callbacks of the saves that wait for the one in progress. */
   private waiting: (() => void)[] = []
 
-  constructor(member: WatermarkedMember, history: StoredWatermarks, epoch: number) {
-    const { ports, timers } = member
-    this.member = member
+  constructor(core: Core, parts: Parts, history: StoredWatermarks, epoch: number) {
+    const { ports, timers } = core
+    this.core = core
+    this.parts = parts
+    this.restoredIndex = core.status.lastIndex
     this.directory = new Directory(ports.disk, ports.checksum)
     this.history = history
     this.run = { epoch, run: Math.floor(ports.random() * 2 ** 32) }
@@ -61,10 +73,10 @@ export class Watermarks {
   }
 
   private get current(): StoredWatermarks {
-    const { history, isReverted, settledEpoch, member } = this
-    const runs = [...history.runs, { ...this.run, position: member.journal.synced }]
+    const { history, isReverted, settledEpoch, core } = this
+    const runs = [...history.runs, { ...this.run, position: this.parts.journal.synced }]
     // Removed peers are dropped, but the known disks are not restored until the directory is open.
-    const isOpening = member.phase === 'opening'
+    const isOpening = core.state.phase === 'opening'
     const peers = new Map([...this.peers].filter(([id, watermark]) => isOpening || this.isKnownDisk(id, watermark)))
     return { ...history, isReverted, settledEpoch, runs, peers }
   }
@@ -78,34 +90,34 @@ export class Watermarks {
    */
   closePreviousRun(done: () => void): void {
     if (this.history.runs.length === 0) return done()
-    this.segment = this.member.journal.segments.lastId
+    this.segment = this.parts.journal.segments.lastId
     this.save(done)
   }
 
   /** Called after each sync of the journal. */
   journalSynced(): void {
-    const { journal, timers } = this.member
+    const { journal } = this.parts
     if (journal.segments.lastId === this.segment) this.saveLater()
     else this.save()
     this.segment = journal.segments.lastId
-    if (timers.deadline('report-watermark') === undefined) this.report()
+    if (this.core.timers.deadline('report-watermark') === undefined) this.report()
   }
 
   /** Tells the peers that are not up to date. A run that is not saved yet would look like a revert after a crash. */
   report(): void {
     if (this.saved === undefined) return
-    const { member } = this
-    const watermark = { diskId: this.history.diskId, ...this.run, position: member.journal.synced }
+    const { core } = this
+    const watermark = { diskId: this.history.diskId, ...this.run, position: this.parts.journal.synced }
     for (const [id, position] of this.told) {
       if (position === watermark.position) continue
-      if (member.transmit(id, { type: 'watermark', watermark })) this.told.set(id, watermark.position)
-      if (position > 0) member.timers.ensure('report-watermark', reportInterval)
+      if (core.transmit(id, { type: 'watermark', watermark })) this.told.set(id, watermark.position)
+      if (position > 0) core.timers.ensure('report-watermark', reportInterval)
     }
   }
 
   /** Checks an otherwise acceptable handshake. A peer of an earlier release sends no watermark, and is sent none. */
   greeted({ from, lastSeen }: Hello): Refusal | undefined {
-    const { options, trust } = this.member
+    const { options, trust } = this.core
     this.told.delete(from)
     if (lastSeen === undefined) return undefined
     if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
@@ -119,15 +131,23 @@ export class Watermarks {
     return { code: 'busy', message: `member ${options.self} runs on an older copy of its data directory: ${evidence}` }
   }
 
+  /** This member's own commands reveal a revert that no peer has noticed, as when they run an earlier release. */
+  decided(index: Index, { origin, sequence }: Command): void {
+    const { options, sequences } = this.core
+    if (origin !== options.self || index <= this.restoredIndex || !sequences.isForeign(sequence)) return
+    this.revert(epochOf(sequence), `log entry ${index} comes from a later run of this member`)
+  }
+
   /** Records that the directory is an older copy of one that reached `epoch`, and then halts the member. */
-  revert(epoch: number, evidence: string): void {
-    if (this.isReverted) return
+  private revert(epoch: number, evidence: string): void {
+    if (this.isReverted || this.core.state.isHalted) return
     this.isReverted = true
+    this.parts.reverted()
     this.settledEpoch = Math.min(epoch, this.run.epoch + skippedEpochsMax)
     const message =
       `the data directory is an older copy, as after a virtual machine or a volume was reverted: ${evidence}. ` +
       'Start the member again, and its peers will repair it'
-    this.save(() => this.member.halt({ code: 'reverted', message }))
+    this.save(() => this.core.halt({ code: 'reverted', message }))
   }
 
   // The peers' watermarks
@@ -151,13 +171,13 @@ export class Watermarks {
   }
 
   private isKnownDisk(id: NodeId, { diskId }: Watermark): boolean {
-    return diskId === this.member.membership.knownDisks.diskOf(id)
+    return diskId === this.parts.knownDisks.diskOf(id)
   }
 
   // The file
 
   private saveLater(delay: Milliseconds = saveInterval): void {
-    this.member.timers.ensureWithin('save-watermarks', delay)
+    this.core.timers.ensureWithin('save-watermarks', delay)
   }
 
   /** Calls `done` once the file is durable, or could not be written for lack of space or file descriptors. */
@@ -167,17 +187,16 @@ export class Watermarks {
   }
 
   private write(): void {
-    const { member, current, waiting } = this
+    const { core, current, waiting } = this
     this.waiting = []
     this.isSaving = true
-    member.timers.clear('save-watermarks')
+    core.timers.clear('save-watermarks')
     this.directory.writeWatermarks(current, (error) => {
       this.isSaving = false
       if (error === undefined) this.saved = current
-      else if (error.lacks === undefined) return member.diskFailed(error)
+      else if (error.lacks === undefined) return core.diskFailed(error)
       else {
-        if (!this.isFailing)
-          member.ports.log.warn(`cannot save the watermarks (no ${error.lacks} available): will retry`)
+        if (!this.isFailing) core.ports.log.warn(`cannot save the watermarks (no ${error.lacks} available): will retry`)
         this.saveLater()
       }
       this.isFailing = error !== undefined

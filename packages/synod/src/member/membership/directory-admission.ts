@@ -1,6 +1,6 @@
 import {
-  DiskError,
   simpleMembership,
+  type DiskError,
   type Halt,
   type Hello,
   type NodeId,
@@ -8,7 +8,8 @@ import {
   type Refusal,
 } from '../../core/index.ts'
 import type { Admission } from './admission.ts'
-import { Directory, noPeers, type DirectoryUnusable, type Identity } from '../disk/directory.ts'
+import { Directory, runOpening, writeIdentityFiles, type Identity, type Peers } from '../disk/directory.ts'
+import { resultOf, type Task } from '../disk/task.ts'
 import { KnownDisks } from './known-disks.ts'
 
 /** The dependencies of `DirectoryAdmission`. */
@@ -63,37 +64,28 @@ export class DirectoryAdmission implements Admission {
   }
 
   open(hasJournal: boolean, done: (refused: Halt | undefined) => void): void {
-    const { identity } = this.parts
-    this.directory.readIdentity((found) => {
-      if (found instanceof Error) return done(haltOf(found))
-      if (found !== undefined) {
-        this.identity = found
-        const mismatch = mismatchOf(found, identity)
-        return mismatch === undefined ? this.readPeers(hasJournal, done) : done(mismatch)
-      }
-      if (hasJournal) return done(corrupt('the directory has a journal but no "identity" file'))
-      this.identity = identity
-      this.directory.writePeers(noPeers, (unknown) => {
-        if (unknown !== undefined) return done(haltOf(unknown))
-        this.directory.writeIdentity(identity, (unwritten) => {
-          if (unwritten !== undefined) return done(haltOf(unwritten))
-          this.parts.ports.log.info('formatted an empty directory', identity)
-          this.readPeers(hasJournal, done)
-        })
-      })
-    })
+    runOpening(this.readDirectory(hasJournal), done)
   }
 
-  private readPeers(hasJournal: boolean, done: (refused: Halt | undefined) => void): void {
-    this.directory.readPeers((peers) => {
-      if (peers instanceof Error) return done(haltOf(peers))
-      if (peers === undefined) return done(corrupt('the directory has no "peers" file'))
-      if (peers.confirmed && !hasJournal) return done(corrupt('the directory has lost its journal'))
-      this.isAdmitted = peers.confirmed
-      this.knownDisks.restore(peers)
-      // The process may have crashed between a rename and its sync. A power loss could then undo what was just read.
-      this.parts.ports.disk.syncDirectory((error) => done(error === undefined ? undefined : haltOf(error)))
-    })
+  private *readDirectory(hasJournal: boolean): Task<Halt | undefined> {
+    const { directory } = this
+    const { identity, ports } = this.parts
+    const found = yield* resultOf<Identity | undefined>((done) => directory.readIdentity(done))
+    const mismatch = found && mismatchOf(found, identity)
+    if (mismatch !== undefined) return mismatch
+    if (found === undefined) {
+      if (hasJournal) return corrupt('the directory has a journal but no "identity" file')
+      yield* writeIdentityFiles(directory, identity)
+      ports.log.info('formatted an empty directory', identity)
+    }
+    this.identity = found ?? identity
+    const peers = yield* resultOf<Peers | undefined>((done) => directory.readPeers(done))
+    if (peers === undefined) return corrupt('the directory has no "peers" file')
+    if (peers.confirmed && !hasJournal) return corrupt('the directory has lost its journal')
+    this.isAdmitted = peers.confirmed
+    this.knownDisks.restore(peers)
+    // The process may have crashed between a rename and its sync. A power loss could then undo what was just read.
+    return yield* resultOf((done) => ports.disk.syncDirectory(done))
   }
 
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
@@ -137,8 +129,4 @@ function mismatchOf(found: Identity, wanted: Identity): Halt | undefined {
 
 function corrupt(what: string): Halt {
   return { code: 'corrupt', message: `${what}: restore the directory from a copy` }
-}
-
-function haltOf(error: DiskError | DirectoryUnusable): Halt {
-  return { code: error instanceof DiskError ? 'disk' : 'corrupt', message: error.message, cause: error }
 }

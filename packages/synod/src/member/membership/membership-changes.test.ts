@@ -47,7 +47,7 @@ describe('a change that was sent to the leader of a term', () => {
       },
       ports: { clock: { now: () => now } },
       timers: { ensureWithin: () => undefined },
-      nextSequence: () => sequence++,
+      sequences: { take: () => sequence++ },
       transmit: (_: string, message: PeerMessage<never>) => said.push(message),
     }
     changes = new MembershipChanges(member as unknown as MemberCore, () => undefined)

@@ -18,6 +18,8 @@ import type { ChangeLimits } from '../options.ts'
 import type { PeerMessage } from '../peer-messages.ts'
 import type { TrustPolicy } from '../trust-policy.ts'
 
+type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'trust' | 'timers' | 'sequences' | 'transmit'>
+
 /** The result of a committed membership change. */
 export interface MembershipChanged {
   readonly index: Index
@@ -66,7 +68,7 @@ const temporaryRefusals: ReadonlySet<ChangeRefusal['code']> = new Set(['not-lead
  * committed or lost, and retries only if it was lost.
  */
 export class MembershipChanges {
-  private readonly member: MemberCore
+  private readonly core: Core
   private readonly limits: ChangeLimits
   private readonly diskOf: (id: NodeId) => string | undefined
   private readonly queue: Pending[] = []
@@ -76,9 +78,9 @@ export class MembershipChanges {
   private closed = false
 
   /** `diskOf` returns a member's known disk ID. */
-  constructor(member: MemberCore, diskOf: (id: NodeId) => string | undefined) {
-    this.member = member
-    this.limits = member.options.changes
+  constructor(core: Core, diskOf: (id: NodeId) => string | undefined) {
+    this.core = core
+    this.limits = core.options.changes
     this.diskOf = diskOf
   }
 
@@ -97,7 +99,7 @@ export class MembershipChanges {
         code: 'overloaded',
       })
     }
-    const now = this.member.ports.clock.now()
+    const now = this.core.ports.clock.now()
     const state = { type: 'waiting', until: now, why: undefined } as const
     this.queue.push({ changes, answer, deadline: now + this.limits.patience, state })
     return undefined
@@ -107,21 +109,21 @@ export class MembershipChanges {
   flush(): void {
     const [first] = this.queue
     if (first?.state.type !== 'waiting') return
-    const { status, options, trust } = this.member
+    const { status, options, trust } = this.core
     const { leading, leader, term } = status
-    const now = this.member.ports.clock.now()
-    if (first.state.until > now) return this.member.timers.ensureWithin('repeat', first.state.until - now)
+    const now = this.core.ports.clock.now()
+    if (first.state.until > now) return this.core.timers.ensureWithin('repeat', first.state.until - now)
     if (trust.publishContact !== undefined) return this.publish(first, trust.publishContact)
     if (leader === undefined) return
-    const id = this.member.nextSequence()
+    const id = this.core.sequences.take()
     first.state = { type: 'asked', id, term, leader, seen: [], at: now }
     if (leading) this.handleOutcome(first, this.validateAndAppend(options.self, first.changes), term)
     else this.ask(first.changes, id, term, leader)
   }
 
   private publish(pending: Pending, publishContact: NonNullable<TrustPolicy['publishContact']>): void {
-    const { status } = this.member
-    const { self } = this.member.options
+    const { status } = this.core
+    const { self } = this.core.options
     // During a repair, its own contact may be stale and hold a consent that it has since withdrawn.
     if (status.repairing) return
     if (pending.validated?.against !== status.membership)
@@ -134,12 +136,12 @@ export class MembershipChanges {
       return this.finish(pending, new Rejected(message, { code: 'fixed-members' }))
     }
     // If this fails, one of this member's commands is in flight, and the next tick retries.
-    if (publishContact(change.contact, this.member.nextSequence()))
+    if (publishContact(change.contact, this.core.sequences.take()))
       pending.state = { type: 'published', contact: change.contact }
   }
 
   private ask(changes: readonly MembershipChange[], id: number, term: Term, leader: NodeId): void {
-    this.member.transmit(leader, { type: 'change', term, id, changes })
+    this.core.transmit(leader, { type: 'change', term, id, changes })
   }
 
   /** Handles the response of the leader, which may be this member. */
@@ -157,8 +159,8 @@ export class MembershipChanges {
 
   private retryLater(pending: Pending, why: Rejected): void {
     if (this.closed) return this.finish(pending, why)
-    pending.state = { type: 'waiting', until: this.member.ports.clock.now() + this.limits.pause, why }
-    this.member.timers.ensureWithin('repeat', this.limits.pause)
+    pending.state = { type: 'waiting', until: this.core.ports.clock.now() + this.limits.pause, why }
+    this.core.timers.ensureWithin('repeat', this.limits.pause)
   }
 
   // As leader
@@ -167,7 +169,7 @@ export class MembershipChanges {
    * Handles a change that another member has forwarded. A duplicate gets the same response, and is not appended again.
    */
   handleRequest(from: NodeId, { term, id, changes }: Extract<PeerMessage<never>, { type: 'change' }>): void {
-    const { status } = this.member
+    const { status } = this.core
     // Only the current leader of that term may refuse. A former leader may already have appended an earlier copy.
     if (!status.leading || status.term !== term) return
     if (term !== this.answeredTerm) this.answered.clear()
@@ -176,17 +178,17 @@ export class MembershipChanges {
     if (known !== undefined && id < known.id) return
     const outcome = known?.id === id ? known.outcome : this.validateAndAppend(from, changes)
     this.answered.set(from, { id, outcome })
-    if ('index' in outcome) this.member.transmit(from, { type: 'changing', id, index: outcome.index })
-    else this.member.transmit(from, { type: 'unchanged', id, ...outcome })
+    if ('index' in outcome) this.core.transmit(from, { type: 'changing', id, index: outcome.index })
+    else this.core.transmit(from, { type: 'unchanged', id, ...outcome })
   }
 
   private validateAndAppend(origin: NodeId, changes: readonly MembershipChange[]): AppendOutcome {
     const sound = this.validate(origin, changes)
-    return 'code' in sound ? sound : this.member.engine.change(sound)
+    return 'code' in sound ? sound : this.core.engine.change(sound)
   }
 
   private validate(origin: NodeId, changes: readonly MembershipChange[]): readonly MembershipChange[] | ChangeRefusal {
-    const { membership } = this.member.status
+    const { membership } = this.core.status
     const learnersMax = this.limits.learners
     return validateChanges(changes, { origin, membership, diskOf: this.diskOf(origin), learnersMax })
   }
@@ -220,8 +222,8 @@ export class MembershipChanges {
     if (first === undefined || first.state.type === 'waiting') return
     const { state } = first
     if (state.type === 'published') {
-      const { contacts } = this.member.status.committedMembership
-      return own && contacts[this.member.options.self] === state.contact ? this.succeed(first, index) : undefined
+      const { contacts } = this.core.status.committedMembership
+      return own && contacts[this.core.options.self] === state.contact ? this.succeed(first, index) : undefined
     }
     if (state.type === 'appended' && state.index === index && state.term === term) return this.succeed(first, index)
     if (state.type === 'asked' && state.term === term && own) state.seen.push(index)
@@ -249,7 +251,7 @@ export class MembershipChanges {
   }
 
   private succeed(pending: Pending, index: Index): void {
-    this.finish(pending, { index, membership: this.member.status.committedMembership })
+    this.finish(pending, { index, membership: this.core.status.committedMembership })
   }
 
   private finish(pending: Pending, outcome: MembershipChanged | Failure): void {
@@ -267,10 +269,10 @@ export class MembershipChanges {
     const waiting = this.queue.slice()
     for (const pending of waiting) if (pending.deadline <= now) this.giveUp(pending, pending === waiting[0])
     const [first] = this.queue
-    const { term } = this.member.status
-    if (first?.state.type === 'asked' && first.state.term === term && first.state.leader !== this.member.options.self) {
-      const left = first.state.at + this.member.options.retry - now
-      if (left > 0) this.member.timers.ensureWithin('repeat', left)
+    const { term } = this.core.status
+    if (first?.state.type === 'asked' && first.state.term === term && first.state.leader !== this.core.options.self) {
+      const left = first.state.at + this.core.options.retry - now
+      if (left > 0) this.core.timers.ensureWithin('repeat', left)
       else {
         first.state.at = now
         this.ask(first.changes, first.state.id, term, first.state.leader)

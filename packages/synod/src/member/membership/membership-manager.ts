@@ -1,14 +1,22 @@
-import { membersOf, type Codec, type NodeId, type Refusal } from '../../core/index.ts'
+import { membersOf, type MembershipChange, type NodeId, type Refusal } from '../../core/index.ts'
 import type { Directory } from '../disk/directory.ts'
+import type { MemberCore } from '../member-core.ts'
+import { Consents } from './consents.ts'
 import { KnownDisks } from './known-disks.ts'
-import { MembershipChanges } from './membership-changes.ts'
+import { MembershipChanges, type ChangeAnswer } from './membership-changes.ts'
 import { PeerSet } from './peer-set.ts'
 import { Removal } from './removal.ts'
-import { SelfDescription, type DescribedMember } from './self-description.ts'
+import { SelfDescription } from './self-description.ts'
 
-interface ClusterMember extends DescribedMember {
-  readonly codec: Pick<Codec<unknown, unknown>, 'protocol'>
-  join(): void
+interface Parts {
+  readonly protocol: string
+  readonly directory: Directory
+  /** Requests a change as an administrator would. */
+  change(changes: readonly MembershipChange[], answer: ChangeAnswer): void
+  /** Called once all other initial members have accepted this disk. */
+  accepted(): void
+  /** Called when this member learns that it was removed. */
+  removed(): void
 }
 
 /**
@@ -17,68 +25,72 @@ interface ClusterMember extends DescribedMember {
  */
 export class MembershipManager {
   readonly changes: MembershipChanges
+  /** Set in a Byzantine cluster. */
+  readonly consents: Consents | undefined
   readonly knownDisks: KnownDisks
   readonly peerSet: PeerSet
   readonly removal: Removal
   readonly selfDescription: SelfDescription
-  private readonly member: ClusterMember
+  private readonly core: MemberCore
   /** For each reason to refuse this member, the peers that have given it. */
   private readonly refusedBy = new Map<Refusal['code'], Set<NodeId>>()
 
-  constructor(member: ClusterMember, directory: Directory) {
-    const { self, cluster, farewell } = member.options
-    this.member = member
+  constructor(core: MemberCore, parts: Parts) {
+    const { directory, protocol } = parts
+    const { self, cluster, farewell } = core.options
+    this.core = core
     this.knownDisks = new KnownDisks(directory, {
       self,
       cluster,
-      protocol: member.codec.protocol,
-      log: member.ports.log,
+      protocol,
+      log: core.ports.log,
       get membership() {
-        return member.status.membership
+        return core.status.membership
       },
       isMember: (id) => this.peerSet.isMember(id),
-      admitsStranger: (id) => member.trust.admitsStrangers || this.peerSet.trusts(id),
-      confirmed: () => member.join(),
+      admitsStranger: (id) => core.trust.admitsStrangers || this.peerSet.trusts(id),
+      confirmed: () => parts.accepted(),
       peerWelcomed: (hello) => this.peerSet.peerWelcomed(hello),
-      failed: (error) => member.diskFailed(error),
+      failed: (error) => core.diskFailed(error),
     })
-    this.peerSet = new PeerSet(member, this.knownDisks, {
+    this.peerSet = new PeerSet(core, this.knownDisks, {
       membershipChanged: () => this.selfDescription.publishIfNew(),
       selfRemoved: () => {
-        const cause = `a membership change committed at index ${member.status.decided}`
+        const cause = `a membership change committed at index ${core.status.decided}`
         this.removal.begin(`member ${self} was removed from the cluster by ${cause}`, farewell)
       },
     })
-    this.changes = new MembershipChanges(member, (id) => (id === self ? member.diskId : this.knownDisks.diskOf(id)))
-    this.removal = new Removal(member, directory)
-    this.selfDescription = new SelfDescription(member)
+    this.changes = new MembershipChanges(core, (id) => (id === self ? core.state.diskId : this.knownDisks.diskOf(id)))
+    this.removal = new Removal(core, directory, () => parts.removed())
+    this.selfDescription = new SelfDescription(core, (changes, answer) => parts.change(changes, answer))
+    this.consents = core.trust.publishContact && new Consents(core, this.changes)
   }
 
   /** A peer has refused this member's handshake. If the reason is credible and permanent, the member halts. */
   refused(by: NodeId, { code, message }: Refusal): void {
-    const { member } = this
-    const { self } = member.options
+    const { core } = this
+    const { self } = core.options
     if (!this.peerSet.trusts(by)) return
     const reporters = this.refusedBy.get(code) ?? new Set()
     this.refusedBy.set(code, reporters.add(by))
-    if (!member.trust.believes(reporters)) return
+    if (!core.trust.believes(reporters)) return
     if (code === 'removed')
       this.removal.begin(`member ${self} was removed from the cluster (reported by member ${by})`, 0)
     // Only a member that has never participated can have the wrong engine. If an established member is refused, the
     // peer that refused it was just added with the wrong engine.
     if (code === 'engine-mismatch' && this.isNew) {
       const advice = "start with an empty directory and the cluster's engine"
-      member.halt({ code: 'incompatible', message: `${message}: ${advice}` })
+      core.halt({ code: 'incompatible', message: `${message}: ${advice}` })
     } else if (code === 'running-elsewhere') {
       const advice = 'stop one of them and delete its copy; to create another member, use `synod member add`'
-      member.halt({ code, message: `${message} (reported by member ${by}): ${advice}` })
+      core.halt({ code, message: `${message} (reported by member ${by}): ${advice}` })
     } else if (code === 'lost-disk') {
       const lost = `member ${self} has lost its disk (member ${by} knows it with a different disk)`
-      member.halt({ code, message: `${lost}: remove it and add it again` })
+      core.halt({ code, message: `${lost}: remove it and add it again` })
     }
   }
 
   private get isNew(): boolean {
-    return this.member.phase === 'joining' || membersOf(this.member.status.membership).length === 0
+    return this.core.state.phase === 'joining' || membersOf(this.core.status.membership).length === 0
   }
 }

@@ -3,6 +3,8 @@ import type { MemberCore } from '../member-core.ts'
 import { diskIn } from './contact.ts'
 import type { KnownDisks } from './known-disks.ts'
 
+type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'trust' | 'effects' | 'timers' | 'state' | 'halt'>
+
 interface PeerSetEvents {
   /** Called when the latest or the committed membership has changed. */
   membershipChanged(): void
@@ -31,7 +33,7 @@ interface UnknownPeer {
  *   to the address in the peer's handshake. A Byzantine cluster refuses such peers.
  */
 export class PeerSet {
-  private readonly member: MemberCore
+  private readonly core: Core
   private readonly knownDisks: KnownDisks
   private readonly events: PeerSetEvents
   private newest: Membership | undefined
@@ -47,11 +49,11 @@ export class PeerSet {
   /** Learners whose disk ID is not in the membership yet. */
   private learnersWithoutDisk: ReadonlySet<NodeId> = new Set()
 
-  constructor(member: MemberCore, knownDisks: KnownDisks, events: PeerSetEvents) {
-    this.member = member
+  constructor(core: Core, knownDisks: KnownDisks, events: PeerSetEvents) {
+    this.core = core
     this.knownDisks = knownDisks
     this.events = events
-    member.timers.on('removed-peers', (now) => {
+    core.timers.on('removed-peers', (now) => {
       if (this.dropRemovedPeers(now)) this.scheduleDrop()
     })
   }
@@ -67,9 +69,7 @@ export class PeerSet {
    */
   acceptsMessagesFrom(from: NodeId): boolean {
     return (
-      !this.learnersWithoutDisk.has(from) ||
-      !this.member.status.leading ||
-      !this.member.trust.ignoresLearnersWithoutDisk
+      !this.learnersWithoutDisk.has(from) || !this.core.status.leading || !this.core.trust.ignoresLearnersWithoutDisk
     )
   }
 
@@ -81,7 +81,7 @@ export class PeerSet {
 
   /** Called after anything that may have changed the latest or the committed membership. */
   refresh(): void {
-    const { membership, committedMembership, repairing } = this.member.status
+    const { membership, committedMembership, repairing } = this.core.status
     const isSeen = repairing || this.decided !== undefined
     if (membership === this.newest && committedMembership === this.committed && isSeen) return
     const before = this.decided
@@ -95,11 +95,11 @@ export class PeerSet {
     this.keepRemovedPeers(former)
     this.connect()
     for (const id of this.knownDisks.forgetMismatches()) this.requireHandshake(id)
-    const { self } = this.member.options
+    const { self } = this.core.options
     const named = diskIn(membership.contacts, self)
-    if (named !== undefined && named !== this.member.diskId) {
+    if (named !== undefined && named !== this.core.state.diskId) {
       const message = `member ${self} is registered with another disk: remove it and add it again`
-      return this.member.halt({ code: 'lost-disk', message })
+      return this.core.halt({ code: 'lost-disk', message })
     }
     if (!repairing) this.decided = committedMembership
     if (before !== undefined && this.decided !== before) this.reportRemovals(before, committedMembership)
@@ -120,16 +120,16 @@ export class PeerSet {
   private reportRemovals(before: Membership, after: Membership): void {
     const left = new Set(membersOf(after))
     const gone = membersOf(before).filter((id) => !left.has(id))
-    if (gone.includes(this.member.options.self)) return this.events.selfRemoved()
+    if (gone.includes(this.core.options.self)) return this.events.selfRemoved()
     // Until the removal is durable, a power loss could make the engine need their votes again.
-    if (gone.length > 0) this.member.effects.onceDurable(() => this.knownDisks.membersRemoved(gone))
+    if (gone.length > 0) this.core.effects.onceDurable(() => this.knownDisks.membersRemoved(gone))
   }
 
   private keepRemovedPeers(former: Readonly<Record<NodeId, string>>): void {
     const present = this.contacts()
     for (const [id, contact] of Object.entries(former)) {
       if (id in present) continue
-      this.removedPeers.set(id, { contact, until: this.member.ports.clock.now() + this.member.options.farewell })
+      this.removedPeers.set(id, { contact, until: this.core.ports.clock.now() + this.core.options.farewell })
       this.scheduleDrop()
     }
     for (const id of this.removedPeers.keys()) if (id in present) this.removedPeers.delete(id)
@@ -149,7 +149,7 @@ export class PeerSet {
   private connect(): void {
     const others = [...this.unknownPeers, ...this.removedPeers].filter(([, { contact }]) => contact !== '')
     const reachable = Object.fromEntries(others.map(([id, { contact }]) => [id, contact]))
-    this.member.ports.links.reconfigure({ ...this.introducersInUse(), ...reachable, ...this.contacts() })
+    this.core.ports.links.reconfigure({ ...this.introducersInUse(), ...reachable, ...this.contacts() })
   }
 
   /** The contacts of the seed peers, until this member has a membership. */
@@ -190,7 +190,7 @@ export class PeerSet {
 
   /** Closes the links to removed peers that were notified or have timed out. Returns true if any are left. */
   dropRemovedPeers(now: Milliseconds): boolean {
-    const { removedPeers } = this.member.status
+    const { removedPeers } = this.core.status
     const over = [...this.removedPeers].filter(([id, { until }]) => until <= now && !removedPeers.includes(id))
     for (const [id] of over) {
       this.removedPeers.delete(id)
@@ -201,11 +201,11 @@ export class PeerSet {
   }
 
   private scheduleDrop(): void {
-    this.member.timers.ensure('removed-peers', this.member.options.farewell)
+    this.core.timers.ensure('removed-peers', this.core.options.farewell)
   }
 
   private requireHandshake(peer: NodeId): void {
-    const { links } = this.member.ports
+    const { links } = this.core.ports
     assert(links.requireHandshake !== undefined, 'links can require a handshake')
     links.requireHandshake(peer)
   }

@@ -2,22 +2,26 @@ import type { Halt, Milliseconds } from '../../core/index.ts'
 import type { Directory } from '../disk/directory.ts'
 import type { MemberCore } from '../member-core.ts'
 
+type Core = Pick<MemberCore, 'ports' | 'timers' | 'diskFailed' | 'halt'>
+
 /**
  * Stops a member that was removed. The member first saves the reason in its directory, so that every later start
  * reports it. It halts only after its last messages were sent, because peers may learn from them that the removal is
  * committed.
  */
 export class Removal {
-  private readonly member: MemberCore
+  private readonly core: Core
   private readonly directory: Directory
+  private readonly onBegin: () => void
   private reason: string | undefined
   private written = false
   private due = false
 
-  constructor(member: MemberCore, directory: Directory) {
-    this.member = member
+  constructor(core: Core, directory: Directory, onBegin: () => void) {
+    this.core = core
+    this.onBegin = onBegin
     this.directory = directory
-    member.timers.on('halt', () => this.halt())
+    core.timers.on('halt', () => this.halt())
   }
 
   get begun(): boolean {
@@ -27,10 +31,11 @@ export class Removal {
   begin(reason: string, delay: Milliseconds): void {
     if (this.begun) return
     this.reason = reason
-    this.member.ports.log.info(reason)
-    this.member.timers.set('halt', delay)
+    this.onBegin()
+    this.core.ports.log.info(reason)
+    this.core.timers.set('halt', delay)
     this.directory.writeRemoved({ reason }, (error) => {
-      if (error !== undefined) return this.member.diskFailed(error)
+      if (error !== undefined) return this.core.diskFailed(error)
       this.written = true
       this.haltIfReady()
     })
@@ -43,7 +48,7 @@ export class Removal {
   }
 
   private haltIfReady(): void {
-    if (this.due && this.written) this.member.halt(removedHalt(this.reason ?? ''))
+    if (this.due && this.written) this.core.halt(removedHalt(this.reason ?? ''))
   }
 }
 

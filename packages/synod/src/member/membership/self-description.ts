@@ -3,9 +3,9 @@ import type { MemberCore } from '../member-core.ts'
 import { mergeContact, writeContact, type Contact } from './contact.ts'
 import type { ChangeAnswer } from './membership-changes.ts'
 
-export interface DescribedMember extends MemberCore {
-  change(changes: readonly MembershipChange[], answer: ChangeAnswer): void
-}
+type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'status' | 'timers'>
+
+type Change = (changes: readonly MembershipChange[], answer: ChangeAnswer) => void
 
 /** Permanent refusals, for which retrying the same description does not help. */
 const lasting: ReadonlySet<string> = new Set(['malformed', 'lost-disk'])
@@ -18,16 +18,17 @@ export type MemberDescription = Pick<Contact, 'name' | 'clientUrls'> & Partial<P
  * membership has different values: on the first start, and after an operator has changed the settings.
  */
 export class SelfDescription {
-  private readonly member: DescribedMember
+  private readonly core: Core
+  private readonly change: Change
   private description: MemberDescription | undefined
-  private underWay = false
-  private running = false
+  private isInFlight = false
   /** The last refusal that was logged, so that it is not logged again. */
   private loggedProblem: string | undefined
 
-  constructor(member: DescribedMember) {
-    this.member = member
-    member.timers.on('publish', () => this.retry())
+  constructor(core: Core, change: Change) {
+    this.core = core
+    this.change = change
+    core.timers.on('publish', () => this.retry())
   }
 
   set(description: MemberDescription): void {
@@ -35,21 +36,17 @@ export class SelfDescription {
     this.publishIfNew()
   }
 
-  begin(): void {
-    this.running = true
-    this.publishIfNew()
-  }
-
   /**
-   * Called after each membership change, which may have overwritten the description. A learner publishes even before it
-   * appears in its own log, because the leader ignores it until its disk is known (see `PeerSet`).
+   * Called when the engine starts, and after each membership change, which may have overwritten the description. A
+   * learner publishes even before it appears in its own log, because the leader ignores it until its disk is known
+   * (see `PeerSet`).
    */
   publishIfNew(): void {
     this.compare(false)
   }
 
   private scheduleRetry(): void {
-    this.member.timers.ensure('publish', this.member.options.retry)
+    this.core.timers.ensure('publish', this.core.options.retry)
   }
 
   retry(): void {
@@ -64,10 +61,11 @@ export class SelfDescription {
    * if its entry stays uncommitted.
    */
   private compare(hasWaited: boolean): void {
-    const { diskId, status } = this.member
-    const { self } = this.member.options
+    const { state, status } = this.core
+    const { diskId } = state
+    const { self } = this.core.options
     const { membership, committedMembership, leader } = status
-    if (!this.running || this.underWay || diskId === undefined) return
+    if (!state.runsEngine || this.isInFlight || diskId === undefined) return
     // This member is being removed, and the latest membership no longer has its contact.
     if (membersOf(committedMembership).includes(self) && !membersOf(membership).includes(self)) return
     const contact = writeContact({ ...this.description, disk: diskId })
@@ -81,9 +79,9 @@ export class SelfDescription {
       if (!(error instanceof Malformed)) throw error
       return this.logProblem(error.message)
     }
-    this.underWay = true
-    this.member.change([{ type: 'update', id: self, contact }], (outcome) => {
-      this.underWay = false
+    this.isInFlight = true
+    this.change([{ type: 'update', id: self, contact }], (outcome) => {
+      this.isInFlight = false
       if ('membership' in outcome) return this.publishIfNew()
       if (outcome instanceof Rejected && lasting.has(outcome.detail.code)) this.logProblem(outcome.message)
       // Retry indefinitely.
@@ -94,6 +92,6 @@ export class SelfDescription {
   private logProblem(why: string): void {
     if (why === this.loggedProblem) return
     this.loggedProblem = why
-    this.member.ports.log.error(`cannot publish this member's name and client URLs: ${why}`)
+    this.core.ports.log.error(`cannot publish this member's name and client URLs: ${why}`)
   }
 }

@@ -1,4 +1,4 @@
-import { encodeUtf8, membersOf, type Index, type Milliseconds, type SnapshotId } from '../../core/index.ts'
+import { assert, encodeUtf8, membersOf, type Index, type Milliseconds, type SnapshotId } from '../../core/index.ts'
 import type { Journal } from '../../journal/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import { snapshotName } from './snapshot-files.ts'
@@ -6,17 +6,17 @@ import type { SnapshotStore } from './snapshot-store.ts'
 import type { SnapshotTaker } from './snapshot-taker.ts'
 import { WaitingSnapshots } from './waiting-snapshots.ts'
 
-export interface CompactingMember extends MemberCore {
-  readonly journal: Pick<Journal<never>, 'position' | 'segments' | 'cut'>
-  readonly applyLoop: { readonly time: { readonly total: Milliseconds } }
-}
+type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'machine' | 'trust' | 'effects' | 'applyTime'>
+
+export type CompactedJournal = Pick<Journal<never>, 'position' | 'segments' | 'cut'>
 
 /** Every member keeps this fraction of `keepBytes`, because the next leader needs it for slightly lagging peers. */
 const recentShare = 1 / 16
 
 /** Bounds the size of log and journal: decides when to take a snapshot, and what to delete once it is durable. */
 export class LogCompaction {
-  private readonly member: CompactingMember
+  private readonly core: Core
+  private readonly journal: CompactedJournal
   private readonly store: SnapshotStore
   private readonly taker: SnapshotTaker
   /** Position of the journal when the last snapshot began. */
@@ -31,45 +31,45 @@ export class LogCompaction {
   private cleared: Index = 0
   private readonly waiting = new WaitingSnapshots()
 
-  constructor(member: CompactingMember, store: SnapshotStore, taker: SnapshotTaker) {
-    this.member = member
+  constructor(core: Core, journal: CompactedJournal, store: SnapshotStore, taker: SnapshotTaker) {
+    this.core = core
+    this.journal = journal
     this.store = store
     this.taker = taker
   }
 
   /** Called when a snapshot begins. It covers the whole journal so far. */
   snapshotBegan(): void {
-    const { journal, options, applied, ports, applyLoop } = this.member
-    this.snapshotPosition = journal.position
-    this.began = { at: ports.clock.now(), applyTime: applyLoop.time.total }
-    this.limitShare = shareOf(ports.checksum(encodeUtf8(`${options.self} ${applied}`)))
+    const { options, state, ports, applyTime } = this.core
+    this.snapshotPosition = this.journal.position
+    this.began = { at: ports.clock.now(), applyTime: applyTime.total }
+    this.limitShare = shareOf(ports.checksum(encodeUtf8(`${options.self} ${state.applied}`)))
   }
 
   takeSnapshotIfDue(): void {
-    const { engine, trust, journal, applied } = this.member
+    const { engine, trust, state } = this.core
     if (trust.agreesOnSnapshots) return this.deleteIfSuperseded()
     if (this.taker.busy) return
     // The state machine's own files are ahead of the replay, so it does not hold the state at this index.
-    if (this.store.storedIndex > applied) return
-    const entries = applied - (engine.status.snapshot?.index ?? 0)
-    const isObsolete = (this.member.machine.obsoleteThrough ?? 0) > applied - entries
+    if (this.store.storedIndex > state.applied) return
+    const entries = state.applied - (engine.status.snapshot?.index ?? 0)
+    const isObsolete = (this.core.machine.obsoleteThrough ?? 0) > state.applied - entries
     // With a share of 0, any new entry makes a snapshot due.
     const share = entries > 0 && (isObsolete || this.isReplayLong()) ? 0 : this.limitShare
-    if (!this.taker.due(entries, journal.position - this.snapshotPosition, share)) return
-    this.snapshotBegan()
-    this.taker.take(engine.snapshotAt(applied))
+    if (!this.taker.due(entries, this.journal.position - this.snapshotPosition, share)) return
+    this.take(engine.snapshotAt(state.applied))
   }
 
   /** A large state is saved less often, so that its member does not spend most of its time on snapshots. */
   private isReplayLong(): boolean {
-    const { applyLoop, options } = this.member
+    const { applyTime, options } = this.core
     const limit = Math.max(options.snapshots.replayTime ?? Infinity, 2 * this.duration)
-    return applyLoop.time.total - this.began.applyTime >= this.limitShare * limit
+    return applyTime.total - this.began.applyTime >= this.limitShare * limit
   }
 
   /** Takes the snapshot that the engine has requested. If one is already in progress, the request is skipped. */
   takeSnapshot(snapshot: SnapshotId): void {
-    const { engine, trust, options, ports } = this.member
+    const { engine, trust, options, ports } = this.core
     if (this.taker.busy) return
     const waiting = this.store.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
     const chance = ports.checksum(encodeUtf8(`${options.self} ${snapshot.index}`))
@@ -79,6 +79,13 @@ export class LogCompaction {
       trust.abandonSnapshot(old.index)
       this.store.remove(snapshotName(old))
     }
+    this.take(snapshot)
+  }
+
+  private take(snapshot: SnapshotId): void {
+    const { state } = this.core
+    assert(state.allows.saving, 'a snapshot begins between two entries')
+    assert(snapshot.index === state.applied, 'a snapshot holds the state at its index')
     this.snapshotBegan()
     this.taker.take(snapshot)
   }
@@ -92,10 +99,10 @@ export class LogCompaction {
    * under repair keeps them, since it may need them at its next start.
    */
   removeSuperseded(snapshot: SnapshotId | undefined): void {
-    const { engine, journal } = this.member
+    const { engine } = this.core
     const { compacted, repairing } = engine.status
     if (snapshot !== undefined) this.store.clear(snapshot)
-    if (!repairing) journal.cut(compacted)
+    if (!repairing) this.journal.cut(compacted)
   }
 
   /**
@@ -103,12 +110,12 @@ export class LogCompaction {
    * lagging followers may still need.
    */
   snapshotTaken(snapshot: SnapshotId): void {
-    const { engine, trust, ports } = this.member
+    const { engine, trust, ports } = this.core
     const { snapshot: newest, compacted } = engine.status
     this.duration = ports.clock.now() - this.began.at
     if (newest !== undefined && newest.index >= snapshot.index) return
     // A peer that is fetching a snapshot will need the entries after it.
-    const kept = Math.max(this.keptAfter(snapshot), this.member.machine.obsoleteThrough ?? 0)
+    const kept = Math.max(this.keptAfter(snapshot), this.core.machine.obsoleteThrough ?? 0)
     const through = Math.min(kept, snapshot.index, this.store.served.least(ports.clock.now()))
     engine.compact(snapshot, Math.max(through, compacted))
     if (trust.agreesOnSnapshots) return this.deleteIfSuperseded()
@@ -118,16 +125,19 @@ export class LogCompaction {
 
   /** Returns the index after which the log is kept. Entries take memory, so few are kept if all peers have them. */
   private keptAfter(snapshot: SnapshotId): Index {
-    const { journal, options } = this.member
+    const { options } = this.core
     const { keepEntries, keepBytes } = options.snapshots
-    const oldest = Math.max(snapshot.index - keepEntries, journal.segments.indexWithin(keepBytes, journal.position))
-    const recent = journal.segments.indexBefore(recentShare * keepBytes, journal.position)
+    const oldest = Math.max(
+      snapshot.index - keepEntries,
+      this.journal.segments.indexWithin(keepBytes, this.journal.position),
+    )
+    const recent = this.journal.segments.indexBefore(recentShare * keepBytes, this.journal.position)
     return Math.max(oldest, Math.min(recent, this.reachedByAll()))
   }
 
   /** A follower does not know its peers' progress, and serves them only if it is elected. */
   private reachedByAll(): Index {
-    const { engine, trust, options } = this.member
+    const { engine, trust, options } = this.core
     const { status } = engine
     // A lagging member may ask any member for entries.
     if (trust.agreesOnSnapshots) return 0
@@ -137,7 +147,7 @@ export class LogCompaction {
   }
 
   private deleteIfSuperseded(): void {
-    const { snapshot } = this.member.engine.status
+    const { snapshot } = this.core.engine.status
     if (snapshot === undefined || snapshot.index <= this.cleared) return
     this.waiting.adopted()
     this.deleteSuperseded(snapshot)
@@ -145,12 +155,12 @@ export class LogCompaction {
 
   /** Files are deleted only when the record that supersedes them is durable. */
   deleteSuperseded(snapshot: SnapshotId): void {
-    const { engine, effects, journal } = this.member
+    const { engine, effects } = this.core
     const { compacted } = engine.status
     this.cleared = snapshot.index
     effects.onceDurable(() => {
       this.store.clear(snapshot)
-      journal.cut(compacted)
+      this.journal.cut(compacted)
     })
   }
 }

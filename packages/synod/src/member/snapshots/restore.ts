@@ -6,7 +6,8 @@
  */
 import type { Checksum, Codec, Disk, DiskError, Membership, SnapshotId, SnapshotSource } from '../../core/index.ts'
 import { Journal } from '../../journal/index.ts'
-import { Directory, noPeers, type Identity } from '../disk/directory.ts'
+import { Directory, writeIdentityFiles, type Identity } from '../disk/directory.ts'
+import { runTask } from '../disk/task.ts'
 import { SnapshotWriter } from './snapshot-file.ts'
 import { snapshotName } from './snapshot-files.ts'
 
@@ -41,7 +42,7 @@ export function writeRestored<Durable>(
   member: RestoredMember<Durable>,
   done: (error: DiskError | undefined) => void,
 ): void {
-  inOrder([(next) => writeState(member, next), (next) => formatRestored(member, next)], done)
+  writeState(member, (error) => (error === undefined ? formatRestored(member, done) : done(error)))
 }
 
 /** The rest of `writeRestored`, for a caller that has written and synced the snapshot's file. */
@@ -52,21 +53,9 @@ export function formatRestored<Durable>(
   const { disk, checksum, identity, codec, checkpoint, segmentBytes, random } = member
   const directory = new Directory(disk, checksum)
   const journal = new Journal(disk, codec, { segmentBytes, checksum, random }, unopened(checkpoint))
-  inOrder(
-    [
-      (next) => journal.format(checkpoint, next),
-      (next) => directory.writePeers(noPeers, next),
-      (next) => directory.writeIdentity(identity, next),
-    ],
-    done,
+  journal.format(checkpoint, (error) =>
+    error === undefined ? runTask(writeIdentityFiles(directory, identity), done) : done(error),
   )
-}
-
-type Step = (next: (error: DiskError | undefined) => void) => void
-
-function inOrder([step, ...others]: readonly Step[], done: (error: DiskError | undefined) => void): void {
-  if (step === undefined) return done(undefined)
-  step((error) => (error === undefined ? inOrder(others, done) : done(error)))
 }
 
 /** A journal that is only formatted has no events. */

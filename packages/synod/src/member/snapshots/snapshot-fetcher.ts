@@ -28,7 +28,7 @@ const defaultFetchBytesMax = 64 * 2 ** 30
 
 /** Fetches a snapshot file from a peer. This member controls the rate, and resumes if a message is lost. */
 export class SnapshotFetcher {
-  private readonly member: SnapshotHost
+  private readonly core: SnapshotHost
   private readonly store: SnapshotStore
   private readonly limits: SnapshotLimits
   private readonly fetched: (snapshot: SnapshotId) => void
@@ -38,15 +38,15 @@ export class SnapshotFetcher {
   private fetching: Fetching | undefined
 
   /** `fetched` is called when a file is verified and durable. */
-  constructor(member: SnapshotHost, store: SnapshotStore, fetched: (snapshot: SnapshotId) => void) {
-    const { limitsTransfers } = member.trust
-    this.member = member
+  constructor(core: SnapshotHost, store: SnapshotStore, fetched: (snapshot: SnapshotId) => void) {
+    const { limitsTransfers } = core.trust
+    this.core = core
     this.store = store
-    this.limits = member.options.snapshots
+    this.limits = core.options.snapshots
     this.fetched = fetched
     this.turns = limitsTransfers ? new SenderTurns(2 * this.limits.retry) : undefined
     this.bytesMax = limitsTransfers ? (this.limits.fetchBytesMax ?? defaultFetchBytesMax) : Infinity
-    member.timers.on('fetch', () => this.repeat())
+    core.timers.on('fetch', () => this.repeat())
   }
 
   get isFetching(): boolean {
@@ -55,7 +55,7 @@ export class SnapshotFetcher {
 
   /** A peer offers a snapshot that is not here. A fetch in progress is finished first, since it may be enough. */
   fetch(from: NodeId, snapshot: SnapshotId): void {
-    const { ports, timers } = this.member
+    const { ports, timers } = this.core
     const now = ports.clock.now()
     this.turns?.offered(from, now)
     if (now < this.store.pausedUntil) return
@@ -65,7 +65,7 @@ export class SnapshotFetcher {
     const fetching = { snapshot, from, offset: 0, total: -1, progress: now, turnEnds, complete: false, ready: false }
     this.fetching = fetching
     ports.disk.remove(fetchingFile, (error) => {
-      if (error !== undefined && error.code !== 'not-found') return this.member.diskFailed(error)
+      if (error !== undefined && error.code !== 'not-found') return this.core.diskFailed(error)
       fetching.ready = true
       if (this.fetching === fetching) this.request(fetching)
     })
@@ -89,20 +89,20 @@ export class SnapshotFetcher {
   }
 
   private request({ from, snapshot: { index, term }, offset }: Fetching): void {
-    this.member.transmit(from, { type: 'fetch', index, term, offset })
+    this.core.transmit(from, { type: 'fetch', index, term, offset })
   }
 
   /** Repeats the last request if the fetch has made no progress. */
   private repeat(): void {
     const { fetching } = this
-    const { ports, timers } = this.member
+    const { ports, timers } = this.core
     if (fetching === undefined) return
     if (!fetching.complete && ports.clock.now() - fetching.progress >= this.limits.retry) this.request(fetching)
     timers.ensure('fetch', this.limits.retry)
   }
 
   handleChunk(from: NodeId, chunk: Extract<PeerMessage<never>, { type: 'chunk' }>): void {
-    const { disk, clock, log } = this.member.ports
+    const { disk, clock, log } = this.core.ports
     const { offset, total, bytes } = chunk
     const fetching = this.current(from, chunk)
     if (fetching?.ready !== true || fetching.complete || bytes.length === 0) return
@@ -118,7 +118,7 @@ export class SnapshotFetcher {
     }
     const error = disk.write(fetchingFile, offset, bytes)
     if (error !== undefined) {
-      if (error.lacks === undefined) return this.member.diskFailed(error)
+      if (error.lacks === undefined) return this.core.diskFailed(error)
       log.warn(`cannot save a fetched snapshot (no ${error.lacks} available): will retry`, { error: error.message })
       this.store.pausedUntil = clock.now() + pauseAfterFailure
       this.giveUp(fetching)
@@ -133,13 +133,13 @@ export class SnapshotFetcher {
 
   /** Checks every piece of the complete file before the engine relies on it. */
   private verify(fetching: Fetching): void {
-    const { disk, checksum, log } = this.member.ports
+    const { disk, checksum, log } = this.core.ports
     fetching.complete = true
-    const digest = this.member.trust.stateDigest?.()
+    const digest = this.core.trust.stateDigest?.()
     const addPiece = (piece: Uint8Array): void => digest?.add(piece)
     readSnapshot(disk, fetchingFile, checksum, addPiece, (outcome) => {
       if (this.fetching !== fetching) return
-      if (outcome instanceof DiskError && outcome.code !== 'unreadable') return this.member.diskFailed(outcome)
+      if (outcome instanceof DiskError && outcome.code !== 'unreadable') return this.core.diskFailed(outcome)
       if (
         outcome instanceof Error ||
         outcome.index !== fetching.snapshot.index ||
@@ -150,7 +150,7 @@ export class SnapshotFetcher {
         return this.giveUp(fetching)
       }
       this.store.publish(fetchingFile, snapshotName(fetching.snapshot), (error) => {
-        if (error !== undefined) return this.member.diskFailed(error)
+        if (error !== undefined) return this.core.diskFailed(error)
         this.fetching = undefined
         this.turns?.succeeded()
         this.fetched(fetching.snapshot)

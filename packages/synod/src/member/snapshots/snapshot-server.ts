@@ -11,7 +11,7 @@ export const chunksPerRequest = 4
 
 /** Sends snapshot files to the peers that request them. */
 export class SnapshotServer {
-  private readonly member: SnapshotHost
+  private readonly core: SnapshotHost
   private readonly store: SnapshotStore
   private readonly taker: SnapshotTaker
   /** For each peer, the file whose last byte it was sent. */
@@ -20,8 +20,8 @@ export class SnapshotServer {
   private readonly readingFor = new Set<NodeId>()
   private isChecking = false
 
-  constructor(member: SnapshotHost, store: SnapshotStore, taker: SnapshotTaker) {
-    this.member = member
+  constructor(core: SnapshotHost, store: SnapshotStore, taker: SnapshotTaker) {
+    this.core = core
     this.store = store
     this.taker = taker
   }
@@ -29,7 +29,7 @@ export class SnapshotServer {
   serve(to: NodeId, { index, term, offset }: Extract<PeerMessage<never>, { type: 'fetch' }>): void {
     const snapshot = { index, term }
     const name = snapshotName(snapshot)
-    const now = this.member.ports.clock.now()
+    const now = this.core.ports.clock.now()
     if (!this.store.files.isWhole(snapshot)) {
       this.taker.requestWhole(snapshot, now)
       return this.sendGone(to, snapshot)
@@ -41,8 +41,8 @@ export class SnapshotServer {
   }
 
   private sendChunks(to: NodeId, snapshot: Position, offset: number): void {
-    const { disk } = this.member.ports
-    const { chunkBytes } = this.member.options.snapshots
+    const { disk } = this.core.ports
+    const { chunkBytes } = this.core.options.snapshots
     const { index, term } = snapshot
     const name = snapshotName(snapshot)
     if (this.readingFor.has(to)) return
@@ -61,7 +61,7 @@ export class SnapshotServer {
         }
         for (let at = 0; at < bytes.length; at += chunkBytes) {
           const chunk = bytes.subarray(at, at + chunkBytes)
-          this.member.transmit(to, { type: 'chunk', index, term, offset: offset + at, total, bytes: chunk })
+          this.core.transmit(to, { type: 'chunk', index, term, offset: offset + at, total, bytes: chunk })
         }
         if (offset + bytes.length >= total) this.sentLastByte(to, snapshot, total)
       })
@@ -72,15 +72,15 @@ export class SnapshotServer {
     const name = snapshotName(snapshot)
     if (this.sentWhole.get(to) === name) return
     this.sentWhole.set(to, name)
-    const title = readContact(this.member.status?.membership.contacts[to]).name || to
-    this.member.ports.log.info(`sent a snapshot to ${title}`, { ...snapshot, bytes })
+    const title = readContact(this.core.status?.membership.contacts[to]).name || to
+    this.core.ports.log.info(`sent a snapshot to ${title}`, { ...snapshot, bytes })
   }
 
   /** Verifies the whole file before it is sent to a peer again. The peer's requests are ignored meanwhile. */
   private checkServed(to: NodeId, snapshot: Position): void {
     if (this.isChecking) return
     this.isChecking = true
-    const { disk, checksum } = this.member.ports
+    const { disk, checksum } = this.core.ports
     const ignore = (): void => undefined
     readSnapshot(disk, snapshotName(snapshot), checksum, ignore, (outcome) => {
       this.isChecking = false
@@ -93,6 +93,6 @@ export class SnapshotServer {
   }
 
   private sendGone(to: NodeId, { index, term }: Position): void {
-    this.member.transmit(to, { type: 'gone', index, term })
+    this.core.transmit(to, { type: 'gone', index, term })
   }
 }

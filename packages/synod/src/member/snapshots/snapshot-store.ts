@@ -1,5 +1,6 @@
 import { DiskError, present } from '../../core/index.ts'
 import type { Index, Malformed, Milliseconds, Ports, SnapshotId } from '../../core/index.ts'
+import { publishFile, runTask } from '../disk/task.ts'
 import type { MemberCore } from '../member-core.ts'
 import type { MemberOptions } from '../options.ts'
 import type { Timers } from '../timers.ts'
@@ -26,25 +27,23 @@ export class SnapshotStore {
   readonly served: ServedSnapshots
   /** After the disk has lacked space or file descriptors, no snapshot is taken or fetched before this time. */
   pausedUntil: Milliseconds = 0
-  /** Set before startup if the state was moved away on purpose, so that the peers replace it. */
-  isSetAside = false
-  private readonly member: SnapshotHost
+  private readonly core: SnapshotHost
 
-  constructor(member: SnapshotHost) {
-    const { trust, machine } = member
-    this.member = member
+  constructor(core: SnapshotHost) {
+    const { trust, machine } = core
+    this.core = core
     this.saved = new SavedStates(trust.stateDigest === undefined ? machine.increments : undefined)
     this.served = new ServedSnapshots(trust.limitsTransfers)
   }
 
   /** Whether the state machine keeps its own files. */
   get isStored(): boolean {
-    return this.member.machine.stored !== undefined
+    return this.core.machine.stored !== undefined
   }
 
   /** The index up to which the state machine's own files contain the log, or 0 if it has none. */
   get storedIndex(): Index {
-    return this.member.machine.stored?.index ?? 0
+    return this.core.machine.stored?.index ?? 0
   }
 
   has(snapshot: SnapshotId): boolean {
@@ -59,22 +58,15 @@ export class SnapshotStore {
 
   /** Makes a finished temporary file durable under its final name. */
   publish(temporary: string, name: string, done: (error: DiskError | undefined) => void): void {
-    const { disk } = this.member.ports
-    disk.sync(temporary, (unsynced) => {
-      if (unsynced !== undefined) return done(unsynced)
-      disk.rename(temporary, name, (unnamed) => {
-        if (unnamed !== undefined) return done(unnamed)
-        disk.syncDirectory((error) => {
-          if (error === undefined) this.files.add([name])
-          done(error)
-        })
-      })
+    runTask(publishFile(this.core.ports.disk, temporary, name), (error) => {
+      if (error === undefined) this.files.add([name])
+      done(error)
     })
   }
 
   /** Replaces the contents of the state machine with the snapshot. After `Malformed`, nothing was replaced. */
   load(snapshot: SnapshotId, done: (outcome: SnapshotId | Malformed | DiskError) => void): void {
-    const { ports, machine } = this.member
+    const { ports, machine } = this.core
     if (this.storedIndex >= snapshot.index) return this.adoptStored(snapshot, done)
     const names = this.files.of(snapshot) ?? [snapshotName(snapshot)]
     loadFiles(ports.disk, ports.checksum, names, machine.install(snapshot.index), (outcome) => {
@@ -90,7 +82,7 @@ export class SnapshotStore {
    * durable when `done` is called.
    */
   adoptStored(snapshot: SnapshotId, done: (outcome: SnapshotId | DiskError) => void): void {
-    const { ports, machine } = this.member
+    const { ports, machine } = this.core
     present(machine.stored, 'the state machine keeps its own files').sync((failure) =>
       ports.disk.syncDirectory((error) => {
         if (failure !== undefined) return done(new DiskError('io', failure.message, failure))
@@ -102,14 +94,14 @@ export class SnapshotStore {
 
   /** Removes the files that `newest` supersedes, unless a peer is fetching them. The engine must durably rely on it. */
   clear(newest: SnapshotId): void {
-    const served = this.served.supersede(newest.index, this.member.ports.clock.now())
+    const served = this.served.supersede(newest.index, this.core.ports.clock.now())
     for (const name of this.files.superseded(newest, this.saved.position)) if (!served.has(name)) this.remove(name)
   }
 
   remove(name: string): void {
     this.files.delete(name)
-    this.member.ports.disk.remove(name, (error) => {
-      if (error !== undefined && error.code !== 'not-found') this.member.diskFailed(error)
+    this.core.ports.disk.remove(name, (error) => {
+      if (error !== undefined && error.code !== 'not-found') this.core.diskFailed(error)
     })
   }
 }

@@ -36,7 +36,7 @@ const syncShare = 1 / 64
 export class SnapshotTaker {
   /** The last attempt failed for lack of space. */
   lackedSpace = false
-  private readonly member: SnapshotHost
+  private readonly core: SnapshotHost
   private readonly store: SnapshotStore
   private readonly events: TakerEvents
   private taking: Taking | undefined
@@ -48,11 +48,11 @@ export class SnapshotTaker {
   private wantsWhole = false
   private damageIgnoredUntil: Milliseconds = 0
 
-  constructor(member: SnapshotHost, store: SnapshotStore, events: TakerEvents) {
-    this.member = member
+  constructor(core: SnapshotHost, store: SnapshotStore, events: TakerEvents) {
+    this.core = core
     this.store = store
     this.events = events
-    member.timers.on('snapshot', () => this.step())
+    core.timers.on('snapshot', () => this.step())
   }
 
   get busy(): boolean {
@@ -61,25 +61,25 @@ export class SnapshotTaker {
 
   /** Whether a snapshot is due, `entries` and `bytes` after the last one, with the limits scaled by `share`. */
   due(entries: number, bytes: number, share: number): boolean {
-    const now = this.member.ports.clock.now()
+    const now = this.core.ports.clock.now()
     if (this.busy || now < this.store.pausedUntil) return false
     if (this.wantsWhole) return true
-    if (this.member.machine.stored !== undefined && this.store.files.names.size > 0)
+    if (this.core.machine.stored !== undefined && this.store.files.names.size > 0)
       // The file is a copy for peers. A newer snapshot would be offered in its place, and cannot shorten the log yet.
       return entries > 0 && this.store.served.least(now) === Infinity
-    const limits = this.member.options.snapshots
+    const limits = this.core.options.snapshots
     return entries >= share * limits.entries || (bytes >= share * this.bytesMax(now) && entries > 0)
   }
 
   /** The limit follows the size of the state, because the log stays in memory and is replayed until it is covered. */
   private bytesMax(now: Milliseconds): number {
-    const { bytes } = this.member.options.snapshots
-    if (this.member.machine.stored !== undefined) return leastShare * bytes
+    const { bytes } = this.core.options.snapshots
+    if (this.core.machine.stored !== undefined) return leastShare * bytes
     return Math.min(bytes, Math.max(leastShare * bytes, this.store.saved.intervalBytes(now)))
   }
 
   take(snapshot: SnapshotId): void {
-    const { ports, machine, trust } = this.member
+    const { ports, machine, trust } = this.core
     const { increments } = this.store.saved
     if (machine.stored !== undefined) {
       if (machine.stored.index < snapshot.index) machine.stored.save(snapshot.index)
@@ -118,8 +118,8 @@ export class SnapshotTaker {
     this.store.adoptStored(snapshot, (outcome) => {
       this.publishing = false
       if (!(outcome instanceof Error)) return this.isCancelled ? undefined : this.events.taken(snapshot)
-      if (outcome.lacks === undefined) return this.member.diskFailed(outcome)
-      this.store.pausedUntil = this.member.ports.clock.now() + pauseAfterFailure
+      if (outcome.lacks === undefined) return this.core.diskFailed(outcome)
+      this.store.pausedUntil = this.core.ports.clock.now() + pauseAfterFailure
     })
   }
 
@@ -127,7 +127,7 @@ export class SnapshotTaker {
   step(): void {
     const { taking } = this
     if (taking === undefined) return
-    const limits = this.member.options.snapshots
+    const limits = this.core.options.snapshots
     for (let i = 0; i < limits.piecesPerTurn; i++) {
       const piece = taking.source.next(true)
       if (piece !== undefined) taking.digest?.add(piece)
@@ -137,7 +137,7 @@ export class SnapshotTaker {
     }
     if (taking.writer.length - taking.synced < syncShare * limits.bytes) return this.scheduleStep()
     taking.synced = taking.writer.length
-    this.member.ports.disk.sync(takingFile, (error) => {
+    this.core.ports.disk.sync(takingFile, (error) => {
       if (this.taking !== taking) return
       if (error !== undefined) return this.abandon(error)
       this.scheduleStep()
@@ -145,7 +145,7 @@ export class SnapshotTaker {
   }
 
   private scheduleStep(): void {
-    this.member.timers.set('snapshot', 1)
+    this.core.timers.set('snapshot', 1)
   }
 
   private publish(taking: Taking): void {
@@ -158,8 +158,8 @@ export class SnapshotTaker {
       const bytes = before.bytes + writer.length
       this.store.saved.save({ position: snapshot, version, bytes, files: before.files + 1 })
       // The peer that needs this copy has yet to ask for it.
-      if (this.member.machine.stored !== undefined)
-        this.store.served.asked(taking.name, snapshot.index, this.member.ports.clock.now())
+      if (this.core.machine.stored !== undefined)
+        this.store.served.asked(taking.name, snapshot.index, this.core.ports.clock.now())
       this.close()
       this.events.taken(digest === undefined ? snapshot : { ...snapshot, digest: digest.finish() })
     })
@@ -167,10 +167,10 @@ export class SnapshotTaker {
 
   /** If space or a file descriptor is lacking, the snapshot is tried again later. Any other error halts the member. */
   private abandon(error: DiskError): void {
-    const { clock, log } = this.member.ports
+    const { clock, log } = this.core.ports
     if (error.lacks === 'space' && this.taking?.before.files === 0) this.store.saved.noRoomForWhole(clock.now())
     this.close()
-    if (error.lacks === undefined) return this.member.diskFailed(error)
+    if (error.lacks === undefined) return this.core.diskFailed(error)
     this.lackedSpace = error.lacks === 'space'
     this.store.pausedUntil = clock.now() + pauseAfterFailure
     log.warn(`cannot save a snapshot (no ${error.lacks} available): ${this.remedy('will retry')}`, {
@@ -202,7 +202,7 @@ export class SnapshotTaker {
    * may need the snapshot before anything more can be decided.
    */
   replaceDamaged(error: Malformed | DiskError): void {
-    const { clock, log } = this.member.ports
+    const { clock, log } = this.core.ports
     const now = clock.now()
     if (now < this.damageIgnoredUntil) return
     this.damageIgnoredUntil = now + pauseAfterFailure
@@ -212,6 +212,6 @@ export class SnapshotTaker {
 
   /** Members that agree on their snapshots take none at other positions of the log. */
   private remedy(usual: string): string {
-    return this.member.trust.agreesOnSnapshots ? 'the next one will replace it' : usual
+    return this.core.trust.agreesOnSnapshots ? 'the next one will replace it' : usual
   }
 }

@@ -1,18 +1,26 @@
-import type { LogEngine, NodeId, SnapshotId } from '../../core/index.ts'
+import { DiskError, type Milliseconds, type NodeId, type SnapshotId } from '../../core/index.ts'
 import type { Leadership } from '../leadership.ts'
-import { LogCompaction, type CompactingMember } from './log-compaction.ts'
-import { MessagesAwaitingSnapshot } from './messages-awaiting-snapshot.ts'
+import type { MemberCore } from '../member-core.ts'
+import { LogCompaction, type CompactedJournal } from './log-compaction.ts'
 import { SnapshotFetcher } from './snapshot-fetcher.ts'
 import { SnapshotServer } from './snapshot-server.ts'
 import { SnapshotStore } from './snapshot-store.ts'
 import { SnapshotTaker } from './snapshot-taker.ts'
-import { StoredStateSaver } from './stored-state-saver.ts'
 
-interface SnapshottingMember<Message> extends CompactingMember {
-  readonly engine: LogEngine<unknown, Message, unknown>
-  readonly leadership: Leadership
-  readonly applyLoop: CompactingMember['applyLoop'] & { readonly isBetweenEntries: boolean }
+/** An engine's message that waits until the snapshot that it offers is durable here. */
+interface Offer<Message> {
+  readonly snapshot: SnapshotId
+  readonly message: Message
+  readonly from: NodeId
 }
+
+/** A leader repeats its offer during the transfer, and the last message for each snapshot is enough. */
+const offersMax = 4
+/**
+ * A state machine with its own files saves the entries of this period in one transaction. After a crash, the journal
+ * replays those that were not saved.
+ */
+const saveAfter: Milliseconds = 50
 
 /**
  * A member's snapshots. `compaction` decides when the `taker` writes one to the `store`. The `server` sends it to a
@@ -24,45 +32,111 @@ export class Snapshots<Message> {
   readonly server: SnapshotServer
   readonly fetcher: SnapshotFetcher
   readonly compaction: LogCompaction
-  /** Set if the state machine keeps its own files. */
-  readonly saver: StoredStateSaver | undefined
-  private readonly member: SnapshottingMember<Message>
-  private readonly awaiting = new MessagesAwaitingSnapshot<Message>()
+  private readonly core: MemberCore<never, Message>
+  private offers: Offer<Message>[] = []
+  private isSaveDue = false
+  private retryLoad: (() => void) | undefined
 
-  constructor(member: SnapshottingMember<Message>) {
-    this.member = member
-    this.store = new SnapshotStore(member)
-    this.taker = new SnapshotTaker(member, this.store, {
+  constructor(
+    core: MemberCore<never, Message>,
+    journal: CompactedJournal,
+    leadership: Pick<Leadership, 'snapshotSaved' | 'snapshotFailed'>,
+  ) {
+    this.core = core
+    this.store = new SnapshotStore(core)
+    this.taker = new SnapshotTaker(core, this.store, {
       taken: (snapshot) => {
-        member.leadership.snapshotSaved()
+        leadership.snapshotSaved()
         this.compaction.snapshotTaken(snapshot)
-        member.afterEngineCall()
+        core.afterEngineCall()
       },
       postponed: () => {
-        member.leadership.snapshotFailed()
-        member.afterEngineCall()
+        leadership.snapshotFailed()
+        core.afterEngineCall()
       },
     })
-    this.server = new SnapshotServer(member, this.store, this.taker)
-    this.fetcher = new SnapshotFetcher(member, this.store, (snapshot) => this.fetched(snapshot))
-    this.compaction = new LogCompaction(member, this.store, this.taker)
-    const { stored } = member.machine
-    this.saver = stored && new StoredStateSaver(member, stored)
+    this.server = new SnapshotServer(core, this.store, this.taker)
+    this.fetcher = new SnapshotFetcher(core, this.store, (snapshot) => this.fetched(snapshot))
+    this.compaction = new LogCompaction(core, journal, this.store, this.taker)
+    core.timers.on('save', () => (this.isSaveDue = true))
+    core.timers.on('install', () => this.retryLoad?.())
   }
+
+  // Saving the state
+
+  /** Called at the end of each tick, and between two entries that are applied in different ticks. */
+  advance(): void {
+    const { state, status, machine, timers } = this.core
+    if (this.isSaveDue) this.saveStored()
+    else if (state.applied > (machine.stored?.index ?? Infinity)) timers.ensure('save', saveAfter)
+    // The engine may have moved on to a peer's snapshot, whose installation waits in the backlog.
+    if (state.runsEngine && state.stage.type === 'idle' && state.applied >= (status.snapshot?.index ?? 0))
+      this.compaction.takeSnapshotIfDue()
+  }
+
+  /** Makes a state machine that keeps its own files save them. */
+  saveStored(): void {
+    const { state, machine } = this.core
+    if (!state.runsEngine || !state.allows.saving) return
+    this.isSaveDue = false
+    if (state.applied > (machine.stored?.index ?? Infinity)) machine.stored?.save(state.applied)
+  }
+
+  /** Takes the snapshot that the engine has requested. */
+  take(snapshot: SnapshotId): void {
+    this.compaction.takeSnapshot(snapshot)
+  }
+
+  // Replacing the state
 
   /** Passes a message that offers a snapshot to the engine. If the snapshot is needed, it is fetched first. */
   handleOffer(from: NodeId, message: Message, snapshot: SnapshotId): void {
-    const { engine, applied, trust } = this.member
-    if (this.store.has(snapshot) || snapshot.index <= applied || !trust.expectsSnapshot(snapshot))
+    const { engine, state, trust } = this.core
+    if (this.store.has(snapshot) || snapshot.index <= state.applied || !trust.expectsSnapshot(snapshot))
       return engine.receive(message, from)
-    this.awaiting.add({ snapshot, message, from })
+    this.offers = [
+      ...this.offers.filter((offer) => offer.snapshot.index !== snapshot.index),
+      { snapshot, message, from },
+    ]
+    // The oldest offer is for the snapshot that is being fetched: without it, those bytes would be useless.
+    if (this.offers.length > offersMax) this.offers.splice(1, 1)
     this.fetcher.fetch(from, snapshot)
   }
 
   /** The snapshot is durable here, so the engine may receive the message that offered it. */
-  fetched(snapshot: SnapshotId): void {
-    const awaiting = this.awaiting.take(snapshot)
-    if (awaiting !== undefined) this.member.engine.receive(awaiting.message, awaiting.from)
-    this.member.afterEngineCall()
+  fetched({ index, term }: SnapshotId): void {
+    const offer = this.offers.find(({ snapshot }) => snapshot.index === index && snapshot.term === term)
+    this.offers = this.offers.filter(({ snapshot }) => snapshot.index > index)
+    if (offer !== undefined && this.core.state.runsEngine) this.core.engine.receive(offer.message, offer.from)
+    this.core.afterEngineCall()
+  }
+
+  /** Loads a snapshot that the engine has adopted into the state machine. If that is impossible, the member halts. */
+  install(snapshot: SnapshotId, done: () => void): void {
+    this.taker.cancel()
+    this.compaction.deleteSuperseded(snapshot)
+    this.load(snapshot, done)
+  }
+
+  private load(snapshot: SnapshotId, done: () => void): void {
+    const { core } = this
+    this.store.load(snapshot, (outcome) => {
+      if (!(outcome instanceof Error)) return done()
+      if (outcome instanceof DiskError && outcome.lacks !== undefined) {
+        const fields = { error: outcome.message }
+        core.ports.log.warn(`cannot read a snapshot (no ${outcome.lacks} available): will retry`, fields)
+        this.retryLoad = () => this.load(snapshot, done)
+        return core.timers.set('install', 1000)
+      }
+      // A snapshot that the disk cannot read counts as damaged: the next start fetches another one.
+      const code = outcome instanceof DiskError && outcome.code !== 'unreadable' ? 'disk' : 'corrupt'
+      const message = `the snapshot at index ${snapshot.index} cannot be read: ${outcome.message}`
+      core.halt({ code, message, cause: outcome })
+    })
+  }
+
+  /** Called when the state machine has been loaded, at startup or by an installation. */
+  loaded(): void {
+    this.compaction.snapshotBegan()
   }
 }

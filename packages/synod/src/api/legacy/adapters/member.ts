@@ -1,20 +1,31 @@
 import { overlay } from '../../../core/overlay.ts'
 import { present } from '../../../core/index.ts'
-import type { Links, Ports, SnapshotId, TakesSnapshots } from '../../../core/index.ts'
+import type {
+  DiskError,
+  Index,
+  Links,
+  Milliseconds,
+  NodeId,
+  Ports,
+  SnapshotId,
+  TakesSnapshots,
+} from '../../../core/index.ts'
 import * as current from '../../../member/index.ts'
 import type { DeferredMessages } from '../../../member/deferred-messages.ts'
 import type { Directory } from '../../../member/disk/directory.ts'
 import type { DiskSpace } from '../../../member/disk/disk-space.ts'
 import type { SyncWatch } from '../../../member/disk/sync-watch.ts'
-import type { Output } from '../../../member/effects.ts'
-import type { LongCommand } from '../../../member/long-command.ts'
+import type { Effects, Output } from '../../../member/effects.ts'
+import type { ApplyLoop } from '../../../member/apply-loop.ts'
+import type { ApplyTime } from '../../../member/apply-time.ts'
+import type { PeerMessage } from '../../../member/peer-messages.ts'
+import type { TrustPolicy } from '../../../member/trust-policy.ts'
 import type { KnownDisks } from '../../../member/membership/known-disks.ts'
 import type { MembershipChanges } from '../../../member/membership/membership-changes.ts'
 import type { PeerSet } from '../../../member/membership/peer-set.ts'
 import type { Removal } from '../../../member/membership/removal.ts'
 import type { SelfDescription } from '../../../member/membership/self-description.ts'
 import type { LogCompaction } from '../../../member/snapshots/log-compaction.ts'
-import type { SnapshotInstallation } from '../../../member/snapshots/snapshot-installation.ts'
 import { currentEngine, standingOf, type GivenEngine, type LogEngine, type Standing } from './engine.ts'
 import { formerNames, type WithFormerNames } from './former-names.ts'
 import type { Journal } from './journal.ts'
@@ -90,22 +101,103 @@ function currentPorts(ports: Ports): Ports {
   return overlay(ports, { links: overlay(links, { requireHandshake }) })
 }
 
+type TimedSyncWatch = SyncWatch & { onDuration: ((time: Milliseconds) => void) | undefined }
+
+/** The fields in which the apply loop kept its state. */
+interface ApplyLoopFields {
+  readonly applied: Index
+  readonly time: ApplyTime
+  readonly longCommand: { readonly underWay: boolean; readonly isUnfinished: boolean }
+  readonly installation: { readonly underWay: boolean }
+  readonly isInLongCommand: boolean
+  readonly isInstalling: boolean
+  readonly isBetweenEntries: boolean
+  run(): void
+}
+
+function applyLoopFields({
+  state,
+  applyTime,
+  afterEngineCall,
+}: current.Member<unknown, unknown, never>['core']): ApplyLoopFields {
+  return {
+    time: applyTime,
+    run: afterEngineCall,
+    longCommand: {
+      get underWay() {
+        return !state.allows.stopping
+      },
+      get isUnfinished() {
+        return !state.allows.reads
+      },
+    },
+    installation: {
+      get underWay() {
+        return state.stage.type === 'installing'
+      },
+    },
+    get applied() {
+      return state.applied
+    },
+    get isInLongCommand() {
+      return this.longCommand.underWay
+    },
+    get isInstalling() {
+      return this.installation.underWay
+    },
+    get isBetweenEntries() {
+      return state.allows.saving
+    },
+  }
+}
+
 export class Member<Message, Durable, Context> extends current.Member<Message, Durable, Context> {
   declare readonly engine: current.Member<Message, Durable, Context>['engine'] &
     LogEngine<unknown, Message, Durable> &
     Pick<Replica<Context>, 'standing'>
   declare readonly counters: MemberCounters
+  declare readonly applyLoop: ApplyLoop<Context> & ApplyLoopFields
+  /** @deprecated Internal, with no public replacement. */
+  readonly syncWatch: TimedSyncWatch
   declare readonly journal: Journal<Durable>
 
   constructor(parts: MemberParts<Message, Durable, Context>) {
     super(
       overlay(parts, {
+        hooks: { synced: (time: Milliseconds) => this.syncWatch.onDuration?.(time), ...parts.hooks },
         ports: currentPorts(parts.ports),
         engine: (env: Parameters<typeof parts.engine>[0]) => currentEngine(parts.engine(env)),
       }),
     )
     alias.counters(this.counters)
     alias.journal(this.journal)
+    this.syncWatch = Object.assign(this.disk.syncWatch, { onDuration: undefined })
+    Object.defineProperties(this.applyLoop, Object.getOwnPropertyDescriptors(applyLoopFields(this.core)))
+  }
+
+  /** @deprecated Internal, with no public replacement. */
+  get trust(): TrustPolicy {
+    return this.core.trust
+  }
+
+  /** @deprecated Internal, with no public replacement. */
+  get effects(): Effects<Message, Durable> {
+    return this.core.effects
+  }
+
+  /** @deprecated Internal, with no public replacement. */
+  get deferredMessages(): DeferredMessages<Message> {
+    return this.core.deferredMessages
+  }
+
+  /** @deprecated Internal, with no public replacement. */
+  transmit(to: NodeId, message: PeerMessage<Message>): boolean {
+    return this.core.transmit(to, message)
+  }
+
+  /** @deprecated Internal, with no public replacement. */
+  diskFailed(error: DiskError): void {
+    this.core.diskFailed(error)
   }
 
   /** @deprecated Use `membership.changes`. */
@@ -148,13 +240,13 @@ export class Member<Message, Durable, Context> extends current.Member<Message, D
     return this.snapshots.compaction
   }
 
-  /** @deprecated Use `applyLoop.installation`. */
-  get snapshotInstallation(): SnapshotInstallation {
+  /** @deprecated Internal, with no public replacement. */
+  get snapshotInstallation(): ApplyLoopFields['installation'] {
     return this.applyLoop.installation
   }
 
-  /** @deprecated Use `applyLoop.longCommand`. */
-  get longCommand(): LongCommand {
+  /** @deprecated Internal, with no public replacement. */
+  get longCommand(): ApplyLoopFields['longCommand'] {
     return this.applyLoop.longCommand
   }
 
@@ -165,7 +257,8 @@ export class Member<Message, Durable, Context> extends current.Member<Message, D
 
   /** @deprecated Use `applyLoop.installed`. */
   installed(snapshot: SnapshotId, delayed: readonly Output[]): void {
-    this.applyLoop.installed(snapshot, delayed)
+    this.applyLoop.installed(snapshot)
+    this.applyLoop.accept(delayed)
   }
 
   /** @deprecated Use `snapshots.fetched`. */
@@ -219,7 +312,7 @@ export class Member<Message, Durable, Context> extends current.Member<Message, D
   }
 
   /** @deprecated Use `syncWatch`. */
-  get syncs(): WithFormerNames<SyncWatch, Renamed['syncs']> {
+  get syncs(): WithFormerNames<TimedSyncWatch, Renamed['syncs']> {
     return alias.syncs(this.syncWatch)
   }
 

@@ -1,0 +1,75 @@
+import { Rejected, Unknown } from '../../core/index.ts'
+import type { Failure, Membership, MembershipChange, Milliseconds } from '../../core/index.ts'
+import type { MemberCore } from '../member-core.ts'
+import { writeConsent } from './consent.ts'
+import type { ChangeAnswer, MembershipChanges } from './membership-changes.ts'
+
+type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status'>
+
+interface Awaited {
+  readonly change: MembershipChange
+  readonly answer: ChangeAnswer
+  readonly deadline: Milliseconds
+}
+
+/**
+ * Membership changes in a Byzantine cluster. When its administrator requests one, a member publishes its consent. It
+ * responds once enough other members have consented too and the change is made.
+ */
+export class Consents {
+  private readonly core: Core
+  private readonly changes: Pick<MembershipChanges, 'submit'>
+  private awaited: readonly Awaited[] = []
+
+  constructor(core: Core, changes: Pick<MembershipChanges, 'submit'>) {
+    this.core = core
+    this.changes = changes
+  }
+
+  /** Like `MembershipChanges.submit`. */
+  submit(changes: readonly MembershipChange[], answer: ChangeAnswer): Rejected | undefined {
+    const { options, state, engine, ports } = this.core
+    const [change] = changes
+    if (change === undefined || changes.length > 1 || change.type === 'update')
+      return this.changes.submit(changes, answer)
+    const refused = state.runsEngine ? engine.change(changes) : undefined
+    if (refused !== undefined && 'code' in refused && refused.code !== 'pending')
+      return new Rejected(refused.message, { code: refused.code === 'not-leader' ? 'no-leader' : refused.code })
+    return this.changes.submit([{ type: 'update', id: options.self, contact: writeConsent(change) }], (outcome) => {
+      if (!('membership' in outcome)) return answer(outcome)
+      if (state.lifecycle.type === 'stopping') return answer(waitsForOthers('stopping'))
+      this.awaited = [...this.awaited, { change, answer, deadline: ports.clock.now() + options.changes.patience }]
+    })
+  }
+
+  /** Called at the end of each tick. */
+  respond(): void {
+    if (this.awaited.length === 0) return
+    const { committedMembership: membership, decided: index } = this.core.status
+    const now = this.core.ports.clock.now()
+    const waiting = this.awaited
+    this.awaited = waiting.filter(({ change, deadline }) => !isMade(change, membership) && deadline > now)
+    for (const one of waiting)
+      if (!this.awaited.includes(one))
+        one.answer(isMade(one.change, membership) ? { index, membership } : waitsForOthers('timeout'))
+  }
+
+  /** A member that stops does not wait for the other administrators. */
+  stop(): void {
+    const { awaited } = this
+    this.awaited = []
+    for (const { answer } of awaited) answer(waitsForOthers('stopping'))
+  }
+}
+
+/** Whether the change is committed. An outgoing voter may still be needed briefly. */
+function isMade({ type, id }: MembershipChange, { voters, learners }: Membership): boolean {
+  if (type === 'promote') return voters.includes(id)
+  return (voters.includes(id) || learners.includes(id)) === (type !== 'remove')
+}
+
+function waitsForOthers(code: 'timeout' | 'stopping'): Failure {
+  const message =
+    'this member has consented, but the change needs a quorum: request the same change on the other members'
+  return new Unknown(message, { code })
+}

@@ -1,0 +1,60 @@
+import { beginFrame, Malformed, openFrame, sealFrame, Writer } from '../core/index.ts'
+import type { Codec, Hello, NodeId, Ports } from '../core/index.ts'
+import {
+  isSafeForEarlierReleases,
+  messageTypes,
+  readPeerMessage,
+  UnknownMessage,
+  writePeerMessage,
+  type PeerMessage,
+} from './peer-messages.ts'
+
+/** Turns peer messages into frames and back, and drops those that their receiver must not get. */
+export class PeerLinks<Message> {
+  private readonly ports: Ports
+  private readonly codec: Codec<Message, unknown>
+  private readonly out = new Writer(4096)
+  /** The peers that skip messages of unknown types. Earlier releases would log each as a damaged frame. */
+  private readonly skipsUnknown = new Set<NodeId>()
+
+  constructor(ports: Ports, codec: Codec<Message, unknown>) {
+    this.ports = ports
+    this.codec = codec
+  }
+
+  /** Called with each acceptable handshake. */
+  greeted({ from, lastSeen }: Hello): void {
+    if (lastSeen === undefined) this.skipsUnknown.delete(from)
+    else this.skipsUnknown.add(from)
+  }
+
+  /** The peer may come back as an earlier release. */
+  disconnected(peer: NodeId): void {
+    this.skipsUnknown.delete(peer)
+  }
+
+  /** Returns false if the message was dropped. */
+  transmit(to: NodeId, message: PeerMessage<Message>): boolean {
+    const { ports } = this
+    if (!isSafeForEarlierReleases(message) && !this.skipsUnknown.has(to)) return false
+    const channel =
+      message.type === 'protocol' ? this.codec.urgency(message.message) : messageTypes[message.type].channel
+    beginFrame(this.out, ports.links.version?.(to, channel))
+    writePeerMessage(message, this.codec, this.out)
+    return ports.links.send(to, channel, sealFrame(this.out, ports.checksum))
+  }
+
+  /** Returns undefined if the frame is unreadable. It then counts as lost, which protocols must handle anyway. */
+  read(from: NodeId, frame: Uint8Array, version: number | undefined): PeerMessage<Message> | undefined {
+    const { checksum, log } = this.ports
+    try {
+      return readPeerMessage(openFrame(frame, checksum, version), this.codec)
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error
+      if (error instanceof UnknownMessage)
+        log.debug('skipped a message of a later release', { from, why: error.message })
+      else log.warn('dropped a damaged frame', { from, why: error.message })
+      return undefined
+    }
+  }
+}

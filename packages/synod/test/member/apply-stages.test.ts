@@ -1,0 +1,119 @@
+import { expect, test, vi } from 'vitest'
+import { DiskError, Malformed, present, type ApplyControl, type Index } from '../../src/core/index.ts'
+import { defaultMemberOptions } from '../../src/member/index.ts'
+import { MemberState } from '../../src/member/states.ts'
+import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyMachine, type TallyContext } from '../../src/testing/tally-machine.ts'
+
+// Goal: each stage of the apply loop is entered and left as states.ts says. Method: simulated clusters in which one
+// follower's state machine blocks, or cannot load a snapshot.
+
+class BlockingMachine extends TallyMachine {
+  isBusy = false
+  steps = 0
+  readonly wakes: (() => void)[] = []
+  private finish = (): void => undefined
+
+  applyInSteps(
+    index: Index,
+    operations: Uint8Array,
+    contexts?: readonly TallyContext[],
+    control?: ApplyControl,
+  ): boolean {
+    this.finish = () => this.apply(index, operations, contexts)
+    return this.proceed(control)
+  }
+
+  proceed(control?: ApplyControl): boolean {
+    this.steps++
+    if (this.isBusy) this.wakes.push(present(control, 'the member passes its control').block('storage'))
+    else this.finish()
+    return this.isBusy
+  }
+}
+
+function withBlockedFollower() {
+  const cluster = new TallyCluster({ machine: () => new BlockingMachine() })
+  cluster.startAll()
+  const [id = ''] = cluster.followers()
+  const member = cluster.present(id)
+  const machine = member.machine as BlockingMachine
+  machine.isBusy = true
+  cluster.puts(1, 3)
+  cluster.run(500)
+  const wake = (which: number): void => {
+    present(machine.wakes[which], 'the machine has blocked')()
+    cluster.run(10)
+  }
+  return { cluster, member, machine, wake }
+}
+
+test('a blocked state machine is not polled, and its backlog and reads continue when it wakes the loop', () => {
+  const { cluster, member, machine, wake } = withBlockedFollower()
+  const seen: number[][] = []
+  member.read({ applied: () => {}, failed: () => {}, readable: (all) => seen.push([...all]) })
+  cluster.run(500)
+  expect([machine.steps, member.state.stage, seen]).toMatchObject([1, { type: 'blocked', on: 'storage' }, []])
+  machine.isBusy = false
+  wake(0)
+  expect([machine.steps, member.state.stage, seen]).toEqual([4, { type: 'idle' }, [[1, 2, 3]]])
+})
+
+test('a wake-up that is repeated, or comes after a halt, does nothing', () => {
+  const { member, machine, wake } = withBlockedFollower()
+  wake(0)
+  wake(0)
+  expect(machine.steps).toBe(2)
+  member.halt({ code: 'disk', message: 'the disk has failed' })
+  wake(1)
+  expect([machine.steps, member.state.allows.saving]).toEqual([2, false])
+})
+
+test('every caller of `stop` is notified, once the blocked entry is applied', () => {
+  const { cluster, member, machine, wake } = withBlockedFollower()
+  const done = vi.fn<() => void>()
+  member.stop(done)
+  member.stop(done)
+  cluster.run(500)
+  expect(done).not.toHaveBeenCalled()
+  machine.isBusy = false
+  wake(0)
+  cluster.run(500)
+  expect(done).toHaveBeenCalledTimes(2)
+})
+
+function withFailedInstallation(error: Malformed | DiskError) {
+  const snapshots = { ...defaultMemberOptions.snapshots, entries: 5, keepEntries: 0 }
+  const cluster = new TallyCluster({ options: { snapshots } })
+  cluster.startAll()
+  const [id = ''] = cluster.followers()
+  const member = cluster.present(id)
+  cluster.isolate(id)
+  cluster.puts(1, 20)
+  const load = vi.spyOn(member.snapshots.store, 'load').mockImplementationOnce((_, done) => done(error))
+  cluster.heal()
+  cluster.run(10_000, () => load.mock.calls.length > 0)
+  return { cluster, member }
+}
+
+test.each([
+  { error: new Malformed('checksum mismatch in a chunk'), code: 'corrupt' },
+  { error: new DiskError('unreadable', 'input/output error'), code: 'corrupt' },
+  { error: new DiskError('io', 'the disk is gone'), code: 'disk' },
+])('an adopted snapshot that fails with $error.message halts the member with $code', ({ error, code }) => {
+  const { member } = withFailedInstallation(error)
+  expect(member.state.lifecycle).toMatchObject({ type: 'halted', reason: { code, cause: error } })
+})
+
+test('loading a snapshot is retried when no file can be opened', () => {
+  const { cluster, member } = withFailedInstallation(new DiskError('no-descriptor', 'too many open files'))
+  expect(member.state.stage.type).toBe('installing')
+  expect(cluster.agree()).toBe(true)
+})
+
+test('a transition that is not listed fails an assertion', () => {
+  const state = new MemberState()
+  expect(() => state.enter({ type: 'running' })).toThrow('a member never goes from opening to running')
+  expect(() => state.enterStage({ type: 'yielding' })).toThrow('only while the engine runs')
+  expect(() => state.enterStage({ type: 'blocked', on: 'memory', since: 0 })).toThrow('from idle to blocked')
+})
