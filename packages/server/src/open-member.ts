@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { assembleMember, engines, pbftEngineWith } from 'synod/internal/assembly'
+import { engines, memberPartsOf, MemberWithLeases, pbftEngineWith } from 'synod/internal/assembly'
 import type { Engine, MemberIdentity } from 'synod/internal/assembly'
 import { faultModels } from 'synod/internal/assembly/names'
-import type { Halt, LeaseQueryLink, Logger, Membership, NodeId } from 'synod/internal/core'
+import type { Halt, Logger, Membership, NodeId } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
 import type { Member, MemberCounters, Replica } from 'synod/internal/member'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, withResolvers } from 'synod/internal/runtime'
 import type { DiskCounters, PeerTls, ProcessParts, RunningMember } from 'synod/internal/runtime'
 import { Budget, budgetLimits } from 'synod/internal/store'
-import type { ReplicatedStore, StoreContext } from 'synod/internal/store'
+import type { LeaseQueryLink, ReplicatedStore, StoreContext } from 'synod/internal/store'
 import type { ServerConfig } from './config/server-config.ts'
 import { awaitQuorum } from './await-quorum.ts'
 import { pendingLimits } from './client-limits.ts'
@@ -157,8 +157,8 @@ async function assemble(
   config: ServerConfig,
   parts: ProcessParts,
   machine: SlowLog,
-): Promise<Member<unknown, unknown, StoreContext>> {
-  return assembleMember({
+): Promise<MemberWithLeases<unknown, unknown, StoreContext>> {
+  const memberParts = memberPartsOf({
     ...parts,
     engine: await engineOf(config),
     machine,
@@ -173,6 +173,7 @@ async function assemble(
       proposals: pendingLimits(config.engine),
     },
   })
+  return new MemberWithLeases(memberParts)
 }
 
 async function engineOf({ engine, attack }: ServerConfig): Promise<Engine> {

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test, vi } from 'vitest'
-import type { LeaseQueryLink } from 'synod/internal/core'
+import type { LeaseQueryLink } from 'synod/internal/store'
 import { writeContact } from 'synod/internal/member'
 import type { Operation } from 'synod/internal/store'
 import { askForTime } from '../../src/etcd/lease/lease-time.ts'

@@ -13,7 +13,6 @@ import { Watermarks } from './disk/watermarks.ts'
 import { Failover } from './failover.ts'
 import { HealthCheck } from './health-check.ts'
 import { Leadership } from './leadership.ts'
-import { LeaseQueries } from './lease-queries.ts'
 import { MemberCore } from './member-core.ts'
 import type { MemberCounters } from './member-counters.ts'
 import type { MemberHooks, MemberParts } from './member-parts.ts'
@@ -57,10 +56,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   readonly disk: DiskManager<Durable>
   readonly proposals: Proposals<Context>
   readonly reads: Reads<Context>
-  readonly leaseQueries: LeaseQueries
   readonly snapshots: Snapshots<Message>
   readonly membership: MembershipManager
-  private readonly requests: Requests
+  /** @internal */
+  protected readonly requests: Requests
   readonly applyLoop: ApplyLoop<Context>
   private readonly health: HealthCheck
   private readonly failover: Failover
@@ -105,7 +104,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const journal = (this.journal = this.disk.journal)
     const proposals = (this.proposals = new Proposals(core, hooks))
     const reads = (this.reads = new Reads(core, proposals))
-    this.leaseQueries = new LeaseQueries(core)
     const snapshots = (this.snapshots = new Snapshots(core, journal, leadership))
     this.membership = new MembershipManager(core, {
       protocol: codec.protocol,
@@ -115,7 +113,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       removed: () => this.removed(),
     })
     const { changes } = this.membership
-    const requests = (this.requests = new Requests(core, [proposals, reads, changes, this.leaseQueries]))
+    const requests = (this.requests = new Requests(core))
+    for (const tracker of [proposals, reads, changes]) requests.track(tracker)
     this.applyLoop = new ApplyLoop(core, { journal, proposals, reads, changes, snapshots, leadership, requests })
     this.health = new HealthCheck(core, this.disk, reads)
     this.failover = new Failover(core)
@@ -389,7 +388,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.afterEngineCall()
   }
 
-  private dispatch(from: NodeId, message: PeerMessage<Message>): void {
+  /** @internal */
+  protected dispatch(from: NodeId, message: PeerMessage<Message>): void {
     const { proposals, reads, snapshots, membership } = this
     switch (message.type) {
       case 'protocol':
@@ -421,9 +421,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       case 'unchanged':
         return membership.changes.handleRefusal(from, message)
       case 'leaseQuery':
-        return this.leaseQueries.handleQuery(from, message)
       case 'leaseTime':
-        return this.leaseQueries.settle(message.id, message.seconds)
+        // Only `MemberWithLeases` handles these.
+        return
       case 'watermark':
         return this.watermarks?.received(from, message.watermark)
     }

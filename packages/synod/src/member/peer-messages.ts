@@ -9,7 +9,6 @@ import {
   type Channel,
   type Command,
   type Index,
-  type LeaseQuery,
   type MembershipChange,
   type ReadId,
   type Reader,
@@ -64,12 +63,14 @@ export type PeerMessage<Message> =
   | { readonly type: 'changing'; readonly id: number; readonly index: Index }
   /** The change was refused, and is not in the log. */
   | { readonly type: 'unchanged'; readonly id: number; readonly code: ChangeRefusal['code']; readonly message: string }
-  /** A query for the leader of `term`. Earlier releases do not know this message and the next. */
+  /** A query for the leader of `term`. Only the store's members send and handle this message and the next. */
   | { readonly type: 'leaseQuery'; readonly term: Term; readonly id: number; readonly query: LeaseQuery }
   /** `seconds` is undefined if the query is declined. */
   | { readonly type: 'leaseTime'; readonly id: number; readonly seconds: number | undefined }
   /** How far the sender has synced its journal. */
   | { readonly type: 'watermark'; readonly watermark: Watermark }
+
+type LeaseQuery = Readonly<{ lease: bigint; renews: boolean; followsRead: boolean }>
 
 type Codec<Message> = Pick<ProtocolCodec<Message, never>, 'message' | 'readMessage'>
 

@@ -17,15 +17,19 @@ export interface RequestTracker {
 /** What all kinds of requests share: admission, the retry timer, and failing when the member ends. */
 export class Requests {
   private readonly core: Core
-  private readonly trackers: readonly RequestTracker[]
+  private readonly trackers: RequestTracker[] = []
   private readonly rejections: (() => void)[] = []
 
-  constructor(core: Core, trackers: readonly RequestTracker[]) {
+  constructor(core: Core) {
     this.core = core
-    this.trackers = trackers
     core.timers.on('repeat', (now) => {
-      if (trackers.map((tracker) => tracker.repeat(now)).includes(true)) this.scheduleRepeat()
+      if (this.trackers.map((tracker) => tracker.repeat(now)).includes(true)) this.scheduleRepeat()
     })
+  }
+
+  track<Tracker extends RequestTracker>(tracker: Tracker): Tracker {
+    this.trackers.push(tracker)
+    return tracker
   }
 
   get areOutstanding(): boolean {

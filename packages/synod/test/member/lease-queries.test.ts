@@ -1,6 +1,8 @@
 import { describe, expect, test, vi } from 'vitest'
-import { present, type LeaseQuery, type NodeId } from '../../src/core/index.ts'
+import { MemberWithLeases } from '../../src/assembly/index.ts'
+import { present, type NodeId } from '../../src/core/index.ts'
 import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
+import type { LeaseQuery } from '../../src/store/index.ts'
 import type { EngineParts } from '../../src/testing/member-world.ts'
 import { raftParts } from '../../src/testing/raft-world.ts'
 import { TallyWorld } from '../../src/testing/tally-world.ts'
@@ -18,7 +20,7 @@ const multiPaxos: Parts = {
 }
 
 function started(parts: Parts = raftParts(), members: readonly NodeId[] = ['a', 'b', 'c']) {
-  const cluster = new TallyWorld(members, parts, { options: { retry: 1000 } })
+  const cluster = new TallyWorld(members, parts, { options: { retry: 1000 } }, (given) => new MemberWithLeases(given))
   cluster.startAll()
   cluster.puts(1, 1)
   // The members publish their metadata.

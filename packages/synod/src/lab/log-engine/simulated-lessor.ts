@@ -1,9 +1,10 @@
-import { Writer, type LeaseQueryLink, type Milliseconds } from '../../core/index.ts'
+import { Writer, type Milliseconds } from '../../core/index.ts'
 import {
   encodeOperation,
   Lessor,
   lostLease,
   WatchedLessor,
+  type LeaseQueryLink,
   type LessorMember,
   type LessorPorts,
   type ReplicatedStore,

@@ -1,4 +1,4 @@
-import { assembleMember, type Engine, type MemberIdentity } from '../../assembly/index.ts'
+import { memberPartsOf, MemberWithLeases, type Engine, type MemberIdentity } from '../../assembly/index.ts'
 import {
   isJoint,
   membersOf,
@@ -15,7 +15,7 @@ import {
   type RandomState,
 } from '../../core/index.ts'
 import type { StoreOperation, StoreRequest } from '../../history/index.ts'
-import { defaultMemberOptions, writeContact, type Member, type MemberOptions } from '../../member/index.ts'
+import { defaultMemberOptions, writeContact, type MemberOptions } from '../../member/index.ts'
 import { virtualDigests } from '../../simulator/index.ts'
 import type { Answer, Plan, RunContext, Service, Situation, SubjectRun } from '../../simulator/index.ts'
 import { Budget, ReplicatedStore, type StoreContext, type StoreObserver } from '../../store/index.ts'
@@ -31,7 +31,7 @@ import { storeService } from './store-service.ts'
 import type { MemberEnvironment } from './recording.ts'
 import type { WatchesAndLocks } from './watches-and-locks.ts'
 
-export type StoreMember<Message, Durable> = Member<Message, Durable, StoreContext>
+export type StoreMember<Message, Durable> = MemberWithLeases<Message, Durable, StoreContext>
 
 /** A log engine under test, with its invariants and coverage goals. */
 export interface TestedEngine<Message, Durable, Node extends MayRepair> {
@@ -250,7 +250,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       },
     }
     const options = this.settings.member
-    const member: StoreMember<Message, Durable> = assembleMember({
+    const parts = memberPartsOf<Message, Durable, StoreContext>({
       engine: { ...engine, create: (env) => running.engine(env, () => member.journal.durable - 1) },
       ports,
       machine,
@@ -264,6 +264,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         diskId: this.namedDisk(id) ?? diskId,
       },
     })
+    const member: StoreMember<Message, Durable> = new MemberWithLeases(parts)
     machine.observe(agreement, ...(this.besides?.began(id, member, machine) ?? []))
     this.reverts.started(id, member)
     return member

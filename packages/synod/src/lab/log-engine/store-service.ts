@@ -1,5 +1,5 @@
 import { present, Writer, type NodeId } from '../../core/index.ts'
-import type { Member } from '../../member/index.ts'
+import type { MemberWithLeases } from '../../assembly/index.ts'
 import type { Service, World } from '../../simulator/index.ts'
 import { encodeOperation, type StoreContext } from '../../store/index.ts'
 
@@ -8,11 +8,12 @@ const largeWrites = 100
 
 /** The members of a replicated store as a service that is written to during an outage. */
 export function storeService<Message, Durable>(
-  world: World<Member<Message, Durable, StoreContext>>,
+  world: World<MemberWithLeases<Message, Durable, StoreContext>>,
   members: readonly NodeId[],
   spare: number,
 ): Service {
-  const member = (id: NodeId): Member<Message, Durable, StoreContext> => present(world.node(id).member, `${id} runs`)
+  const member = (id: NodeId): MemberWithLeases<Message, Durable, StoreContext> =>
+    present(world.node(id).member, `${id} runs`)
   let acknowledged = 0
   return {
     members,

@@ -1,7 +1,7 @@
-import { finish, sortedInSteps, type LeaseQuery, type Milliseconds, type Steps } from '../../core/index.ts'
+import { finish, sortedInSteps, type Milliseconds, type Steps } from '../../core/index.ts'
 import { Checkpointer } from './checkpointer.ts'
 import type { Lease } from './leases.ts'
-import type { LessorMember, LessorPorts } from './lessor-ports.ts'
+import type { LeaseQuery, LessorMember, LessorPorts } from './lessor-ports.ts'
 import { costs, Pace } from '../requests/pace.ts'
 import type { StoreObserver } from '../store.ts'
 

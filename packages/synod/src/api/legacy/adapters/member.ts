@@ -1,4 +1,5 @@
 import { overlay } from '../../../core/overlay.ts'
+import { MemberWithLeases } from '../../../assembly/index.ts'
 import { present } from '../../../core/index.ts'
 import type {
   DiskError,
@@ -151,7 +152,7 @@ function applyLoopFields({
   }
 }
 
-export class Member<Message, Durable, Context> extends current.Member<Message, Durable, Context> {
+export class Member<Message, Durable, Context> extends MemberWithLeases<Message, Durable, Context> {
   declare readonly engine: current.Member<Message, Durable, Context>['engine'] &
     LogEngine<unknown, Message, Durable> &
     Pick<Replica<Context>, 'standing'>

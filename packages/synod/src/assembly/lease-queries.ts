@@ -1,6 +1,5 @@
-import type { LeaseQuery, LeaseQueryLink, Milliseconds, NodeId } from '../core/index.ts'
-import type { MemberCore } from './member-core.ts'
-import type { PeerMessage } from './peer-messages.ts'
+import type { Milliseconds, NodeId } from '../core/index.ts'
+import { Member, type MemberCore, type PeerMessage, type RequestTracker } from '../member/index.ts'
 
 type Core = Pick<
   MemberCore,
@@ -24,8 +23,9 @@ const pairVotersMax = 3
  * only the leader of that term responds. That proves it if the sender has completed a linearizable read since the
  * request. It also proves it without a read if the two members are a quorum, as they are among three voters.
  */
-export class LeaseQueries implements LeaseQueryLink {
-  responder: LeaseQueryLink['responder']
+class LeaseQueries implements RequestTracker {
+  /** Set while a lessor listens. Queries are declined until then. */
+  responder: ((query: QueryMessage['query']) => number | undefined) | undefined
   private readonly core: Core
   private readonly pending = new Map<number, Pending>()
   private sent = 0
@@ -38,7 +38,7 @@ export class LeaseQueries implements LeaseQueryLink {
     return this.pending.size
   }
 
-  send(query: LeaseQuery, responded: Pending['responded']): boolean {
+  send(query: QueryMessage['query'], responded: Pending['responded']): boolean {
     const { status, trust, options, state, ports } = this.core
     const { leader, term } = status
     if (!trust.forwardsToLeader || state.phase !== 'running' || leader === undefined || leader === options.self)
@@ -85,5 +85,16 @@ export class LeaseQueries implements LeaseQueryLink {
 
   stop(): void {
     this.repeat(Infinity)
+  }
+}
+
+/** A member for the key-value store. Its `leaseQueries` are the `LeaseQueryLink` of the store's lessor. */
+export class MemberWithLeases<Message, Durable, Context> extends Member<Message, Durable, Context> {
+  readonly leaseQueries: LeaseQueries = this.requests.track(new LeaseQueries(this.core))
+
+  protected override dispatch(from: NodeId, message: PeerMessage<Message>): void {
+    if (message.type === 'leaseQuery') this.leaseQueries.handleQuery(from, message)
+    else if (message.type === 'leaseTime') this.leaseQueries.settle(message.id, message.seconds)
+    else super.dispatch(from, message)
   }
 }
