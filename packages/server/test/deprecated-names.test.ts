@@ -120,6 +120,27 @@ test('a member has `standing`, `departing`, `tally` and `hasRoom`', () => {
   expect(member.tally.leaderChanges).toBe(before + 1)
 })
 
+test('`trust` of a member follows `distrust` of its engine', () => {
+  const distrust = { witnesses: 2, expects: () => false, giveUp: nothing, publish: () => true }
+  const policies = [{}, { distrust }].map((added) => {
+    const engine: typeof ownEngine = (env) => Object.assign(ownEngine(env), added)
+    const world = new MemberWorld({ seed: 1, nodes, machine }, { codec: raftCodec, engine })
+    world.start('a')
+    world.run(100)
+    const { trust } = present(world.member('a'), 'a member')
+    return [
+      trust.forwardsToLeader,
+      trust.acceptsMessage('read'),
+      trust.believes(new Set('b')),
+      trust.believes(new Set('bc')),
+    ]
+  })
+  expect(policies).toEqual([
+    [true, true, true, true],
+    [false, false, false, true],
+  ])
+})
+
 test('the state of Raft has `heard`, `beats` and `parting`, which stay out of clones', () => {
   const world = new RaftWorld({ seed: 1, nodes, machine })
   const leader = elected(world)

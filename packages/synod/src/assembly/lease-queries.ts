@@ -3,7 +3,7 @@ import { Member, type MemberCore, type PeerMessage, type RequestTracker } from '
 
 type Core = Pick<
   MemberCore,
-  'ports' | 'options' | 'state' | 'engine' | 'status' | 'trust' | 'timers' | 'sequences' | 'transmit'
+  'ports' | 'options' | 'state' | 'engine' | 'status' | 'faultModel' | 'timers' | 'sequences' | 'transmit'
 >
 
 type QueryMessage = Extract<PeerMessage<never>, { type: 'leaseQuery' }>
@@ -39,9 +39,9 @@ class LeaseQueries implements RequestTracker {
   }
 
   send(query: QueryMessage['query'], responded: Pending['responded']): boolean {
-    const { status, trust, options, state, ports } = this.core
+    const { status, faultModel, options, state, ports } = this.core
     const { leader, term } = status
-    if (!trust.forwardsToLeader || state.phase !== 'running' || leader === undefined || leader === options.self)
+    if (faultModel.isByzantine || state.phase !== 'running' || leader === undefined || leader === options.self)
       return false
     // A member that has lost part of its journal may have forgotten a vote in a later term.
     if (!query.followsRead && (status.repairing || status.membership.voters.length > pairVotersMax)) return false

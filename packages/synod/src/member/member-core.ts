@@ -1,8 +1,10 @@
 import { assert } from '../core/index.ts'
 import type {
   Command,
+  Digests,
   DiskError,
   EngineStatus,
+  FaultModel,
   Halt,
   Index,
   LogEngine,
@@ -22,7 +24,6 @@ import type { PeerMessage } from './peer-messages.ts'
 import { Sequences } from './sequences.ts'
 import { MemberState } from './states.ts'
 import { Timers } from './timers.ts'
-import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
 
 /** What only the member as a whole can do. */
 interface Owner<Durable> {
@@ -52,7 +53,9 @@ export class MemberCore<Context = never, Message = unknown, Durable = unknown> {
   readonly deferredMessages: DeferredMessages<Message>
   readonly effects: Effects<Message, Durable>
   readonly engine: LogEngine<unknown, Message, Durable>
-  readonly trust: TrustPolicy
+  readonly faultModel: FaultModel
+  /** If set, a snapshot is identified by the digest of the whole state, so it is never incremental. */
+  readonly digests: Digests | undefined
   /** Must follow a call into the engine, unless the member is handling a message, a timer or the end of a tick. */
   readonly afterEngineCall: () => void
   readonly scheduleFlush: () => void
@@ -102,7 +105,8 @@ export class MemberCore<Context = never, Message = unknown, Durable = unknown> {
       decided: (index, command) => owner.decided(index, command),
     })
     this.engine = parts.engine(this.effects)
-    this.trust = trustPolicyOf(this.engine, parts.digests)
+    this.faultModel = this.engine.faultModel
+    this.digests = parts.digests
   }
 
   get status(): EngineStatus {

@@ -384,7 +384,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
     const message = this.state.runsEngine ? this.core.links.read(from, frame, version) : undefined
     if (message === undefined) return
-    if (this.core.trust.forwardsToLeader || !needsTrust(message)) this.dispatch(from, message)
+    if (!this.core.faultModel.isByzantine || !needsTrust(message)) this.dispatch(from, message)
     this.afterEngineCall()
   }
 
@@ -521,7 +521,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const { repairing } = this.status
     if (this.wasRepairing && !repairing) this.ports.log.info('repair complete: the lost data was recovered from peers')
     this.wasRepairing = repairing
-    // Such a repair needs new decisions, and an idle cluster makes none.
-    if (this.core.trust.rebuildsAfterLoss && repairing) this.proposals.proposeNothing()
+    // A Byzantine engine's repair needs new decisions, and an idle cluster makes none.
+    if (this.core.faultModel.isByzantine && repairing) this.proposals.proposeNothing()
   }
 }

@@ -1,3 +1,4 @@
+import { crashFaults } from '../core/index.ts'
 import { expect, test } from 'vitest'
 import type { MemberCore } from './member-core.ts'
 import { defaultMemberOptions } from './options.ts'
@@ -10,7 +11,7 @@ function forwardTimes(bytes: number): number[] {
   const follower = {
     options: { ...defaultMemberOptions, self: 'b' },
     status: { leader: 'a', leading: false, term: 1 },
-    trust: { forwardsToLeader: true },
+    faultModel: crashFaults,
     ports: { clock: { now: () => now }, checksum: () => 0 },
     timers: { ensureWithin: () => {} },
     sequences: { take: () => 1 },

@@ -17,7 +17,16 @@ import type { RequestTracker } from './requests.ts'
 
 type Core<Context> = Pick<
   MemberCore<Context>,
-  'ports' | 'options' | 'engine' | 'status' | 'machine' | 'trust' | 'timers' | 'sequences' | 'counters' | 'transmit'
+  | 'ports'
+  | 'options'
+  | 'engine'
+  | 'status'
+  | 'machine'
+  | 'faultModel'
+  | 'timers'
+  | 'sequences'
+  | 'counters'
+  | 'transmit'
 >
 
 /** Every release and every engine can replicate an operation of this size. */
@@ -168,7 +177,7 @@ export class Proposals<Context> implements RequestTracker {
   flush(): void {
     while (this.queue.length > 0) {
       const { options, status } = this.core
-      const forwards = this.core.trust.forwardsToLeader
+      const forwards = !this.core.faultModel.isByzantine
       const { leading, term } = status
       const leader = forwards ? status.leader : options.self
       if (leader === undefined || !this.hasRoom(term)) return
@@ -195,7 +204,7 @@ export class Proposals<Context> implements RequestTracker {
    * messages, so a batch that can still grow waits until it is as large as the command before it.
    */
   private hasRoom(term: Term): boolean {
-    if (!this.core.trust.forwardsToLeader) return this.pending.size === 0
+    if (this.core.faultModel.isByzantine) return this.pending.size === 0
     let count = 0
     let operationsOfLast = 0
     for (const pending of this.pending.values()) {
@@ -318,7 +327,7 @@ export class Proposals<Context> implements RequestTracker {
    * Called when an entry of `term` is decided. Undecided commands of earlier terms are now lost, so they are requeued.
    */
   termDecided(term: Term): void {
-    if (!this.core.trust.forwardsToLeader) return
+    if (this.core.faultModel.isByzantine) return
     const lost = [...this.pending.values()].filter((pending) => pending.term < term)
     if (lost.length === 0) return
     for (const pending of lost) this.pending.delete(pending.command.sequence)

@@ -20,7 +20,7 @@ type Core<Context> = Pick<
   | 'engine'
   | 'status'
   | 'machine'
-  | 'trust'
+  | 'faultModel'
   | 'timers'
   | 'sequences'
   | 'counters'
@@ -122,7 +122,7 @@ export class Reads<Context> implements RequestTracker {
   flush(): void {
     if ((this.waiting.length === 0 && !this.wantsProbe) || this.rounds.size > 0) return
     const { options, status } = this.core
-    const forwards = this.core.trust.forwardsToLeader
+    const forwards = !this.core.faultModel.isByzantine
     const { leading, term } = status
     const leader = forwards ? status.leader : options.self
     if (leader === undefined) return this.scheduleRepeat()
@@ -224,7 +224,7 @@ export class Reads<Context> implements RequestTracker {
 
   /** Called when the leader or the term has changed, so the old leader will not respond. */
   leaderChanged(): void {
-    if (!this.core.trust.forwardsToLeader) return
+    if (this.core.faultModel.isByzantine) return
     const { leader, term } = this.core.status
     for (const [id, round] of this.rounds) if (round.leader !== leader || round.term !== term) this.requeue(id)
   }
@@ -232,7 +232,7 @@ export class Reads<Context> implements RequestTracker {
   /** Called periodically. Retries requests and fails reads that have timed out. Returns true if any are left. */
   repeat(now: Milliseconds): boolean {
     const { self } = this.core.options
-    const forwards = this.core.trust.forwardsToLeader
+    const forwards = !this.core.faultModel.isByzantine
     for (const [id, round] of this.rounds) {
       if (round.until > now) continue
       if (id !== this.lastSlowId) this.core.counters.slowReadIndexes++

@@ -21,7 +21,7 @@ const replaceAdvice = 'remove the member and add it again with an empty director
 
 /** The parts of a member that startup needs. */
 interface Opening {
-  readonly core: Pick<MemberCore, 'ports' | 'options' | 'engine' | 'trust'>
+  readonly core: Pick<MemberCore, 'ports' | 'options' | 'engine' | 'faultModel'>
   readonly directory: Directory
   readonly journal: Journal<unknown>
   readonly snapshots: SnapshotStore
@@ -68,10 +68,10 @@ function* open(opening: Opening, isSetAside: boolean): Task<Recovered | Halt> {
   const hopeless = whyUnrepairable(opening, peers, damage ?? lostRecords(scan))
   if (hopeless !== undefined) return corrupt(hopeless)
   if (core.engine.status.repairing) {
-    const { trust, ports } = core
-    // An engine that rebuilds its log may be offered a snapshot whose file is here but was never verified.
-    if (trust.rebuildsAfterLoss && snapshot === undefined) snapshots.forget()
-    const does = trust.rebuildsAfterLoss ? 'does not vote' : 'neither votes nor serves'
+    const { faultModel, ports } = core
+    // A Byzantine engine rebuilds its log, and may be offered a snapshot whose file is here but was never verified.
+    if (faultModel.isByzantine && snapshot === undefined) snapshots.forget()
+    const does = faultModel.isByzantine ? 'does not vote' : 'neither votes nor serves'
     const meanwhile = `this member ${does} until its peers have repaired it`
     if (isSetAside) ports.log.warn(`the state was set aside: ${meanwhile}`)
     else ports.log.error(`the disk has lost records that were synced: ${meanwhile}`)

@@ -13,7 +13,6 @@ import { Effects } from '../effects.ts'
 import { loadFiles } from '../snapshots/load-snapshot.ts'
 import type { MemberParts } from '../member-parts.ts'
 import { SnapshotFiles, snapshotName, type Position } from '../snapshots/snapshot-files.ts'
-import { trustPolicyOf } from '../trust-policy.ts'
 import { Directory } from './directory.ts'
 import { checkJournalOwner, expectedPosition } from './watermark-file.ts'
 
@@ -126,7 +125,7 @@ function replay<Message, Durable>(
   items: Scan<Durable>['items'],
 ): Source & { readonly isIncomplete: boolean; readonly rebuildsAfterLoss: boolean } {
   const engine = member.engine(new Effects({ ...noEffects, self: '' }))
-  if (engine.salvage === undefined || !('status' in engine)) throw new TypeError('this engine cannot salvage its log')
+  if (engine.salvage === undefined) throw new TypeError('this engine cannot salvage its log')
   for (const item of items) {
     if (item.type === 'checkpoint') engine.restore(item.record)
     else if (item.type === 'records') for (const record of item.records) engine.restore(record)
@@ -134,7 +133,7 @@ function replay<Message, Durable>(
   }
   const log = engine.salvage()
   const { snapshot = { index: 0, term: 0 }, repairing } = engine.status
-  return { snapshot, log, isIncomplete: repairing, rebuildsAfterLoss: trustPolicyOf(engine).rebuildsAfterLoss }
+  return { snapshot, log, isIncomplete: repairing, rebuildsAfterLoss: engine.faultModel.isByzantine }
 }
 
 function loadFirst<Message, Durable>(

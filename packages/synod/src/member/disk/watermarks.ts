@@ -1,13 +1,14 @@
 import { noWatermark } from '../../core/index.ts'
 import type { Command, Hello, Index, Milliseconds, NodeId, Refusal, Watermark } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
+import { believes } from '../membership/witnesses.ts'
 import { epochOf } from '../sequences.ts'
 import { Directory } from './directory.ts'
 import { isBeyond, type Run, type StoredWatermarks } from './watermark-file.ts'
 
 type Core = Pick<
   MemberCore,
-  'ports' | 'options' | 'state' | 'status' | 'trust' | 'timers' | 'sequences' | 'transmit' | 'diskFailed' | 'halt'
+  'ports' | 'options' | 'state' | 'status' | 'engine' | 'timers' | 'sequences' | 'transmit' | 'diskFailed' | 'halt'
 >
 
 interface Parts {
@@ -117,7 +118,7 @@ export class Watermarks {
 
   /** Checks an otherwise acceptable handshake. A peer of an earlier release sends no watermark, and is sent none. */
   greeted({ from, lastSeen }: Hello): Refusal | undefined {
-    const { options, trust } = this.core
+    const { options, engine } = this.core
     this.told.delete(from)
     if (lastSeen === undefined) return undefined
     if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
@@ -127,7 +128,7 @@ export class Watermarks {
     }
     const evidence = `member ${from} has seen later writes of this member`
     this.witnesses.set(from, lastSeen.epoch)
-    if (trust.believes(new Set(this.witnesses.keys()))) this.revert(Math.max(...this.witnesses.values()), evidence)
+    if (believes(engine, this.witnesses.keys())) this.revert(Math.max(...this.witnesses.values()), evidence)
     return { code: 'busy', message: `member ${options.self} runs on an older copy of its data directory: ${evidence}` }
   }
 

@@ -1,9 +1,14 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import { simpleMembership, type EngineStatus, type Failure, type MembershipChange } from '../../core/index.ts'
+import {
+  crashFaults,
+  simpleMembership,
+  type EngineStatus,
+  type Failure,
+  type MembershipChange,
+} from '../../core/index.ts'
 import { MembershipChanges, type MembershipChanged } from './membership-changes.ts'
 import type { MemberCore } from '../member-core.ts'
 import type { PeerMessage } from '../peer-messages.ts'
-import { crashFaults } from '../trust-policy.ts'
 
 // Goal: "not applied" and "unknown" are distinguished correctly, in any order of responses and commits. Method: run
 // `MembershipChanges` alone, with the test acting as the leader.
@@ -40,8 +45,8 @@ describe('a change that was sent to the leader of a term', () => {
     outcomes = []
     sequence = 100
     const member = {
+      engine: { faultModel: crashFaults },
       options: { self: 'a', retry: 300, changes: { waiting: 2, learners: 1, patience: 1000, pause: 10 } },
-      trust: crashFaults,
       get status() {
         return current
       },

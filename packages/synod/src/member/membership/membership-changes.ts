@@ -1,7 +1,9 @@
 import {
   assert,
+  isByzantineEngine,
   Rejected,
   Unknown,
+  type ByzantineEngine,
   type Failure,
   type Index,
   type Membership,
@@ -16,9 +18,8 @@ import type { ChangeRefusal } from './membership-changes-codec.ts'
 import type { MemberCore } from '../member-core.ts'
 import type { ChangeLimits } from '../options.ts'
 import type { PeerMessage } from '../peer-messages.ts'
-import type { TrustPolicy } from '../trust-policy.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'trust' | 'timers' | 'sequences' | 'transmit'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'timers' | 'sequences' | 'transmit'>
 
 /** The result of a committed membership change. */
 export interface MembershipChanged {
@@ -109,11 +110,11 @@ export class MembershipChanges {
   flush(): void {
     const [first] = this.queue
     if (first?.state.type !== 'waiting') return
-    const { status, options, trust } = this.core
+    const { status, options, engine } = this.core
     const { leading, leader, term } = status
     const now = this.core.ports.clock.now()
     if (first.state.until > now) return this.core.timers.ensureWithin('repeat', first.state.until - now)
-    if (trust.publishContact !== undefined) return this.publish(first, trust.publishContact)
+    if (isByzantineEngine(engine)) return this.publish(first, engine)
     if (leader === undefined) return
     const id = this.core.sequences.take()
     first.state = { type: 'asked', id, term, leader, seen: [], at: now }
@@ -121,7 +122,7 @@ export class MembershipChanges {
     else this.ask(first.changes, id, term, leader)
   }
 
-  private publish(pending: Pending, publishContact: NonNullable<TrustPolicy['publishContact']>): void {
+  private publish(pending: Pending, engine: ByzantineEngine<unknown, unknown, unknown>): void {
     const { status } = this.core
     const { self } = this.core.options
     // During a repair, its own contact may be stale and hold a consent that it has since withdrawn.
@@ -136,7 +137,7 @@ export class MembershipChanges {
       return this.finish(pending, new Rejected(message, { code: 'fixed-members' }))
     }
     // If this fails, one of this member's commands is in flight, and the next tick retries.
-    if (publishContact(change.contact, this.core.sequences.take()))
+    if (engine.publishContact(change.contact, this.core.sequences.take()))
       pending.state = { type: 'published', contact: change.contact }
   }
 

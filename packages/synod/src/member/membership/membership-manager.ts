@@ -7,6 +7,7 @@ import { MembershipChanges, type ChangeAnswer } from './membership-changes.ts'
 import { PeerSet } from './peer-set.ts'
 import { Removal } from './removal.ts'
 import { SelfDescription } from './self-description.ts'
+import { believes } from './witnesses.ts'
 
 interface Parts {
   readonly protocol: string
@@ -48,7 +49,8 @@ export class MembershipManager {
         return core.status.membership
       },
       isMember: (id) => this.peerSet.isMember(id),
-      admitsStranger: (id) => core.trust.admitsStrangers || this.peerSet.trusts(id),
+      // A faulty replica could connect as a stranger, under a second ID.
+      admitsStranger: (id) => !core.faultModel.isByzantine || this.peerSet.trusts(id),
       confirmed: () => parts.accepted(),
       peerWelcomed: (hello) => this.peerSet.peerWelcomed(hello),
       failed: (error) => core.diskFailed(error),
@@ -63,7 +65,7 @@ export class MembershipManager {
     this.changes = new MembershipChanges(core, (id) => (id === self ? core.state.diskId : this.knownDisks.diskOf(id)))
     this.removal = new Removal(core, directory, () => parts.removed())
     this.selfDescription = new SelfDescription(core, (changes, answer) => parts.change(changes, answer))
-    this.consents = core.trust.publishContact && new Consents(core, this.changes)
+    this.consents = core.faultModel.isByzantine ? new Consents(core, this.changes) : undefined
   }
 
   /** A peer has refused this member's handshake. If the reason is credible and permanent, the member halts. */
@@ -73,7 +75,7 @@ export class MembershipManager {
     if (!this.peerSet.trusts(by)) return
     const reporters = this.refusedBy.get(code) ?? new Set()
     this.refusedBy.set(code, reporters.add(by))
-    if (!core.trust.believes(reporters)) return
+    if (!believes(core.engine, reporters)) return
     if (code === 'removed')
       this.removal.begin(`member ${self} was removed from the cluster (reported by member ${by})`, 0)
     // Only a member that has never participated can have the wrong engine. If an established member is refused, the

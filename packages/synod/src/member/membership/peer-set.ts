@@ -3,7 +3,7 @@ import type { MemberCore } from '../member-core.ts'
 import { diskIn } from './contact.ts'
 import type { KnownDisks } from './known-disks.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'trust' | 'effects' | 'timers' | 'state' | 'halt'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'faultModel' | 'effects' | 'timers' | 'state' | 'halt'>
 
 interface PeerSetEvents {
   /** Called when the latest or the committed membership has changed. */
@@ -68,9 +68,8 @@ export class PeerSet {
    * Followers skip the check: their membership may be stale, and the "learner" may be the current leader.
    */
   acceptsMessagesFrom(from: NodeId): boolean {
-    return (
-      !this.learnersWithoutDisk.has(from) || !this.core.status.leading || !this.core.trust.ignoresLearnersWithoutDisk
-    )
+    // The learners of a Byzantine engine publish their disks only after they have caught up.
+    return !this.learnersWithoutDisk.has(from) || !this.core.status.leading || this.core.faultModel.isByzantine
   }
 
   /** Opens the links. Called once at startup. */

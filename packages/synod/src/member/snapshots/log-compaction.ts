@@ -1,4 +1,12 @@
-import { assert, encodeUtf8, membersOf, type Index, type Milliseconds, type SnapshotId } from '../../core/index.ts'
+import {
+  assert,
+  encodeUtf8,
+  isByzantineEngine,
+  membersOf,
+  type Index,
+  type Milliseconds,
+  type SnapshotId,
+} from '../../core/index.ts'
 import type { Journal } from '../../journal/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import { snapshotName } from './snapshot-files.ts'
@@ -6,7 +14,7 @@ import type { SnapshotStore } from './snapshot-store.ts'
 import type { SnapshotTaker } from './snapshot-taker.ts'
 import { WaitingSnapshots } from './waiting-snapshots.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'machine' | 'trust' | 'effects' | 'applyTime'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'machine' | 'effects' | 'applyTime'>
 
 export type CompactedJournal = Pick<Journal<never>, 'position' | 'segments' | 'cut'>
 
@@ -47,8 +55,9 @@ export class LogCompaction {
   }
 
   takeSnapshotIfDue(): void {
-    const { engine, trust, state } = this.core
-    if (trust.agreesOnSnapshots) return this.deleteIfSuperseded()
+    const { engine, state } = this.core
+    // The members must take identical snapshots, so the engine chooses when.
+    if (isByzantineEngine(engine)) return this.deleteIfSuperseded()
     if (this.taker.busy) return
     // The state machine's own files are ahead of the replay, so it does not hold the state at this index.
     if (this.store.storedIndex > state.applied) return
@@ -69,14 +78,14 @@ export class LogCompaction {
 
   /** Takes the snapshot that the engine has requested. If one is already in progress, the request is skipped. */
   takeSnapshot(snapshot: SnapshotId): void {
-    const { engine, trust, options, ports } = this.core
+    const { engine, options, ports } = this.core
     if (this.taker.busy) return
     const waiting = this.store.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
     const chance = ports.checksum(encodeUtf8(`${options.self} ${snapshot.index}`))
     const next = this.taker.lackedSpace ? 'replace' : this.waiting.next(waiting.length, chance)
     if (next === 'skip') return
     for (const old of next === 'replace' ? waiting : []) {
-      trust.abandonSnapshot(old.index)
+      if (isByzantineEngine(engine)) engine.abandonSnapshot(old.index)
       this.store.remove(snapshotName(old))
     }
     this.take(snapshot)
@@ -110,7 +119,7 @@ export class LogCompaction {
    * lagging followers may still need.
    */
   snapshotTaken(snapshot: SnapshotId): void {
-    const { engine, trust, ports } = this.core
+    const { engine, ports } = this.core
     const { snapshot: newest, compacted } = engine.status
     this.duration = ports.clock.now() - this.began.at
     if (newest !== undefined && newest.index >= snapshot.index) return
@@ -118,7 +127,7 @@ export class LogCompaction {
     const kept = Math.max(this.keptAfter(snapshot), this.core.machine.obsoleteThrough ?? 0)
     const through = Math.min(kept, snapshot.index, this.store.served.least(ports.clock.now()))
     engine.compact(snapshot, Math.max(through, compacted))
-    if (trust.agreesOnSnapshots) return this.deleteIfSuperseded()
+    if (isByzantineEngine(engine)) return this.deleteIfSuperseded()
     // The engine may ignore this snapshot and still rely on the previous one.
     this.deleteSuperseded(engine.status.snapshot ?? snapshot)
   }
@@ -137,10 +146,10 @@ export class LogCompaction {
 
   /** A follower does not know its peers' progress, and serves them only if it is elected. */
   private reachedByAll(): Index {
-    const { engine, trust, options } = this.core
+    const { engine, options } = this.core
     const { status } = engine
     // A lagging member may ask any member for entries.
-    if (trust.agreesOnSnapshots) return 0
+    if (isByzantineEngine(engine)) return 0
     if (!status.leading) return Infinity
     const peers = membersOf(status.membership).filter((id) => id !== options.self)
     return Math.min(...peers.map((id) => status.reached?.(id) ?? 0))

@@ -6,6 +6,7 @@ import { readSnapshot } from './snapshot-file.ts'
 import { snapshotName, type Position } from './snapshot-files.ts'
 import { chunksPerRequest } from './snapshot-server.ts'
 import { pauseAfterFailure, type SnapshotHost, type SnapshotStore } from './snapshot-store.ts'
+import { StateDigest } from './state-digest.ts'
 
 interface Fetching {
   readonly snapshot: SnapshotId
@@ -39,7 +40,7 @@ export class SnapshotFetcher {
 
   /** `fetched` is called when a file is verified and durable. */
   constructor(core: SnapshotHost, store: SnapshotStore, fetched: (snapshot: SnapshotId) => void) {
-    const { limitsTransfers } = core.trust
+    const limitsTransfers = core.faultModel.isByzantine
     this.core = core
     this.store = store
     this.limits = core.options.snapshots
@@ -135,7 +136,7 @@ export class SnapshotFetcher {
   private verify(fetching: Fetching): void {
     const { disk, checksum, log } = this.core.ports
     fetching.complete = true
-    const digest = this.core.trust.stateDigest?.()
+    const digest = this.core.digests && new StateDigest(this.core.digests)
     const addPiece = (piece: Uint8Array): void => digest?.add(piece)
     readSnapshot(disk, fetchingFile, checksum, addPiece, (outcome) => {
       if (this.fetching !== fetching) return

@@ -10,7 +10,10 @@ import { ServedSnapshots } from './served-snapshots.ts'
 import { SnapshotFiles, snapshotName } from './snapshot-files.ts'
 
 /** What is needed to store, take, serve and fetch snapshots. None of this involves the engine. */
-export interface SnapshotHost extends Pick<MemberCore, 'machine' | 'trust' | 'transmit' | 'diskFailed'> {
+export interface SnapshotHost extends Pick<
+  MemberCore,
+  'machine' | 'faultModel' | 'digests' | 'transmit' | 'diskFailed'
+> {
   readonly ports: Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly clock: Pick<Ports['clock'], 'now'> }
   readonly options: Pick<MemberOptions, 'snapshots'>
   readonly timers: Pick<Timers, 'on' | 'set' | 'ensure'>
@@ -30,10 +33,10 @@ export class SnapshotStore {
   private readonly core: SnapshotHost
 
   constructor(core: SnapshotHost) {
-    const { trust, machine } = core
+    const { faultModel, digests, machine } = core
     this.core = core
-    this.saved = new SavedStates(trust.stateDigest === undefined ? machine.increments : undefined)
-    this.served = new ServedSnapshots(trust.limitsTransfers)
+    this.saved = new SavedStates(digests === undefined ? machine.increments : undefined)
+    this.served = new ServedSnapshots(faultModel.isByzantine)
   }
 
   /** Whether the state machine keeps its own files. */

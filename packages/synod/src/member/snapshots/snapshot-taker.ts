@@ -2,7 +2,7 @@ import type { DiskError, Malformed, Milliseconds, SnapshotId, SnapshotSource } f
 import { SnapshotWriter } from './snapshot-file.ts'
 import { incrementName, snapshotName, type Position } from './snapshot-files.ts'
 import { pauseAfterFailure, type SnapshotHost, type SnapshotStore } from './snapshot-store.ts'
-import type { StateDigest } from './state-digest.ts'
+import { StateDigest } from './state-digest.ts'
 
 interface TakerEvents {
   /** The snapshot is durable. */
@@ -79,7 +79,7 @@ export class SnapshotTaker {
   }
 
   take(snapshot: SnapshotId): void {
-    const { ports, machine, trust } = this.core
+    const { ports, machine, digests } = this.core
     const { increments } = this.store.saved
     if (machine.stored !== undefined) {
       if (machine.stored.index < snapshot.index) machine.stored.save(snapshot.index)
@@ -97,7 +97,7 @@ export class SnapshotTaker {
       synced: 0,
       source: (base && increments?.since(base.version)) ?? machine.snapshot(),
       writer,
-      digest: trust.stateDigest?.(),
+      digest: digests && new StateDigest(digests),
     }
     this.taking = taking
     this.wantsWhole = false
@@ -212,6 +212,6 @@ export class SnapshotTaker {
 
   /** Members that agree on their snapshots take none at other positions of the log. */
   private remedy(usual: string): string {
-    return this.core.trust.agreesOnSnapshots ? 'the next one will replace it' : usual
+    return this.core.faultModel.isByzantine ? 'the next one will replace it' : usual
   }
 }

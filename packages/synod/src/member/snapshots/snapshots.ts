@@ -1,4 +1,4 @@
-import { DiskError, type Milliseconds, type NodeId, type SnapshotId } from '../../core/index.ts'
+import { DiskError, isByzantineEngine, type Milliseconds, type NodeId, type SnapshotId } from '../../core/index.ts'
 import type { Leadership } from '../leadership.ts'
 import type { MemberCore } from '../member-core.ts'
 import { LogCompaction, type CompactedJournal } from './log-compaction.ts'
@@ -91,8 +91,12 @@ export class Snapshots<Message> {
 
   /** Passes a message that offers a snapshot to the engine. If the snapshot is needed, it is fetched first. */
   handleOffer(from: NodeId, message: Message, snapshot: SnapshotId): void {
-    const { engine, state, trust } = this.core
-    if (this.store.has(snapshot) || snapshot.index <= state.applied || !trust.expectsSnapshot(snapshot))
+    const { engine, state } = this.core
+    if (
+      this.store.has(snapshot) ||
+      snapshot.index <= state.applied ||
+      (isByzantineEngine(engine) && !engine.expectsSnapshot(snapshot))
+    )
       return engine.receive(message, from)
     this.offers = [
       ...this.offers.filter((offer) => offer.snapshot.index !== snapshot.index),

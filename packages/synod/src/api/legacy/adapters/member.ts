@@ -20,7 +20,6 @@ import type { Effects, Output } from '../../../member/effects.ts'
 import type { ApplyLoop } from '../../../member/apply-loop.ts'
 import type { ApplyTime } from '../../../member/apply-time.ts'
 import type { PeerMessage } from '../../../member/peer-messages.ts'
-import type { TrustPolicy } from '../../../member/trust-policy.ts'
 import type { KnownDisks } from '../../../member/membership/known-disks.ts'
 import type { MembershipChanges } from '../../../member/membership/membership-changes.ts'
 import type { PeerSet } from '../../../member/membership/peer-set.ts'
@@ -30,6 +29,7 @@ import type { LogCompaction } from '../../../member/snapshots/log-compaction.ts'
 import { currentEngine, standingOf, type GivenEngine, type LogEngine, type Standing } from './engine.ts'
 import { formerNames, type WithFormerNames } from './former-names.ts'
 import type { Journal } from './journal.ts'
+import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
 
 /** For each part of a member, the names that its fields and methods had in the first release. */
 const renamed = {
@@ -161,6 +161,8 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   /** @deprecated Internal, with no public replacement. */
   readonly syncWatch: TimedSyncWatch
   declare readonly journal: Journal<Durable>
+  /** @deprecated Use `engine.faultModel`. */
+  readonly trust: TrustPolicy = trustPolicyOf(this.core)
 
   constructor(parts: MemberParts<Message, Durable, Context>) {
     super(
@@ -174,11 +176,6 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
     alias.journal(this.journal)
     this.syncWatch = Object.assign(this.disk.syncWatch, { onDuration: undefined })
     Object.defineProperties(this.applyLoop, Object.getOwnPropertyDescriptors(applyLoopFields(this.core)))
-  }
-
-  /** @deprecated Internal, with no public replacement. */
-  get trust(): TrustPolicy {
-    return this.core.trust
   }
 
   /** @deprecated Internal, with no public replacement. */
