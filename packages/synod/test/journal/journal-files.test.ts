@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import type { TallyContext } from '../../src/testing/tally-machine.ts'
-import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import type { RaftMember } from '../../src/testing/raft-world.ts'
 
 // Goal: a restart does not affect the reuse of journal files. Method: small segments, with a snapshot after every few.

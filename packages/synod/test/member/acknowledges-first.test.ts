@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: with `acknowledgesFirst`, applying does not delay a follower's acknowledgement, and the wait for its disk is
 // bounded. Method: one follower has a slow disk, and receives an entry that carries the previous one's commit index.

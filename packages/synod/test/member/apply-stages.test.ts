@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { DiskError, Malformed, present, type ApplyControl, type Index } from '../../src/core/index.ts'
 import { defaultMemberOptions } from '../../src/member/index.ts'
 import { MemberState } from '../../src/member/states.ts'
-import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import { TallyMachine, type TallyContext } from '../../src/testing/tally-machine.ts'
 
 // Goal: each stage of the apply loop is entered and left as states.ts says. Method: simulated clusters in which one

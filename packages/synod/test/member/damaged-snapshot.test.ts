@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { SnapshotId } from '../../src/core/index.ts'
 import type { VirtualDisk } from '../../src/simulator/index.ts'
-import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a damaged snapshot does not block a majority. The next regular snapshot needs more commits, which may need the
 // follower that is waiting for this one. Method: the leader has compacted its log beyond a follower, its snapshot is

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { defaultMemberOptions } from '../../src/member/index.ts'
-import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: the log before a snapshot takes much memory only while a peer needs it. Method: use limits that would allow
 // keeping the whole log.

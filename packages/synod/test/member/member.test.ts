@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { Failure } from '../../src/core/index.ts'
-import { TallyCluster as Cluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 import { tallyOperation } from '../../src/testing/tally-machine.ts'
 
 const nodes = ['a', 'b', 'c']

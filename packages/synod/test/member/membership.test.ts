@@ -3,7 +3,7 @@ import { crc32, membersOf, openFrame, type Failure, type MembershipChange, type 
 import { readContact, readPeerMessage, type MembershipChanged } from '../../src/member/index.ts'
 import { raftCodec } from '../../src/protocols/raft/index.ts'
 import type { VirtualDisk } from '../../src/simulator/index.ts'
-import { TallyCluster as Cluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 
 /** Returns the type of the message in a frame. */
 function kindOf(frame: Uint8Array): string {

@@ -6,7 +6,7 @@ import * as raft from '../../src/protocols/raft/index.ts'
 import { World } from '../../src/simulator/index.ts'
 import { smallMemberOptions } from '../../src/testing/member-world.ts'
 import { fastRaftOptions } from '../../src/testing/raft-world.ts'
-import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import { TallyMachine, tallyOperation, type TallyContext } from '../../src/testing/tally-machine.ts'
 
 // Goal: a cluster's only member reports a hole in its journal and says what to do, instead of waiting for peers that do

@@ -14,7 +14,7 @@ import { readPeerMessage } from '../../src/member/index.ts'
 import { raftCodec } from '../../src/protocols/raft/index.ts'
 import { VirtualDisk, type DiskFaults } from '../../src/simulator/index.ts'
 import { Schedule } from '../../src/simulator/plan/schedule.ts'
-import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import { TallyMachine, tallyOperation, type TallyContext } from '../../src/testing/tally-machine.ts'
 import { LoneSnapshots } from '../fixtures/member/lone-snapshots.ts'
 

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { StartupSlices } from '../../src/member/disk/startup-slices.ts'
 import { defaultMemberOptions } from '../../src/member/index.ts'
-import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: entries that take long to apply neither block a member nor make its restart slow. Method: simulated time stands
 // still during an event, so the tests add to the time that the member has measured.

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { TallyCluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import { tallyOperation } from '../../src/testing/tally-machine.ts'
 
 test('a member that is stopped while it waits for its peers rejects its requests, and never starts its engine', () => {

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Hello, Refusal } from '../../src/core/index.ts'
 import { addressIn, writeContact } from '../../src/member/index.ts'
-import { TallyCluster as Cluster } from '../../src/testing/tally-cluster.ts'
+import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a member accepts any process that connects, since its own membership may be stale, but a non-member cannot harm
 // it. Method: handshakes and refusals from such processes, with values that no member would send.

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { crc32, openFrame } from '../../../src/core/index.ts'
 import { readPeerMessage } from '../../../src/member/index.ts'
 import { raftCodec } from '../../../src/protocols/raft/index.ts'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: no member sends a vote or an acknowledgement before the record that backs it is on disk (Figure 2, "before
 // responding to RPCs"). Method: a follower with slow syncs receives entries, and then loses its leader.

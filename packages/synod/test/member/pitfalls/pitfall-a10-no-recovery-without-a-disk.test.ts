@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: acknowledged data cannot be lost through members that return without their disks and recover from peers
 // (Michael et al., DISC'17, on Viewstamped Replication's recovery). Synod has no such recovery: a member without its

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: a snapshot that a crash left half written does not prevent a restart (redisraft#654, #43). Method: a single
 // member, which no peer could repair, takes its first snapshot. Each run cuts the power after a different disk

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: anything that a client has seen, in a response or a read, survives the loss of every machine's page cache
 // (etcd#14140). Method: repeatedly cut the power of all three machines right after a response.

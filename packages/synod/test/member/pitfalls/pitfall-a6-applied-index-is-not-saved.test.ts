@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: the stored applied index never gets ahead of the commit index (qdrant#1172, etcd#20426). It is not stored at
 // all: a member starts from its snapshot, and applies what is committed after that. Method: a leader applies entries

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { present, type NodeId } from '../../../src/core/index.ts'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: an unreadable sector costs a member only the data in it, and only until its peers restore that data. Until then
 // it does not vote, since it may have forgotten its promises (Alagappan et al., FAST'18). Method: one block fails to

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { TallyCluster as Cluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster as Cluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: a member that has lost its disk cannot return under its old ID (openraft#903, etcd#21271). It has forgotten its
 // votes and entries, so a quorum that includes it could undo acknowledged writes. Method: wipe disks while the other

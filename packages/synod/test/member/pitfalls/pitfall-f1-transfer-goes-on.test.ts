@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { crc32, openFrame } from '../../../src/core/index.ts'
 import { readPeerMessage } from '../../../src/member/index.ts'
 import { raftCodec } from '../../../src/protocols/raft/index.ts'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: an interrupted snapshot transfer resumes where it stopped (renegade#634, camunda#14671). Method: every third
 // chunk is lost on its first transmission, and the receiver is then partitioned for longer than its retry interval.

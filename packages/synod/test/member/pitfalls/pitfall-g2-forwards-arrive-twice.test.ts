@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { crc32, openFrame } from '../../../src/core/index.ts'
 import { readPeerMessage } from '../../../src/member/index.ts'
 import { raftCodec } from '../../../src/protocols/raft/index.ts'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 import { tallyOperation } from '../../../src/testing/tally-machine.ts'
 
 // Goal: "not applied" and "applied once" hold however often the link duplicates a forwarded command (openraft#2095).

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: a forwarded command is not proposed again by the members that apply it (redisraft#13, where one RPUSH
 // circulated forever). Method: submit operations on followers, and then move leadership around. The log must grow by

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { SnapshotId } from '../../../src/core/index.ts'
-import { TallyCluster } from '../../../src/testing/tally-cluster.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // Goal: a snapshot file counts as present only after it is verified. Otherwise a member would match the leader's offer
 // to its own damaged file by name, and install that. Method: a follower and its leader have the same snapshot. The
