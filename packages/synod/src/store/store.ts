@@ -1,6 +1,8 @@
 import { crc32, present, type Checksum, finish, type Steps } from '../core/index.ts'
 import type {
+  DeleteRangeRequest,
   DeleteRangeResult,
+  PutRequest,
   PutResult,
   RangeRequest,
   RangeResult,
@@ -240,14 +242,9 @@ export class Store {
   ): OperationResult | undefined {
     switch (operation.type) {
       case 'put':
-        return this.writer.commit(this.writer.checkPut(operation) ?? this.writer.put(operation))
-      case 'deleteRange': {
-        const isLong = countDoomed(this, operation) > keysLeft
-        return this.start(
-          this.writer.deleteRange(isLong ? keptOp(operation) : operation, new AnswerRoom(pairsMax, reader)),
-          isLong,
-        )
-      }
+        return this.put(operation)
+      case 'deleteRange':
+        return this.beginDeletion(operation, keysLeft, new AnswerRoom(pairsMax, reader))
       case 'txn':
         return this.beginTxn(operation, keysLeft, new AnswerRoom(pairsMax, reader))
       case 'compact':
@@ -256,11 +253,8 @@ export class Store {
         return this.granted(this.leases.grant(operation.id, operation.ttlSeconds))
       case 'leaseRegrant':
         return this.granted(this.leases.regrant(operation.id))
-      case 'leaseRevoke': {
-        const lease = this.leases.get(operation.id)
-        if (lease === undefined) return errors.leaseNotFound
-        return this.start(this.end(lease, 'leaseRevoke'), lease.attached.size > keysLeft)
-      }
+      case 'leaseRevoke':
+        return this.revoke(operation.id, keysLeft)
       case 'leaseExpire':
         return this.expire(operation, keysLeft)
       case 'leaseLead':
@@ -299,6 +293,15 @@ export class Store {
         operation satisfies never
     }
     return { type: 'nothing', revision: this.revision }
+  }
+
+  private put(request: PutRequest): OperationResult {
+    return this.writer.commit(this.writer.checkPut(request) ?? this.writer.put(request))
+  }
+
+  private beginDeletion(request: DeleteRangeRequest, keysLeft: number, room: AnswerRoom): OperationResult | undefined {
+    const isLong = countDoomed(this, request) > keysLeft
+    return this.start(this.writer.deleteRange(isLong ? keptOp(request) : request, room), isLong)
   }
 
   private beginTxn(txn: TxnRequest, keysLeft: number, room: AnswerRoom): OperationResult | undefined {
@@ -380,6 +383,12 @@ export class Store {
     if ('type' in lease) return lease
     this.observer?.granted?.(lease)
     return { type: 'leaseGrant', revision: this.revision, id: lease.id, ttlSeconds: lease.ttlSeconds }
+  }
+
+  private revoke(id: bigint, keysLeft: number): OperationResult | undefined {
+    const lease = this.leases.get(id)
+    if (lease === undefined) return errors.leaseNotFound
+    return this.start(this.end(lease, 'leaseRevoke'), lease.attached.size > keysLeft)
   }
 
   private mayExpire(lease: Lease, { grantedAt, term }: LeaseExpireOperation): boolean {
