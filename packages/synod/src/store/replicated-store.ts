@@ -2,6 +2,7 @@ import {
   assert,
   crc32,
   Malformed,
+  type ApplyControl,
   type Checksum,
   type Failure,
   type Increments,
@@ -101,20 +102,32 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
       while (this.unfinished !== undefined) this.resume(this.unfinished)
   }
 
-  applyInSteps(index: Index, operations: Uint8Array, contexts: readonly StoreContext[] | undefined): boolean {
+  applyInSteps(
+    index: Index,
+    operations: Uint8Array,
+    contexts: readonly StoreContext[] | undefined,
+    control?: ApplyControl,
+  ): boolean {
     assert(index > this.appliedIndex && this.unfinished === undefined, 'commands are applied once, in order')
     this.appliedIndex = index
     if (contexts !== undefined) this.hasCaughtUp = true
     const walk = new Operations(operations, (ahead) => prefetch(this.current, ahead))
-    if (this.budget?.beginCommand(this.current) !== false) return this.applyFrom(walk, contexts, 0, this.stepEnd)
+    if (!this.waitsForMemory(control)) return this.applyFrom(walk, contexts, 0, this.stepEnd)
     this.unfinished = { walk: walk.rest(), contexts, answered: 0, waits: true }
     return true
   }
 
-  proceed(): boolean {
+  proceed(control?: ApplyControl): boolean {
     const { unfinished } = this
     if (unfinished === undefined) return false
-    return (unfinished.waits && this.budget?.beginCommand(this.current) === false) || this.resume(unfinished)
+    return (unfinished.waits && this.waitsForMemory(control)) || this.resume(unfinished)
+  }
+
+  /** The budget has already reclaimed all it can, so only the end of a reader or a hold can free more. */
+  private waitsForMemory(control: ApplyControl | undefined): boolean {
+    if (this.budget?.beginCommand(this.current) !== false) return false
+    if (control !== undefined) this.current.log.onNextRelease(control.block('memory'))
+    return true
   }
 
   private resume({ walk, contexts, answered, waits }: Unfinished): boolean {

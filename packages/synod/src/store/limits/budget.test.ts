@@ -160,6 +160,27 @@ test('a command waits while a reader prevents too much from being reclaimed', ()
   expect([machine.proceed(), machine.store.revision]).toEqual([false, 6])
 })
 
+test('a command that waits for memory is woken when a reader or a hold ends', () => {
+  const machine = budgeted({ storeBytes: 10_000 })
+  const reader = machine.store.log.read(1)
+  const release = machine.store.log.hold(0)
+  for (let revision = 2; revision < 6; revision++)
+    apply(machine, put('k', 4000), { type: 'compact', revision, physical: false })
+  const events: string[] = []
+  const block = (on: string): (() => void) => {
+    events.push(on)
+    return () => void events.push('woken')
+  }
+  const control = { isSliceOver: false, block }
+  expect(machine.applyInSteps(100, command([put('k')]), undefined, control)).toBe(true)
+  expect(events).toEqual(['memory'])
+  reader.close()
+  expect(machine.proceed(control)).toBe(true)
+  release()
+  expect([machine.proceed(control), machine.store.revision]).toEqual([false, 6])
+  expect(events).toEqual(['memory', 'woken', 'memory', 'woken'])
+})
+
 test('malformed operations count toward the limit, and none reads past its own length', () => {
   const machine = budgeted()
   machine.apply(1, Uint8Array.from([...new Uint8Array(4 * budgetLimits.operations), ...command([put('k')])]), undefined)

@@ -37,6 +37,7 @@ export class RevisionLog {
   private pins = 0
   /** The compacted revision at the start of each read in progress. */
   private readonly holds = new Set<{ readonly compacted: number }>()
+  private readonly releaseListeners: (() => void)[] = []
   /** A direct-mapped cache of recently read pages, because lookups in a large `Map` miss the CPU caches. */
   private recent: (Page | undefined)[] = [undefined]
 
@@ -71,7 +72,22 @@ export class RevisionLog {
   hold(compacted: number): () => void {
     const held = { compacted }
     this.holds.add(held)
-    return () => void this.holds.delete(held)
+    return () => {
+      if (this.holds.delete(held)) this.released()
+    }
+  }
+
+  /**
+   * Calls `listener` once, when the next reader or hold ends.
+   *
+   * @internal
+   */
+  onNextRelease(listener: () => void): void {
+    this.releaseListeners.push(listener)
+  }
+
+  private released(): void {
+    for (const listener of this.releaseListeners.splice(0)) listener()
   }
 
   /** Whether the changes that a compaction at this revision made obsolete may be reclaimed now. */
@@ -260,6 +276,7 @@ export class RevisionLog {
   unpin(): void {
     assert(this.pins > 0, 'a reader of the log ends once')
     this.pins--
+    this.released()
   }
 }
 
