@@ -4,11 +4,11 @@ import type { Engine, MemberIdentity } from 'synod/internal/assembly'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Halt, Logger, Membership, NodeId } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
-import type { Member, MemberCounters, Replica } from 'synod/internal/member'
+import type { Member, MemberCounters, MemberHooks, Replica } from 'synod/internal/member'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, withResolvers } from 'synod/internal/runtime'
 import type { DiskCounters, PeerTls, ProcessParts, RunningMember } from 'synod/internal/runtime'
-import { Budget, budgetLimits } from 'synod/internal/store'
-import type { LeaseQueryLink, ReplicatedStore, StoreContext } from 'synod/internal/store'
+import { Budget, budgetLimits, ReplicatedStore } from 'synod/internal/store'
+import type { LeaseQueryLink, StoreContext } from 'synod/internal/store'
 import type { ServerConfig } from './config/server-config.ts'
 import { awaitQuorum } from './await-quorum.ts'
 import { pendingLimits } from './client-limits.ts'
@@ -16,7 +16,7 @@ import { CommandError, exitCodes } from './config/exit.ts'
 import { forcedWithoutQuorum, forceNewClusterIfAsked } from './force-new-cluster.ts'
 import { handOver } from './hand-over.ts'
 import { checkListenAddresses } from './listening.ts'
-import { MeteredStore } from './metrics/applying.ts'
+import { ApplyMeters } from './metrics/applying.ts'
 import { PeerWatch } from './peer-watch.ts'
 import { keysOf, wrongKey } from './member-keys.ts'
 import { addressBookOf, explainRemoval, hasOtherSettings, identifyMember } from './member-identity.ts'
@@ -36,7 +36,7 @@ export interface MemberMeters {
   readonly counters: MemberCounters
   /** The number of operations in flight. */
   readonly pending: () => number
-  readonly store: Pick<MeteredStore, 'applying' | 'batches' | 'slow'>
+  readonly store: ApplyMeters
   readonly disk: DiskCounters
   readonly peers: RunningMember['peers']
 }
@@ -71,8 +71,9 @@ export async function openMember(
   halted: (reason: Halt) => void,
 ): Promise<OpenedMember> {
   const budget = faultModels[config.engine].isByzantine ? new Budget() : undefined
-  const machine = new MeteredStore(nativeChecksum, undefined, budget)
-  const slow = new SlowLog(machine, config, log)
+  const machine = new ReplicatedStore(nativeChecksum, undefined, budget)
+  const applyMeters = new ApplyMeters()
+  const hooks = observingHooks(applyMeters, new SlowLog(config, log))
   const peers = new PeerWatch(config.heartbeatInterval, () => performance.now())
   const needResponsiveness = new Set<object>()
   const self = withResolvers<NodeId>()
@@ -103,9 +104,7 @@ export async function openMember(
     keys: (identity) => config.signing && keysOf(config.signing, config, identity),
     assemble: async (parts) => {
       self.resolve(parts.settings.self)
-      const member = await assemble(config, parts, slow)
-      slow.watch(member)
-      return { member }
+      return { member: await assemble(config, parts, machine, hooks) }
     },
     check: (identity, membership) => checkDirectory(config, identity, membership, log),
   }).catch(async (error: unknown) => {
@@ -125,7 +124,7 @@ export async function openMember(
     applied: () => member.applied,
     peers,
     needResponsiveness,
-    meters: metersOf(member, machine, running),
+    meters: metersOf(member, applyMeters, running),
     halt: (reason) => running.enter(() => member.halt(reason)),
     close: async (graceMs, drained) => {
       const noSuccessor = drained.then(async () => sleep(config.electionTimeout, undefined, { ref: false }))
@@ -142,9 +141,21 @@ function refuseFirstRelease({ store }: ReplicatedStore): string | undefined {
     : 'the cluster has users or lease checkpoints, which your release does not support; start a newer release'
 }
 
+function observingHooks(meters: ApplyMeters, slow: SlowLog): MemberHooks<StoreContext> {
+  return {
+    applied: (duration, own) => {
+      meters.record(duration, own)
+      if (own !== undefined) slow.wrote(own)
+    },
+    served: (timings) => slow.served(timings),
+    failed: (error) => slow.failed(error),
+    synced: (duration) => slow.synced(duration),
+  }
+}
+
 function metersOf(
   member: Member<unknown, unknown, StoreContext>,
-  store: MeteredStore,
+  store: ApplyMeters,
   { disk, peers }: Pick<MemberMeters, 'disk' | 'peers'>,
 ): MemberMeters {
   return { counters: member.counters, pending: () => member.proposals.outstanding, store, disk, peers }
@@ -156,13 +167,14 @@ const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
 async function assemble(
   config: ServerConfig,
   parts: ProcessParts,
-  machine: SlowLog,
+  machine: ReplicatedStore,
+  hooks: MemberHooks<StoreContext>,
 ): Promise<MemberWithLeases<unknown, unknown, StoreContext>> {
   const memberParts = memberPartsOf({
     ...parts,
     engine: await engineOf(config),
     machine,
-    hooks: { synced: (duration) => machine.synced(duration) },
+    hooks,
     timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },
     settings: {
       ...parts.settings,

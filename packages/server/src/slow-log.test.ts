@@ -1,58 +1,28 @@
 import { Rejected, Unknown } from 'synod/internal/core'
-import type { SnapshotSink, SnapshotSource, StateMachine } from 'synod/internal/core'
-import type { StoreContext } from 'synod/internal/store'
 import { expect, test } from 'vitest'
-import { SlowLog, type Watched } from './slow-log.ts'
 import { EtcdClient } from '../test/fixtures/etcd-client.ts'
 import { RealNode } from '../test/fixtures/real-node.ts'
+import { SlowLog } from './slow-log.ts'
 
 // Goal: slow operations are logged with a time breakdown, at most once a second, and never with request contents.
-// Method: a fake clock around an idle state machine; then a member on a real disk, with thresholds that everything
+// Method: reported timings and a fake clock; then a member on a real disk, with thresholds that everything
 // exceeds.
-
-const nobody: StoreContext = { applied: () => undefined, readable: () => undefined, failed: () => undefined }
-
-/** A state machine that does nothing. */
-class Idle implements StateMachine<StoreContext> {
-  apply(): void {}
-  applyInSteps(): boolean {
-    return false
-  }
-  proceed(): boolean {
-    return false
-  }
-  read(): void {}
-  fail(): void {}
-  snapshot(): SnapshotSource {
-    return { next: () => undefined, close: () => undefined }
-  }
-  install(): SnapshotSink {
-    return { write: () => undefined, finish: () => undefined }
-  }
-}
 
 class Around {
   now = 1000
   readonly said: [string, object | undefined][] = []
-  readonly member: Watched = {
-    proposals: { timings: { opened: 0, proposed: 0, decided: 0, operations: 3, bytes: 60 } },
-    reads: { timings: undefined },
-  }
   readonly log: SlowLog
 
   constructor(thresholds = { slowRequestThreshold: 100, slowSyncThreshold: 50 }) {
     const warn = (message: string, fields?: object): void => void this.said.push([message, fields])
     const silent = (): void => undefined
-    this.log = new SlowLog(new Idle(), thresholds, { debug: silent, info: silent, warn, error: silent }, () => this.now)
-    this.log.watch(this.member)
+    this.log = new SlowLog(thresholds, { debug: silent, info: silent, warn, error: silent }, () => this.now)
   }
 
   write(took: { waiting: number; replication: number; apply: number }): void {
-    const { timings } = this.member.proposals
-    timings.decided = this.now - took.apply
-    timings.proposed = timings.decided - took.replication
-    timings.opened = timings.proposed - took.waiting
-    this.log.apply(1, new Uint8Array(0), [nobody])
+    const decided = this.now - took.apply
+    const proposed = decided - took.replication
+    this.log.wrote({ opened: proposed - took.waiting, proposed, decided, operations: 3, bytes: 60 })
   }
 }
 
@@ -66,11 +36,9 @@ test('a slow write is logged with a time breakdown, including the local sync', (
   ])
 })
 
-test('fast writes and writes from other members are not logged', () => {
+test('fast writes are not logged', () => {
   const around = new Around()
   around.write({ waiting: 10, replication: 20, apply: 5 })
-  around.member.proposals.timings.opened = -1e6
-  around.log.apply(2, new Uint8Array(0), undefined)
   expect(around.said).toEqual([])
 })
 
@@ -87,15 +55,14 @@ test('logs at most once a second, with the count and the longest of the suppress
   expect(around.said[2]?.[1]).not.toHaveProperty('suppressed')
 })
 
-test('reads that shared a leader confirmation are logged once', () => {
+test('reads that shared a leader confirmation are logged together', () => {
   const around = new Around()
-  around.member.reads.timings = {
+  around.log.served({
     opened: around.now - 300,
     asked: around.now - 290,
     confirmed: around.now - 40,
     reads: 7,
-  }
-  for (let i = 0; i < 7; i++) around.log.read(nobody)
+  })
   expect(around.said).toEqual([['slow read', { ms: 300, operations: 7, waiting: 10, leader: 250, apply: 40 }]])
 })
 
@@ -108,9 +75,9 @@ test('a threshold of 0 turns it off', () => {
 
 test('failed requests are logged with their reason, except during shutdown', () => {
   const around = new Around()
-  around.log.fail(nobody, new Rejected('stopping', { code: 'stopping' }))
-  around.log.fail(nobody, new Unknown('no answer in time', { code: 'timeout' }))
-  around.log.fail(nobody, new Rejected('no leader', { code: 'no-leader' }))
+  around.log.failed(new Rejected('stopping', { code: 'stopping' }))
+  around.log.failed(new Unknown('no answer in time', { code: 'timeout' }))
+  around.log.failed(new Rejected('no leader', { code: 'no-leader' }))
   expect(around.said).toEqual([
     ['requests failed without an answer', { why: 'no answer in time', code: 'timeout', certain: false }],
   ])

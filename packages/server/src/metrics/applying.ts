@@ -1,11 +1,10 @@
 import { doublingBounds, Histogram } from 'synod/internal/core'
-import type { Index } from 'synod/internal/core'
+import type { Milliseconds } from 'synod/internal/core'
+import type { CommandTimings } from 'synod/internal/member'
 import { durationBounds } from 'synod/internal/runtime'
-import { ReplicatedStore } from 'synod/internal/store'
-import type { StoreContext } from 'synod/internal/store'
 
-/** Measures how long the store takes to apply commands, and their sizes. */
-export class MeteredStore extends ReplicatedStore {
+/** The durations and sizes of the commands that the member has applied. */
+export class ApplyMeters {
   /** Seconds per command, including the responses to this member's clients. */
   readonly applying: Histogram = new Histogram(durationBounds)
   /** Operations per command, for the commands that this member proposed. */
@@ -13,26 +12,9 @@ export class MeteredStore extends ReplicatedStore {
   /** How many commands took longer than a tenth of a second. */
   slow = 0
 
-  /** Time spent on the current command so far. */
-  private seconds = 0
-
-  override applyInSteps(index: Index, operations: Uint8Array, contexts: readonly StoreContext[] | undefined): boolean {
-    if (contexts !== undefined) this.batches.record(contexts.length)
-    this.seconds = 0
-    const began = performance.now()
-    return this.count(began, super.applyInSteps(index, operations, contexts))
-  }
-
-  override proceed(): boolean {
-    const began = performance.now()
-    return this.count(began, super.proceed())
-  }
-
-  private count(began: number, more: boolean): boolean {
-    this.seconds += (performance.now() - began) / 1000
-    if (more) return true
-    this.applying.record(this.seconds)
-    if (this.seconds > 0.1) this.slow++
-    return false
+  record(duration: Milliseconds, own: CommandTimings | undefined): void {
+    this.applying.record(duration / 1000)
+    if (duration > 100) this.slow++
+    if (own !== undefined) this.batches.record(own.operations)
   }
 }

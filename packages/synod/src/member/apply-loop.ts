@@ -3,6 +3,7 @@ import type { ApplyControl, Blocker, Index, Milliseconds, SnapshotId, Term } fro
 import type { Output } from './effects.ts'
 import type { Leadership } from './leadership.ts'
 import type { MemberCore } from './member-core.ts'
+import type { MemberHooks } from './member-parts.ts'
 import type { MembershipChanges } from './membership/membership-changes.ts'
 import type { Proposals } from './proposals.ts'
 import type { Reads } from './reads.ts'
@@ -18,7 +19,7 @@ type Core<Context> = Pick<
 /** The parts that the engine's outputs concern. */
 interface Parts<Context> {
   readonly journal: { readonly hasOpenBatch: boolean }
-  readonly proposals: Pick<Proposals<Context>, 'outstanding' | 'termDecided' | 'decided' | 'stateReplaced'>
+  readonly proposals: Pick<Proposals<Context>, 'outstanding' | 'timings' | 'termDecided' | 'decided' | 'stateReplaced'>
   readonly reads: Pick<Reads<Context>, 'outstanding' | 'readable' | 'unreadable' | 'applied'>
   readonly changes: Pick<MembershipChanges, 'decided' | 'stateReplaced'>
   readonly snapshots: Pick<Snapshots<never>, 'advance' | 'take' | 'install' | 'loaded'>
@@ -36,13 +37,18 @@ const idle: ApplyStage = { type: 'idle' }
  */
 export class ApplyLoop<Context> implements ApplyControl {
   private readonly core: Core<Context>
+  private readonly hooks: Pick<MemberHooks<never>, 'applied'>
   private readonly parts: Parts<Context>
   /** The outputs that wait for the stage to become `idle`. */
   private readonly backlog: Output[] = []
   private lastTerm: Term = 0
+  /** For the current command: the total apply time before it, and whether this member's clients wait for it. */
+  private timeBefore: Milliseconds = 0
+  private isOwn = false
 
-  constructor(core: Core<Context>, parts: Parts<Context>) {
+  constructor(core: Core<Context>, parts: Parts<Context>, hooks: Pick<MemberHooks<never>, 'applied'>) {
     this.core = core
+    this.hooks = hooks
     this.parts = parts
     core.timers.on('apply', () => this.proceed())
   }
@@ -129,6 +135,8 @@ export class ApplyLoop<Context> implements ApplyControl {
     if (command === undefined) return this.entryApplied(index, term, true)
     const contexts = command.origin === options.self ? proposals.decided(command) : undefined
     state.enterStage({ type: 'inEntry', index, term })
+    this.timeBefore = applyTime.total
+    this.isOwn = contexts !== undefined
     applyTime.start()
     const isUnfinished = machine.applyInSteps?.(index, command.bytes, contexts, this)
     if (isUnfinished === undefined) machine.apply(index, command.bytes, contexts)
@@ -141,6 +149,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     if (!state.runsEngine) return
     if (isUnfinished) return state.stage.type === 'blocked' ? undefined : timers.set('apply', 1)
     state.enterStage(idle)
+    this.hooks.applied?.(applyTime.total - this.timeBefore, this.isOwn ? this.parts.proposals.timings : undefined)
     this.entryApplied(index, term, false)
   }
 

@@ -4,6 +4,7 @@ import type {
   Digests,
   DiskError,
   EngineStatus,
+  Failure,
   FaultModel,
   Halt,
   Index,
@@ -17,7 +18,7 @@ import { DeferredMessages } from './deferred-messages.ts'
 import { diskHalt } from './disk/directory.ts'
 import { Effects } from './effects.ts'
 import { MemberCounters } from './member-counters.ts'
-import type { MemberParts } from './member-parts.ts'
+import type { MemberHooks, MemberParts } from './member-parts.ts'
 import type { MemberOptions } from './options.ts'
 import { PeerLinks } from './peer-links.ts'
 import type { PeerMessage } from './peer-messages.ts'
@@ -60,6 +61,7 @@ export class MemberCore<Context = never, Message = unknown, Durable = unknown> {
   readonly afterEngineCall: () => void
   readonly scheduleFlush: () => void
   readonly halt: (reason: Halt) => void
+  private readonly hooks: Pick<MemberHooks<never>, 'failed'>
 
   constructor(parts: MemberParts<Message, Durable, Context>, owner: Owner<Durable>) {
     const { ports, options, codec } = parts
@@ -67,6 +69,7 @@ export class MemberCore<Context = never, Message = unknown, Durable = unknown> {
     this.ports = ports
     this.options = options
     this.machine = parts.machine
+    this.hooks = parts.hooks ?? {}
     this.timers = timers
     this.afterEngineCall = owner.afterEngineCall
     this.scheduleFlush = owner.scheduleFlush
@@ -116,6 +119,12 @@ export class MemberCore<Context = never, Message = unknown, Durable = unknown> {
   /** Returns false if the message was dropped. */
   transmit(to: NodeId, message: PeerMessage<Message>): boolean {
     return this.state.lifecycle.type !== 'reverted' && this.links.transmit(to, message)
+  }
+
+  /** Ends an operation or a read without a result. */
+  fail(context: Context, error: Failure): void {
+    this.machine.fail(context, error)
+    this.hooks.failed?.(error)
   }
 
   diskFailed(error: DiskError): void {

@@ -2,6 +2,7 @@ import type {
   Codec,
   Command,
   Digests,
+  Failure,
   Halt,
   Index,
   LogEngine,
@@ -41,4 +42,29 @@ export interface MemberHooks<Context> {
   preface?(): { readonly operation: Uint8Array; readonly context: Context } | undefined
   /** Called with the duration of each sync, from the tick that started it to the tick that saw it complete. */
   synced?(duration: Milliseconds): void
+  /** Called with the time that a command's steps took. `own` is set for this member's commands, and is reused. */
+  applied?(duration: Milliseconds, own: Readonly<CommandTimings> | undefined): void
+  /** Called after the reads that shared one confirmation were served. */
+  served?(timings: ReadTimings): void
+  /** Called for each operation or read that ends without a result. */
+  failed?(error: Failure): void
+}
+
+/** When a command passed each stage, for the slow request log. */
+export interface CommandTimings {
+  /** When its first operation arrived. */
+  opened: Milliseconds
+  proposed: Milliseconds
+  decided: Milliseconds
+  operations: number
+  bytes: number
+}
+
+/** When the reads that shared a request passed each stage, for the slow request log. */
+export interface ReadTimings {
+  /** When the first of them arrived. */
+  readonly opened: Milliseconds
+  readonly asked: Milliseconds
+  readonly confirmed: Milliseconds
+  readonly reads: number
 }

@@ -103,7 +103,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable: (count) => this.durable(count) })
     const journal = (this.journal = this.disk.journal)
     const proposals = (this.proposals = new Proposals(core, hooks))
-    const reads = (this.reads = new Reads(core, proposals))
+    const reads = (this.reads = new Reads(core, proposals, hooks))
     const snapshots = (this.snapshots = new Snapshots(core, journal, leadership))
     this.membership = new MembershipManager(core, {
       protocol: codec.protocol,
@@ -115,7 +115,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const { changes } = this.membership
     const requests = (this.requests = new Requests(core))
     for (const tracker of [proposals, reads, changes]) requests.track(tracker)
-    this.applyLoop = new ApplyLoop(core, { journal, proposals, reads, changes, snapshots, leadership, requests })
+    this.applyLoop = new ApplyLoop(core, { journal, proposals, reads, changes, snapshots, leadership, requests }, hooks)
     this.health = new HealthCheck(core, this.disk, reads)
     this.failover = new Failover(core)
     this.startup = new StartupSlices(ports.clock, core.timers)
@@ -303,7 +303,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   private accepted(context: Context, refused: Rejected | undefined): void {
-    if (refused !== undefined) this.requests.rejectLater(() => this.machine.fail(context, refused))
+    if (refused !== undefined) this.requests.rejectLater(() => this.core.fail(context, refused))
     this.scheduleFlush()
   }
 

@@ -10,23 +10,14 @@ import {
   type Term,
 } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
+import type { CommandTimings, MemberHooks } from './member-parts.ts'
 import type { ProposalLimits } from './options.ts'
 import type { PeerMessage } from './peer-messages.ts'
-import type { MemberHooks } from './member-parts.ts'
 import type { RequestTracker } from './requests.ts'
 
 type Core<Context> = Pick<
   MemberCore<Context>,
-  | 'ports'
-  | 'options'
-  | 'engine'
-  | 'status'
-  | 'machine'
-  | 'faultModel'
-  | 'timers'
-  | 'sequences'
-  | 'counters'
-  | 'transmit'
+  'ports' | 'options' | 'engine' | 'status' | 'fail' | 'faultModel' | 'timers' | 'sequences' | 'counters' | 'transmit'
 >
 
 /** Every release and every engine can replicate an operation of this size. */
@@ -52,16 +43,6 @@ interface Pending<Context> extends Batch<Context> {
   readonly proposed: Milliseconds
   /** When the command was last sent to the leader. */
   forwarded: Milliseconds
-}
-
-/** When a command passed each stage, for the slow request log. */
-export interface CommandTimings {
-  /** When its first operation arrived. */
-  opened: Milliseconds
-  proposed: Milliseconds
-  decided: Milliseconds
-  operations: number
-  bytes: number
 }
 
 type Refusal = Extract<PeerMessage<never>, { type: 'refused' }>['reason']
@@ -395,7 +376,7 @@ export class Proposals<Context> implements RequestTracker {
     this.bytes -= batch.length - 4 * batch.contexts.length
     for (const context of batch.contexts) {
       this.core.counters.proposalsFailed++
-      this.core.machine.fail(context, error)
+      this.core.fail(context, error)
     }
     batch.contexts = []
     batch.length = 0

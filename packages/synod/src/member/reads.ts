@@ -8,6 +8,7 @@ import {
   type ReadId,
 } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
+import type { MemberHooks, ReadTimings } from './member-parts.ts'
 import type { PeerMessage } from './peer-messages.ts'
 import type { Proposals } from './proposals.ts'
 import type { RequestTracker } from './requests.ts'
@@ -20,6 +21,7 @@ type Core<Context> = Pick<
   | 'engine'
   | 'status'
   | 'machine'
+  | 'fail'
   | 'faultModel'
   | 'timers'
   | 'sequences'
@@ -40,15 +42,6 @@ interface Round<Context> {
   readonly until: Milliseconds
 }
 
-/** When the reads that shared a request passed each stage, for the slow request log. */
-export interface ReadTimings {
-  /** When the first of them arrived. */
-  readonly opened: Milliseconds
-  readonly asked: Milliseconds
-  readonly confirmed: Milliseconds
-  readonly reads: number
-}
-
 /** Reads whose index is confirmed, but perhaps not applied here yet. */
 interface Confirmed<Context> extends ReadTimings {
   readonly index: Index
@@ -61,13 +54,12 @@ interface Confirmed<Context> extends ReadTimings {
  */
 export class Reads<Context> implements RequestTracker {
   private readonly core: Core<Context>
+  private readonly hooks: Pick<MemberHooks<never>, 'served'>
   private readonly proposals: Pick<Proposals<Context>, 'proposeNothing'>
   readonly patience: Milliseconds
   /** How long to wait for the leader's response before resending the request. */
   readonly retry: Milliseconds
   readonly limit: number
-  /** The timings of the reads that are being served, or were served last. */
-  timings: ReadTimings | undefined
   /** How often the leader has confirmed a read index, and the highest such index. */
   readonly confirmations = { count: 0, index: 0 }
 
@@ -83,10 +75,15 @@ export class Reads<Context> implements RequestTracker {
   private count = 0
   private wantsProbe = false
 
-  constructor(core: Core<Context>, proposals: Pick<Proposals<Context>, 'proposeNothing'>) {
+  constructor(
+    core: Core<Context>,
+    proposals: Pick<Proposals<Context>, 'proposeNothing'>,
+    hooks: Pick<MemberHooks<never>, 'served'>,
+  ) {
     const { proposals: limits, retry } = core.options
     this.proposals = proposals
     this.core = core
+    this.hooks = hooks
     this.patience = limits.patience
     this.retry = retry
     this.limit = limits.operations
@@ -209,12 +206,13 @@ export class Reads<Context> implements RequestTracker {
   /** Called when the state machine has applied more entries. */
   applied(): void {
     while (this.confirmed[0] !== undefined && this.isApplied(this.confirmed[0].index)) {
-      const ready = this.confirmed.shift()
-      this.timings = ready
-      for (const { context } of ready?.waiting ?? []) {
+      const ready = this.confirmed[0]
+      this.confirmed.shift()
+      for (const { context } of ready.waiting) {
         this.count--
         this.core.machine.read(context)
       }
+      if (ready.waiting.length > 0) this.hooks.served?.(ready)
     }
   }
 
@@ -270,7 +268,7 @@ export class Reads<Context> implements RequestTracker {
 
   private fail(context: Context, error: Failure): void {
     this.core.counters.readsFailed++
-    this.core.machine.fail(context, error)
+    this.core.fail(context, error)
   }
 
   private scheduleRepeat(): void {

@@ -59,6 +59,19 @@ test('a blocked state machine is not polled, and its backlog and reads continue 
   expect([machine.steps, member.state.stage, seen]).toEqual([4, { type: 'idle' }, [[1, 2, 3]]])
 })
 
+test('each command is reported once, without the time it was blocked, and with timings only at its origin', () => {
+  const { cluster, member, machine, wake } = withBlockedFollower()
+  const applied = vi.fn<(duration: number, own: unknown) => void>()
+  Object.assign(member['hooks'], { applied })
+  wake(0)
+  machine.isBusy = false
+  wake(1)
+  expect(applied.mock.calls).toEqual(Array.from({ length: 3 }, () => [0, undefined]))
+  cluster.put(member.options.self, 4)
+  cluster.run(500)
+  expect(applied.mock.calls.slice(3)).toMatchObject([[0, { operations: 1 }]])
+})
+
 test('a wake-up that is repeated, or comes after a halt, does nothing', () => {
   const { member, machine, wake } = withBlockedFollower()
   wake(0)

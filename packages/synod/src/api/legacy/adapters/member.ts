@@ -157,6 +157,9 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
     LogEngine<unknown, Message, Durable> &
     Pick<Replica<Context>, 'standing'>
   declare readonly counters: MemberCounters
+  declare readonly reads: current.Member<Message, Durable, Context>['reads'] & {
+    timings: current.ReadTimings | undefined
+  }
   declare readonly applyLoop: ApplyLoop<Context> & ApplyLoopFields
   /** @deprecated Internal, with no public replacement. */
   readonly syncWatch: TimedSyncWatch
@@ -167,7 +170,11 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   constructor(parts: MemberParts<Message, Durable, Context>) {
     super(
       overlay(parts, {
-        hooks: { synced: (time: Milliseconds) => this.syncWatch.onDuration?.(time), ...parts.hooks },
+        hooks: {
+          synced: (time: Milliseconds) => this.syncWatch.onDuration?.(time),
+          served: (timings: current.ReadTimings) => void (this.reads.timings = timings),
+          ...parts.hooks,
+        },
         ports: currentPorts(parts.ports),
         engine: (env: Parameters<typeof parts.engine>[0]) => currentEngine(parts.engine(env)),
       }),
