@@ -1,4 +1,5 @@
 import type { Halt, Logger } from 'synod/internal/core'
+import type { StoreObserver } from 'synod/internal/store'
 import { serve } from 'synod/internal/grpc'
 import type { GrpcServer, MethodCounters } from 'synod/internal/grpc'
 import { guardedLogger, withResolvers } from 'synod/internal/runtime'
@@ -53,8 +54,15 @@ export interface RunningServer {
   stop(graceMs: number): Promise<void>
 }
 
-/** Opens or creates the data directory, connects to the member's peers, and then listens for clients. */
-export async function startServer(config: ServerConfig, logger: Logger): Promise<RunningServer> {
+/**
+ * Opens or creates the data directory, connects to the member's peers, and then listens for clients. `observer` is
+ * called for each change while the store applies it.
+ */
+export async function startServer(
+  config: ServerConfig,
+  logger: Logger,
+  observer?: StoreObserver,
+): Promise<RunningServer> {
   const log = guardedLogger(logger)
   checkRecordPaths(config)
   const halted = withResolvers<Halt>()
@@ -63,7 +71,7 @@ export async function startServer(config: ServerConfig, logger: Logger): Promise
     credentials.close()
     throw error
   })
-  const etcd = createEtcdParts(opened, config)
+  const etcd = createEtcdParts(opened, config, undefined, observer)
   const grpcs: GrpcServer[] = []
   const records = new RecordKeeping(etcd, opened.meters.peers, log)
   const readiness = new Readiness(etcd)

@@ -1,3 +1,4 @@
+import type { StoreObserver } from 'synod/internal/store'
 import { Lessor, WatchedLessor } from 'synod/internal/store'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { OpenedMember } from '../open-member.ts'
@@ -45,6 +46,7 @@ export function createEtcdParts(
   opened: Replicated & Partial<Pick<OpenedMember, 'peers' | 'needResponsiveness'>>,
   config: ServerConfig,
   now?: () => number,
+  observer?: StoreObserver,
 ): EtcdParts {
   const { electionTimeout } = config
   const member = new LocalMember(opened, config.engine)
@@ -55,7 +57,7 @@ export function createEtcdParts(
     : new Lessor(member, lessorPorts(now), graceMs)
   const watches = new MemberWatches(member.store)
   const corruption = new CorruptionCheck(member, config)
-  member.machine.observe(lessor, watches.watches, watches, corruption)
+  member.machine.observe(lessor, watches.watches, watches, corruption, observer)
   const responses = new Responses(member, config.storeHeapBytes)
   return {
     config,

@@ -28,7 +28,7 @@ function kindOf({ failure }: Run): string | undefined {
   return failure && messageOf(failure.error).split('\n', 1).join().replaceAll(/\d+/g, '0')
 }
 
-/** Repeats the failed run, and then removes as many of its random faults as possible. */
+/** Repeats the failed run, and then removes as many of its random faults and bottlenecks as possible. */
 export async function shrinkFailure(setup: Setup, failed: Run): Promise<Failure> {
   const { seed, randomFaults } = failed
   const originalFaults = randomFaults.length
@@ -45,6 +45,12 @@ export async function shrinkFailure(setup: Setup, failed: Run): Promise<Failure>
       else at += size
     }
   }
+  let { bottlenecks = [] } = setup
+  for (const type of new Set(bottlenecks.map((one) => one.type))) {
+    const fewer = bottlenecks.filter((one) => one.type !== type)
+    const candidate = await runSeed({ ...setup, bottlenecks: fewer }, seed, run.randomFaults)
+    if (kindOf(candidate) === kindOf(failed)) [run, bottlenecks] = [candidate, fewer]
+  }
   return { run, originalFaults, shrinking: 'complete' }
 }
 
@@ -52,8 +58,10 @@ export async function shrinkFailure(setup: Setup, failed: Run): Promise<Failure>
 export function failureText({ run, originalFaults, shrinking }: Failure, replay: string): string {
   const { seed, failure, randomFaults, duration } = run
   const entries = [...run.timeline, { at: duration, source: failure?.process ?? scenarioHost, text: 'failed' }]
-  // A scenario may log much, but the faults are always shown.
-  const shown = entries.filter(({ source }, i) => source.startsWith('fault') || i >= entries.length - timelineLinesMax)
+  // A scenario may log much, but faults and bottlenecks are always shown.
+  const shown = entries.filter(
+    ({ source }, i) => /^(fault|bottleneck)/.test(source) || i >= entries.length - timelineLinesMax,
+  )
   const omitted = entries.length - shown.length
   const shrunk =
     randomFaults.length < originalFaults

@@ -19,6 +19,8 @@ export const simulatedEngines: readonly EngineName[] = engineNames.filter((name)
 /** The beginning of a new leader's line in the timeline. */
 export const elected = 'became the leader'
 
+export const electionTimeout = 1000
+
 /** As in `synod start`. */
 const graceMs = 5000
 
@@ -26,8 +28,12 @@ export function clientUrlOf(name: string): string {
   return `http://${name}:2379`
 }
 
+export function memberNames(count: number): string[] {
+  return Array.from({ length: count }, (_, i) => `m${i + 1}`)
+}
+
 export function memberConfigs(count: number, engine: EngineName): ServerConfig[] {
-  const names = Array.from({ length: count }, (_, i) => `m${i + 1}`)
+  const names = memberNames(count)
   return names.map((name) => memberConfig(name, names, engine))
 }
 
@@ -48,7 +54,7 @@ function memberConfig(name: string, names: readonly string[], engine: EngineName
     engine,
     heartbeatInterval: 200,
     console: 'off',
-    electionTimeout: 1000,
+    electionTimeout,
     quotaBackendBytes: 256 * 1024 * 1024,
     snapshotCount: 500,
     maxRequestBytes: 1536 * 1024,
@@ -84,7 +90,9 @@ export class MemberProgram implements Program {
 
   async main(process: Process): Promise<void> {
     try {
-      const server = await startServer(this.config, this.loggerOf(process))
+      const { name, site } = machineOf(process)
+      const changed = (): void => process.spend(site.bottlenecks.drawApplyTime(name))
+      const server = await startServer(this.config, this.loggerOf(process), { changed })
       this.id = server.identity.self
       this.started = process
       this.serving = { process, server }

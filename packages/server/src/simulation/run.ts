@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Bottleneck } from 'synod/internal/simulator'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { FaultType } from './faults.ts'
 import { scenarioHost, SimulatedWorld } from './simulated-world.ts'
@@ -8,6 +9,7 @@ import type { TimelineEntry } from './simulated-world.ts'
 export interface Setup {
   readonly configs: readonly ServerConfig[]
   readonly faults: readonly FaultType[]
+  readonly bottlenecks?: readonly Bottleneck[]
   readonly timeLimit: number
   /** Runs before the first fault. */
   readonly prepare?: (world: SimulatedWorld) => Promise<void>
@@ -30,7 +32,7 @@ export interface Run {
 /** Runs one seed, with only the given random faults if there is a list. Node.js must already be intercepted. */
 export async function runSeed(setup: Setup, seed: number, only?: readonly number[]): Promise<Run> {
   const { configs, faults, timeLimit, scenario } = setup
-  const world = new SimulatedWorld(seed, configs)
+  const world = new SimulatedWorld(seed, configs, setup.bottlenecks)
   const { loop, machines } = world.site
   const overdue = `the scenario did not finish within ${timeLimit} ms of simulated time: it hangs, or needs a higher timeLimit`
   void world.process(scenarioHost, async () => {

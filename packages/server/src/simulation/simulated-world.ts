@@ -4,7 +4,8 @@ import type { Client, ConnectOptions } from '@synod/client'
 import { aNonNegativeNumber, aString, checkOptions } from 'synod/internal/core'
 import type { RandomState, Rules } from 'synod/internal/core'
 import { withResolvers } from 'synod/internal/runtime'
-import { Draws } from 'synod/internal/simulator'
+import { bottleneckText, Draws, VirtualBottlenecks } from 'synod/internal/simulator'
+import type { Bottleneck } from 'synod/internal/simulator'
 import { checkFaultType, faultKinds, faultText } from './faults.ts'
 import type { Fault, FaultType } from './faults.ts'
 import { clientUrlOf, elected, MemberProgram } from './member-program.ts'
@@ -52,13 +53,16 @@ export class SimulatedWorld implements World {
   private readonly endings = new Set<() => void>()
   private isHealed = false
 
-  constructor(seed: number, configs: readonly ServerConfig[]) {
+  constructor(seed: number, configs: readonly ServerConfig[], planned: readonly Bottleneck[] = []) {
     const loop = new EventLoop()
     const draws = new Draws(seed)
     this.seed = seed
     this.members = configs.map(({ name }) => name)
     this.endpoints = this.members.map(clientUrlOf)
-    this.site = { loop, draws, network: new Network(loop.schedule, draws.for('network')), machines: new Map() }
+    const bottlenecks = new VirtualBottlenecks(planned, draws)
+    const network = new Network(loop.schedule, draws.for('network'), bottlenecks)
+    this.site = { loop, draws, bottlenecks, network, machines: new Map() }
+    for (const one of planned) this.note('bottleneck', bottleneckText(one))
     for (const config of configs) {
       const program = new MemberProgram(config, (text) => this.note(config.name, text))
       this.programs.set(config.name, program)

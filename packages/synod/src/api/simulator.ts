@@ -21,6 +21,7 @@ export { agreement, consensusInvariants, integrity, validity } from '../simulato
 export { describeProtocol, type ProtocolDescription } from '../simulator/describe-protocol.ts'
 export { jsonCodec, jsonCommand, jsonOf } from '../simulator/json-codec.ts'
 export type { Decision, Input, ParticipantNode } from '../simulator/observed-participant.ts'
+export type { Bottleneck } from '../simulator/plan/bottlenecks.ts'
 export type { Duration } from '../simulator/plan/draws.ts'
 export type { Fault, FaultName, FaultType, PartitionShape } from '../simulator/plan/faults.ts'
 export { ArtefactUnreadable, readArtefact, writeArtefact } from '../simulator/plan/plan.ts'

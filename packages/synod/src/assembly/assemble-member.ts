@@ -39,6 +39,11 @@ export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSet
   readonly timing?: EngineTiming
 }
 
+/** Half an election timeout is still ample to keep candidates apart, and replaces a hung leader sooner. */
+export function failoverTiming<Timing extends EngineTiming>(timing: Timing): Timing {
+  return { electionTimeoutMax: 1.5 * timing.electionTimeoutMin, ...timing }
+}
+
 /** Builds a member from an engine and a state machine, for production and simulation alike. The caller opens it. */
 export function assembleMember<Message, Durable, Context>(
   parts: AssemblyParts<Message, Durable, Context>,
@@ -62,8 +67,7 @@ export function memberPartsOf<Message, Durable, Context>(
   }
   const { cluster, electionTimeout, fastFailover = false } = options
   const given = parts.timing ?? { electionTimeoutMin: electionTimeout, heartbeatInterval: electionTimeout / 10 }
-  // Half an election timeout is still ample to keep candidates apart, and replaces a hung leader sooner.
-  const timing = fastFailover ? { electionTimeoutMax: 1.5 * given.electionTimeoutMin, ...given } : given
+  const timing = fastFailover ? failoverTiming(given) : given
   const snapshotEntries = options.snapshots.entries
   return {
     ports,

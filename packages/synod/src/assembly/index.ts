@@ -3,7 +3,13 @@
  *
  * @module
  */
-export { assembleMember, memberPartsOf, type AssemblyParts, type MemberIdentity } from './assemble-member.ts'
+export {
+  assembleMember,
+  failoverTiming,
+  memberPartsOf,
+  type AssemblyParts,
+  type MemberIdentity,
+} from './assemble-member.ts'
 export type { Engine, EngineSettings } from './engine.ts'
 export { engines } from './engines.ts'
 export { multiPaxosEngine } from './multi-paxos.ts'

@@ -89,19 +89,19 @@ export interface MemberOptions {
    */
   readonly electionTimeout: Milliseconds
   /**
-   * If true, an election starts as soon as the leader's connections close, or a starting cluster has connected. The
-   * server and `replicate()` set it. Default: false, so that earlier replay files keep their events.
+   * If true, an election starts as soon as the leader's connections close, or a starting cluster has connected.
+   * Default: true.
    */
   readonly fastFailover?: boolean
   /**
    * If true, the member records how far its journal reaches, on its own disk and at its peers. It then notices if its
-   * newest files are lost, or if it runs on an older copy of its directory. The server and `replicate()` set it.
-   * Default: false, so that earlier replay files keep their events.
+   * newest files are lost, or if it runs on an older copy of its directory. Default: true.
    */
   readonly watermarks?: boolean
   /**
    * If true, a follower without requests of its own stores and acknowledges new entries before it applies earlier ones.
-   * It then applies them while the leader does, instead of while the leader waits. Default: false.
+   * It then applies them while the leader does, instead of while the leader waits. `replicate()` sets it, and the
+   * server does not. Default: false.
    */
   readonly acknowledgesFirst?: boolean
   /** The size of a journal segment file in bytes. Default: 16 MiB. */
@@ -128,10 +128,20 @@ export interface MemberOptions {
 
 const mebibyte = 1024 * 1024
 
-/** Defaults for every option except those that identify the member and its cluster. */
+/** Returns the options that follow from an election timeout. */
+export function memberTimeouts(electionTimeout: Milliseconds): Pick<MemberOptions, 'electionTimeout' | 'farewell'> {
+  return { electionTimeout, farewell: 2 * electionTimeout }
+}
+
+/**
+ * Defaults for every option except those that identify the member and its cluster. The server, `replicate()` and the
+ * simulator all start from them.
+ */
 export const defaultMemberOptions: Omit<MemberOptions, 'self' | 'cluster' | 'membership' | 'diskId'> = {
   introducers: {},
-  electionTimeout: 1000,
+  ...memberTimeouts(1000),
+  fastFailover: true,
+  watermarks: true,
   segmentBytes: 16 * mebibyte,
   proposals: {
     operations: 5000,
@@ -147,7 +157,6 @@ export const defaultMemberOptions: Omit<MemberOptions, 'self' | 'cluster' | 'mem
     patience: 7000,
     pause: 50,
   },
-  farewell: 2000,
   snapshots: {
     entries: 100_000,
     bytes: 256 * mebibyte,

@@ -1,7 +1,7 @@
 import { randomBytes, type KeyObject } from 'node:crypto'
 import type { AssemblyParts, MemberIdentity } from '../assembly/index.ts'
 import type { Membership, Milliseconds, NodeId, Ports, Signs } from '../core/index.ts'
-import type { Member } from '../member/index.ts'
+import { memberTimeouts, type Member } from '../member/index.ts'
 import { startTimeout, withResolvers } from '../platform/index.ts'
 import { NewcomerKeys } from './newcomer-keys.ts'
 import { Ed25519Signatures, nativeDigest } from './signatures.ts'
@@ -54,14 +54,7 @@ export async function launchMember<Assembled extends WithMember>(
       const diskId = randomBytes(16).toString('hex')
       const parts = {
         ports,
-        settings: {
-          ...identity,
-          diskId,
-          electionTimeout,
-          farewell: 2 * electionTimeout,
-          fastFailover: true,
-          watermarks: true,
-        },
+        settings: { ...identity, diskId, ...memberTimeouts(electionTimeout) },
         ...(keys !== undefined && { signatures: signaturesOf(keys, contacts), digests: { digest: nativeDigest } }),
       }
       const assembled = await options.assemble(parts, enter)

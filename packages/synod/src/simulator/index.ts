@@ -8,9 +8,12 @@ export { agreement, consensusInvariants, integrity, validity } from './consensus
 export { describeProtocol } from './describe-protocol.ts'
 export type { ProtocolDescription } from './describe-protocol.ts'
 export type { OutcomeCounts } from './clients.ts'
+export { bottlenecksAmong, drawBottlenecks } from './plan/bottlenecks.ts'
+export type { Bottleneck } from './plan/bottlenecks.ts'
 export { between, chance, Draws, pick } from './plan/draws.ts'
 export type { Duration } from './plan/draws.ts'
 export {
+  bottleneckText,
   counted,
   deviationText,
   durationText,
@@ -31,6 +34,7 @@ export { beginRun, simulate } from './run.ts'
 export type { Outcome, Run, RunObserver, RunOptions, Violation } from './run.ts'
 export { shrink, sizeOf } from './plan/shrink.ts'
 export type { Shrunk, ShrinkOptions } from './plan/shrink.ts'
+export { roundTripWithProgress } from './slow-links.ts'
 export { storyOf } from './story.ts'
 export type {
   Administration,
@@ -49,6 +53,7 @@ export { firstDifference, Trace } from './trace.ts'
 export type { TraceStep } from './trace.ts'
 export { logText, valueText } from './value-text.ts'
 export { Schedule, ScheduledEvent } from './plan/schedule.ts'
+export { VirtualBottlenecks } from './virtual/virtual-bottlenecks.ts'
 export { VirtualClock } from './virtual/virtual-clock.ts'
 export { VirtualDisk } from './virtual/virtual-disk.ts'
 export type { DiskFaults, DiskOperation, DiskWorld } from './virtual/virtual-disk.ts'

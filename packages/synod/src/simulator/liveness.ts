@@ -33,6 +33,7 @@ export function demandProgress<Simulated extends SimulatedNode, Node>(
   for (const node of world.nodes.values()) {
     if (node.halted?.code === 'disk') world.start(node.id)
   }
+  world.bottlenecks.limitRoundTrips(play.roundTripMax ?? Infinity)
   const silence = new TotalPartition(world)
   // Nodes that have just started must read their disks before we know what they hold.
   demand.advance(patience / 10, () => false)

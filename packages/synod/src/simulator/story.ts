@@ -1,5 +1,5 @@
 import type { Milliseconds } from '../core/index.ts'
-import { adminOperationText, deviationText, faultText, lastingFaultText } from './plan/plan-text.ts'
+import { adminOperationText, bottleneckText, deviationText, faultText, lastingFaultText } from './plan/plan-text.ts'
 import type { Plan } from './plan/plan.ts'
 import { simulate } from './run.ts'
 import type { Administration, Subject } from './subject.ts'
@@ -31,6 +31,7 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
   if (violation === undefined) told.push({ at: simulated, text: 'no violation' })
   else told.push({ at: violation.at, text: `"${violation.invariant}" is violated: ${violation.message}` })
   const fates = [
+    ...(plan.bottlenecks ?? []).map(bottleneckText),
     ...plan.deviations.map(deviationText),
     ...(plan.outage ?? []).map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
   ]

@@ -48,10 +48,13 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   readonly tolerates?: (plan: Plan) => boolean
   /** Generates the protocol's settings for a run. The result must be a JSON value, and is stored in the plan. */
   settings(stream: RandomState, nodes: readonly NodeId[]): unknown
-  /** Returns the settings with which the nodes react to closed connections. See `SwarmOptions.fastFailover`. */
+  /** @deprecated Return these settings from `settings`. */
   withFastFailover?(settings: unknown): unknown
-  /** Returns the settings with which the nodes notice lost files and reverted disks. See `SwarmOptions.watermarks`. */
-  withWatermarks?(settings: unknown): unknown
+  /**
+   * Whether the nodes are production members. If so, plans also have bottlenecks, flapping links, truncated files and
+   * reverted disks. Default: false.
+   */
+  readonly runsMembers?: boolean
   /** Generates one client operation, which must be a JSON value. */
   operation(stream: RandomState): unknown
   /** Generates admin operations. Without it, the membership never changes. */
@@ -149,6 +152,8 @@ export interface SubjectRun<Simulated extends SimulatedNode, Node> {
 
   // Liveness
 
+  /** Bottlenecks with a longer round trip are sped up to this one before the liveness check. Default: no limit. */
+  readonly roundTripMax?: Milliseconds
   /** Chooses the core: a quorum that must make progress once it is healed. Returns undefined if there is none. */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined
   /** Returns whether a node is working, and so can be in the core. */

@@ -1,5 +1,6 @@
 import { choose, random, type Milliseconds, type NodeId, type RandomState } from '../core/index.ts'
 import { addedNodesOf, drawAdminOperations, drawClientOfAddedNodes, type AddedNode } from './plan/admin-operations.ts'
+import { drawBottlenecks } from './plan/bottlenecks.ts'
 import { between, chance, Draws, exponential, pick, shuffled, within, type Duration } from './plan/draws.ts'
 import {
   hardOnDisks,
@@ -23,18 +24,10 @@ export interface SwarmOptions {
   readonly duration?: Milliseconds
   /** Operations per second, from all clients together. */
   readonly load?: number
-  /** Fault types to leave out. `errands` stands for admin operations, and `all` for all faults and admin operations. */
-  readonly without?: readonly (FaultType | 'errands')[] | 'all'
-  /**
-   * If true, members react to closed connections as they do in production, and the plan may have flapping links. It
-   * affects only subjects with `withFastFailover`. Default: false, so that a seed keeps the plan of earlier releases.
-   */
+  /** Fault types to leave out. It may also list `errands` (admin operations) and `bottlenecks`, or be `all`. */
+  readonly without?: readonly (FaultType | 'errands' | 'bottlenecks')[] | 'all'
+  /** @deprecated Members always fail over as in production. This affects only subjects with `withFastFailover`. */
   readonly fastFailover?: boolean
-  /**
-   * If true, members keep watermarks as they do in production, and the plan may truncate files and revert disks. It
-   * affects only subjects with `withWatermarks`. Default: false, so that a seed keeps the plan of earlier releases.
-   */
-  readonly watermarks?: boolean
 }
 
 const names = 'abcdefghijklmnopqrstuvwxyz'
@@ -76,7 +69,7 @@ export const faultTypes = Object.keys(kinds) as FaultType[]
  * (docs/concepts/guarantees.md). Each node therefore gets only one of these kinds of faults.
  */
 const needsPower: ReadonlySet<FaultType> = new Set(['powerCut'])
-const needsWatermarks: ReadonlySet<FaultType> = new Set(['truncation', 'revert'])
+const needsMembers: ReadonlySet<FaultType> = new Set(['flapping', 'truncation', 'revert'])
 const ofDisks: ReadonlySet<FaultType> = new Set([
   ...hardOnDisks,
   'powerCut',
@@ -106,12 +99,12 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const times = draws.for('swarm: times')
   const { without = [] } = options
   const settings = subject.settings(draws.for('swarm: settings'), nodes)
-  const fastSettings = options.fastFailover === true ? subject.withFastFailover?.(settings) : undefined
-  const markedSettings = options.watermarks === true ? subject.withWatermarks?.(fastSettings ?? settings) : undefined
+  const fastSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
+  const { runsMembers = false } = subject
   const drawn = without === 'all' ? [] : drawFaults(subject, draws, nodes, duration)
-  const whole = drawn
-    .filter(({ type }) => type !== 'flapping' || fastSettings !== undefined)
-    .filter(({ type }) => !needsWatermarks.has(type) || markedSettings !== undefined)
+  const whole = drawn.filter(
+    ({ type }) => runsMembers || !needsMembers.has(type) || (type === 'flapping' && fastSettings !== undefined),
+  )
   // The administrator's operations are the same whichever faults are left out.
   const errands =
     without === 'all' || without.includes('errands')
@@ -120,11 +113,13 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const newcomers = addedNodesOf(errands)
   const faults = [...whole, ...drawFaultsOfNewcomers(draws, whole, nodes, newcomers, { pace: subject.pace, duration })]
   const outage = subject.outages === true && without !== 'all' ? drawOutage(draws, size, without) : []
+  const hasBottlenecks = runsMembers && without !== 'all' && !without.includes('bottlenecks')
+  const added = newcomers.map(({ id }) => id)
   const plan: Plan = {
     protocol: subject.name,
     seed,
     nodes,
-    settings: markedSettings ?? fastSettings ?? settings,
+    settings: fastSettings ?? settings,
     latency: pick<Duration>(times, [
       { kind: 'uniform', min: 0.1, max: rounded(subject.pace * between(times, 0.001, 0.02)) },
       { kind: 'exponential', min: 0.1, mean: rounded(subject.pace * between(times, 0.001, 0.01)) },
@@ -147,6 +142,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     ),
     errands,
     deviations: [],
+    ...(hasBottlenecks && { bottlenecks: drawBottlenecks(draws, nodes, { added }) }),
     duration,
     patience: subject.pace * 40,
     ...(outage.length > 0 && { outage }),

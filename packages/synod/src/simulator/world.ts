@@ -10,12 +10,14 @@ import {
   type RandomState,
 } from '../core/index.ts'
 import { Copies } from './copies.ts'
+import type { Bottleneck } from './plan/bottlenecks.ts'
 import { Draws, draw, type Duration } from './plan/draws.ts'
 import type { FaultName } from './plan/faults.ts'
 import { FrameArrival, LocalEvent } from './node-event.ts'
 import { Schedule } from './plan/schedule.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 import { traced, Trace } from './trace.ts'
+import { VirtualBottlenecks } from './virtual/virtual-bottlenecks.ts'
 import { VirtualDisk, type DiskFaults, type DiskOperation } from './virtual/virtual-disk.ts'
 import { VirtualLink, type Deviation } from './virtual/virtual-link.ts'
 import { VirtualNode, type NodeEvent } from './virtual/virtual-node.ts'
@@ -33,6 +35,8 @@ export interface WorldOptions<Simulated extends SimulatedNode> {
   readonly diskTime?: Duration
   /** The time that a disk sync takes. Default: 0.05 to 0.3 ms. */
   readonly syncTime?: Duration
+  /** Slower links, disks and state machines. Default: none. */
+  readonly bottlenecks?: readonly Bottleneck[]
   /** Returns the initial faults of a node's disk. Default: none. */
   readonly disk?: (id: NodeId) => DiskFaults
   /** Returns the initial reading of a node's clock, in milliseconds. Default: 0. */
@@ -71,6 +75,7 @@ export class World<Simulated extends SimulatedNode> {
   readonly schedule: Schedule = new Schedule()
   readonly options: WorldOptions<Simulated>
   readonly draws: Draws
+  readonly bottlenecks: VirtualBottlenecks
   private readonly frames = new Copies()
   readonly trace: Trace
   readonly nodes: Map<NodeId, VirtualNode<Simulated>> = new Map()
@@ -94,6 +99,7 @@ export class World<Simulated extends SimulatedNode> {
   constructor(options: WorldOptions<Simulated>) {
     this.options = options
     this.draws = new Draws(options.seed)
+    this.bottlenecks = new VirtualBottlenecks(options.bottlenecks ?? [], this.draws)
     this.trace = options.trace ?? new Trace()
     for (const id of options.nodes) this.add(id)
   }
@@ -246,7 +252,7 @@ export class World<Simulated extends SimulatedNode> {
     const link = this.linkBetween(node, peer.id)
     if (member?.options.fastFailover !== true || link.isCut || this.cut.has(link.name)) return
     const report = new LocalEvent(this, peer, life, traced.closed, node.number, () => member.disconnected?.(node.id))
-    this.schedule.add(link.closeArrival(this.now), report)
+    this.schedule.add(link.closeArrival(this.transmit(node, link, 0)), report)
   }
 
   /** Both sides must repeat the handshake. */
@@ -274,7 +280,7 @@ export class World<Simulated extends SimulatedNode> {
     const { node, life } = visit
     if (!node.lives(life)) return
     if (node.busyUntil <= this.schedule.now && node.waiting.length === 0) return this.admit(visit)
-    this.count(node.stalled ? 'stall' : 'slow')
+    if (node.stalled || node.turnTime > 0) this.count(node.stalled ? 'stall' : 'slow')
     if (node.waiting.push(visit) === 1) this.schedule.at(node.busyUntil, () => this.admitNext(node, life))
   }
 
@@ -303,6 +309,13 @@ export class World<Simulated extends SimulatedNode> {
     if (node.member !== undefined) this.enter(node, node.life, traced.operation, 0, call)
   }
 
+  /** Call this from each step of a node's state machine. It blocks the node for the time that its bottleneck sets. */
+  spendApplyTime(id: NodeId): void {
+    const node = this.node(id)
+    node.clock.spend(this.bottlenecks.drawApplyTime(id))
+    node.busyUntil = Math.max(node.busyUntil, node.clock.worldTime)
+  }
+
   private endTurn(node: VirtualNode<Simulated>, life: number): void {
     while (node.turnAsked && node.lives(life)) {
       this.schedule.goOn()
@@ -327,7 +340,8 @@ export class World<Simulated extends SimulatedNode> {
           time = disk.faults.syncTime
           this.count('slowDisk')
         }
-        const at = this.now + time
+        if (operation === 'sync') time += this.bottlenecks.syncTime(node.id)
+        const at = node.clock.worldTime + time
         if (at < node.diskStalledUntil) this.count('stalledDisk')
         this.schedule.add(Math.max(at, node.diskStalledUntil), new LocalEvent(this, node, life, traced.disk, 0, step))
       },
@@ -386,9 +400,14 @@ export class World<Simulated extends SimulatedNode> {
     const link = this.linkBetween(node, to)
     const passes = this.onFrame?.(node.id, to, frame) ?? true
     if (!passes || (this.cut.size > 0 && this.cut.has(link.name))) return true
-    if (this.onSent === undefined) link.send(this.now, frame)
+    if (this.onSent === undefined) link.send(this.transmit(node, link, frame.length), frame)
     else this.sendObserved(link, node.id, to, frame, this.onSent)
     return true
+  }
+
+  /** Returns when these bytes have passed the link's bottleneck. The link's random latency follows. */
+  private transmit({ clock }: VirtualNode<Simulated>, link: VirtualLink, bytes: number): Milliseconds {
+    return clock.worldTime + this.bottlenecks.transmit(link.name, clock.worldTime, bytes)
   }
 
   private sendObserved(
@@ -400,7 +419,7 @@ export class World<Simulated extends SimulatedNode> {
   ): void {
     const sending = { arrivals: [], fate: undefined }
     this.sending = sending
-    link.send(this.now, bytes)
+    link.send(this.transmit(this.node(from), link, bytes.length), bytes)
     this.sending = undefined
     observe({ from, to, number: link.sent - 1, bytes, ...sending })
   }
@@ -426,11 +445,11 @@ export class World<Simulated extends SimulatedNode> {
     const contact = node.contacts[from] ?? ''
     const lastSeen = member.lastSeen?.(to)
     const hello = { cluster, from, to, diskId, protocol, contact: contact === '' ? '{"v":1}' : contact, lastSeen }
-    this.schedule.after(there.latency(), () => {
+    this.schedule.at(this.transmit(node, there, 0) + there.latency(), () => {
       if (!current()) return
       this.enter(peer, lives[1], traced.start, node.number, () =>
         peer.member?.greeted(hello, (refusal) => {
-          this.schedule.after(back.latency(), () => {
+          this.schedule.at(this.transmit(peer, back, 0) + back.latency(), () => {
             if (!current()) return
             if (refusal?.code === 'busy') again()
             this.enter(node, lives[0], traced.start, peer.number, () => {

@@ -1,5 +1,5 @@
 import type { NodeId } from 'synod/internal/core'
-import type { Fault, Plan } from 'synod/internal/simulator'
+import { bottlenecksAmong, type Fault, type Plan } from 'synod/internal/simulator'
 import { cutsOf, freezes, holds, isFrozen, sides } from '../recording/faults.ts'
 import { latest } from '../recording/sorted.ts'
 
@@ -16,7 +16,9 @@ export function until(plan: Plan, at: number): Plan {
     .map((fault) => (holds(fault, at) ? lasting(fault, longest) : fault))
   const operations = plan.operations.filter((operation) => operation.at <= at)
   const errands = plan.errands.filter((errand) => errand.at <= at)
-  return { ...plan, faults, operations, errands, duration: longest, patience: 0 }
+  const nodes = [...plan.nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))]
+  const slow = plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, nodes) }
+  return { ...plan, ...slow, faults, operations, errands, duration: longest, patience: 0 }
 }
 
 /** Crashes a member, or restarts it. */

@@ -232,11 +232,11 @@ interface Kept {
 }
 
 const kept = ownSubjects.map(({ subject }): (() => Kept) => () => {
-  const drawn = drawPlan(subject, 3)
+  const drawn = drawPlan(subject, 3, { without: ['errands'] })
   const duration = 2000
   const isSoon = ({ at }: { readonly at: number }): boolean => at < duration
   const [faults, operations] = [drawn.faults.filter(isSoon), drawn.operations.filter(isSoon)]
-  const plan = { ...drawn, faults, operations, errands: [], duration, patience: 0 }
+  const plan = { ...drawn, faults, operations, duration, patience: 0 }
   const { trace, violation } = simulate(subject, plan)
   return { protocol: subject.name, trace: trace.hash, text: writeArtefact({ plan, violation, trace: trace.hash }) }
 })

@@ -1,7 +1,7 @@
 import { lastingFaultTypes } from 'synod/internal/simulator'
 import * as v from 'valibot'
 import { distribution, faultsOn, linkBetween, longest, time } from './fault-shapes.ts'
-import { integer, like, list, number, object, oneOf, parse } from './json-shape.ts'
+import { integer, isObject, like, list, number, object, oneOf, parse } from './json-shape.ts'
 import type { Shape } from './json-shape.ts'
 import type { Protocol } from './protocols.ts'
 
@@ -47,6 +47,8 @@ export function checkPlan(
     latency: distribution,
     diskTime: distribution,
     syncTime: distribution,
+    bottlenecks: v.optional(list(bottleneckOn(all))),
+    fromVersion: v.optional(integer(2, 3)),
     skew: object(Object.fromEntries(nodes.map((node) => [node, v.optional(number(-longest, longest))]))),
     duration: number(1, dayMs),
     patience: number(0, dayMs),
@@ -56,6 +58,17 @@ export function checkPlan(
     outage: v.optional(list(object({ type: oneOf(lastingFaultTypes), role: oneOf(['leader', 'follower']) }))),
   })
   parse(where, shape, plan)
+}
+
+function bottleneckOn(nodes: readonly string[]): Shape {
+  const type = oneOf(['link', 'sync', 'apply'])
+  const between = v.pipe(
+    list(oneOf(nodes)),
+    v.check((ends) => ends.length === 2 && ends[0] !== ends[1], 'two different nodes'),
+  )
+  const ofLink = object({ type, between, roundTrip: time, megabits: number(0.001, 1_000_000) })
+  const ofNode = object({ type, node: oneOf(nodes), time })
+  return v.lazy((value) => (isObject(value) && value['type'] === 'link' ? ofLink : ofNode))
 }
 
 function readableBy(describe: (operation: unknown) => unknown, what: string): Shape {

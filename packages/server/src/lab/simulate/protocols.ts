@@ -89,7 +89,7 @@ export function protocolOf<Simulated extends SimulatedNode, Node>(
     ...words,
     name: subject.name,
     describeErrand: (operation) => subject.administration?.describe(operation) ?? valueText(operation),
-    draw: (seed, options) => drawPlan(subject, seed, { fastFailover: true, watermarks: true, ...options }),
+    draw: (seed, options) => drawPlan(subject, seed, options),
     run(plan, { tell, beat } = {}) {
       const situations: string[] = []
       const observed = overheard(subject, situations, words.describe, tell)

@@ -1,4 +1,4 @@
-import type { Fault, FaultType, Plan } from 'synod/internal/simulator'
+import type { Fault, Plan, SwarmOptions } from 'synod/internal/simulator'
 import * as v from 'valibot'
 import { faultsOn, faultTypes } from './fault-shapes.ts'
 import { integer, isObject, like, list, mismatch, number, object, oneOf, parse, readJson } from './json-shape.ts'
@@ -13,8 +13,7 @@ export interface Scenario {
   readonly duration?: number
   /** Operations per second, from all clients together. */
   readonly load?: number
-  /** Fault types to leave out. `errands` stands for admin operations, and `all` for everything. */
-  readonly without?: readonly (FaultType | 'errands')[] | 'all'
+  readonly without?: NonNullable<SwarmOptions['without']>
   /** The exact faults to inject, in place of random ones. */
   readonly faults?: readonly Fault[]
   /** Protocol settings that override the random ones. */
@@ -22,7 +21,7 @@ export interface Scenario {
 }
 
 const nodesMax = 26
-const leftOut = list(oneOf([...faultTypes, 'errands']))
+const leftOut = list(oneOf([...faultTypes, 'errands', 'bottlenecks']))
 const shape = object({
   nodes: v.exactOptional(integer(1, nodesMax)),
   duration: v.exactOptional(number(1, dayMs)),

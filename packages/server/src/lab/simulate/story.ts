@@ -1,5 +1,6 @@
 import {
   adminOperationText,
+  bottleneckText,
   counted,
   deviationText,
   durationText,
@@ -16,10 +17,12 @@ import type { Result } from './tasks.ts'
 const readable = 200
 
 /** The heading of a run: its nodes, network and disk speeds, and settings. */
-export function surroundings({ nodes, duration, latency, syncTime, settings, seed, outage = [] }: Plan): string {
+export function surroundings(plan: Plan): string {
+  const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [] } = plan
   return [
     `${counted(nodes.length, 'node')} ${nodes.join(', ')}, ${grouped(duration)} ms, seed ${seed}`,
     `messages take ${durationText(latency)}; syncs take ${durationText(syncTime)}`,
+    ...bottlenecks.map(bottleneckText),
     ...(settings === null ? [] : [`settings: ${valueText(settings)}`]),
     ...outage.map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
   ]

@@ -10,7 +10,10 @@ import { campaignSetup } from './scenario.ts'
 async function expectNoViolation(type: Outage['type'], at: Outage['at'], hasUsers = false): Promise<void> {
   const counts = new Map<string, number>()
   const outage = { type, at, sparesClients: true }
-  const setup = campaignSetup({ members: 3, engine: 'raft', hasUsers, randomFaultsMs: 0, outage }, counts)
+  const setup = campaignSetup(
+    { members: 3, engine: 'raft', hasUsers, randomFaultsMs: 0, outage, bottlenecks: [] },
+    counts,
+  )
   const restore = intercept()
   const { failure } = await runSeed(setup, 1).finally(restore)
   expect(failure).toBeUndefined()

@@ -1,7 +1,8 @@
 import type { EngineName } from 'synod/internal/assembly/names'
-import { chance, Draws, pick } from 'synod/internal/simulator'
+import { chance, drawBottlenecks, Draws, pick } from 'synod/internal/simulator'
+import type { Bottleneck } from 'synod/internal/simulator'
 import type { FaultType } from '../faults.ts'
-import { simulatedEngines } from '../member-program.ts'
+import { memberNames, simulatedEngines } from '../member-program.ts'
 
 /** A fault at one member that lasts until the end of the run. */
 export interface Outage {
@@ -19,6 +20,7 @@ export interface Plan {
   /** How long the random faults go on before the outage, in milliseconds. */
   readonly randomFaultsMs: number
   readonly outage: Outage
+  readonly bottlenecks: readonly Bottleneck[]
 }
 
 /** The two faults that are hardest to detect appear twice. */
@@ -39,10 +41,16 @@ const outageTypes: readonly FaultType[] = [
   'full-disk',
 ]
 
+/** Milliseconds per revision. Every member must keep up with the clients in the long run. */
+const applyMax = 16
+
 export function planOf(seed: number): Plan {
-  const random = new Draws(seed).for('campaign')
+  const draws = new Draws(seed)
+  const random = draws.for('campaign')
+  const members = chance(random, 0.1) ? 5 : 3
   return {
-    members: chance(random, 0.1) ? 5 : 3,
+    members,
+    bottlenecks: drawBottlenecks(draws, memberNames(members), { limits: { apply: applyMax } }),
     engine: pick(random, simulatedEngines),
     hasUsers: chance(random, 0.5),
     randomFaultsMs: 40_000,

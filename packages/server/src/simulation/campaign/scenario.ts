@@ -24,10 +24,11 @@ const stopMs = 10_000
  * member. At the end everything is closed. `counts` collects how often each check was made.
  */
 export function campaignSetup(plan: Plan, counts: Map<string, number>): Setup {
-  const { members, engine, hasUsers, randomFaultsMs } = plan
+  const { members, engine, hasUsers, randomFaultsMs, bottlenecks } = plan
   return {
     configs: memberConfigs(members, engine),
     faults: randomFaultsMs > 0 ? faultTypes : [],
+    bottlenecks,
     timeLimit: 300_000,
     prepare: async (world) => (hasUsers ? enableAuthentication(new Trial(world, hasUsers, counts)) : undefined),
     scenario: async (world) => play(new Trial(world, hasUsers, counts), plan),
@@ -40,6 +41,7 @@ async function play(trial: Trial, { randomFaultsMs, outage }: Plan): Promise<voi
   const workloads = workloadsOf(trial, registers, follower)
   const finished = Object.entries(workloads).map(async ([name, run]) => world.process(name, async () => run(name)))
   await sleep(randomFaultsMs)
+  trial.health.speedUpSlowLinks()
   await world.heal()
   trial.isHealed = true
   await sleep(settleMs / 2)

@@ -48,7 +48,7 @@ export class Timer extends ReferencedAsyncResource implements Handle {
     const { process } = this
     const { clock, rate } = process.host
     const arming = ++this.arming
-    process.loop.schedule.after((this.due - clock.now()) / rate, () => {
+    process.loop.schedule.at(clock.worldTime + (this.due - clock.now()) / rate, () => {
       if (arming === this.arming) process.enter(() => this.fire(arming), this)
     })
   }

@@ -1,5 +1,5 @@
 import { VirtualClock } from 'synod/internal/simulator'
-import type { Draws } from 'synod/internal/simulator'
+import type { Draws, VirtualBottlenecks } from 'synod/internal/simulator'
 import type { EventLoop } from './event-loop.ts'
 import type { Network } from './network.ts'
 import { Process } from './process.ts'
@@ -10,6 +10,7 @@ import { Storage } from './storage.ts'
 export interface Site {
   readonly loop: EventLoop
   readonly network: Network
+  readonly bottlenecks: VirtualBottlenecks
   readonly draws: Draws
   readonly machines: Map<string, Machine>
 }
@@ -50,7 +51,7 @@ export class Machine implements Host {
     this.name = name
     this.address = `10.0.${number >> 8}.${number & 255}`
     this.clock = new VirtualClock(site.loop.schedule, 0, () => undefined)
-    this.storage = new Storage(site.draws.for(`disk of ${name}`))
+    this.storage = new Storage(site.draws.for(`disk of ${name}`), site.bottlenecks.syncTime(name))
     this.program = program
     this.process = this.start()
   }

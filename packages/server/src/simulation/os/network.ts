@@ -1,6 +1,6 @@
 import type { RandomState } from 'synod/internal/core'
 import { between } from 'synod/internal/simulator'
-import type { Schedule } from 'synod/internal/simulator'
+import type { Schedule, VirtualBottlenecks } from 'synod/internal/simulator'
 import type { Host } from './process.ts'
 
 /** One direction of a connection. */
@@ -21,25 +21,30 @@ export const retransmissionMs = 400
 export class Network {
   readonly schedule: Schedule
   private readonly random: RandomState
+  private readonly bottlenecks: VirtualBottlenecks
   private readonly faults = new Set<LinkFault>()
   private readonly retries: (() => void)[] = []
   /** The usual one-way latency of this network, in milliseconds. */
   private readonly latency: number
 
-  constructor(schedule: Schedule, random: RandomState) {
+  constructor(schedule: Schedule, random: RandomState, bottlenecks: VirtualBottlenecks) {
+    this.bottlenecks = bottlenecks
     this.schedule = schedule
     this.random = random
     this.latency = between(random, 0.1, 2)
   }
 
-  /** The time that a packet takes if it is not dropped. */
-  delay(route: Route): number {
+  /** Sends a packet, and returns the time until it arrives if it is not dropped. */
+  delay(route: Route, bytes = 0): number {
+    const { from, to } = route
+    const sent = from.clock.worldTime
+    const steady = sent - this.schedule.now + this.bottlenecks.transmit(`${from.name}>${to.name}`, sent, bytes)
     let delay = this.latency
     for (const fault of this.faults) {
       const extra = fault(route)
       if (extra < Infinity) delay += extra
     }
-    return delay * between(this.random, 0.5, 1.5)
+    return steady + delay * between(this.random, 0.5, 1.5)
   }
 
   drops(route: Route): boolean {

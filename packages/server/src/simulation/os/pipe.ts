@@ -25,7 +25,7 @@ export class Pipe extends ScheduledEvent {
 
   send(segment: Segment): void {
     const { network } = this
-    const arrival = network.schedule.now + network.delay(this.route)
+    const arrival = network.schedule.now + network.delay(this.route, typeof segment === 'string' ? 0 : segment.length)
     if (this.inFlight.push({ segment, arrival }) === 1) network.schedule.add(arrival, this)
   }
 

@@ -83,6 +83,14 @@ export class Process {
     }
   }
 
+  /** Lets the current callback take this long. The process runs no other in the meantime. */
+  spend(time: number): void {
+    if (time === 0) return
+    const { clock } = this.host
+    clock.spend(time)
+    this.loop.schedule.at(clock.worldTime, this.pause())
+  }
+
   private catchUp(): void {
     this.loop.schedule.after(0, () => {
       const call = this.isAlive && this.pauses === 0 ? this.deferred.shift() : undefined

@@ -8,6 +8,7 @@ import type { Process } from './process.ts'
 /** The data directories of one machine. They outlive its processes. */
 export class Storage {
   private readonly random: RandomState
+  private readonly extraSyncTime: number
   private readonly faults: DiskFaults = {}
   private readonly disks = new Map<string, VirtualDisk>()
   private readonly locks = new Map<string, Process>()
@@ -17,7 +18,8 @@ export class Storage {
   /** Operations complete in order. This is the world time of the last completion. */
   private busyUntil = 0
 
-  constructor(random: RandomState) {
+  constructor(random: RandomState, extraSyncTime: number) {
+    this.extraSyncTime = extraSyncTime
     this.random = random
   }
 
@@ -67,8 +69,8 @@ export class Storage {
   private perform(operation: DiskOperation, process: Process, done: () => void): void {
     if (this.hangs > 0) return void this.afterHang.push(() => this.perform(operation, process, done))
     const { schedule } = process.loop
-    const duration = operation.startsWith('sync') ? between(this.random, 0.2, 3) : 0.05
-    this.busyUntil = Math.max(this.busyUntil, schedule.now) + duration
+    const duration = operation.startsWith('sync') ? between(this.random, 0.2, 3) + this.extraSyncTime : 0.05
+    this.busyUntil = Math.max(this.busyUntil, process.host.clock.worldTime) + duration
     schedule.at(this.busyUntil, () => process.enter(done))
   }
 

@@ -1,5 +1,8 @@
-import type { NodeId } from '../../core/index.ts'
-import { Recording, type MemberEnvironment } from './recording.ts'
+import { overlay, type NodeId, type TakesSnapshots } from '../../core/index.ts'
+import type { EngineEnvironment } from '../../member/index.ts'
+
+/** The environment that a member gives its engine. */
+export type MemberEnvironment<Message, Durable> = EngineEnvironment<Message, Durable> & TakesSnapshots
 
 /**
  * Tracks one member's engine across restarts, for invariants and coverage goals. Besides the live state, it maintains
@@ -54,11 +57,13 @@ export abstract class EngineObserver<State, Durable> {
   }
 
   /** Wraps an engine's environment so that its records are tracked. */
-  protected recording<Message>(env: MemberEnvironment<Message, Durable>): Recording<Message, Durable> {
-    return new Recording(env, (record) => {
+  protected recording<Message>(env: MemberEnvironment<Message, Durable>): MemberEnvironment<Message, Durable> {
+    const persist = (record: Durable): void => {
       this.pending.push(record)
       this.persisted++
-    })
+      env.persist(record)
+    }
+    return overlay(env, { persist })
   }
 
   /**

@@ -5,7 +5,7 @@ import { multiPaxosSubject } from '../multi-paxos/index.ts'
 import { pbftSubject } from '../pbft/index.ts'
 import { raftSubject } from '../raft/index.ts'
 
-const options = { nodes: 4, duration: 4000, load: 5, without: 'all', fastFailover: true } as const
+const options = { nodes: 4, duration: 4000, load: 5, without: 'all' } as const
 const links = ['a>b', 'a>c', 'a>d', 'b>a', 'c>d']
 const faults: Plan['faults'] = [
   { type: 'flapping', at: 500, for: 2000, every: 170, links },
@@ -22,13 +22,4 @@ test.each([
   expect(violation).toBeUndefined()
   expect(fired.get('flapping')).toBeGreaterThan(10)
   expect(trace.steps?.filter(({ kind }) => kind === traced.closed).length).toBeGreaterThan(10)
-})
-
-test('fast failover adds flapping links to some plans, and changes no other fault', () => {
-  const added = [1, 2, 3, 4, 5, 6, 7, 8].flatMap((seed) => {
-    const fast = drawPlan(raftSubject, seed, { load: 0.1, fastFailover: true }).faults
-    expect(fast.filter(({ type }) => type !== 'flapping')).toEqual(drawPlan(raftSubject, seed, { load: 0.1 }).faults)
-    return fast.filter(({ type }) => type === 'flapping')
-  })
-  expect(added).not.toEqual([])
 })

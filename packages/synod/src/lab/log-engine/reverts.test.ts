@@ -5,7 +5,7 @@ import { multiPaxosSubject } from '../multi-paxos/index.ts'
 import { pbftSubject } from '../pbft/index.ts'
 import { raftSubject } from '../raft/index.ts'
 
-const options = { nodes: 4, duration: 9000, load: 3, without: 'all', fastFailover: true, watermarks: true } as const
+const options = { nodes: 4, duration: 9000, load: 3, without: 'all' } as const
 const faults: Plan['faults'] = [
   { type: 'revert', at: 1000, age: 1000, for: 300, node: 'a' },
   { type: 'truncation', at: 8000, for: 300, node: 'a' },
@@ -23,13 +23,4 @@ test.each([
   const { violation, fired } = outcome()
   expect(violation).toBeUndefined()
   expect([fired.get('revert'), fired.get('truncation')]).toEqual([1, 1])
-})
-
-test('random plans have these faults only with watermarks', () => {
-  const types = (watermarks: boolean): string[] =>
-    [1, 2, 3, 4, 5, 6, 7, 8]
-      .flatMap((seed) => drawPlan(raftSubject, seed, { load: 0.1, watermarks }).faults)
-      .map(({ type }) => type)
-  const earlier = new Set(types(false))
-  expect(new Set(types(true).filter((type) => !earlier.has(type)))).toEqual(new Set(['revert', 'truncation']))
 })

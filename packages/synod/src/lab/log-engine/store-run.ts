@@ -16,19 +16,21 @@ import {
 } from '../../core/index.ts'
 import type { StoreOperation, StoreRequest } from '../../history/index.ts'
 import { defaultMemberOptions, writeContact, type MemberOptions } from '../../member/index.ts'
-import { virtualDigests } from '../../simulator/index.ts'
+import { roundTripWithProgress, virtualDigests } from '../../simulator/index.ts'
 import type { Answer, Plan, RunContext, Service, Situation, SubjectRun } from '../../simulator/index.ts'
-import { Budget, ReplicatedStore, type StoreContext, type StoreObserver } from '../../store/index.ts'
+import { Budget, type ReplicatedStore, type StoreContext, type StoreObserver } from '../../store/index.ts'
 import { MembershipChangesCheck } from './membership-changes-check.ts'
 import { DecidedMembership, quorumOfAll, type KnownMemberships } from './decided-membership.ts'
 import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
 import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from './durability-invariants.ts'
 import type { HistoryJudge } from './judge-history.ts'
 import { removedStopped } from '../raft/situations.ts'
+import { environmentOf, settingsOf } from './old-replay-files.ts'
 import { Reverts } from './reverts.ts'
+import { SimulatedStore } from './simulated-store.ts'
 import { StoreClients } from './store-client.ts'
 import { storeService } from './store-service.ts'
-import type { MemberEnvironment } from './recording.ts'
+import type { MemberEnvironment } from './engine-observer.ts'
 import type { WatchesAndLocks } from './watches-and-locks.ts'
 
 export type StoreMember<Message, Durable> = MemberWithLeases<Message, Durable, StoreContext>
@@ -67,40 +69,6 @@ export const pace = 1000
 const roundTrip = pace / 20
 /** How many learners may wait for a promotion, if an administrator adds some. */
 const learnersMax = 3
-
-/** The randomly generated member settings. */
-export interface DrawnForMembers {
-  readonly electionTimeoutMin: number
-  readonly entries: number
-  readonly keepEntries: number
-  readonly segmentBytes: number
-  readonly chunkBytes: number
-}
-
-/** Small limits, so that a short run takes snapshots, uses several segments and shortens the journal. */
-export function memberSettings({
-  electionTimeoutMin,
-  entries,
-  keepEntries,
-  segmentBytes,
-  chunkBytes,
-}: DrawnForMembers): Partial<MemberOptions> {
-  return {
-    electionTimeout: electionTimeoutMin,
-    segmentBytes,
-    retry: electionTimeoutMin / 4,
-    proposals: { ...defaultMemberOptions.proposals, commandBytes: 1024, patience: 7 * electionTimeoutMin },
-    snapshots: {
-      ...defaultMemberOptions.snapshots,
-      entries,
-      keepEntries,
-      bytes: 64 * 1024,
-      keepBytes: 32 * 1024,
-      chunkBytes,
-      retry: electionTimeoutMin / 2,
-    },
-  }
-}
 
 /** Draws a client's operation on the store. */
 export function drawOperation(stream: RandomState): StoreOperation {
@@ -146,18 +114,6 @@ export interface StoreSettings {
   readonly watchesAndLocks?: boolean
 }
 
-/** Turns on the members' reaction to closed connections, as in production. */
-export function withFastFailover(settings: unknown): StoreSettings {
-  const drawn = settings as StoreSettings
-  return { ...drawn, member: { ...drawn.member, fastFailover: true } }
-}
-
-/** Turns on the members' watermarks, as in production. */
-export function withWatermarks(settings: unknown): StoreSettings {
-  const drawn = settings as StoreSettings
-  return { ...drawn, member: { ...drawn.member, watermarks: true } }
-}
-
 /** Checks an invariant among the honest nodes alone: nothing is promised about a liar's state. */
 function amongHonest<Node extends MayRepair>(
   { name, watch }: Invariant<Node>,
@@ -187,6 +143,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 > {
   readonly invariants: readonly Invariant<Node>[]
   readonly situations: readonly Situation<Node>[]
+  readonly roundTripMax: Milliseconds
   private readonly tested: TestedEngine<Message, Durable, Node>
   private readonly plan: Plan
   private readonly settings: StoreSettings
@@ -219,7 +176,9 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.invariants = this.liars.size === 0 ? invariants : invariants.map((one) => amongHonest(one, this.liars))
     this.plan = plan
     this.reverts = new Reverts(stage.world)
-    this.settings = plan.settings as StoreSettings
+    this.settings = settingsOf(plan) as StoreSettings
+    const { electionTimeout } = { ...defaultMemberOptions, ...this.settings.member }
+    this.roundTripMax = roundTripWithProgress(electionTimeout)
     this.stage = stage
     this.judgeHistory = judgeHistory
     this.clients = new StoreClients(stage.now)
@@ -235,13 +194,15 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   }
 
   member(id: NodeId, ports: Ports, diskId: string): StoreMember<Message, Durable> {
-    const observed = this.observed.get(id) ?? this.tested.observe(id, this.plan.settings)
+    const observed = this.observed.get(id) ?? this.tested.observe(id, this.settings)
     this.observed.set(id, observed)
     // The invariants would report what the fault itself has removed, so they keep their last view of such a member.
-    const running = this.reverts.isUnnoticed(id) ? this.tested.observe(id, this.plan.settings) : observed
+    const running = this.reverts.isUnnoticed(id) ? this.tested.observe(id, this.settings) : observed
     const { engine } = this.tested
-    // With a step size of 1, every deletion of several keys runs in steps.
-    const machine = new ReplicatedStore(undefined, 1, engine.faultModel.isByzantine ? new Budget() : undefined)
+    const machine = new SimulatedStore(
+      () => this.stage.world.spendApplyTime(id),
+      engine.faultModel.isByzantine ? new Budget() : undefined,
+    )
     this.machines.set(id, machine)
     const agreement: StoreObserver = {
       changed: (revision, changes) => {
@@ -251,7 +212,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     }
     const options = this.settings.member
     const parts = memberPartsOf<Message, Durable, StoreContext>({
-      engine: { ...engine, create: (env) => running.engine(env, () => member.journal.durable - 1) },
+      engine: {
+        ...engine,
+        create: (env) => running.engine(environmentOf(this.plan, env), () => member.journal.durable - 1),
+      },
       ports,
       machine,
       digests: engine.faultModel.isByzantine ? virtualDigests : undefined,
@@ -399,14 +363,20 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   }
 
   /**
-   * In Byzantine mode, a lagging member verifies each piece of the log before requesting the next. A piece can be a
-   * single decision per round trip, so no fixed time is enough for every log.
+   * No fixed time is enough for every log. A member must apply its backlog. In Byzantine mode it also verifies each
+   * piece of the log before requesting the next, and a piece can be a single decision per round trip.
    */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
-    if (!this.tested.engine.faultModel.isByzantine) return 0
+    const { world } = this.stage
     const honest = core.filter((id) => !this.liars.has(id))
-    const decided = honest.map((id) => this.stage.world.node(id).member?.status.decided ?? 0)
-    return (Math.max(...decided) - Math.min(...decided)) * roundTrip
+    const members = honest.flatMap((id) => world.node(id).member ?? [])
+    const last = Math.max(0, ...members.map(({ status }) => status.lastIndex))
+    const applying = members.map(({ applied, options }) => (last - applied) * world.bottlenecks.applyTime(options.self))
+    // Some entries take several steps.
+    const backlog = 2 * Math.max(0, ...applying)
+    if (!this.tested.engine.faultModel.isByzantine) return backlog
+    const decided = members.map(({ status }) => status.decided)
+    return backlog + (Math.max(...decided) - Math.min(...decided)) * (roundTrip + world.bottlenecks.longestRoundTrip)
   }
 
   /** A member with a bad block that it cannot know about is excluded, because it halts when it writes there. */

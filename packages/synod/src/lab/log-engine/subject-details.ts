@@ -7,7 +7,11 @@ export function logEngineDetails(settings: object): SubjectDetails {
   return {
     settings: {
       ...settings,
-      member: { ...defaultMemberOptions, fastFailover: true, watermarks: true },
+      member: {
+        ...defaultMemberOptions,
+        acknowledgesFirst: true,
+        snapshots: { ...defaultMemberOptions.snapshots, replayTime: 5000 },
+      },
       disksNamed: true,
       watchesAndLocks: true,
     },

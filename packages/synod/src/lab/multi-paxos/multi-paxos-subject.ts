@@ -1,4 +1,4 @@
-import { multiPaxosEngine } from '../../assembly/index.ts'
+import { failoverTiming, multiPaxosEngine } from '../../assembly/index.ts'
 import { majority, random, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultMultiPaxosOptions,
@@ -10,14 +10,12 @@ import {
 import { pick, type Subject } from '../../simulator/index.ts'
 import { engineAdministration } from '../log-engine/admin-operations.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
+import { memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import {
-  memberSettings,
   drawOperation,
   pace,
   StoreRun,
-  withFastFailover,
-  withWatermarks,
   type StoreMember,
   type StoreSettings,
   type TestedEngine,
@@ -36,7 +34,10 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   situations: multiPaxosSituations,
   membershipSituations,
   observe: (id, settings) =>
-    new ObservedMultiPaxos(id, { ...defaultMultiPaxosOptions, ...(settings as MultiPaxosSettings).multiPaxos }),
+    new ObservedMultiPaxos(
+      id,
+      failoverTiming({ ...defaultMultiPaxosOptions, ...(settings as MultiPaxosSettings).multiPaxos }),
+    ),
 }
 
 /**
@@ -55,8 +56,7 @@ export function multiPaxosJudgedBy(
     // The disks of a majority lose nothing.
     frail: (nodes) => nodes - majority(nodes),
     settings: drawSettings,
-    withFastFailover,
-    withWatermarks,
+    runsMembers: true,
     operation: drawOperation,
     administration: engineAdministration,
     outages: true,
@@ -69,7 +69,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxos
   const electionTimeoutMin = random(stream) < 0.8 ? pace : among([pace / 2, pace / 5])
   // The head of a segment names all members, twice.
   const segmentBytes = Math.max(Math.ceil(nodes.length / 8), among([1, 2, 4, 16])) * 16 * 1024
-  return {
+  const drawn = {
     multiPaxos: {
       electionTimeoutMin,
       heartbeatInterval: electionTimeoutMin / 10,
@@ -85,7 +85,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxos
       segmentBytes,
       chunkBytes: among([256, 1024, 65_536]),
     }),
-    // Drawn last, so that adding it did not change the other settings of existing seeds.
     ...(random(stream) < 0.1 && { watchesAndLocks: true }),
   }
+  return { ...drawn, member: withHostOptions(stream, drawn.member, { isByzantine: false }) }
 }

@@ -12,8 +12,7 @@ import {
   type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
 import type { KnownMemberships } from '../log-engine/decided-membership.ts'
-import { EngineObserver } from '../log-engine/engine-observer.ts'
-import type { MemberEnvironment } from '../log-engine/recording.ts'
+import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-observer.ts'
 import type { ObservedEngine } from '../log-engine/store-run.ts'
 
 /** The members once the membership is in force. */

@@ -1,5 +1,6 @@
 import { memberPbftOptions, pbftEngine } from '../../assembly/index.ts'
 import { choose, type NodeId, type RandomState } from '../../core/index.ts'
+import { defaultMemberOptions } from '../../member/index.ts'
 import {
   pbftInvariants,
   viewsStayTogether,
@@ -9,14 +10,12 @@ import {
 } from '../../protocols/pbft/index.ts'
 import { VirtualSignatures, type Plan, type Subject } from '../../simulator/index.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
+import { memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import {
   drawOperation,
-  memberSettings,
   pace,
   StoreRun,
-  withFastFailover,
-  withWatermarks,
   type StoreMember,
   type StoreSettings,
   type TestedEngine,
@@ -36,7 +35,7 @@ export interface PbftSettings extends StoreSettings {
 /** Creates the engine for one run, with its own signature table. Every honest replica is added to `replicas`. */
 function testedPbft(plan: Plan, replicas: Map<NodeId, ObservedPbft>): TestedEngine<Message, Durable, ObservedPbft> {
   const signatures = new VirtualSignatures()
-  const { pbft, liars } = plan.settings as PbftSettings
+  const { liars } = plan.settings as PbftSettings
   const tooMany = Object.keys(liars).length > liarsMax(plan.nodes)
   return {
     engine: pbftEngine,
@@ -46,8 +45,10 @@ function testedPbft(plan: Plan, replicas: Map<NodeId, ObservedPbft>): TestedEngi
     situations: pbftSituations,
     membershipSituations: [],
     liars: Object.keys(liars),
-    observe: (id) => {
-      const options = { ...memberPbftOptions, ...pbft }
+    observe: (id, settings) => {
+      const { member, pbft } = settings as PbftSettings
+      const { fastFailover } = { ...defaultMemberOptions, ...member }
+      const options = { ...memberPbftOptions, fastFailover: fastFailover === true, ...pbft }
       const votersNow = (): readonly NodeId[] => {
         if (plan.nodes.includes(id)) return []
         const { replicas: voters } = newestOf(replicas.values())
@@ -78,11 +79,7 @@ export function pbftJudgedBy(
     // progress.
     frail: () => 1,
     settings: drawSettings,
-    withFastFailover: (settings) => ({
-      ...withFastFailover(settings),
-      pbft: { ...(settings as PbftSettings).pbft, fastFailover: true },
-    }),
-    withWatermarks,
+    runsMembers: true,
     operation: drawOperation,
     administration: pbftAdministration,
     outages: true,
@@ -106,7 +103,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettin
     (_, i) => [nodes[(first + i) % nodes.length] ?? '', among(attacks)] as const,
   )
   const snapshotInterval = among([10, 40, 200, 100_000])
-  return {
+  const drawn = {
     pbft: {
       checkpointInterval,
       window: checkpointInterval * among([2, 3, 4]),
@@ -126,7 +123,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettin
       chunkBytes: among([256, 1024, 65_536]),
     }),
     liars: Object.fromEntries(liars),
-    // Drawn last, so that it does not change the other settings that a seed produces.
     ...(choose(stream, 10) === 0 && { watchesAndLocks: true }),
   }
+  return { ...drawn, member: withHostOptions(stream, drawn.member, { isByzantine: true }) }
 }

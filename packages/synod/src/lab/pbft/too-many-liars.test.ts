@@ -48,15 +48,18 @@ thorough('four faulty replicas of thirteen are harmless', () =>
 )
 
 // Whether two attackers succeed depends on the order of events, and therefore on the seed.
-const breaches: readonly [Attack, number, string][] = [
-  ['equivocate', 1, 'assertion: the local checkpoint must match the stable checkpoint'],
-  ['silent', 2, 'progress'],
-  ['huge', 2, 'no honest replica is more than one view ahead of f + 1 honest ones'],
+const breaches: readonly [Attack, string][] = [
+  ['equivocate', 'assertion: the local checkpoint must match the stable checkpoint'],
+  ['silent', 'progress'],
+  ['huge', 'no honest replica is more than one view ahead of f + 1 honest ones'],
 ]
 
-for (const [attack, seed, invariant] of breaches)
+for (const [attack, invariant] of breaches)
   thorough(`${attack}: one faulty replica is harmless, two violate: ${invariant}`, () => {
-    expect([brokenBy(attack, ['a'], seed), brokenBy(attack, ['a', 'b'], seed)]).toEqual([undefined, invariant])
+    const seeds = Array.from({ length: 20 }, (_, i) => i + 1)
+    const seed = seeds.find((one) => brokenBy(attack, ['a', 'b'], one) === invariant)
+    expect(seed).toBeDefined()
+    expect(brokenBy(attack, ['a'], seed ?? 0)).toBeUndefined()
   })
 
 // The remaining attacks. Again, the attacker is the first primary.

@@ -85,12 +85,16 @@ test('a member may stop because its disk refuses a block that an earlier write s
 })
 
 test('no fault takes a synced write together with all proof of it, which no member could notice', () => {
-  const plan = drawPlan(raftSubject, 29, { nodes: 3, without: 'all', duration: 6000, load: 0.1 })
-  const faults = [
-    { type: 'misdirectedWrite', at: 500, for: 3000, node: 'b' },
-    { type: 'powerCut', at: 1016, for: 1500, node: 'b', operations: 3 },
-  ] as const
-  const { violation, silent } = simulate(raftSubject, { ...plan, faults })
-  expect(violation).toBeUndefined()
-  expect(silent).toEqual([])
+  // The power fails at each of the disk operations that follow a misdirected write.
+  const operations = [{ at: 3000, client: 'client', node: 'a', operation: { type: 'put', key: 'a', value: '1' } }]
+  const outcomes = Array.from({ length: 24 }, (_, seed) => {
+    const plan = drawPlan(raftSubject, seed, { nodes: 3, without: 'all', duration: 4000 })
+    const faults = [
+      { type: 'misdirectedWrite', at: 2999, for: 500, node: 'b' },
+      { type: 'powerCut', at: 2999, for: 500, node: 'b', operations: 2 + (seed % 3) },
+    ] as const
+    return simulate(raftSubject, { ...plan, operations, faults, patience: 0 })
+  })
+  expect(outcomes.flatMap(({ violation }) => violation ?? [])).toEqual([])
+  expect(outcomes.map(({ silent }) => silent)).toContainEqual([])
 })

@@ -12,8 +12,7 @@ import {
   type RaftOptions,
   type RaftState,
 } from '../../protocols/raft/index.ts'
-import { EngineObserver } from '../log-engine/engine-observer.ts'
-import type { MemberEnvironment } from '../log-engine/recording.ts'
+import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-observer.ts'
 import type { ObservedEngine } from '../log-engine/store-run.ts'
 
 /** One member's Raft as the invariants see it. */

@@ -80,8 +80,10 @@ describe('a swarm over Raft and its store', () => {
 
   thorough('every fault takes effect in some run', () => {
     const fired = new Set(outcomes.flatMap(({ outcome }) => [...outcome.fired.keys()]))
-    // These three need options, which fast-failover.test.ts and reverts.test.ts in log-engine/ cover.
-    const names: Record<Exclude<FaultName, 'flapping' | 'truncation' | 'revert'>, true> = {
+    const names: Record<FaultName, true> = {
+      flapping: true,
+      truncation: true,
+      revert: true,
       partition: true,
       loss: true,
       duplication: true,
@@ -177,8 +179,9 @@ describe('a plan', () => {
       const without = drawPlan(raftSubject, one, { without: ['errands'] })
       expect(without.errands).toEqual([])
       if (whole.errands.length > 0) changed++
-      const { faults, operations, errands: _, ...rest } = whole
-      expect({ ...without, faults: [], operations: [] }).toEqual({ ...rest, errands: [], faults: [], operations: [] })
+      const { faults, operations, bottlenecks } = whole
+      expect({ ...without, faults, operations, bottlenecks }).toEqual({ ...whole, errands: [] })
+      expect(bottlenecks?.slice(0, without.bottlenecks?.length)).toEqual(without.bottlenecks)
       const all = new Set(faults.map((fault) => JSON.stringify(fault)))
       expect(without.faults.filter((fault) => !all.has(JSON.stringify(fault)))).toEqual([])
       expect(operations.filter(({ client }) => client !== 'guest')).toEqual(without.operations)
@@ -285,17 +288,20 @@ describe('an administrator', () => {
   test('comes through what is rare: a joint phase that another leader ends, a change that is taken back', () => {
     const reached = new Set<string>()
     // Frames take so long that the first half is begun, and not over, when leadership is handed over.
-    const handedOver = {
+    const handedOver = (after: number): Plan => ({
       ...quiet,
+      duration: 6000,
+      patience: 0,
       nodes: ['a', 'b', 'c', 'd', 'e'],
       operations: [],
       latency: { kind: 'uniform', min: 20, max: 20 } as const,
       errands: [
         errand(4000, { type: 'replace', of: ['a', 'b'], count: 2, demoted: false, promoted: [], added: [] }),
-        errand(4045, { type: 'transfer', of: ['c', 'd', 'e'] }),
+        errand(4000 + after, { type: 'transfer', of: ['c', 'd', 'e'] }),
       ],
-    }
-    for (const name of simulate(raftSubject, handedOver).reached) reached.add(name)
+    })
+    for (let after = 5; after < 150; after += 20)
+      for (const name of simulate(raftSubject, handedOver(after)).reached) reached.add(name)
     for (const node of quiet.nodes) {
       const links = quiet.nodes.flatMap((other) => (other === node ? [] : [`${node}>${other}`, `${other}>${node}`]))
       const partition = { type: 'partition', shape: 'isolated', at: 3990, for: 5000, links } as const

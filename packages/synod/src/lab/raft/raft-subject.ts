@@ -1,4 +1,4 @@
-import { raftEngine } from '../../assembly/index.ts'
+import { failoverTiming, raftEngine } from '../../assembly/index.ts'
 import { majority, random, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultRaftOptions,
@@ -10,14 +10,12 @@ import {
 import { pick, type Subject } from '../../simulator/index.ts'
 import { engineAdministration } from '../log-engine/admin-operations.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
+import { memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import {
   drawOperation,
-  memberSettings,
   pace,
   StoreRun,
-  withFastFailover,
-  withWatermarks,
   type StoreMember,
   type StoreSettings,
   type TestedEngine,
@@ -35,7 +33,8 @@ const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
   invariants: raftInvariants,
   situations: raftSituations,
   membershipSituations,
-  observe: (id, settings) => new ObservedRaft(id, { ...defaultRaftOptions, ...(settings as RaftSettings).raft }),
+  observe: (id, settings) =>
+    new ObservedRaft(id, failoverTiming({ ...defaultRaftOptions, ...(settings as RaftSettings).raft })),
 }
 
 /**
@@ -54,8 +53,7 @@ export function raftJudgedBy(
     // The disks of a majority lose nothing.
     frail: (nodes) => nodes - majority(nodes),
     settings: drawSettings,
-    withFastFailover,
-    withWatermarks,
+    runsMembers: true,
     operation: drawOperation,
     administration: engineAdministration,
     outages: true,
@@ -71,7 +69,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettin
   const keepEntries = among([5, 20, 1000])
   // The head of a segment names all members, twice.
   const segmentBytes = Math.max(Math.ceil(nodes.length / 8), among([1, 2, 4, 16])) * 16 * 1024
-  return {
+  const drawn = {
     raft: {
       electionTimeoutMin,
       heartbeatInterval: electionTimeoutMin / 10,
@@ -87,7 +85,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettin
       segmentBytes,
       chunkBytes: among([256, 1024, 65_536]),
     }),
-    // Drawn last, so that adding it did not change the other settings of existing seeds.
     ...(random(stream) < 0.1 && { watchesAndLocks: true }),
   }
+  return { ...drawn, member: withHostOptions(stream, drawn.member, { isByzantine: false }) }
 }

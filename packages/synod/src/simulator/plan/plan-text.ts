@@ -1,3 +1,4 @@
+import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
 import type { Fault, LastingFault } from './faults.ts'
 import type { AdminOperation, Plan } from './plan.ts'
@@ -71,6 +72,18 @@ const lastingFaultTexts: Readonly<Record<LastingFault['type'], string>> = {
 /** Describes a fault of an outage: `the leader has a full disk`. */
 export function lastingFaultText({ type, role }: LastingFault): string {
   return `${role === 'leader' ? 'the leader' : 'a follower'} ${lastingFaultTexts[type]}`
+}
+
+/** Describes a bottleneck: `a – b adds 80 ms to a round trip, and carries 10 Mbit/s`. */
+export function bottleneckText(one: Bottleneck): string {
+  switch (one.type) {
+    case 'link':
+      return `${one.between.join(' – ')} adds ${one.roundTrip} ms to a round trip, and carries ${one.megabits} Mbit/s`
+    case 'sync':
+      return `syncs take ${one.time} ms longer on ${one.node}'s disk`
+    case 'apply':
+      return `applying takes about ${one.time} ms per step at ${one.node}`
+  }
 }
 
 /** Describes an admin operation, without its time. `describe` formats the subject's own part of it. */

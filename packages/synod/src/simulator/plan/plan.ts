@@ -1,4 +1,5 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
+import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
 import type { Fault, LastingFault } from './faults.ts'
 import type { Deviation } from '../virtual/virtual-link.ts'
@@ -46,6 +47,8 @@ export interface Plan {
   readonly diskTime: Duration
   /** The time that a disk sync takes. */
   readonly syncTime: Duration
+  /** The links, disks and state machines that are slower than the times above. Default: none. */
+  readonly bottlenecks?: readonly Bottleneck[]
   /** The initial reading of each node's clock, in milliseconds. */
   readonly skew: Readonly<Record<NodeId, Milliseconds>>
   readonly operations: readonly ClientOperation[]
@@ -66,16 +69,21 @@ export interface Plan {
    * healed. The majority must keep making progress. Faults beyond the size of a minority are ignored.
    */
   readonly outage?: readonly LastingFault[]
+  /**
+   * The format version of the older replay file that this plan comes from. `readArtefact` sets it, and the members then
+   * behave as they did when the file was written.
+   */
+  readonly fromVersion?: 2 | 3
 }
 
 /** The replay file format's version. Increase it whenever an older reader would misread a file. */
-export const artefactVersion = 3
+export const artefactVersion = 4
 
 /** The contents of a replay file: the plan of a failed run, and the result that a replay should reproduce. */
 export interface Artefact {
   readonly synod: 'artefact'
-  /** Version 2 has no `outage` in its plan. */
-  readonly version: 2 | typeof artefactVersion
+  /** Version 2 has no `outage` in its plan, and version 3 has no `bottlenecks`. */
+  readonly version: 2 | 3 | typeof artefactVersion
   readonly plan: Plan
   /** The violation that the run ended with. */
   readonly violation: { readonly invariant: string; readonly message: string } | undefined
@@ -92,13 +100,14 @@ export class ArtefactUnreadable extends Error {
 export function writeArtefact(artefact: Omit<Artefact, 'synod' | 'version'>): string {
   const { plan, violation, trace } = artefact
   const whole = { synod: 'artefact', version: artefactVersion, violation, trace, plan: { ...plan } }
-  const { operations, faults, errands, deviations, ...rest } = whole.plan
+  const { operations, faults, errands, deviations, bottlenecks, ...rest } = whole.plan
   // One event per line, for readers and for diff tools.
   const lines = (items: readonly unknown[]): string =>
     items.length === 0 ? '[]' : `[\n${items.map((item) => `    ${JSON.stringify(item)}`).join(',\n')}\n  ]`
   const head = JSON.stringify({ synod: whole.synod, version: whole.version, violation, trace }).slice(1, -1)
   const settings = JSON.stringify(rest).slice(1, -1)
-  return `{${head},"plan":{${settings},
+  const slow = bottlenecks === undefined ? '' : `\n  "bottlenecks":${lines(bottlenecks)},`
+  return `{${head},"plan":{${settings},${slow}
   "faults":${lines(faults)},
   "errands":${lines(errands)},
   "operations":${lines(operations)},
@@ -117,9 +126,10 @@ export function readArtefact(text: string): Artefact {
   const found = isRecord(artefact) ? artefact : {}
   if (found['synod'] !== 'artefact')
     throw new ArtefactUnreadable('not a replay file: it does not begin with {"synod":"artefact", …')
-  if (found['version'] !== artefactVersion && found['version'] !== 2) {
+  const { version } = found
+  if (version !== artefactVersion && version !== 2 && version !== 3) {
     throw new ArtefactUnreadable(
-      `the file has format version ${JSON.stringify(found['version'])}, but this release uses version ${artefactVersion}: ` +
+      `the file has format version ${JSON.stringify(version)}, but this release uses version ${artefactVersion}: ` +
         'replay it with the release that wrote it',
     )
   }
@@ -135,7 +145,8 @@ export function readArtefact(text: string): Artefact {
     const is = Array.isArray(value) ? 'array' : typeof value
     if (is !== kind) throw new ArtefactUnreadable(`plan.${name} should be of type ${kind}, not ${is}`)
   }
-  return artefact as Artefact
+  const read = artefact as Artefact
+  return version === artefactVersion ? read : { ...read, plan: { ...read.plan, fromVersion: version } }
 }
 
 const shape = {

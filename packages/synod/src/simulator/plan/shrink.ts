@@ -1,4 +1,5 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
+import { bottlenecksAmong } from './bottlenecks.ts'
 import { lossyNodes, type Fault } from './faults.ts'
 import type { Plan } from './plan.ts'
 import { simulate, type Outcome, type Violation } from '../run.ts'
@@ -24,9 +25,9 @@ export interface Shrunk {
   readonly stoppedEarly: boolean
 }
 
-/** Returns the number of operations, faults and deviations in a plan. This is the size that `shrink` minimizes. */
+/** Returns the number of operations, faults, deviations and bottlenecks in a plan, which `shrink` minimizes. */
 export function sizeOf(plan: Plan): number {
-  return plan.operations.length + plan.faults.length + plan.errands.length + plan.deviations.length
+  return lists.reduce((size, name) => size + (plan[name]?.length ?? 0), 0)
 }
 
 /**
@@ -36,8 +37,8 @@ export function sizeOf(plan: Plan): number {
  * It removes, in this order:
  *
  * - everything after the failure;
- * - whole fault types, clients and nodes;
- * - single events, by delta debugging (Zeller and Hildebrandt 2002). The schedule is derived again for each attempt, as
+ * - whole types of faults and bottlenecks, clients and nodes;
+ * - single events and bottlenecks, by delta debugging (Zeller and Hildebrandt 2002). The schedule is derived again for each attempt, as
  *   in DEMi (NSDI 2016).
  *
  * It also replaces random message faults with a short list of deviations, and rounds times.
@@ -52,7 +53,7 @@ export function shrink<Simulated extends SimulatedNode, Node>(
 }
 
 /** The lists of a plan from which single events may be removed. */
-const lists = ['operations', 'faults', 'errands', 'deviations'] as const
+const lists = ['operations', 'faults', 'errands', 'deviations', 'bottlenecks'] as const
 /** The lists whose events have a time. */
 const timed = ['operations', 'faults', 'errands'] as const
 type Timed = Pick<Plan, (typeof timed)[number]>
@@ -167,6 +168,9 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   }
 
   private withoutKinds(): void {
+    for (const kind of new Set(this.plan.bottlenecks?.map(({ type }) => type))) {
+      this.with({ bottlenecks: (this.plan.bottlenecks ?? []).filter(({ type }) => type !== kind) })
+    }
     for (const fault of this.plan.outage ?? []) {
       this.with({ outage: (this.plan.outage ?? []).filter((other) => other !== fault) })
     }
@@ -206,7 +210,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
   /** Delta debugging: removes each of `parts` parts of one list in turn. */
   private list(name: (typeof lists)[number], parts: number): void {
-    const all = (): readonly unknown[] => this.plan[name]
+    const all = (): readonly unknown[] => this.plan[name] ?? []
     const size = Math.ceil(all().length / parts)
     if (size === 0) return
     // From the end, since late events are needed least.
@@ -292,6 +296,7 @@ function withoutStrangers(plan: Plan, before: Plan): Plan {
 }
 
 function withoutNode(plan: Plan, gone: NodeId): Plan {
+  const others = [...plan.nodes, ...newcomersOf(plan)].filter((id) => id !== gone)
   const touches = (link: string): boolean => link.split('>').includes(gone)
   const faults = plan.faults.flatMap((fault): Fault[] => {
     if ('node' in fault) return fault.node === gone ? [] : [fault]
@@ -311,5 +316,6 @@ function withoutNode(plan: Plan, gone: NodeId): Plan {
       return nodes.length === 0 || errand.newcomers.some(({ id }) => id === gone) ? [] : [{ ...errand, nodes }]
     }),
     deviations: plan.deviations.filter(({ link }) => !touches(link)),
+    ...(plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, others) }),
   }
 }

@@ -17,6 +17,7 @@ export class VirtualClock implements Clock {
   /** The world time of the next wake-up. `wakings` numbers the wake-ups, so that superseded ones are ignored. */
   private waking: Milliseconds = Infinity
   private wakings = 0
+  private computesUntil: Milliseconds = 0
 
   /** `skew`: the time that the clock shows at the world's beginning. `onAlarm` is called when the alarm is due. */
   constructor(schedule: Schedule, skew: Milliseconds, onAlarm: () => void) {
@@ -25,14 +26,24 @@ export class VirtualClock implements Clock {
     this.onAlarm = onAlarm
   }
 
+  /** The world time that the machine has reached. It is ahead of the schedule during an event that takes time. */
+  get worldTime(): Milliseconds {
+    return Math.max(this.schedule.now, this.computesUntil)
+  }
+
+  /** Lets time pass within the current event. The caller must delay the machine's next event until `worldTime`. */
+  spend(time: Milliseconds): void {
+    this.computesUntil = this.worldTime + time
+  }
+
   now(): Milliseconds {
-    return this.shown + (this.schedule.now - this.since) * this.rate
+    return this.shown + (this.worldTime - this.since) * this.rate
   }
 
   alarm(at: Milliseconds | undefined): void {
     this.wanted = at
     if (at === undefined) return
-    const when = this.schedule.now + Math.max(0, at - this.now()) / this.rate
+    const when = this.worldTime + Math.max(0, at - this.now()) / this.rate
     // An earlier wake-up checks the alarm again, so postponing the alarm at every message costs nothing.
     if (when >= this.waking) return
     this.waking = when
@@ -61,7 +72,7 @@ export class VirtualClock implements Clock {
   }
 
   private rebase(shown: Milliseconds): void {
-    this.since = this.schedule.now
+    this.since = this.worldTime
     this.shown = shown
   }
 

@@ -16,9 +16,10 @@ import type { Perform } from '../../replicate/effects.ts'
 import type { MachineMember, MemberHost } from '../../replicate/local-member.ts'
 import { Replica } from '../../replicate/replica.ts'
 import { Replicated } from '../../replicate/replicated.ts'
-import { VirtualSignatures, World } from '../../simulator/index.ts'
+import { drawBottlenecks, Draws, VirtualSignatures, World } from '../../simulator/index.ts'
 import { smallMemberOptions } from '../member-world.ts'
 import { Disturbances } from './disturbances.ts'
+import type { Fault } from './repeatable.ts'
 import { strictMachine } from './strict-machine.ts'
 
 /** The state machine and the cluster that `SimulatedReplicas` runs. */
@@ -55,6 +56,8 @@ const longestScenario = 600_000
 /** The number of microtasks to run between events, so that code after an `await` continues immediately. */
 const turnsPerEvent = 20
 const timing = { electionTimeoutMin: 150, heartbeatInterval: 15, maxMessageBytes: 4096 }
+/** A scenario needs progress throughout. The links in `slow` already take all that `roundTripWithProgress` allows. */
+const slowest = { apply: 12, sync: 5, roundTrip: 0 }
 /** Byzantine agreement takes more rounds, each as long as the slowest member of a quorum. */
 const byzantineTiming = { electionTimeoutMin: 800, heartbeatInterval: 100 }
 
@@ -85,6 +88,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
     this.members = options.members ?? ['a', 'b', 'c']
     this.world = new World({
       ...slow,
+      bottlenecks: drawBottlenecks(new Draws(seed), this.members, { limits: slowest }),
       seed,
       nodes: this.members,
       member: (...parts) => this.makeMember(...parts),
@@ -97,11 +101,12 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
   private makeMember(self: NodeId, ports: Ports, diskId: string): MachineMember {
     const { engine = defaultEngine, perform } = this.options
     const machine = this.deployed.get(self) ?? this.options.upgradeFrom ?? this.options.machine
-    const strict = strictMachine(machine, (message, cause) => {
+    const fault: Fault = (message, cause) => {
       if (this.fault !== undefined) return
       this.fault = `${self}: ${message}`
       this.faultCause = cause
-    })
+    }
+    const strict = strictMachine(machine, fault, () => this.world.spendApplyTime(self))
     const { isByzantine } = faultModels[engine]
     this.replicas.get(self)?.machine.close()
     const contacts = this.members.map((name) => [name, writeContact({ name })])

@@ -6,14 +6,18 @@ import { strictStorageMachine } from './strict-storage.ts'
 
 type Attempt = { readonly text: string } & ({ readonly result: unknown } | { readonly error: unknown })
 
-/** Wraps any kind of machine to report, through `fault`, bugs that members would notice only much later. */
+/**
+ * Wraps any kind of machine to report, through `fault`, bugs that members would notice only much later. It calls
+ * `spendTime` once for each command.
+ */
 export function strictMachine(
   given: AnyMachine<unknown, never, unknown, unknown, unknown>,
   fault: Fault,
+  spendTime: () => void,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
   const machine = storageMachineOf(given)
-  if (!(machine instanceof PlainMachine)) return strictStorageMachine(machine, fault)
-  return new PlainMachine(machine.definitions.map((definition) => new StrictDefinition(definition, fault)))
+  if (!(machine instanceof PlainMachine)) return strictStorageMachine(machine, fault, spendTime)
+  return new PlainMachine(machine.definitions.map((definition) => new StrictDefinition(definition, fault, spendTime)))
 }
 
 /**
@@ -28,13 +32,15 @@ class StrictDefinition implements Definition {
   readonly restore?: (pieces: readonly unknown[]) => unknown
   private readonly machine: Definition
   private readonly fault: Fault
+  private readonly spendTime: () => void
 
-  constructor(machine: Definition, fault: Fault) {
+  constructor(machine: Definition, fault: Fault, spendTime: () => void) {
     this.version = machine.version
     this.source = machine.source
     this.migration = machine.migration
     this.machine = machine
     this.fault = fault
+    this.spendTime = spendTime
     if (machine.snapshot !== undefined) this.snapshot = (state) => machine.snapshot?.(state) ?? []
     if (machine.restore !== undefined) this.restore = (pieces) => frozen(machine.restore?.(pieces))
   }
@@ -44,6 +50,7 @@ class StrictDefinition implements Definition {
   }
 
   apply(state: unknown, command: unknown, context: ApplyContext<unknown>): unknown {
+    this.spendTime()
     const at = `at the command ${encodeValue(command, 'command')}`
     return this.twice('apply', at, context, (given) => this.machine.apply(state, command, given))
   }

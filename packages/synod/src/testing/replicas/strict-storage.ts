@@ -15,13 +15,17 @@ type AnyStorage = Storage<unknown, unknown, unknown, unknown>
 type AnyStorageMachine = StorageMachine<unknown, unknown, unknown, unknown>
 
 /** Wraps a machine with its own storage in a `StrictStorage`. */
-export function strictStorageMachine(machine: AnyStorageMachine, fault: Fault): AnyStorageMachine {
+export function strictStorageMachine(
+  machine: AnyStorageMachine,
+  fault: Fault,
+  spendTime: () => void,
+): AnyStorageMachine {
   return {
     versions: machine.versions,
     sourceOf: (version) => machine.sourceOf?.(version) ?? '',
     ...(machine.kindOf && { kindOf: machine.kindOf.bind(machine) }),
     migrationOf: (version) => machine.migrationOf?.(version),
-    open: (options) => new StrictStorage(machine, options, fault),
+    open: (options) => new StrictStorage(machine, options, fault, spendTime),
   }
 }
 
@@ -33,6 +37,7 @@ class StrictStorage implements AnyStorage {
   private readonly machine: AnyStorageMachine
   private readonly options: StorageOptions
   private readonly fault: Fault
+  private readonly spendTime: () => void
   private readonly storage: AnyStorage
   private version: number
   private nextVersion: number
@@ -40,10 +45,11 @@ class StrictStorage implements AnyStorage {
   /** Describes the change in progress. */
   private at = ''
 
-  constructor(machine: AnyStorageMachine, options: StorageOptions, fault: Fault) {
+  constructor(machine: AnyStorageMachine, options: StorageOptions, fault: Fault, spendTime: () => void) {
     this.machine = machine
     this.options = options
     this.fault = fault
+    this.spendTime = spendTime
     this.storage = machine.open(options)
     this.nextVersion = this.version = machine.versions[0] ?? 0
   }
@@ -53,6 +59,7 @@ class StrictStorage implements AnyStorage {
   }
 
   apply(command: unknown, context: ApplyContext<unknown>): unknown {
+    this.spendTime()
     this.at = `at the command ${encodeValue(command, 'command')}`
     this.nextVersion = this.version
     // Each run gets its own copy, since a storage may keep or freeze the command.

@@ -1,0 +1,61 @@
+import type { Milliseconds, NodeId } from '../../core/index.ts'
+import { between, chance, pick, type Draws } from './draws.ts'
+
+/**
+ * A limit on the speed of one link, disk or state machine. Unlike a fault, it lasts for the whole run.
+ *
+ * - `link`: adds half of `roundTrip` to the latency in each direction, and carries `megabits` per second in each.
+ * - `sync`: adds `time` to each of the node's disk syncs.
+ * - `apply`: each step of the node's state machine takes `time` on average, and blocks the node.
+ */
+export type Bottleneck =
+  | {
+      readonly type: 'link'
+      readonly between: readonly [NodeId, NodeId]
+      readonly roundTrip: Milliseconds
+      readonly megabits: number
+    }
+  | { readonly type: 'sync' | 'apply'; readonly node: NodeId; readonly time: Milliseconds }
+
+/** Returns the bottlenecks that involve no other nodes than these. */
+export function bottlenecksAmong(bottlenecks: readonly Bottleneck[], nodes: readonly NodeId[]): Bottleneck[] {
+  return bottlenecks.filter((one) => (one.type === 'link' ? one.between : [one.node]).every((id) => nodes.includes(id)))
+}
+
+interface BottleneckOptions {
+  /** Nodes that join later. They do not change the bottlenecks of the initial ones. */
+  readonly added?: readonly NodeId[]
+  readonly limits?: Partial<typeof defaultLimits>
+}
+
+const defaultLimits: Record<'apply' | 'sync' | 'roundTrip', Milliseconds> = { apply: 80, sync: 30, roundTrip: 300 }
+
+/**
+ * Applying always takes time, and in one run in three it is slow at one member. Half of the runs have uneven disks, and
+ * half span zones or regions.
+ */
+export function drawBottlenecks(
+  draws: Draws,
+  initial: readonly NodeId[],
+  { added = [], limits }: BottleneckOptions = {},
+): Bottleneck[] {
+  const stream = draws.for('swarm: bottlenecks')
+  const { apply, sync, roundTrip } = { ...defaultLimits, ...limits }
+  const slowMember = chance(stream, 1 / 3) ? pick(stream, initial) : undefined
+  const applyMax = apply / pick(stream, [400, 40, 10])
+  const syncMax = pick(stream, [0, 0, sync / 6, sync])
+  const roundTripMax = pick(stream, [0, 0, 0, roundTrip / 30, roundTrip / 4, roundTrip])
+  const upTo = (max: Milliseconds): Milliseconds => Math.ceil(100 * between(stream, 0, max)) / 100
+  const nodes = [...initial, ...added]
+  const drawn: Bottleneck[] = []
+  for (const [i, node] of nodes.entries()) {
+    drawn.push({ type: 'apply', node, time: upTo(node === slowMember ? apply : applyMax) })
+    if (syncMax > 0) drawn.push({ type: 'sync', node, time: upTo(syncMax) })
+    if (roundTripMax === 0) continue
+    for (const peer of nodes.slice(0, i)) {
+      const megabits = pick(stream, [10, 100, 1000])
+      drawn.push({ type: 'link', between: [peer, node], roundTrip: Math.ceil(upTo(roundTripMax)), megabits })
+    }
+  }
+  return drawn
+}
