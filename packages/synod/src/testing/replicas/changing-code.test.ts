@@ -51,15 +51,23 @@ async function stopOf<State, Command>(replicas: Replicas<State, Command>, member
   return reason?.message ?? ''
 }
 
-/** Restarts each member that stops because it has learned of a verdict too late, as its supervisor would. */
-function supervise(replicas: Replicas<number, number>, members: readonly string[]): void {
+/**
+ * Restarts each member that stops because it has learned of a verdict too late, as its supervisor would. Collects those
+ * that a restart cannot help.
+ */
+function supervise(replicas: Replicas<number, number>, members: readonly string[]): ReadonlySet<string> {
+  const awaitingRepair = new Set<string>()
   const restart = async (member: string): Promise<void> => {
-    while ((await replicas.replica(member).closed)?.message.includes('run different versions') === true) {
+    for (;;) {
+      const message = (await replicas.replica(member).closed)?.message ?? ''
+      if (!message.includes('run different versions')) return
       replicas.fault = undefined
+      if (message.includes('saved state already contains')) return void awaitingRepair.add(member)
       replicas.start(member)
     }
   }
   for (const member of members) void restart(member)
+  return awaitingRepair
 }
 
 const bank = (limit: number): Machine<number, number, number> => ({
@@ -71,7 +79,7 @@ const bank = (limit: number): Machine<number, number, number> => ({
 })
 const [strict, lenient] = [bank(10), bank(50)]
 
-async function balances(replicas: Replicas<number, number>): Promise<Set<number>> {
+async function balances(replicas: Replicas<number, number>, members = replicas.members): Promise<Set<number>> {
   const balanceOf = async (member: string): Promise<number> => {
     const balance = await replicas
       .replica(member)
@@ -82,7 +90,7 @@ async function balances(replicas: Replicas<number, number>): Promise<Set<number>
       })
     return balance ?? replicas.sleep(50).then(async () => balanceOf(member))
   }
-  return new Set(await Promise.all(replicas.members.map(balanceOf)))
+  return new Set(await Promise.all(members.map(balanceOf)))
 }
 
 test.each([...engines, { members: ['a'] }])(
@@ -186,10 +194,12 @@ test.each([...engines, { members: ['a'] }])(
       const reason = await Promise.race(replicas.members.map(async (member) => stopOf(replicas, member)))
       expect(reason).toMatch(/command 2, which was in flight|command 2 was applied before/)
       deploy(lenient, ...replicas.members)
-      // A member that lacked the entry at its start has rejected it alone.
-      supervise(replicas, replicas.members)
+      // A member that lacked the entry at its start has rejected it alone. After a snapshot, it needs a repair.
+      const awaitingRepair = supervise(replicas, replicas.members)
       await replicas.sleep(2000)
-      expect(await balances(replicas)).toEqual(new Set([69]))
+      const intact = replicas.members.filter((member) => !awaitingRepair.has(member))
+      expect(intact.length).toBeGreaterThan(replicas.members.length / 2)
+      expect(await balances(replicas, intact)).toEqual(new Set([69]))
     })
   },
 )
