@@ -78,8 +78,13 @@ function readNote(bytes: Uint8Array): Note | undefined {
   }
 }
 
+/** Every entry begins with such a note, and matching it costs less than `JSON.parse`. */
+const usualInputs = /^\{"type":"inputs","time":([1-9]\d{0,14}),"seed":"([\w-]*)"\}$/
+
 /** Returns undefined if the text is malformed, or has an unknown type. */
 export function parseNote(text: string): Note | undefined {
+  const inputs = usualInputs.exec(text)
+  if (inputs !== null) return { type: 'inputs', time: Number(inputs[1]), seed: inputs[2] ?? '' }
   try {
     const value: unknown = JSON.parse(text)
     return isNote(value) ? value : undefined
