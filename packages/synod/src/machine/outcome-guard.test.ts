@@ -1,7 +1,7 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { entryOf, standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
 import { crc32, DiskError, simpleMembership, type EngineStatus, type Halt, type Ports } from '../core/index.ts'
-import { noteOperation, notesIn, type VotesNote } from './notes.ts'
+import { noteOperation, notesIn, parseNote, type VotesNote } from './notes.ts'
 import type { Operation } from './operations.ts'
 import { OutcomeGuard } from './outcome-guard.ts'
 import type { Thrown } from './sessions.ts'
@@ -150,4 +150,76 @@ test('notes leave the snapshot unchanged, and malformed ones are skipped', () =>
   const before = machine.snapshot().next()
   machine.apply(1, entry, undefined)
   expect(machine.snapshot().next()).toEqual(before)
+})
+
+test.each(['5f-0a', '', 'a "b"'])('the inputs with the seed %j are read as they were written', (seed) => {
+  const note = { type: 'inputs', time: 1_893_456_000_000, seed }
+  expect(parseNote(JSON.stringify(note))).toEqual(note)
+})
+
+/** A member whose changed code throws at a command that was in its log at startup. */
+function blockedMember() {
+  const previous = new Process()
+  previous.run(1)
+  const process = new Process(previous.file, { code: 2, isOpen: false })
+  const { guard, member } = process
+  Object.assign(member.status, { lastIndex: 2, leader: 'b' })
+  guard.opened()
+  const apply = (count: number, sequence: number): number => {
+    if (sequence === 2) throw new RangeError('no')
+    return count + 1
+  }
+  const machine = standaloneMachine({ initial: () => 0, apply }, { guard })
+  const command = (sequence: number): Operation => ({
+    type: 'command',
+    session: 1,
+    sequence,
+    lowest: 1,
+    text: `${sequence}`,
+  })
+  const wake = vi.fn<() => void>()
+  const control = { isSliceOver: false, block: vi.fn<() => () => void>(() => wake) }
+  const entry = entryOf({ type: 'open', member: 'b', opening: 1 }, command(1), command(2), command(3))
+  expect(machine.applyInSteps(2, entry, undefined, control)).toBe(true)
+  expect(control.block.mock.calls).toEqual([['verdict']])
+  const wait = (duration: number, status: object = {}): void => {
+    Object.assign(member.status, status)
+    process.now += duration
+    guard.maintain()
+  }
+  return { process, guard, machine, control, wake, wait }
+}
+
+test('only the deciding vote wakes a blocked member, also after the membership has changed', () => {
+  const { guard, machine, control, wake, wait } = blockedMember()
+  guard.decided(3, 'b', votes([2]))
+  wait(1000, { committedMembership: simpleMembership(['a', 'c', 'e']) })
+  expect(wake).not.toHaveBeenCalled()
+  for (const author of ['e', 'c']) guard.decided(4, author, votes([2]))
+  expect(wake).toHaveBeenCalledOnce()
+  expect([machine.proceed(control), machine.state.commands, machine.state.storage.state]).toEqual([false, 3, 2])
+})
+
+test('a verdict against the blocked member wakes it, and it halts', () => {
+  const { process, guard, machine, control, wake } = blockedMember()
+  for (const author of ['b', 'c']) guard.decided(3, author, { ...votes([]), applied: [2] })
+  expect([wake.mock.calls.length, machine.proceed(control), machine.state.storage.state]).toEqual([1, false, 1])
+  expect(process.halted?.message).toContain('was applied by the other members')
+})
+
+test('a peer’s snapshot that replaces the command wakes a blocked member', () => {
+  const { process, machine, control, wake, wait } = blockedMember()
+  wait(9000, { snapshot: { index: 2 } })
+  expect([wake.mock.calls.length, machine.proceed(control), process.halted]).toEqual([1, false, undefined])
+})
+
+test('a blocked member halts after five seconds with a leader, and a late verdict does not wake it', () => {
+  const { process, guard, machine, wake, wait } = blockedMember()
+  wait(60_000, { leader: undefined })
+  wait(4999, { leader: 'b' })
+  expect(process.halted).toBeUndefined()
+  wait(1)
+  expect(process.halted?.message).toContain('`apply` has changed')
+  for (const author of ['b', 'c']) guard.decided(3, author, votes([2]))
+  expect([wake.mock.calls.length, machine.hasHalted]).toEqual([0, true])
 })

@@ -1,15 +1,7 @@
 import { expect, test } from 'vitest'
-import { standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
+import { entryOf, standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
 import { Malformed, Writer, type SnapshotSink } from '../core/index.ts'
-import {
-  asStrict,
-  encodeValue,
-  findDifference,
-  reply,
-  type ReplicatedMachine,
-  sessionsMax,
-  writeOperation,
-} from './index.ts'
+import { asStrict, encodeValue, findDifference, reply, type ReplicatedMachine, sessionsMax } from './index.ts'
 import type { Machine, Operation, Outcome } from './index.ts'
 
 // Goal: sessions, effects and digests are replicated along with the user's state, including through snapshots. Method:
@@ -28,16 +20,13 @@ class Log<State, Command, Result> {
   }
 
   apply(operation: Operation): { outcome: Outcome | undefined; session: number } | undefined {
-    const [bytes, entry] = [new Writer(), new Writer()]
-    writeOperation(operation, bytes)
-    entry.bytes(bytes.control.subarray(0, bytes.length))
     let applied: { outcome: Outcome | undefined; session: number } | undefined
     const context = {
       applied: (outcome: Outcome | undefined, session: number) => (applied = { outcome, session }),
       readable: () => undefined,
       failed: () => undefined,
     }
-    this.machine.apply(++this.index, entry.control.slice(0, entry.length), [context])
+    this.machine.apply(++this.index, entryOf(operation), [context])
     return applied
   }
 

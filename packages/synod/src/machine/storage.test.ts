@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
-import { crc32, Writer, type Halt } from '../core/index.ts'
-import { MachineCode, type ReplicatedMachine, StorageFailure, writeOperation } from './index.ts'
+import { entryOf, standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
+import { crc32, type Halt } from '../core/index.ts'
+import { MachineCode, type ReplicatedMachine, StorageFailure } from './index.ts'
 import type { AnyMachine, ApplyContext, Operation, Storage, StorageFiles, StorageMachine } from './index.ts'
 import type { MachineParts } from './replicated-machine.ts'
 import { versioned } from './versioned.ts'
@@ -23,13 +23,10 @@ class Log {
 
   /** Returns the outcome, or the failure. */
   apply(operation: Operation): unknown {
-    const [bytes, entry] = [new Writer(), new Writer()]
-    writeOperation(operation, bytes)
-    entry.bytes(bytes.control.subarray(0, bytes.length))
     let said: unknown
     const say = (what?: unknown): unknown => (said = what)
     const contexts = [{ applied: say, readable: say, failed: say }]
-    this.machine.apply(++this.index, entry.control.slice(0, entry.length), contexts)
+    this.machine.apply(++this.index, entryOf(operation), contexts)
     return said
   }
 
@@ -120,6 +117,26 @@ test('commands wait while the storage’s files are busy', () => {
   polls = 2
   log.command(1)
   expect(calls.join()).toBe('reset 1,busy,busy,apply,commit')
+})
+
+test('a busy storage blocks the member and wakes it from inside, again after an early wake-up', () => {
+  const calls: string[] = []
+  const given = recording(calls)
+  const wakes: (() => void)[] = []
+  const files: StorageFiles = {
+    saved: () => undefined,
+    save: () => undefined,
+    sync: () => undefined,
+    isBusy: () => wakes.length < 2,
+    whenReady: (wake) => void wakes.push(wake),
+  }
+  const enter = (call: () => void): void => (calls.push('enter'), call())
+  const machine = standaloneMachine({ ...given, open: (options) => ({ ...given.open(options), files }) }, { enter })
+  const control = { isSliceOver: false, block: (on: string) => () => calls.push(`wake from ${on}`) }
+  const entry = entryOf({ type: 'upgrade', version: 1, time: 0, kind: 'custom' })
+  for (let waits = machine.applyInSteps(1, entry, undefined, control); waits; waits = machine.proceed(control))
+    wakes.at(-1)?.()
+  expect(calls.join()).toBe('enter,wake from storage,enter,wake from storage,reset 1')
 })
 
 /** A machine whose commands request themselves as effects, with files that keep only Synod's records. */

@@ -204,6 +204,21 @@ test.each([...engines, { members: ['a'] }])(
   },
 )
 
+test('a member that waits for a verdict can be closed, and loses nothing', async () => {
+  await simulate(lenient, { members: ['a'], seeds: 1 }, async (replicas, deploy) => {
+    await replicas.replica().propose(1)
+    await replicas.sleep(2000)
+    for (const amount of [0, 30]) await replicas.replica().propose(amount)
+    replicas.crash('a')
+    deploy(edited, 'a')
+    await replicas.sleep(2000)
+    expect(replicas.replica().metrics().commands).toBe(2)
+    await replicas.replica().close()
+    deploy(lenient, 'a')
+    expect(await balances(replicas)).toEqual(new Set([69]))
+  })
+})
+
 test('a member with changed code follows the verdict on a command that it had not applied yet', async () => {
   await simulate(strict, { ...raft, seeds: 1 }, async (replicas, deploy) => {
     await replicas.replica().propose(1)

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest'
+import { crc32, encodeUtf8 } from '../core/index.ts'
+import { freeze } from './freeze.ts'
+import { reply } from './machine.ts'
+import { plainText } from './plain-value.ts'
+import { checkResult, seal } from './state-checks.ts'
+import { storedOutcomes } from './stored-outcomes.ts'
+import { checkValue } from './values.ts'
+
+// Goal: the errors that become replicated state keep their released texts. Method: compare checksums, which a search
+// and replace cannot update together with the source. If a test fails, restore the text, and never change the number.
+
+function errorOf(check: () => unknown): string {
+  try {
+    check()
+    return 'accepted'
+  } catch (error) {
+    return String(error)
+  }
+}
+
+const cycle: unknown[] = []
+cycle.push(cycle)
+const values = [undefined, -0, Number.NaN, 1n, Symbol('s'), /x/, [].values(), cycle]
+const results = [undefined, (async () => [])(), reply(1, [])]
+
+test.each<[string, number, string[]]>([
+  ['effects under PBFT', 0x731af337, [storedOutcomes.noEffects]],
+  ['the majority’s rejection', 0xbb0bc90a, [storedOutcomes.rejectedByMajority]],
+  ['states', 0x38a07df7, values.map((value) => errorOf(() => plainText([value], 'state')))],
+  ['strict states', 0x82e9745a, values.map((value) => errorOf(() => seal({ value }, undefined)))],
+  ['results and effects', 0x85cb0294, values.map((value) => errorOf(() => checkValue([value], 'result')))],
+  ['mistakes in `apply`', 0xf7cfb4d2, results.map((result) => errorOf(() => checkResult(result, [], 'array')))],
+  ['frozen maps', 0x4b525b52, [errorOf(() => freeze(new Map()).clear())]],
+])('the stored errors for %s are unchanged', (_, released, texts) => {
+  expect(crc32(encodeUtf8(texts.join('\n')))).toBe(released)
+})

@@ -1,0 +1,33 @@
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { folder } from '../../test/fixtures/sqlite-store.ts'
+import { Checkpointer } from './checkpointer.ts'
+import type { OpenFiles } from './open-files.ts'
+
+// Goal: however a checkpoint ends, the commands that wait for it are woken.
+
+function started(name: string) {
+  const files = { path: join(folder(), name), walState: () => ({ frames: 1, copied: 0 }) }
+  const checkpointer = new Checkpointer(files as OpenFiles)
+  onTestFinished(() => checkpointer.close())
+  checkpointer.request()
+  const wake = vi.fn<() => boolean>(() => checkpointer.isBusy)
+  checkpointer.whenIdle(wake)
+  return { checkpointer, wake }
+}
+
+test.each([
+  ['completes', 'state.sqlite'],
+  ['fails', 'missing/state.sqlite'],
+])('a checkpoint that %s wakes the member', async (_, name) => {
+  const { checkpointer, wake } = started(name)
+  await expect.poll(() => wake, { timeout: 20_000 }).toHaveReturnedWith(false)
+  checkpointer.whenIdle(wake)
+  expect(wake).toHaveBeenCalledTimes(2)
+})
+
+test('a checkpoint that is cancelled wakes the member', () => {
+  const { checkpointer, wake } = started('state.sqlite')
+  checkpointer.close()
+  expect(wake).toHaveReturnedWith(false)
+})
