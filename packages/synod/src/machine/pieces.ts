@@ -50,58 +50,66 @@ export function framed(text: string): Uint8Array {
   return whole
 }
 
-/** Takes the bytes of a `PieceSource`, in any parts. `done` gets the values once they are complete. */
+/** Splits bytes that arrive in any parts into the texts that `framed` has written. */
+export class FrameReader {
+  private parts: Uint8Array[] = []
+  private length = 0
+
+  add(bytes: Uint8Array): void {
+    this.parts.push(new Uint8Array(bytes))
+    this.length += bytes.length
+  }
+
+  /** Returns the next text, once all of it has arrived. */
+  next(): string | undefined {
+    if (this.length < 4) return undefined
+    const end = 4 + new Reader(this.peek(4)).u32()
+    if (this.length < end) return undefined
+    const bytes = this.peek(end)
+    this.parts[0] = bytes.subarray(end)
+    this.length -= end
+    return decodeUtf8(bytes.subarray(4, end))
+  }
+
+  /** Returns at least this many of the unread bytes. A long text arrives in many parts, which are joined once. */
+  peek(count: number = this.length): Uint8Array {
+    if ((this.parts[0]?.length ?? 0) < count) this.parts = [joinBytes(this.parts)]
+    return this.parts[0] ?? new Uint8Array(0)
+  }
+}
+
+/** Takes the bytes of a `PieceSource`. `done` gets the values once they are complete. Any call may throw `Malformed`. */
 export class PieceSink implements SnapshotSink {
   private readonly done: (pieces: readonly unknown[]) => void
-  private readonly parts: Uint8Array[] = []
-  private length = 0
+  private readonly frames = new FrameReader()
   private readonly values: unknown[] = []
   private ended = false
-  /** How many bytes the next text takes with its length, as far as that is known. */
-  private needed = 4
-  private failure: Malformed | undefined
 
   constructor(done: (pieces: readonly unknown[]) => void) {
     this.done = done
   }
 
   write(bytes: Uint8Array): void {
-    this.parts.push(bytes.slice())
-    this.length += bytes.length
-    // Long texts arrive in many parts, which are joined once.
-    if (this.length >= this.needed) this.read()
-  }
-
-  private read(): void {
-    const bytes = joinBytes(this.parts.splice(0))
-    let at = 0
-    this.needed = 4
-    while (bytes.length - at >= 4) {
-      const length = new Reader(bytes.subarray(at, at + 4)).u32()
-      this.needed = 4 + length
-      if (bytes.length - at < this.needed) break
-      if (length === 0) this.ended = true
-      else this.add(bytes.subarray(at + 4, at + this.needed))
-      at += this.needed
-      this.needed = 4
-    }
-    this.parts.push(bytes.subarray(at))
-    this.length = bytes.length - at
-  }
-
-  /** An error is reported at the end. */
-  private add(bytes: Uint8Array): void {
-    try {
-      this.values.push(decodeValue(decodeUtf8(bytes)))
-    } catch (error) {
-      if (!(error instanceof Malformed)) throw error
-      this.failure = new Malformed(`the snapshot of the state machine is damaged: ${error.message}`)
-    }
+    this.frames.add(bytes)
+    explainDamage('the state machine', () => {
+      for (let text = this.frames.next(); text !== undefined; text = this.frames.next())
+        if (text === '') this.ended = true
+        else this.values.push(decodeValue(text))
+    })
   }
 
   finish(): void {
-    if (this.failure !== undefined) throw this.failure
-    if (!this.ended || this.length > 0) throw new Malformed('the snapshot of the state machine has no end')
+    if (!this.ended || this.frames.peek().length > 0)
+      throw new Malformed('the snapshot of the state machine has no end')
     this.done(this.values)
+  }
+}
+
+/** Runs a step that reads the snapshot of `what`, and names that snapshot if it is `Malformed`. */
+export function explainDamage(what: string, step: () => void): void {
+  try {
+    step()
+  } catch (error) {
+    throw error instanceof Malformed ? new Malformed(`the snapshot of ${what} is damaged: ${error.message}`) : error
   }
 }

@@ -6,6 +6,7 @@ import { freeze } from './freeze.ts'
 import { Reply, type Machine } from './machine.ts'
 import { PieceSink, PieceSource } from './pieces.ts'
 import { canonicalText, isPlainAfter, plainText } from './plain-value.ts'
+import { deferringErrors } from './snapshot.ts'
 import { checkResult, checkSynchronous, seal, shapeOf, type Shape } from './state-checks.ts'
 import type { ApplyContext, DigestSource, Storage, StorageMachine, StorageOptions } from './storage.ts'
 
@@ -199,7 +200,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
 
   install(version: number): SnapshotSink {
     const definition = this.definitionOf(version)
-    return new PieceSink((pieces) => this.replace(definition, restored(definition, pieces)))
+    return deferringErrors(new PieceSink((pieces) => this.replace(definition, restored(definition, pieces))))
   }
 
   close(): void {}

@@ -1,6 +1,6 @@
-import { decodeUtf8, joinBytes, Malformed, Reader, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
+import { Malformed, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import type { DigestSchedule } from './digests.ts'
-import { chunkBytesMax, framed } from './pieces.ts'
+import { chunkBytesMax, framed, FrameReader } from './pieces.ts'
 import type { WrittenSessions } from './sessions.ts'
 import { hasFields, isNumber } from './stored-json.ts'
 import { decodeValue, encodeValue, isEncodable } from './values.ts'
@@ -51,10 +51,7 @@ export class MachineSnapshot implements SnapshotSource {
 export class MachineSink implements SnapshotSink {
   private readonly begin: (head: Head) => SnapshotSink
   private state: SnapshotSink | undefined
-  private parts: Uint8Array[] = []
-  private length = 0
-  /** The size of the head with its length, once that is known. */
-  private needed: number | undefined
+  private readonly frames = new FrameReader()
 
   constructor(begin: (head: Head) => SnapshotSink) {
     this.begin = begin
@@ -62,16 +59,11 @@ export class MachineSink implements SnapshotSink {
 
   write(part: Uint8Array): void {
     if (this.state !== undefined) return this.state.write(part)
-    this.parts.push(Uint8Array.from(part))
-    this.length += part.length
-    if (this.length < (this.needed ?? 4)) return
-    const bytes = joinBytes(this.parts)
-    this.parts = [bytes]
-    this.needed = 4 + new Reader(bytes.subarray(0, 4)).u32()
-    if (this.length < this.needed) return
-    this.parts = []
-    this.state = this.begin(checkedHead(decodeValue(decodeUtf8(bytes.subarray(4, this.needed)))))
-    this.state.write(bytes.subarray(this.needed))
+    this.frames.add(part)
+    const head = this.frames.next()
+    if (head === undefined) return
+    this.state = this.begin(checkedHead(decodeValue(head)))
+    this.state.write(this.frames.peek())
   }
 
   prepare(): boolean {
@@ -88,7 +80,7 @@ export class MachineSink implements SnapshotSink {
  * Returns a sink that throws `Malformed` only from `finish`, as a member expects. Each call of `sink` goes through
  * `run`, which may handle or convert other errors.
  */
-export function deferringErrors(sink: SnapshotSink, run: (step: () => unknown) => unknown): SnapshotSink {
+export function deferringErrors(sink: SnapshotSink, run = (step: () => unknown): unknown => step()): SnapshotSink {
   let failure: Malformed | undefined
   const attempt = (step: () => unknown): unknown => {
     try {

@@ -36,7 +36,7 @@ function readKey(option: string, read: () => KeyObject): KeyObject {
   }
 }
 
-/** Files this member's own public key under its ID, which differs from its name if it was added later. */
+/** Stores this member's own public key under its ID, which differs from its name if it was added later. */
 export function keysOfMember({ privateKey, publicKeys }: SigningKeys, node: string, self: NodeId): SigningKeys {
   const { [node]: _, ...others } = publicKeys
   return { privateKey, publicKeys: { ...others, [self]: createPublicKey(privateKey) } }

@@ -6,7 +6,7 @@ import {
   type SnapshotSink,
   type SnapshotSource,
 } from '../../core/index.ts'
-import { chunkBytesMax } from '../pieces.ts'
+import { chunkBytesMax, explainDamage } from '../pieces.ts'
 import { hasFields, parseStored } from '../stored-json.ts'
 import { compareKeys, parseKey, type TableKey } from './keys.ts'
 import { lineBreak, pageLengthMax, rowEnd, type Page } from './pages.ts'
@@ -60,7 +60,7 @@ export class TablesSource implements SnapshotSource {
 
 /**
  * Takes the bytes of a `TablesSource`. Checking and indexing the rows is slower than reading them, so `prepare` does it
- * one chunk at a time. `done` gets the trees once they are complete.
+ * one chunk at a time. `done` gets the trees once they are complete. Any call may throw `Malformed`.
  */
 export class TablesSink implements SnapshotSink {
   private readonly done: (trees: Trees) => void
@@ -73,7 +73,6 @@ export class TablesSink implements SnapshotSink {
   private lastKey: TableKey | undefined
   /** The beginning of a line whose end has not arrived. */
   private partial: Uint8Array[] = []
-  private failure: Malformed | undefined
 
   constructor(done: (trees: Trees) => void) {
     this.done = done
@@ -81,23 +80,14 @@ export class TablesSink implements SnapshotSink {
 
   write(bytes: Uint8Array): void {
     const end = bytes.lastIndexOf(lineBreak) + 1
-    if (end > 0) this.attempt(() => this.decode(joinBytes([...this.partial.splice(0), bytes.subarray(0, end)])))
+    if (end > 0)
+      explainDamage('the tables', () => this.decode(joinBytes([...this.partial.splice(0), bytes.subarray(0, end)])))
     if (end < bytes.length) this.partial.push(Uint8Array.from(bytes.subarray(end)))
   }
 
   prepare(): boolean {
-    this.attempt(() => this.index())
-    return this.failure === undefined && this.indexed < this.texts.length
-  }
-
-  /** An error is reported by `finish`. */
-  private attempt(step: () => void): void {
-    try {
-      if (this.failure === undefined) step()
-    } catch (error) {
-      if (!(error instanceof Malformed)) throw error
-      this.failure = new Malformed(`the snapshot of the tables is damaged: ${error.message}`)
-    }
+    explainDamage('the tables', () => this.index())
+    return this.indexed < this.texts.length
   }
 
   private decode(lines: Uint8Array): void {
@@ -141,7 +131,6 @@ export class TablesSink implements SnapshotSink {
 
   finish(): void {
     while (this.prepare());
-    if (this.failure !== undefined) throw this.failure
     if (this.expected?.length !== 0 || this.partial.length > 0)
       throw new Malformed('the snapshot of the tables is incomplete')
     this.done(this.trees)

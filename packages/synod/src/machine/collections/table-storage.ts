@@ -1,4 +1,5 @@
 import { encodeUtf8, present, type Checksum, type SnapshotSink, type SnapshotSource } from '../../core/index.ts'
+import { deferringErrors } from '../snapshot.ts'
 import { StorageFailure, type ApplyContext, type DigestSource, type Storage } from '../storage.ts'
 import { checkSynchronous } from '../state-checks.ts'
 import { checkValue } from '../values.ts'
@@ -130,7 +131,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
 
   install(version: number): SnapshotSink {
     const definition = this.definitionOf(version)
-    return new TablesSink((trees) => {
+    const sink = new TablesSink((trees) => {
       const unknown = [...trees.keys()].find((name) => !definition.names.includes(name))
       if (unknown !== undefined)
         throw new StorageFailure(
@@ -139,6 +140,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
         )
       this.contents = this.contentsOf(definition, trees)
     })
+    return deferringErrors(sink)
   }
 
   close(): void {}
