@@ -204,7 +204,7 @@ test.each([...engines, { members: ['a'] }])(
   },
 )
 
-test('a member that waits for a verdict can be closed, and loses nothing', async () => {
+test('a member that is closed while it waits for a verdict stops, and loses nothing', async () => {
   await simulate(lenient, { members: ['a'], seeds: 1 }, async (replicas, deploy) => {
     await replicas.replica().propose(1)
     await replicas.sleep(2000)
@@ -213,7 +213,9 @@ test('a member that waits for a verdict can be closed, and loses nothing', async
     deploy(edited, 'a')
     await replicas.sleep(2000)
     expect(replicas.replica().metrics().commands).toBe(2)
-    await replicas.replica().close()
+    // Its reads cannot finish, and a simulation has no grace period, so the timeout must end the wait.
+    void replicas.replica().close()
+    expect(await stopOf(replicas, 'a')).toContain('command 3, which was in flight')
     deploy(lenient, 'a')
     expect(await balances(replicas)).toEqual(new Set([69]))
   })
