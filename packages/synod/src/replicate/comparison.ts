@@ -88,10 +88,7 @@ export class Comparison {
     const made = this.makeDigest()
     if (made !== undefined) {
       this.own = made
-      void this.report(made).then((isLogged) => {
-        // Even if this member needs no further comparison, two peers that differ may wait for its report.
-        if (!isLogged) this.settledCommands = undefined
-      })
+      void this.report(made)
     }
     if (made !== undefined || this.parts.machine.state.schedule.reports !== this.compared) this.compare()
   }
@@ -218,8 +215,14 @@ export class Comparison {
     }
   }
 
+  private async report(digest: CountedDigest): Promise<void> {
+    const isLogged = await this.submit(digest)
+    // Even if this member needs no further comparison, two peers that differ may wait for its report.
+    if (!isLogged) this.settledCommands = undefined
+  }
+
   /** Returns false if the report may be lost. */
-  private async report({ index, sum, length, content, extra }: CountedDigest): Promise<boolean> {
+  private async submit({ index, sum, length, content, extra }: CountedDigest): Promise<boolean> {
     const { member } = this.parts
     // A member that lags may be about to learn that it has applied a rejected command. It must not report that state.
     if (!(await this.catchUp())) return false
