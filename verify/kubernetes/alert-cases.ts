@@ -38,6 +38,13 @@ function slow(name: string, labels: Readonly<Record<string, string>> = {}): Aler
   return { firing: input(950), quiet: input(995), labels: { instance, ...labels } }
 }
 
+function withoutSpare(condition: string): Input[] {
+  return [
+    [series('synod_failures_tolerated'), '0x60'],
+    [series('synod_member_condition', { member: 'b', condition }), '1x60'],
+  ]
+}
+
 function alarm(active: string, other: string): AlertCase {
   const input = (name: string): Input[] => [[series('synod_alarm', { alarm: name }), '1x60']]
   return { firing: input(active), quiet: input(other), labels: {} }
@@ -62,6 +69,12 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
       [series('etcd_server_has_leader', { instance: 'b' }), '1x60'],
     ],
     labels: {},
+  },
+  SynodNoFailureTolerated: { firing: withoutSpare('unreachable'), quiet: withoutSpare('healthy'), labels: {} },
+  SynodMemberUnhealthy: {
+    firing: withoutSpare('disk-stalled'),
+    quiet: withoutSpare('unknown'),
+    labels: { member: 'b', condition: 'disk-stalled' },
   },
   SynodNoLeader: onMember('etcd_server_has_leader', ['0x60', '1x59 0']),
   SynodPeerUnreachable: onMember('etcd_network_active_peers', ['0x60', '1x58 0 0'], { Remote: 'b' }),

@@ -1,6 +1,6 @@
 import type { Logger, NodeId } from 'synod/internal/core'
+import { spareVoters } from 'synod/internal/member'
 import type { PeerTraffic } from 'synod/internal/runtime'
-import { spareVoters } from './console/outlook.ts'
 import type { Needs } from './etcd/parts.ts'
 
 /** An election normally ends within this many election timeouts. */
@@ -107,7 +107,7 @@ export class LeaderLog {
   }
 
   private isQuorum(counts: (id: NodeId) => boolean): boolean {
-    return spareVoters(this.etcd.member.replica.status.membership, this.etcd.config.engine, counts) >= 0
+    return spareVoters(this.etcd.member.replica.status.membership, this.etcd.member.faultModel.quorum, counts) >= 0
   }
 
   private isConnected(id: NodeId): boolean {

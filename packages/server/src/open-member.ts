@@ -4,7 +4,7 @@ import type { Engine, MemberIdentity } from 'synod/internal/assembly'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Halt, Logger, Membership, NodeId } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
-import type { Member, MemberCounters, MemberHooks, Replica } from 'synod/internal/member'
+import type { ClusterHealth, Member, MemberCounters, MemberHooks, Replica } from 'synod/internal/member'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, withResolvers } from 'synod/internal/runtime'
 import type { DiskCounters, PeerTls, ProcessParts, RunningMember } from 'synod/internal/runtime'
 import { Budget, budgetLimits, ReplicatedStore } from 'synod/internal/store'
@@ -13,6 +13,7 @@ import type { ServerConfig } from './config/server-config.ts'
 import { awaitQuorum } from './await-quorum.ts'
 import { pendingLimits } from './client-limits.ts'
 import { CommandError, exitCodes } from './config/exit.ts'
+import { failedCheckIn } from './etcd/maintenance/corruption-check.ts'
 import { forcedWithoutQuorum, forceNewClusterIfAsked } from './force-new-cluster.ts'
 import { handOver } from './hand-over.ts'
 import { checkListenAddresses } from './listening.ts'
@@ -44,7 +45,10 @@ export interface MemberMeters {
 /** A member that runs on the real disk and network, with its state machine. */
 export interface OpenedMember {
   readonly identity: Pick<MemberIdentity, 'cluster' | 'self'>
-  readonly replica: Replica<StoreContext> & { readonly leaseQueries?: LeaseQueryLink }
+  readonly replica: Replica<StoreContext> & {
+    readonly health: { view(): ClusterHealth }
+    readonly leaseQueries?: LeaseQueryLink
+  }
   readonly machine: ReplicatedStore
   /** The index up to which the store has applied the log. */
   readonly applied: () => number
@@ -174,7 +178,7 @@ async function assemble(
     ...parts,
     engine: await engineOf(config),
     machine,
-    hooks,
+    hooks: { ...hooks, sizeBytes: () => machine.store.sizeInUseBytes, isDiverged: failedCheckIn(config.directory) },
     timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },
     settings: {
       ...parts.settings,

@@ -17,6 +17,22 @@ groups:
         annotations:
           summary: No member has a leader, so the cluster accepts no writes.
           runbook_url: docs/operate/troubleshooting.md#writes-fail-with-no-leader-or-time-out
+      - alert: SynodNoFailureTolerated
+        expr: |
+          max by (job) (synod_failures_tolerated{job="synod"}) < 1
+          and on (job) synod_member_condition{job="synod",condition!~"healthy|unknown"}
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: A member is unhealthy, and the cluster tolerates no further failure.
+          runbook_url: docs/operate/monitoring.md#member-conditions-and-fault-tolerance
+      - alert: SynodMemberUnhealthy
+        expr: max by (job, member, condition) (synod_member_condition{job="synod",condition!~"healthy|unknown|unreachable"})
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Member {{ $labels.member }} is running, but its condition is {{ $labels.condition }}.'
+          runbook_url: docs/operate/monitoring.md#member-conditions-and-fault-tolerance
       - alert: SynodNoLeader
         expr: etcd_server_has_leader{job="synod"} == 0
         for: 1m

@@ -88,6 +88,11 @@ const messages = codecSamples<PeerMessage<string>>(
       { id: 9, seconds: undefined },
     ],
     watermark: [{ watermark }],
+    healthQuery: [{ survey: 2 ** 40 }],
+    healthReport: [
+      { report: { survey: 0, condition: 'healthy', applied: 9, sizeBytes: 2 ** 33, silent: [] } },
+      { report: { survey: undefined, condition: 'stopping', applied: 9, sizeBytes: undefined, silent: ['c'] } },
+    ],
   },
   (message, out) => writePeerMessage(message, engine, out),
   (input) => readPeerMessage(input, engine),

@@ -1,10 +1,17 @@
 import { expect, test } from 'vitest'
 import { ClusterHistory, type Sight } from './cluster-history.ts'
-import { spareVoters } from './outlook.ts'
 
-// Goal: the console's history and fault tolerance are correct. Method: a fake clock and a fake cluster.
+// Goal: the console's history is correct. Method: a fake clock and a fake cluster.
 
-const calm: Sight = { leader: 'a', term: 1, members: ['a', 'b', 'c'], silent: [], hasQuorum: true, alarms: [] }
+const calm: Sight = {
+  leader: 'a',
+  term: 1,
+  members: ['a', 'b', 'c'],
+  silent: [],
+  unhealthy: {},
+  hasQuorum: true,
+  alarms: [],
+}
 
 test('the history records each change once, starts after the member has connected, and covers one hour', () => {
   let [now, sight] = [0, { ...calm, leader: undefined, silent: ['b', 'c'] } as Sight]
@@ -28,13 +35,4 @@ test('the history records each change once, starts after the member has connecte
   ])
   at(3_665_000, calm)
   expect(history.told().map(({ ago }) => ago)).toEqual([3_605_000, 3_595_000, 0])
-})
-
-test('counts the tolerable failures for each engine, and during a membership change', () => {
-  const names = ['a', 'b', 'c', 'd']
-  const spare = (voters: number, down: number, engine: 'raft' | 'pbft' = 'raft', outgoing: string[] = []): number =>
-    spareVoters({ voters: names.slice(0, voters), outgoing }, engine, (id) => names.indexOf(id) >= down)
-  expect([spare(3, 0), spare(3, 1), spare(3, 2), spare(1, 0), spare(4, 0)]).toEqual([1, 0, -1, 0, 1])
-  expect([spare(4, 0, 'pbft'), spare(4, 1, 'pbft')]).toEqual([1, 0])
-  expect(spare(4, 0, 'raft', ['d', 'x'])).toBe(-1)
 })

@@ -6,9 +6,11 @@ export interface Sight {
   readonly leader: NodeId | undefined
   readonly term: number
   readonly members: readonly NodeId[]
-  /** Members with which this one has no connection. */
+  /** Members that this one cannot reach. */
   readonly silent: readonly NodeId[]
-  /** Whether this member has connections to a quorum of voters. */
+  /** The other members that are not healthy, each with the reason. */
+  readonly unhealthy: Readonly<Record<NodeId, string>>
+  /** Whether this member sees a quorum that can store writes. */
   readonly hasQuorum: boolean
   readonly alarms: readonly string[]
 }

@@ -1,17 +1,17 @@
 import { faultModels } from 'synod/internal/assembly/names'
 import type { NodeId } from 'synod/internal/core'
+import { conditions, isHealthy, type MemberHealth } from 'synod/internal/member'
 import type { PeerTraffic } from 'synod/internal/runtime'
 import { hexadecimal } from '../config/identity.ts'
 import { releaseIn } from '../etcd/cluster/features.ts'
 import type { Needs } from '../etcd/parts.ts'
 import { alarmName } from '../proto/alarm-text.ts'
 import { ClusterHistory, type Sight } from './cluster-history.ts'
-import { spareVoters } from './outlook.ts'
 
 export interface ClusterSources {
   readonly etcd: Needs<'config' | 'member' | 'leader'>
   /** This member's peer connections. */
-  readonly peers: ReadonlyMap<NodeId, Pick<PeerTraffic, 'connected' | 'lastRoundTrip'>>
+  readonly peers: ReadonlyMap<NodeId, Pick<PeerTraffic, 'lastRoundTrip'>>
 }
 
 interface SeenMember {
@@ -20,7 +20,6 @@ interface SeenMember {
   readonly name: string
   readonly clientUrls: readonly string[]
   readonly isLearner: boolean
-  readonly isSilent: boolean
 }
 
 /** The cluster as this member sees it: `Status`, `MemberList`, its peer connections and the last hour's events. */
@@ -37,20 +36,26 @@ export class ClusterReport {
   /** Whether linearizable reads would fail here, so that the page must read this member's own state. */
   get readsLocally(): boolean {
     const { leader, member } = this.sources.etcd
-    return !leader.isServing || member.isLearner || this.spare() < 0
+    return !leader.isServing || member.isLearner || member.replica.health.view().tolerance < 0
   }
 
   current(): object {
     const { config, member } = this.sources.etcd
     const { store, identity } = member
-    const members = this.members().map((one) => this.describe(one))
+    const health = member.replica.health.view()
+    const members = this.members().map((one) =>
+      this.describe(
+        one,
+        health.members.find(({ id }) => id === one.id),
+      ),
+    )
     return {
       self: this.nameOf(identity.self),
       engine: config.engine,
       revision: store.revision,
       sizeBytes: store.sizeInUseBytes,
       quotaBytes: config.quotaBytes,
-      spare: this.spare(),
+      spare: health.tolerance,
       readsLocally: this.readsLocally,
       problem: this.sources.etcd.leader.problem,
       alarms: store.alarms.list.map(({ alarm, member: id, quotaBytes }) => ({
@@ -59,15 +64,18 @@ export class ClusterReport {
         isManual: quotaBytes === 0,
       })),
       members,
-      history: this.history.told().map(({ ago, leader, term, members: ids, silent: lost, hasQuorum, alarms }) => ({
-        ago,
-        leader: leader === undefined ? undefined : this.nameOf(leader),
-        members: ids.map((id) => this.nameOf(id)),
-        silent: lost.map((id) => this.nameOf(id)).toSorted(),
-        term,
-        hasQuorum,
-        alarms,
-      })),
+      history: this.history
+        .told()
+        .map(({ ago, leader, term, members: ids, silent: lost, unhealthy, hasQuorum, alarms }) => ({
+          ago,
+          leader: leader === undefined ? undefined : this.nameOf(leader),
+          members: ids.map((id) => this.nameOf(id)),
+          silent: lost.map((id) => this.nameOf(id)).toSorted(),
+          unhealthy: Object.fromEntries(Object.entries(unhealthy).map(([id, reason]) => [this.nameOf(id), reason])),
+          term,
+          hasQuorum,
+          alarms,
+        })),
     }
   }
 
@@ -81,29 +89,19 @@ export class ClusterReport {
     return new Set(believed.flatMap(({ clientUrls }) => clientUrls.flatMap((url) => URL.parse(url)?.hostname ?? [])))
   }
 
-  private spare(): number {
-    const { config, member } = this.sources.etcd
-    return spareVoters(member.replica.status.membership, config.engine, (id) => !this.isSilent(id))
-  }
-
-  private isSilent(id: NodeId): boolean {
-    return id !== this.sources.etcd.member.identity.self && this.sources.peers.get(id)?.connected !== true
-  }
-
-  /** For a peer, includes the round-trip time and, if this member is the leader, the peer's lag. */
-  private describe({ id, name, clientUrls, isLearner }: SeenMember): object {
+  private describe({ id, name, clientUrls, isLearner }: SeenMember, health: MemberHealth | undefined): object {
     const { etcd, peers } = this.sources
     const { status } = etcd.member.replica
     const seconds = peers.get(id)?.lastRoundTrip
-    const reached = id === etcd.member.identity.self ? undefined : status.reached?.(id)
     return {
       name,
       clientUrls,
       isLearner,
       version: releaseIn(status.membership.contacts[id]),
       roundTripMs: seconds === undefined ? undefined : 1000 * seconds,
-      // A new leader assumes 0 until a member has responded.
-      entriesBehind: reached === undefined || reached === 0 ? undefined : Math.max(0, status.lastIndex - reached),
+      condition: health?.condition,
+      entriesBehind: health?.lag,
+      sizeBytes: health?.sizeBytes,
     }
   }
 
@@ -115,7 +113,7 @@ export class ClusterReport {
       .map(({ id: number, name, clientUrls, isLearner }) => {
         const id = hexadecimal(number)
         if (name !== '') this.names.set(id, name)
-        return { id, name: this.nameOf(id), clientUrls, isLearner, isSilent: this.isSilent(id) }
+        return { id, name: this.nameOf(id), clientUrls, isLearner }
       })
       .toSorted((a, b) => (a.name < b.name ? -1 : 1))
   }
@@ -127,16 +125,17 @@ export class ClusterReport {
 
   private look(): Sight {
     const { leader, term } = this.sources.etcd.member.replica.status
-    const members = this.members()
+    const { tolerance, members } = this.sources.etcd.member.replica.health.view()
+    const unhealthy = members.filter(({ condition }) => !isHealthy(condition) && condition !== 'unreachable')
     return {
       leader,
       term: leader === undefined ? 0 : term,
-      members: members.map(({ id }) => id).toSorted(),
-      silent: members
-        .filter(({ isSilent }) => isSilent)
+      members: this.members()
         .map(({ id }) => id)
         .toSorted(),
-      hasQuorum: this.spare() >= 0,
+      silent: members.filter(({ condition }) => condition === 'unreachable').map(({ id }) => id),
+      unhealthy: Object.fromEntries(unhealthy.map(({ id, condition }) => [id, conditions[condition].text])),
+      hasQuorum: tolerance >= 0,
       alarms: this.sources.etcd.member.alarms(),
     }
   }

@@ -232,19 +232,18 @@ describe('reports', () => {
     expect(await report('000000000000000b')).toMatchObject({ matches: 1, lockCount: 1 })
   })
 
-  test('the lag of a member that has not responded to this leader is unknown, not the whole log', async () => {
+  test("each member's condition, lag and size come from the shared view of health", async () => {
     const node = await startedNode()
-    const { membership, status } = node.replica
-    node.replica.membership = { ...membership, learners: ['a', 'b'] }
-    Object.defineProperty(node.replica, 'status', {
-      value: Object.create(status, {
-        membership: { value: node.replica.membership },
-        lastIndex: { value: 10 },
-        reached: { value: (id: string) => (id.endsWith('a') ? 0 : 7) },
-      }),
+    const [a, b] = ['000000000000000a', '000000000000000b']
+    node.replica.membership = { ...node.replica.membership, learners: [a, b] }
+    node.replica.peerHealth = [
+      { id: a, condition: 'unreachable' },
+      { id: b, condition: 'lagging', lag: 3, sizeBytes: 9 },
+    ]
+    expect(JSON.parse((await ask(node, 'cluster')).text)).toMatchObject({
+      members: [{ condition: 'unreachable' }, { entriesBehind: 3, sizeBytes: 9 }, { condition: 'healthy' }],
+      history: [{ silent: [a], unhealthy: { [b]: 'is falling behind' } }],
     })
-    const { members } = JSON.parse((await ask(node, 'cluster')).text) as { members: { entriesBehind?: number }[] }
-    expect(members.map(({ entriesBehind }) => entriesBehind)).toEqual([undefined, 3, undefined])
   })
 
   test('a backup that neither succeeds nor fails becomes overdue', () => {

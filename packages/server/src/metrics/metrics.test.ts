@@ -168,6 +168,7 @@ test('committed entries are synced and applied', () => {
     expect(one.value('etcd_disk_wal_fsync_duration_seconds_sum')).toBeLessThan(60)
     expect(one.value('etcd_disk_wal_write_bytes_total')).toBeGreaterThan(1000)
     expect(one.value('etcd_disk_backend_commit_duration_seconds_count')).toBeGreaterThanOrEqual(2)
+    expect([one.value('synod_failures_tolerated'), one.sum('synod_member_condition')]).toEqual([1, 3])
     expect(one.value('etcd_mvcc_put_total')).toBe(21)
     expect(one.value('etcd_mvcc_delete_total')).toBe(1)
     expect(one.value('etcd_debugging_mvcc_current_revision')).toBe(23)

@@ -20,6 +20,18 @@ export const synodMetricGroups: MetricGroups = {
       [{ cluster: member.identity.cluster, member: member.identity.self }, 1],
     ]),
     gauge(
+      'synod_failures_tolerated',
+      'How many more voters can fail before writes stop, as this member sees the cluster. If negative, this many are missing from a quorum.',
+      ({ etcd }) => etcd.member.replica.health.view().tolerance,
+    ),
+    labelled(
+      'gauge',
+      'synod_member_condition',
+      "Always 1, for each member's current condition as this member sees it. Labels: member (its ID), condition (such as healthy or disk-full).",
+      ({ etcd }) =>
+        etcd.member.replica.health.view().members.map(({ id, condition }) => [{ member: id, condition }, 1]),
+    ),
+    gauge(
       'synod_repairing',
       '1 while a damaged journal is being repaired from peers. Meanwhile the member does not vote, and serves clients only with PBFT.',
       ({ etcd }) => Number(etcd.member.replica.status.repairing),

@@ -282,6 +282,10 @@ export const messages = {
     /** PBFT orders the sequence numbers above `windowLow` and up to `windowHigh`. Both are 0 with other engines. */
     windowLow: [1003, 'uint64'],
     windowHigh: [1004, 'uint64'],
+    /** Each member's condition, as this one sees it. Empty if the server is etcd or an earlier release. */
+    conditions: [1005, 'synod.MemberCondition[]'],
+    /** How many more voters can fail before writes stop. If negative, this many are missing from a quorum. */
+    tolerance: [1006, 'int64'],
   },
   DowngradeInfo: { enabled: [1, 'bool'], targetVersion: [2, 'string'] },
   DefragmentRequest: {},
@@ -445,6 +449,7 @@ export const messages = {
 /** Messages that reflection does not describe. */
 export const unlistedMessages = {
   /** The probability that the peer is alive despite its silence is 10^−φ. */
+  'synod.MemberCondition': { ID: [1, 'id'], condition: [2, 'string'] },
   'synod.PeerPhi': { ID: [1, 'id'], phi: [2, 'thousandths'] },
 
   // Rows of etcd's database and records of its write-ahead log, as far as Synod uses them

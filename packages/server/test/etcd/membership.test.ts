@@ -107,7 +107,7 @@ describe('scenario 8: adding a member cannot cost the quorum', () => {
       const refused = await cluster.ask(1, 'Cluster/MemberRemove', { ID: String(cluster.member(2).id) })
       expect(refused).toMatchObject({ error: { code: 9 } })
       expect(JSON.stringify(refused)).toMatch(
-        /not enough started members: of 2 voters .* 2 are needed for a quorum, but only 1 can be reached/,
+        /not enough started members: after this change, 2 of 2 voters would be needed .* is unreachable/,
       )
       await writer.progress(cluster)
       expect(writer.failures.filter((failure) => !failure.includes('no leader'))).toEqual([])

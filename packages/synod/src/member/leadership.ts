@@ -1,5 +1,7 @@
 import type { Index, NodeId } from '../core/index.ts'
-import type { DiskSpace } from './disk/disk-space.ts'
+import { Handover } from './handover.ts'
+import { conditions, type Condition } from './health/condition.ts'
+import type { Health } from './health/health.ts'
 import type { MemberCore } from './member-core.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers'>
@@ -15,6 +17,9 @@ const stallChecks = 10
  */
 const backOffChecks = 8
 
+/** In these conditions a leader is better than none, so it makes way only for a healthy successor. */
+const stillCommits: ReadonlySet<Condition> = new Set(['lagging', 'blocked', 'diverged', 'stopping'])
+
 /**
  * Keeps leadership away from a member that cannot serve. The engines replace only a leader whose heartbeats stop, but a
  * leader with a full disk still sends them, and a follower with a full disk still acknowledges them.
@@ -23,11 +28,12 @@ const backOffChecks = 8
  * this one at least serves reads and rejects writes with the right error. `SyncWatch` covers a disk that hangs.
  */
 export class Leadership {
+  readonly handover: Handover
   private readonly core: Core
-  private readonly diskSpace: DiskSpace
+  private readonly health: Health
   private isEligible = true
-  /** Checks since the handover began; undefined if none is in progress. */
-  private handover: number | undefined
+  /** Checks since this member began to give up leadership; undefined unless it `isLeaving`. */
+  private leavingFor: number | undefined
   private progress = 0
   private stalled = 0
   private backOff = 0
@@ -35,9 +41,10 @@ export class Leadership {
   private stalledAt: Index = 0
   private hasLeftForSnapshot = false
 
-  constructor(core: Core, diskSpace: DiskSpace) {
+  constructor(core: Core, health: Health) {
     this.core = core
-    this.diskSpace = diskSpace
+    this.health = health
+    this.handover = new Handover(core, health)
     core.timers.on('leadership', () => this.check())
   }
 
@@ -52,11 +59,14 @@ export class Leadership {
    */
   update(): void {
     const { status, state, timers, options } = this.core
-    const isUnfit = !this.diskSpace.hasSpaceHere || state.stage.type === 'installing' || this.backOff > 0
+    const { condition, isShared } = this.health
+    const isStoppingFollower = isShared && condition === 'stopping' && !status.leading
+    const isUnfit =
+      condition === 'disk-full' || isStoppingFollower || state.stage.type === 'installing' || this.backOff > 0
     const isEligible = !isUnfit || !this.othersCouldCommit()
     if (isEligible !== this.isEligible) this.core.engine.setEligible?.(isEligible)
     this.isEligible = isEligible
-    if (!this.isLeaving) this.handover = undefined
+    if (!this.isLeaving) this.leavingFor = undefined
     if (!status.leading) this.stalled = 0
     if (isUnfit || status.leading) timers.ensure('leadership', options.electionTimeout / 2)
   }
@@ -68,21 +78,33 @@ export class Leadership {
     if (this.backOff > 0) this.backOff = isSuccessorStalled ? backOffChecks : this.backOff - 1
     if (leading) this.checkProgress()
     this.update()
-    if (this.isLeaving) this.handOver()
+    if (this.isLeaving) this.leave()
+    else if (this.core.status.leading && this.health.isShared) this.preferHealthyLeader()
   }
 
-  /**
-   * Transfers leadership to `to`, or to the most up-to-date voter. A member that reports a full disk is never chosen.
-   */
+  /** Transfers leadership to `to`, or to the most up-to-date voter. An unhealthy member is never chosen. */
   transfer(to?: NodeId): boolean {
-    const { options, status, ports } = this.core
-    const now = ports.clock.now()
-    const others = status.membership.voters.filter((id) => id !== options.self)
-    const able = others.filter((id) => !this.diskSpace.isPeerFull(id, now))
-    if (able.length === others.length) return this.core.engine.transfer(to)
-    const reached = (id: NodeId): number => status.reached?.(id) ?? 0
-    const successor = to ?? able.toSorted((a, b) => reached(b) - reached(a))[0]
-    return successor !== undefined && able.includes(successor) && this.core.engine.transfer(successor)
+    return this.handover.begin(to)
+  }
+
+  /** A member that is stopping gives up leadership, and does not accept it. */
+  stop(): void {
+    if (this.core.status.leading) this.transfer()
+    else if (this.health.isShared) this.update()
+  }
+
+  /** Whether this member leads, and another voter is still there to take over. */
+  get needsSuccessor(): boolean {
+    const { status, options } = this.core
+    const { voters, outgoing } = status.membership
+    const isThere = (id: NodeId): boolean => id !== options.self && this.health.conditionOf(id) !== 'unreachable'
+    return status.leading && [...voters, ...outgoing].some(isThere)
+  }
+
+  private preferHealthyLeader(): void {
+    const { condition } = this.health
+    if (!stillCommits.has(condition) || this.handover.isInProgress || this.handover.successors.length === 0) return
+    if (this.transfer()) this.core.ports.log.warn(`the leader ${conditions[condition].text}: transferring leadership`)
   }
 
   /** A peer is fetching a snapshot. The next commit may have to wait for it, under any leader. */
@@ -104,12 +126,12 @@ export class Leadership {
     this.hasLeftForSnapshot = false
   }
 
-  private handOver(): void {
-    if (this.handover === undefined) {
+  private leave(): void {
+    if (this.leavingFor === undefined) {
       this.core.ports.log.warn('the leader cannot store or apply entries: transferring leadership')
-      this.handover = 0
+      this.leavingFor = 0
       if (!this.transfer()) this.core.engine.resign()
-    } else if (++this.handover >= handoverChecks) this.core.engine.resign()
+    } else if (++this.leavingFor >= handoverChecks) this.core.engine.resign()
   }
 
   /** Progress is a commit, or a voter that gets closer to the first uncommitted entry. */
@@ -130,10 +152,9 @@ export class Leadership {
 
   /** The others may not know an uncommitted membership yet, so they must be a quorum of the committed one too. */
   private othersCouldCommit(): boolean {
-    const { options, status, ports } = this.core
-    const now = ports.clock.now()
+    const { options, status } = this.core
     return [status.membership, status.committedMembership].every((membership) =>
-      this.diskSpace.hasQuorumWithSpace(membership, now, options.self),
+      this.health.hasQuorumWithSpace(membership, options.self),
     )
   }
 }

@@ -40,6 +40,10 @@ export interface MemberHooks<Context> {
   decided?(index: Index, command: Command): void
   /** Returns an operation with which a new command begins, for data that its other operations share. */
   preface?(): { readonly operation: Uint8Array; readonly context: Context } | undefined
+  /** Returns the size of the state, for health reports. */
+  sizeBytes?(): number
+  /** Whether the state has differed from the peers', and no majority has confirmed it since. Called in every tick. */
+  isDiverged?(): boolean
   /** Called with the duration of each sync, from the tick that started it to the tick that saw it complete. */
   synced?(duration: Milliseconds): void
   /** Called with the time that a command's steps took. `own` is set for this member's commands, and is reused. */

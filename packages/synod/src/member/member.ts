@@ -1,4 +1,4 @@
-import { assert, isJoint } from '../core/index.ts'
+import { assert } from '../core/index.ts'
 import type { Codec, EngineStatus, Halt, Hello, Host, Index, Introduction, LogEngine } from '../core/index.ts'
 import type { MembershipChange, NodeId, Ports, Refusal, Rejected, StateMachine, Watermark } from '../core/index.ts'
 import type { Journal } from '../journal/index.ts'
@@ -11,7 +11,7 @@ import { StartupSlices } from './disk/startup-slices.ts'
 import { SyncWatch } from './disk/sync-watch.ts'
 import { Watermarks } from './disk/watermarks.ts'
 import { Failover } from './failover.ts'
-import { HealthCheck } from './health-check.ts'
+import { Health } from './health/health.ts'
 import { Leadership } from './leadership.ts'
 import { MemberCore } from './member-core.ts'
 import type { MemberCounters } from './member-counters.ts'
@@ -52,16 +52,17 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   readonly core: MemberCore<Context, Message, Durable>
 
   // The parts, in the order of their dependencies. They register their own timers.
-  readonly leadership: Leadership
-  readonly disk: DiskManager<Durable>
   readonly proposals: Proposals<Context>
   readonly reads: Reads<Context>
+  /** @internal */
+  readonly health: Health
+  readonly leadership: Leadership
+  readonly disk: DiskManager<Durable>
   readonly snapshots: Snapshots<Message>
   readonly membership: MembershipManager
   /** @internal */
   protected readonly requests: Requests
   readonly applyLoop: ApplyLoop<Context>
-  private readonly health: HealthCheck
   private readonly failover: Failover
   private readonly startup: StartupSlices
   readonly replay: Replay = new Replay()
@@ -97,17 +98,20 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.timers = core.timers
     this.state = core.state
 
+    const proposals = (this.proposals = new Proposals(core, hooks))
+    const reads = (this.reads = new Reads(core, proposals, hooks))
     const space = new DiskSpace()
-    const leadership = (this.leadership = new Leadership(core, space))
+    const syncingAfter = (): number | undefined => (this.disk.isSyncing ? this.journal.durable : undefined)
+    const health = (this.health = new Health(core, { reads, space, hooks, syncingAfter }))
+    const leadership = (this.leadership = new Leadership(core, health))
     const syncWatch = new SyncWatch(core, leadership, hooks)
     this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable: (count) => this.durable(count) })
     const journal = (this.journal = this.disk.journal)
-    const proposals = (this.proposals = new Proposals(core, hooks))
-    const reads = (this.reads = new Reads(core, proposals, hooks))
     const snapshots = (this.snapshots = new Snapshots(core, journal, leadership))
     this.membership = new MembershipManager(core, {
       protocol: codec.protocol,
       directory: this.disk.directory,
+      health,
       change: (changes, answer) => this.change(changes, answer),
       accepted: () => this.join(),
       removed: () => this.removed(),
@@ -116,7 +120,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const requests = (this.requests = new Requests(core))
     for (const tracker of [proposals, reads, changes]) requests.track(tracker)
     this.applyLoop = new ApplyLoop(core, { journal, proposals, reads, changes, snapshots, leadership, requests }, hooks)
-    this.health = new HealthCheck(core, this.disk, reads)
     this.failover = new Failover(core)
     this.startup = new StartupSlices(ports.clock, core.timers)
   }
@@ -144,7 +147,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   get problem(): string | undefined {
-    return this.health.problem
+    return this.health.own.problem
   }
 
   // The life cycle. All of its transitions are made here, and states.ts lists them.
@@ -199,6 +202,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     done(opened)
     knownDisks.restore(opened.peers)
     if (knownDisks.isConfirmed) return this.join()
+    this.health.begin()
     this.ports.log.info(
       'this member has a new data directory: waiting until all other initial members have accepted it',
     )
@@ -210,6 +214,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     assert(this.journal.durable > 0, 'the engine starts only after everything that it restored is durable')
     this.state.enter({ type: 'running' })
     this.engine.start()
+    this.health.begin()
     this.leadership.update()
     this.replay.started(this.status)
     this.membership.selfDescription.publishIfNew()
@@ -248,14 +253,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.membership.consents?.stop()
     if (!state.runsEngine) this.failRequests()
     this.membership.changes.close()
-    if (state.runsEngine && this.status.leading) this.leadership.transfer()
+    if (state.runsEngine) this.leadership.stop()
     this.afterEngineCall()
   }
 
   private finishStopping(): void {
     const { state } = this
-    const { leading, membership } = this.status
-    const needsSuccessor = leading && (membership.voters.length > 1 || isJoint(membership))
+    const { needsSuccessor } = this.leadership
     if (state.runsEngine && (needsSuccessor || this.requests.areOutstanding || !state.allows.stopping)) return
     const callbacks = this.stopCallbacks.splice(0)
     const done = (): void => callbacks.forEach((callback) => callback())
@@ -325,15 +329,14 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   checkHealth(): void {
-    if (this.phase !== 'running') return
+    if (this.phase !== 'running' || this.health.isShared) return
     this.health.check()
     this.scheduleFlush()
   }
 
   /** Whether a new proposal could be stored, here and on enough other members. */
   hasSpace(): boolean {
-    const { space } = this.disk
-    return space.noneReportedFull || space.allowsWrites(this.status, this.options.self, this.ports.clock.now())
+    return this.health.hasSpace
   }
 
   /** Returns a new sequence number. No number is ever reused, not even after a restart. */
@@ -365,6 +368,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     if (this.state.isHalted) return
     this.membership.knownDisks.handshakeAccepted(to)
     this.watermarks?.report()
+    this.health.ask(to)
     this.failover.connected(to)
   }
 
@@ -372,6 +376,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     if (this.state.isHalted) return
     this.core.links.disconnected(from)
     this.watermarks?.disconnected(from)
+    this.health.disconnected(from)
     this.failover.disconnected(from)
   }
 
@@ -400,7 +405,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       case 'refused':
         return proposals.handleRefusal(from, message)
       case 'full':
-        return this.disk.space.peerIsFull(from, this.ports.clock.now())
+        return this.health.peers.reportedFull(from)
       case 'read':
         return reads.handleRequest(from, message)
       case 'readable':
@@ -426,6 +431,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
         return
       case 'watermark':
         return this.watermarks?.received(from, message.watermark)
+      case 'healthQuery':
+        return this.health.handleQuery(from, message.survey)
+      case 'healthReport':
+        return this.health.handleReport(from, message.report)
     }
   }
 
@@ -509,6 +518,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   /** Gives the requests of this tick to the engine or the leader, and carries out what follows from that. */
   private sendRequests(): void {
+    this.health.announce()
+    this.leadership.handover.watchSuccessor()
     this.membership.changes.flush()
     this.followRepair()
     this.proposals.flush()

@@ -95,7 +95,7 @@ export interface MemberOptions {
   readonly fastFailover?: boolean
   /**
    * If true, the member records how far its journal reaches, on its own disk and at its peers. It then notices if its
-   * newest files are lost, or if it runs on an older copy of its directory. Default: true.
+   * newest files are lost, or if it runs on an older copy of its directory. Health reports also need it. Default: true.
    */
   readonly watermarks?: boolean
   /**

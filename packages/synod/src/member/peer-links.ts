@@ -14,8 +14,8 @@ export class PeerLinks<Message> {
   private readonly ports: Ports
   private readonly codec: Codec<Message, unknown>
   private readonly out = new Writer(4096)
-  /** The peers that skip messages of unknown types. Earlier releases would log each as a damaged frame. */
-  private readonly skipsUnknown = new Set<NodeId>()
+  /** The connected peers, and whether they skip messages of unknown types. Earlier releases would log each as a damaged frame. */
+  private readonly skipsUnknown = new Map<NodeId, boolean>()
 
   constructor(ports: Ports, codec: Codec<Message, unknown>) {
     this.ports = ports
@@ -24,8 +24,7 @@ export class PeerLinks<Message> {
 
   /** Called with each acceptable handshake. */
   greeted({ from, lastSeen }: Hello): void {
-    if (lastSeen === undefined) this.skipsUnknown.delete(from)
-    else this.skipsUnknown.add(from)
+    this.skipsUnknown.set(from, lastSeen !== undefined)
   }
 
   /** The peer may come back as an earlier release. */
@@ -33,10 +32,17 @@ export class PeerLinks<Message> {
     this.skipsUnknown.delete(peer)
   }
 
+  /** Returns undefined if the peer is not connected. */
+  releaseOf(peer: NodeId): 'current' | 'earlier' | undefined {
+    const skipsUnknown = this.skipsUnknown.get(peer)
+    if (skipsUnknown === undefined) return undefined
+    return skipsUnknown ? 'current' : 'earlier'
+  }
+
   /** Returns false if the message was dropped. */
   transmit(to: NodeId, message: PeerMessage<Message>): boolean {
     const { ports } = this
-    if (!isSafeForEarlierReleases(message) && !this.skipsUnknown.has(to)) return false
+    if (!isSafeForEarlierReleases(message) && this.releaseOf(to) !== 'current') return false
     const channel =
       message.type === 'protocol' ? this.codec.urgency(message.message) : messageTypes[message.type].channel
     beginFrame(this.out, ports.links.version?.(to, channel))

@@ -16,6 +16,7 @@ import {
   type Watermark,
   type Writer,
 } from '../core/index.ts'
+import { readHealthReport, writeHealthReport, type HealthReport } from './health/report.ts'
 import { changeRefusals, readChanges, writeChanges, type ChangeRefusal } from './membership/membership-changes-codec.ts'
 
 /** The messages that members exchange: those of their protocol, and their own. */
@@ -69,6 +70,9 @@ export type PeerMessage<Message> =
   | { readonly type: 'leaseTime'; readonly id: number; readonly seconds: number | undefined }
   /** How far the sender has synced its journal. */
   | { readonly type: 'watermark'; readonly watermark: Watermark }
+  /** Asks for a health report. Unless `survey` is 0, the receiver first syncs a journal record. */
+  | { readonly type: 'healthQuery'; readonly survey: number }
+  | { readonly type: 'healthReport'; readonly report: HealthReport }
 
 type LeaseQuery = Readonly<{ lease: bigint; renews: boolean; followsRead: boolean }>
 
@@ -99,6 +103,7 @@ const bytes: Field<Uint8Array> = { write: (value, out) => out.bytes(value), read
 const command: Field<Command> = { write: (value, out) => out.command(value), read: (input) => input.command() }
 const changes: Field<readonly MembershipChange[]> = { write: writeChanges, read: readChanges }
 const watermark: Field<Watermark> = { write: writeWatermark, read: readWatermark }
+const report: Field<HealthReport> = { write: writeHealthReport, read: readHealthReport }
 const reason = oneOf(['overloaded', 'no-space'])
 const code = oneOf(changeRefusals)
 const seconds: Field<number | undefined> = {
@@ -153,6 +158,8 @@ export const messageTypes: { readonly [Type in OwnMessage['type']]: MessageType<
   leaseQuery: { code: 13, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53, query } },
   leaseTime: { code: 14, channel: 'urgent', needsTrust: true, fields: { id: u53, seconds } },
   watermark: { code: 15, channel: 'urgent', needsTrust: false, fields: { watermark } },
+  healthQuery: { code: 16, channel: 'urgent', needsTrust: false, fields: { survey: u53 } },
+  healthReport: { code: 17, channel: 'urgent', needsTrust: false, fields: { report } },
 }
 
 const layouts = new Map(

@@ -16,7 +16,7 @@ export interface Replica<Context> {
   readonly replay?: Pick<Replay, 'isComplete' | 'hasRestoredData' | 'whenSettled'>
   /** True if the member was removed from the cluster. It accepts no more operations, and is about to halt. */
   readonly isRemoved: boolean
-  /** Runs the member's health check. Call it once per election timeout to keep `problem` up to date. */
+  /** Updates `problem`. It is needed, once per election timeout, only if `MemberOptions.watermarks` is off. */
   checkHealth?(): void
   /** Why this member cannot apply new entries, such as a full disk. A missing leader shows in `status` instead. */
   readonly problem?: string | undefined

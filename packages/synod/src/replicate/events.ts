@@ -1,6 +1,7 @@
 import type { Index, NodeId } from '../core/index.ts'
+import { isHealthy } from '../member/index.ts'
 import { Feed } from './feed.ts'
-import type { MachineMember, MemberHost } from './local-member.ts'
+import type { MachineMember } from './local-member.ts'
 import { nameIn } from './names.ts'
 
 /** A change in what one member knows about its cluster. See `Replicated.events`. */
@@ -14,32 +15,38 @@ export type ReplicatedEvent =
   /** This member cannot serve calls, for example because its disk is full, until the next `ready`. */
   | { readonly type: 'unhealthy'; readonly reason: string }
 
-type Host = Pick<MemberHost, 'now' | 'enter'> & { readonly member: MachineMember }
+/** A change in the health of the whole cluster, as one member sees it. See `Replicated.events`. */
+export interface ToleranceEvent {
+  readonly type: 'tolerance'
+  /** How many more voters can fail before commands stop. If negative, this many are missing from a quorum. */
+  readonly failures: number
+  /** The condition of each member that is not healthy, such as `unreachable` or `disk-full`, by its name. */
+  readonly unhealthy: Readonly<Record<string, string>>
+}
+
+type WatchedMember = Pick<MachineMember, 'status' | 'applied' | 'reads' | 'health'>
 type Condition = Exclude<ReplicatedEvent, { type: 'leader' }>
 
-/** Counted in checks, so that a pause of the whole process counts only once. An election takes up to two. */
-const silentChecksMax = 3
-
-/** Watches a member's leader and health. It asks a quorum for a read index once per election timeout. */
+/** Turns changes of a member's leader and health into events. */
 export class Events {
-  private readonly host: Host
+  private readonly member: WatchedMember
   private readonly hasVersion: () => boolean
   private readonly stateProblem: () => string | undefined
   private readonly feed = new Feed<ReplicatedEvent>()
+  /** For the readers that have also asked for the tolerance. */
+  private readonly fullFeed = new Feed<ReplicatedEvent | ToleranceEvent>()
+  private tolerance: ToleranceEvent | undefined
   private leader: NodeId | undefined
   /** Undefined while the member starts, and once it has stopped. */
   private condition: Condition | undefined
-  private nextCheck = -Infinity
-  private confirmations = 0
-  private silentChecks = 0
   /** The first commit index that a quorum confirmed after the start, or after it was lost. */
   private target: Index | undefined
   private hasEnded = false
 
   /** `hasVersion` is false while a new cluster has yet to choose its machine's version. */
-  constructor(host: Host, hasVersion: () => boolean, stateProblem: () => string | undefined) {
+  constructor(member: WatchedMember, hasVersion: () => boolean, stateProblem: () => string | undefined) {
     this.stateProblem = stateProblem
-    this.host = host
+    this.member = member
     this.hasVersion = hasVersion
   }
 
@@ -50,42 +57,44 @@ export class Events {
   /** Called periodically, outside the member. */
   advance(): void {
     if (this.hasEnded) return
-    const { status, reads } = this.host.member
+    const { status, reads, health } = this.member
     if (status.leader !== this.leader) {
       this.leader = status.leader
-      this.feed.add(this.leaderEvent())
+      this.add(this.leaderEvent())
     }
-    if (reads.confirmations.count > this.confirmations) {
-      this.confirmations = reads.confirmations.count
-      this.silentChecks = 0
-      this.target ??= reads.confirmations.index
-    }
-    if (this.host.now() >= this.nextCheck) this.check()
+    if (health.own.isQuorumLost) this.target = undefined
+    else if (reads.confirmations.count > 0) this.target ??= reads.confirmations.index
+    this.followTolerance()
     const condition = this.currentCondition()
     if (condition === undefined || condition.type === this.condition?.type) return
     this.condition = condition
-    this.feed.add(condition)
+    this.add(condition)
   }
 
-  private check(): void {
-    const { host } = this
-    const { member } = host
-    this.nextCheck = host.now() + member.options.electionTimeout
-    if (++this.silentChecks > silentChecksMax) this.target = undefined
-    host.enter(() => {
-      // The health check does not probe before the engine starts, or while the disk is full.
-      member.reads.probe()
-      member.checkHealth()
-    })
+  private add(event: ReplicatedEvent): void {
+    this.feed.add(event)
+    this.fullFeed.add(event)
+  }
+
+  private followTolerance(): void {
+    const { tolerance: failures, members } = this.member.health.view()
+    const unhealthy = members
+      .filter(({ condition }) => !isHealthy(condition))
+      .map(({ id, condition }) => [nameIn(id), condition] as const)
+    const event = { type: 'tolerance', failures, unhealthy: Object.fromEntries(unhealthy) } as const
+    if (JSON.stringify(event) === JSON.stringify(this.tolerance)) return
+    this.tolerance = event
+    this.fullFeed.add(event)
   }
 
   /** Returns undefined while the member waits for a quorum or catches up. */
   private currentCondition(): Condition | undefined {
-    const { applied, problem = this.stateProblem() } = this.host.member
-    if (this.silentChecks > silentChecksMax) return { type: 'quorum-lost' }
+    const { applied, health } = this.member
+    const problem = health.own.problem ?? this.stateProblem()
+    if (health.own.isQuorumLost) return { type: 'quorum-lost' }
     if (problem !== undefined) return { type: 'unhealthy', reason: problem }
     // Whoever waits for `ready` before stopping the next member counts on this one's vote.
-    if (this.host.member.status.repairing) return undefined
+    if (!isHealthy(health.condition)) return undefined
     return applied >= (this.target ?? Infinity) && this.hasVersion() ? { type: 'ready' } : undefined
   }
 
@@ -98,20 +107,29 @@ export class Events {
     this.hasEnded = true
     this.condition = undefined
     this.leader = undefined
+    this.tolerance = undefined
   }
 
   end(why: string | undefined): void {
     this.stop()
     this.feed.end(why)
+    this.fullFeed.end(why)
   }
 
   from(signal: AbortSignal | undefined): AsyncGenerator<ReplicatedEvent, void, void> {
-    return this.feed.from(
-      () => [
-        ...(this.leader === undefined ? [] : [this.leaderEvent()]),
-        ...(this.condition === undefined ? [] : [this.condition]),
-      ],
+    return this.feed.from(() => this.present(), signal)
+  }
+
+  withTolerance(signal: AbortSignal | undefined): AsyncGenerator<ReplicatedEvent | ToleranceEvent, void, void> {
+    return this.fullFeed.from(
+      () => [...this.present(), ...(this.tolerance === undefined ? [] : [this.tolerance])],
       signal,
+    )
+  }
+
+  private present(): ReplicatedEvent[] {
+    return [this.leader === undefined ? undefined : this.leaderEvent(), this.condition].filter(
+      (event) => event !== undefined,
     )
   }
 }

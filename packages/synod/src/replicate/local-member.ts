@@ -228,7 +228,7 @@ function noSuccessor(to: NodeId | undefined): Rejected {
   const message =
     to === undefined
       ? 'no other voter can take over'
-      : `member ${nameIn(to)} cannot take over: its disk is full, or it is not next in turn under pbft`
+      : `member ${nameIn(to)} cannot take over: it is not healthy, or it is not next in turn under pbft`
   return new Rejected(message, { code: 'no-voters' })
 }
 

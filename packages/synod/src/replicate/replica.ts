@@ -91,7 +91,7 @@ export class Replica {
       hasRestoredData: () => this.member.replay.hasRestoredData,
     })
     this.events = new Events(
-      { ...host, member: this.member },
+      this.member,
       () => upgrades.isReady,
       () => comparison.problem,
     )
@@ -163,6 +163,7 @@ export class Replica {
         prepare: (done) => this.prepare(done),
         opened: () => this.guard.opened(),
         decided: (index, command) => this.decided(index, command),
+        isDiverged: () => this.comparison.problem !== undefined,
         preface: () => inputsNote(host, out),
       },
     })

@@ -3,7 +3,7 @@ import type { Failure, Halt, MembershipChange, NodeId, SnapshotSource } from '..
 import type { AnswerOf } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
 import { abortable } from './abort.ts'
-import type { ReplicatedEvent } from './events.ts'
+import type { ReplicatedEvent, ToleranceEvent } from './events.ts'
 import { asRejected } from './local-member.ts'
 import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
 import type { Replica } from './replica.ts'
@@ -202,8 +202,15 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * Yields this member's current leader and condition, as far as they are known, and then each change of them. Like
    * `changes`, it ends after `close`, and throws `Rejected` if the member stops by itself.
    */
-  events({ signal }: CallOptions = {}): AsyncIterableIterator<ReplicatedEvent> {
-    return this.replica.events.from(signal)
+  events(options?: CallOptions): AsyncIterableIterator<ReplicatedEvent>
+  /** With `tolerance`, it also yields how many failures the cluster tolerates, and which members are unhealthy. */
+  events(
+    options: CallOptions & { readonly tolerance: boolean },
+  ): AsyncIterableIterator<ReplicatedEvent | ToleranceEvent>
+  events({ signal, tolerance = false }: CallOptions & { readonly tolerance?: boolean } = {}): AsyncIterableIterator<
+    ReplicatedEvent | ToleranceEvent
+  > {
+    return tolerance ? this.replica.events.withTolerance(signal) : this.replica.events.from(signal)
   }
 
   /** Whether this member is running, has caught up with the log, and reaches a quorum. Use it for a readiness probe. */

@@ -1,63 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { ApplyControl } from '../../src/core/index.ts'
-import type { NodeId } from '../../src/core/index.ts'
-import { defaultMemberOptions } from '../../src/member/index.ts'
-import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
-import { smallMemberOptions, type EngineParts } from '../../src/testing/member-world.ts'
-import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
-import { fastRaftOptions, raftParts } from '../../src/testing/raft-world.ts'
-import { TallyWorld } from '../../src/testing/tally-world.ts'
+import { HealthCluster as Cluster, timeout } from '../fixtures/health-cluster.ts'
 
 // Goal: a member that is alive but cannot write gives up leadership and reports its problem, and recovers by itself.
 // Method: whole members on virtual disks and links. The election timeout is 150 ms.
-
-const timeout = 150
-const multiPaxosParts = {
-  codec: multiPaxosCodec,
-  engine: (env) => new MultiPaxos(env, { ...defaultMultiPaxosOptions, ...fastRaftOptions }),
-} satisfies EngineParts<unknown, unknown>
-
-class Cluster extends TallyWorld<unknown, unknown> {
-  private value = 0
-
-  constructor(engine: string, { entries = 1e6 } = {}) {
-    const parts = { raft: raftParts(), 'multi-paxos': multiPaxosParts }[engine] ?? pbftParts()
-    const snapshots = { ...defaultMemberOptions.snapshots, ...smallMemberOptions.snapshots, entries, bytes: 1e9 }
-    const members = engine === 'pbft' ? ['a', 'b', 'c', 'd'] : ['a', 'b', 'c']
-    super(members, parts, { options: { snapshots } })
-    this.startAll()
-    this.write(this.leading)
-  }
-
-  get leading(): NodeId {
-    return this.leader() ?? 'no leader'
-  }
-
-  write(id: NodeId): ReturnType<Cluster['put']> {
-    return this.put(id, ++this.value)
-  }
-
-  /** Writes at `at` until these members have used up their prepared segment. */
-  fillDisks(ids: readonly NodeId[], at: NodeId, faults: object = { capacity: 0 }): void {
-    for (const id of ids) Object.assign(this.node(id).disk.faults, faults)
-    for (let i = 0; i < 500 && ids.every((id) => this.present(id).disk.space.hasSpaceHere); i++) this.write(at)
-  }
-
-  /** Runs the health checks for this number of election timeouts, and returns the problems that were reported. */
-  check(timeouts: number, between: () => void = () => {}): Record<NodeId, string> {
-    const problems: Record<NodeId, string> = {}
-    for (let i = 0; i < timeouts; i++) {
-      for (const id of this.members) this.act(id, () => this.present(id).checkHealth())
-      between()
-      this.run(timeout)
-      for (const id of this.members) {
-        const { problem } = this.present(id)
-        if (problem !== undefined) problems[id] = problem
-      }
-    }
-    return problems
-  }
-}
 
 describe.each(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
   test.each([
@@ -96,10 +41,10 @@ describe.each(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
 
   test('health checks write nothing, and report nothing in an idle cluster or with slow disks', () => {
     const cluster = new Cluster(engine)
-    cluster.run(timeout)
-    const { decided } = cluster.present('a').status
+    cluster.run(3 * timeout)
+    const { appended } = cluster.present('a').journal
     expect(cluster.check(6)).toEqual({})
-    expect(cluster.present('a').status.decided).toBe(decided)
+    expect(cluster.present('a').journal.appended).toBe(appended)
     for (const id of cluster.members) cluster.node(id).disk.faults.syncTime = timeout / 3
     expect(cluster.check(6, () => cluster.write('a'))).toEqual({})
   })
@@ -109,29 +54,25 @@ describe.each(['raft', 'multi-paxos'])('%s', (engine) => {
   test('a follower that makes progress, but falls further and further behind, reports it', () => {
     const cluster = new Cluster(engine)
     const [slow = ''] = cluster.followers()
-    const member = cluster.present(slow)
-    let allowed = 0
-    let wake = (): void => undefined
-    const proceed = (control: ApplyControl): boolean => {
-      if (allowed > 0) return allowed-- < 0
-      wake = control.block('storage')
-      return true
-    }
-    Object.assign(member.machine, {
-      proceed,
-      applyInSteps: (...given: ApplyControl[]) => proceed(given[3] as ApplyControl),
-    })
-    const writeAndApply = (written: number, caughtUp: number) => (): void => {
-      for (let i = 0; i < written; i++) cluster.write(cluster.leading)
-      allowed += caughtUp
-      wake()
-    }
-    expect(cluster.check(6, writeAndApply(10, 1))).toEqual({})
-    expect(cluster.check(3, writeAndApply(10, 1))).toEqual({
-      [slow]: 'this member is behind the leader and not catching up',
-    })
-    cluster.check(7, writeAndApply(0, 3))
-    expect(cluster.check(5, writeAndApply(0, 3))).toEqual({})
+    const write = (count: number) => (): void => cluster.puts(1, count)
+    cluster.machineOf(slow).stepsPerEntry = timeout / 2
+    expect(cluster.check(4, write(5))).toEqual({})
+    expect(cluster.check(10, write(5))).toEqual({ [slow]: 'this member is behind the leader and not catching up' })
+    // It does not flap while it gains and loses a little ground.
+    for (let i = 0; i < 8; i++) expect(cluster.check(1, write(1 + (i % 2)))).toHaveProperty(slow)
+    cluster.machineOf(slow).stepsPerEntry = 0
+    cluster.run(timeout)
+    expect(cluster.check(5, write(5))).toEqual({})
+  })
+
+  test('one long entry is not reported, although a backlog builds up behind it', () => {
+    const cluster = new Cluster(engine)
+    const machine = cluster.machineOf(cluster.followers()[0] ?? '')
+    machine.stepsPerEntry = 12 * timeout
+    cluster.write(cluster.leading)
+    cluster.run(timeout)
+    machine.stepsPerEntry = timeout / 5
+    expect(cluster.check(20, () => cluster.write(cluster.leading))).toEqual({})
   })
 
   test('a member whose messages are lost still reports it under the next leader', () => {

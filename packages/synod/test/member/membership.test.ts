@@ -166,6 +166,8 @@ describe('a joined member that has lost its membership records', () => {
     expect({ repairing, voters: membership.voters }).toEqual({ repairing: true, voters: [] })
     cluster.heal()
     expect(cluster.run(10_000, () => !cluster.present('d').status.repairing)).toBe(true)
+    // Its report must first reach the leader.
+    cluster.run(50)
     cluster.present(cluster.leader() ?? 'a').transfer('d')
     expect(cluster.run(5_000, () => cluster.present('d').status.leading)).toBe(true)
     expect(cluster.put('d', 6)).toBe(6)
@@ -217,7 +219,7 @@ describe('a membership change', () => {
     expect(refused).toMatchObject({ name: 'Rejected', detail: { code: 'loses-quorum' } })
     expect(refused).toHaveProperty(
       'message',
-      expect.stringMatching(/2 are needed for a quorum, but only 1 can be reached/),
+      expect.stringMatching(/2 of 2 voters would be needed for a quorum, but . is unreachable/),
     )
   })
 
@@ -254,6 +256,8 @@ describe('a membership change', () => {
 
 describe('a member that is removed', () => {
   it('learns of its removal, halts, and reports it on every later start', () => {
+    // A removed member keeps its link only if it has a contact, which simulated members must first publish.
+    cluster.run(500)
     const [victim = 'b', other = 'c'] = cluster.followers()
     expect(cluster.change(other, { type: 'remove', id: victim })).toHaveProperty('index')
     expect(cluster.run(5_000, () => cluster.node(victim).halted !== undefined)).toBe(true)

@@ -52,6 +52,23 @@ test.each(isThorough ? engineNames : (['raft'] as const))(
   },
 )
 
+test('on request, events report how many failures the cluster tolerates, and why', async () => {
+  await simulateReplicas(calm, async (replicas) => {
+    await replicas.sleep(2000)
+    const events = collect(replicas.replica('a').events({ tolerance: true }))
+    await replicas.sleep(100)
+    replicas.crash('c')
+    await replicas.sleep(2000)
+    await replicas.heal()
+    await replicas.sleep(1000)
+    expect(events.flatMap((event) => (event.type === 'tolerance' ? [[event.failures, event.unhealthy]] : []))).toEqual([
+      [1, {}],
+      [0, { c: 'unreachable' }],
+      [1, {}],
+    ])
+  })
+})
+
 test('leadership moves to the named voter, and a transfer to one that is down fails', async () => {
   await simulateReplicas(calm, async (replicas) => {
     await replicas.replica('a').propose(1)
@@ -138,6 +155,6 @@ test('a rejected promotion names the member as its caller does', async () => {
     await replicas.sleep(2000)
     const a = replicas.replica('a')
     await a.addMember('d', 'localhost:7004', { votes: false })
-    await expect(a.promoteMember('d')).rejects.toThrow(/^d was not heard from/)
+    await expect(a.promoteMember('d')).rejects.toThrow(/^d is unreachable/)
   })
 })

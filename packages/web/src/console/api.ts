@@ -9,8 +9,11 @@ export interface SeenMember {
   readonly version?: string
   /** The latest measurement. Undefined for this member itself. */
   readonly roundTripMs?: number
-  /** How many log entries it lacks. Only a leader knows this, and only about the others. */
+  /** A code such as `healthy` or `disk-full`. */
+  readonly condition: string
+  /** How many committed entries it has not applied. This and the size are undefined without a recent report. */
   readonly entriesBehind?: number
+  readonly sizeBytes?: number
 }
 
 /** The state from `ago` milliseconds ago until the next moment. */
@@ -19,9 +22,11 @@ export interface Moment {
   readonly leader?: string
   readonly term: number
   readonly members: readonly string[]
-  /** The members to which this one has no connection. */
+  /** The members that this one cannot reach. */
   readonly silent: readonly string[]
-  /** Whether it has connections to a quorum of voters. */
+  /** The other members that are not healthy, each with a reason that follows its name in a sentence. */
+  readonly unhealthy: Readonly<Record<string, string>>
+  /** Whether it sees a quorum that can store writes. */
   readonly hasQuorum: boolean
   readonly alarms: readonly string[]
 }

@@ -14,7 +14,7 @@ export function ClusterView({ cluster }: ViewProps): JSX.Element {
   const now = presentOf(cluster)
   return (
     <div class="overview">
-      <Panel title="Members" note={members.length > 1 && <MembersNote cluster={cluster} />}>
+      <Panel title="Members" note={members.length > 1 && `As seen from ${self}.`}>
         <Table
           label="Members"
           columns={columnsOf(cluster)}
@@ -45,8 +45,8 @@ export function ClusterView({ cluster }: ViewProps): JSX.Element {
 }
 
 function columnsOf(cluster: Cluster): Column<SeenMember>[] {
-  const { self, engine, sizeBytes } = cluster
-  const { leader, silent } = presentOf(cluster)
+  const { self, engine } = cluster
+  const { leader, silent, unhealthy } = presentOf(cluster)
   const { terms } = reportedFaultModel(engine)
   const role = ({ name, isLearner }: SeenMember): string => {
     if (silent.includes(name)) return 'unreachable'
@@ -65,7 +65,15 @@ function columnsOf(cluster: Cluster): Column<SeenMember>[] {
   }
   return [
     { title: 'Name', cell: ({ name }) => <b>{name}</b> },
-    { title: 'Role', cell: (member) => <span class="role">{role(member)}</span> },
+    {
+      title: 'Role',
+      cell: (member) => (
+        <span class="role">
+          {role(member)}
+          {Object.hasOwn(unhealthy, member.name) && `, ${member.condition}`}
+        </span>
+      ),
+    },
     { title: 'Address', cell: address },
     { title: 'Version', cell: ({ version }) => version ?? <Unknown /> },
     {
@@ -79,25 +87,10 @@ function columnsOf(cluster: Cluster): Column<SeenMember>[] {
       cell: ({ name, roundTripMs: ms }) =>
         ms === undefined || silent.includes(name) ? <Unknown /> : `${rounded(ms)} ms`,
     },
-    { title: 'Size', isNumber: true, cell: ({ name }) => (name === self ? size(sizeBytes) : <Unknown />) },
+    {
+      title: 'Size',
+      isNumber: true,
+      cell: ({ sizeBytes }) => (sizeBytes === undefined ? <Unknown /> : size(sizeBytes)),
+    },
   ]
-}
-
-/** Only an elected leader learns how much of the log each member has. */
-function MembersNote({ cluster }: { readonly cluster: Cluster }): JSX.Element {
-  const { members, self, engine } = cluster
-  const leader = members.find(({ name }) => name === presentOf(cluster).leader && name !== self)
-  return (
-    <>
-      As seen from {self}. Members that have caught up have the same size.{' '}
-      {leader !== undefined && !reportedFaultModel(engine).isByzantine && (
-        <>
-          <MemberLink member={leader} view="cluster">
-            The leader's console
-          </MemberLink>{' '}
-          shows the lag.
-        </>
-      )}
-    </>
-  )
 }

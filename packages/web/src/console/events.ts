@@ -43,11 +43,15 @@ function changes(before: Moment, now: Moment, engine: string): Change[] {
       ? change(`No ${terms.leader}`, true)
       : change(`${now.leader} became the ${terms.leader} in ${terms.term} ${now.term}`)
   const quorum = now.hasQuorum ? change('The quorum was restored') : change('The quorum was lost', true)
+  const unhealthy = Object.entries(now.unhealthy).filter(([name, reason]) => before.unhealthy[name] !== reason)
+  const recovered = without(Object.keys(before.unhealthy), [...Object.keys(now.unhealthy), ...now.silent, ...removed])
   return [
     ...joined.map((name) => change(`${name} was added`)),
     ...removed.map((name) => change(`${name} was removed`)),
     ...without(now.silent, [...before.silent, ...joined]).map((name) => change(`${name} became unreachable`, true)),
     ...without(before.silent, [...now.silent, ...removed]).map((name) => change(`${name} is reachable again`)),
+    ...unhealthy.map(([name, reason]) => change(`${name} ${reason}`, true)),
+    ...recovered.map((name) => change(`${name} is healthy again`)),
     ...(now.hasQuorum === before.hasQuorum ? [] : [quorum]),
     ...(now.leader === before.leader && now.term === before.term ? [] : [leadership]),
     ...without(now.alarms, before.alarms).map((name) => change(`The ${name} alarm was raised`, true, true)),

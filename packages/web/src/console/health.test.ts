@@ -6,7 +6,15 @@ import { healthOf } from './health.ts'
 
 // Goal: an operator sees at once what works, what is broken, and what to do. Method: the text for each state.
 
-const leaderless: Moment = { ago: 0, term: 0, members: ['m1', 'm2', 'm3'], silent: [], hasQuorum: true, alarms: [] }
+const leaderless: Moment = {
+  ago: 0,
+  term: 0,
+  members: ['m1', 'm2', 'm3'],
+  silent: [],
+  unhealthy: {},
+  hasQuorum: true,
+  alarms: [],
+}
 const calm: Moment = { ...leaderless, leader: 'm1', term: 1 }
 
 function health(now: Moment, changes: Partial<Cluster> = {}): string {
@@ -21,7 +29,7 @@ function health(now: Moment, changes: Partial<Cluster> = {}): string {
     readsLocally: now.leader === undefined,
     alarms: [],
     backups: 'ok',
-    members: now.members.map((name) => ({ name, clientUrls: [], isLearner: false })),
+    members: now.members.map((name) => ({ name, clientUrls: [], isLearner: false, condition: 'healthy' })),
     history: [now],
     rates: [],
     ...changes,
@@ -37,6 +45,19 @@ test('a problem that does not stop writes is a warning', () => {
   expect(health({ ...calm, silent: ['m3'] }, { spare: 1 })).toContain('tolerates 1 more failure.')
   expect(health(calm, { backups: 'failing' })).toMatch(/^warning: m2's backups are failing/)
   expect(health(calm, { sizeBytes: 900 })).toMatch(/^warning: The store is nearly full/)
+})
+
+test('a member that is connected but unhealthy is named, with the reason', () => {
+  const stalled = { ...calm, unhealthy: { m3: 'has a disk that does not respond' } }
+  expect(health(stalled, { spare: 0 })).toBe(
+    'warning: m3 has a disk that does not respond. Writes stop if another voter fails. Keep the other members running.',
+  )
+  expect(health({ ...stalled, silent: ['m1'] }, { spare: -1 })).toMatch(/^outage: No quorum.* m1 is unreach.* m3 has a/)
+  expect(eventsOf({ history: [calm, stalled, calm], self: 'm2', engine: 'raft' }).map(({ text }) => text)).toEqual([
+    'm3 is healthy again',
+    'm3 has a disk that does not respond',
+    'm2 started',
+  ])
 })
 
 test('whatever stops writes is an outage', () => {

@@ -14,11 +14,17 @@ const list = new Intl.ListFormat('en')
 
 /** The present is the last moment, and a member always reports one. */
 export function presentOf({ history }: Pick<Cluster, 'history'>): Moment {
-  return history.at(-1) ?? { ago: 0, term: 0, members: [], silent: [], hasQuorum: false, alarms: [] }
+  return history.at(-1) ?? { ago: 0, term: 0, members: [], silent: [], unhealthy: {}, hasQuorum: false, alarms: [] }
 }
 
 function unreachable(names: readonly string[]): string {
   return `${list.format(names)} ${names.length === 1 ? 'is' : 'are'} unreachable`
+}
+
+/** One sentence for the unreachable members, and one for each other member that is not healthy. */
+function reasonsIn({ silent, unhealthy }: Moment): string[] {
+  const others = Object.entries(unhealthy).map(([name, reason]) => `${name} ${reason}`)
+  return silent.length === 0 ? others : [unreachable(silent), ...others]
 }
 
 export function adviceFor({ name, isManual }: Alarm): Omit<Health, 'level'> {
@@ -52,9 +58,12 @@ function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   const { leader, silent } = presentOf(cluster)
   const { terms, isByzantine } = reportedFaultModel(engine)
   if (spare < 0) {
+    const headline = 'No quorum: writes fail'
+    const others = reasonsIn({ ...presentOf(cluster), silent: [] }).map((reason) => `${reason}.`)
+    if (silent.length < -spare) return { headline, advice: `${reasonsIn(presentOf(cluster)).join('. ')}.` }
     const which = silent.length === -spare ? (silent.length === 1 ? 'it' : 'them') : `${-spare} of them`
     const advice = `${unreachable(silent)} from ${self}. Restart ${which}, or check ${self}'s network.`
-    return { headline: 'No quorum: writes fail', advice }
+    return { headline, advice: [advice, ...others].join(' ') }
   }
   // A PBFT replica may be served by the others while it waits alone for a new view.
   if (leader === undefined ? readsLocally : silent.includes(leader)) {
@@ -76,9 +85,10 @@ const nearlyFull = 0.9
 function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   const { self, backups, sizeBytes, quotaBytes, engine } = cluster
   const { leader, silent } = presentOf(cluster)
-  if (silent.length > 0) {
-    const advice = `${tolerance(cluster)} Restart or replace ${list.format(silent)}.`
-    return { headline: unreachable(silent), advice }
+  const [headline, ...others] = reasonsIn(presentOf(cluster))
+  if (headline !== undefined) {
+    const remedy = silent.length > 0 ? `Restart or replace ${list.format(silent)}.` : 'Keep the other members running.'
+    return { headline, advice: [...others.map((reason) => `${reason}.`), tolerance(cluster), remedy].join(' ') }
   }
   if (leader === undefined) {
     const { terms } = reportedFaultModel(engine)
@@ -96,7 +106,7 @@ function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
 
 function tolerance(cluster: Cluster): string {
   const { spare, engine } = cluster
-  const isDegraded = presentOf(cluster).silent.length > 0
+  const isDegraded = reasonsIn(presentOf(cluster)).length > 0
   if (spare === 0) return `Writes stop if ${isDegraded ? 'another' : 'a'} voter fails.`
   const fault = reportedFaultModel(engine).isByzantine ? 'faulty member' : 'failure'
   return `The cluster tolerates ${counted(spare, `${isDegraded ? 'more ' : ''}${fault}`)}.`

@@ -6,11 +6,12 @@ import { timeAgo } from './format.ts'
 const spanMinMs = 20_000
 const spanMaxMs = 3_600_000
 
-type State = 'leader' | 'follower' | 'leaderless' | 'unreachable' | 'absent'
+type State = 'leader' | 'follower' | 'leaderless' | 'unhealthy' | 'unreachable' | 'absent'
 
 export function stateIn(moment: Moment, name: string): State {
   if (!moment.members.includes(name)) return 'absent'
   if (moment.silent.includes(name)) return 'unreachable'
+  if (Object.hasOwn(moment.unhealthy, name)) return 'unhealthy'
   if (moment.leader === undefined) return 'leaderless'
   return moment.leader === name ? 'leader' : 'follower'
 }
@@ -46,6 +47,7 @@ export function Timeline({ cluster: { history, members, engine } }: { readonly c
         <span class="leader">{terms.leader}</span>
         <span class="follower">{terms.follower}</span>
         <span class="leaderless">no {terms.leader}</span>
+        <span class="unhealthy">unhealthy</span>
         <span class="unreachable">unreachable</span>
       </p>
     </div>

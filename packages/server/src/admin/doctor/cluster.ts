@@ -13,6 +13,7 @@ import {
   isHeardByPeers,
   lostQuorumAdvice,
   quorumOf,
+  reportedHealth,
   stalledRepairAdvice,
 } from '../../cli/cluster/member-status.ts'
 import type { MemberStatus } from '../../cli/cluster/member-status.ts'
@@ -34,6 +35,9 @@ const lagProblem = 5000
  * normal on a busy machine, and still below the election timeout.
  */
 const suspicion = 100
+
+const unhealthyAdvice =
+  'fix the unhealthy members before you stop another (docs/operate/monitoring.md#member-conditions-and-fault-tolerance)'
 
 /** One member's response, or the reason why there is none. */
 export interface Answer extends MemberStatus {
@@ -183,7 +187,10 @@ function nameOf(id: bigint): string {
 function quorum(answers: readonly Answer[], members: readonly Member[]): Finding {
   const { voters, running, repairing, needed, isLost } = quorumOf(answers, members)
   const faultModel = reportedFaultModel(answers.find(({ said }) => said !== undefined)?.said?.engine)
-  const spare = running - repairing - needed
+  const { tolerance = Infinity, reasons = [] } = reportedHealth(answers, members) ?? {}
+  // etcd and earlier releases send no health reports, so only their own status shows a repair.
+  const spare = Math.min(tolerance, running - repairing - needed)
+  const why = reasons.length === 0 ? '' : ` (${reasons.join('; ')})`
   const damaged = repairing === 0 ? '' : ` (${repairing} cannot vote until repaired)`
   const found = `${running} of ${voters} voters are running${damaged}, ${needed} are needed`
   if (isLost) return problem('quorum', `${found}: writes fail`, lostQuorumAdvice)
@@ -191,8 +198,8 @@ function quorum(answers: readonly Answer[], members: readonly Member[]): Finding
     const seen = `only ${running} of ${voters} voters are reachable from here, but there is a leader, which needs ${needed}`
     return warning('quorum', seen, 'run this again, from a machine that can reach all members')
   }
-  if (spare < 0) return problem('quorum', found, stalledRepairAdvice)
-  const survives = `${spare} more ${spare === 1 ? 'failure' : 'failures'} can be tolerated`
+  if (spare < 0) return problem('quorum', found + why, repairing > 0 ? stalledRepairAdvice : unhealthyAdvice)
+  const survives = `${spare} more ${spare === 1 ? 'failure' : 'failures'} can be tolerated${why}`
   if (voters === 1) {
     return warning(
       'quorum',
@@ -209,6 +216,7 @@ function quorum(answers: readonly Answer[], members: readonly Member[]): Finding
     )
   }
   if (repairing > 0) return warning('quorum', `${found}: ${survives}`, 'stop no member until the repair is complete')
+  if (spare < voters - needed) return warning('quorum', `${found}: ${survives}`, unhealthyAdvice)
   if (voters % 2 === 0 && !faultModel.isByzantine) {
     const odd = `${voters} voters tolerate no more failures than ${voters - 1}`
     return warning('quorum', `${found}: ${survives}; ${odd}`, 'add or remove one voter')

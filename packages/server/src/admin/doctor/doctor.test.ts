@@ -292,6 +292,8 @@ describe("a cluster, based on its members' status", () => {
     downgradeInfo: undefined,
     dbSizeQuota: 10_000,
     phis: [],
+    conditions: [] as { id: bigint; condition: string }[],
+    tolerance: 0,
     engine: 'raft',
   }
   const account = (id: bigint, other: Partial<typeof status> = {}, clusterId = 7n): Answer => {
@@ -310,6 +312,16 @@ describe("a cluster, based on its members' status", () => {
     expect(judgeCluster(all, members).find(({ check }) => check === 'quorum')?.found).toContain(
       '1 more failure can be tolerated',
     )
+  })
+
+  test('a running member that is unhealthy does not count, whatever one member claims', () => {
+    const stalled = { tolerance: 0, conditions: [{ id: 3n, condition: 'disk-stalled' }] }
+    const healthy = { tolerance: 1, conditions: [{ id: 3n, condition: 'healthy' }] }
+    const findings = judgeCluster([account(3n, healthy), account(1n, stalled), account(2n, stalled)], members)
+    expect(findings.find(({ check }) => check === 'quorum')).toMatchObject({
+      status: 'warning',
+      found: expect.stringContaining('0 more failures can be tolerated (m3 has a disk that does not respond)'),
+    })
   })
 
   test.each<[string, Answer[], string]>([

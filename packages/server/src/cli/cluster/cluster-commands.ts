@@ -14,6 +14,7 @@ import {
   lostQuorumAdvice,
   phiOfTheDead,
   quorumOf,
+  reportedHealth,
   stalledRepairAdvice,
 } from './member-status.ts'
 import type { MemberStatus } from './member-status.ts'
@@ -94,6 +95,9 @@ function reportJson({ url: endpoint, name, said, error, refuses = false }: Repor
     // etcd does not report it.
     synod: said.synodVersion === '' ? null : said.synodVersion,
     phi: Object.fromEntries(said.phis.map(({ id, phi }) => [hexadecimal(id), phi])),
+    // Neither etcd nor earlier releases report these.
+    tolerance: said.conditions.length === 0 ? null : said.tolerance,
+    conditions: Object.fromEntries(said.conditions.map(({ id, condition }) => [hexadecimal(id), condition])),
     errors: said.errors,
   }
 }
@@ -168,12 +172,21 @@ function quorumNote(reports: readonly Report[], members: readonly Member[]): str
   const { isLost, running, repairing, voters, needed } = quorumOf(reports, members)
   if (repairing > 0 && voters - repairing < needed)
     return [`no quorum, because ${repairing} of ${voters} voters cannot vote until repaired: ${stalledRepairAdvice}`]
-  if (!isLost || reports.every(({ said }) => said === undefined)) return []
+  if (!isLost || reports.every(({ said }) => said === undefined)) return toleranceNote(reports, members)
   const hint = reports.length < members.length ? ' (--cluster asks all members)' : ''
   return [
     `no quorum found: ${running} of ${voters} voters known to be running, ${needed} needed${hint}`,
     `If the others are down: ${lostQuorumAdvice}`,
   ]
+}
+
+function toleranceNote(reports: readonly Report[], members: readonly Member[]): string[] {
+  const health = reportedHealth(reports, members)
+  if (health === undefined) return []
+  const { tolerance, reasons } = health
+  const failures = tolerance === 1 ? '1 failure' : `${tolerance === 0 ? 'no' : tolerance} failures`
+  const verdict = tolerance < 0 ? 'no quorum can store writes' : `the cluster tolerates ${failures}`
+  return [reasons.length === 0 ? verdict : `${verdict}: ${reasons.join('; ')}`]
 }
 
 /** Members differ during a view change or a checkpoint, or if one is Byzantine. */

@@ -1,6 +1,9 @@
 import { explained } from '@synod/client/internal/cluster'
 import type { Endpoint } from '@synod/client/internal/cluster'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
+import { printable } from 'synod/internal/core'
+import { conditions, isHealthy, type Condition } from 'synod/internal/member'
+import { hexadecimal } from '../../config/identity.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
 import { repairingError } from '../../proto/status-errors.ts'
@@ -43,6 +46,38 @@ export function isHeardByPeers(id: bigint, statuses: readonly MemberStatus[]): b
   return statuses.some(({ said }) => said?.phis.some((peer) => peer.id === id && peer.phi < phiOfTheDead) === true)
 }
 
+export interface ReportedHealth {
+  readonly tolerance: number
+  /** A sentence for each member that is not healthy. */
+  readonly reasons: readonly string[]
+}
+
+/**
+ * The cluster's health, as the member with the median tolerance sees it: a single member may be cut off, or Byzantine.
+ * Returns undefined for etcd and earlier releases, which do not report it.
+ */
+export function reportedHealth(
+  statuses: readonly MemberStatus[],
+  members: readonly Member[],
+): ReportedHealth | undefined {
+  const views = statuses.flatMap(({ said }) => (said === undefined || said.conditions.length === 0 ? [] : said))
+  const view = views.toSorted((a, b) => a.tolerance - b.tolerance)[Math.floor(views.length / 2)]
+  if (view === undefined) return undefined
+  const reasons = view.conditions.flatMap(({ id, condition }) => {
+    const name = members.find((member) => member.id === id)?.name ?? ''
+    const title = name === '' ? hexadecimal(id) : name
+    if (!isCondition(condition)) return `${title} has the condition ${condition}`
+    return isHealthy(condition) ? [] : `${title} ${conditions[condition].text}`
+  })
+  return { tolerance: view.tolerance, reasons: reasons.map(printable) }
+}
+
+/** A later release may report others. */
+function isCondition(text: string): text is Condition {
+  return Object.hasOwn(conditions, text)
+}
+
+/** Which voters are running, as far as this command can tell. It says whether a lost quorum needs a recovery. */
 export interface QuorumState {
   readonly voters: number
   /** Voters that are known to be running. */

@@ -50,7 +50,6 @@ export class LeaderPresence {
 
   start(): void {
     this.timer = startInterval(() => {
-      this.member.replica.checkHealth?.()
       if (this.member.faultModel.isByzantine) this.tick()
       for (const watcher of this.watchers) watcher.look()
     }, this.intervalMs)

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { isJoint, Rejected } from 'synod/internal/core'
 import type { EngineStatus, Failure, Membership, MembershipChange, NodeId } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
-import { readContact, writeContact, writeNewcomer } from 'synod/internal/member'
+import { conditions, isHealthy, readContact, writeContact, writeNewcomer } from 'synod/internal/member'
 import { primaryOf } from 'synod/internal/protocols/pbft'
 import { newcomerKeyProblem } from 'synod/internal/runtime'
 import { parseAddress } from '../../config/addresses.ts'
@@ -140,12 +140,12 @@ function respond(etcd: Parts, call: Unary, membership?: Membership): void {
 /** Responds when the target has become the leader. As in etcd, only the leader accepts this call. */
 export function moveLeader(etcd: Parts, call: Unary, message: Uint8Array): void {
   const target = hexadecimal(decode('MoveLeaderRequest', message).target)
-  const { replica, identity, faultModel } = etcd.member
+  const { replica, identity } = etcd.member
   if (!replica.status.leading) return refuse(call, notLeader)
   const { voters } = replica.status.committedMembership
   if (!voters.includes(target)) return refuse(call, badTransferee)
   if (target !== identity.self && !replica.transfer(target))
-    return refuse(call, badTransferee, faultModel.isByzantine ? nextInTurn(replica.status) : undefined)
+    return refuse(call, badTransferee, whyNotLeader(etcd, target))
   const until = performance.now() + 3 * etcd.config.electionTimeout
   const look = (): void => {
     if (call.cancelled) return
@@ -163,6 +163,12 @@ function isUrlTaken(failure: Failure): boolean {
   return (
     failure instanceof Rejected && failure.detail.code === 'exists' && failure.message.includes('is the address of')
   )
+}
+
+function whyNotLeader({ member: { replica, faultModel } }: Parts, target: string): string | undefined {
+  const condition = replica.health.view().members.find(({ id }) => id === target)?.condition
+  if (condition !== undefined && !isHealthy(condition)) return `member ${target} ${conditions[condition].text}`
+  return faultModel.isByzantine ? nextInTurn(replica.status) : undefined
 }
 
 function nextInTurn({ term, membership }: EngineStatus): string {

@@ -108,9 +108,7 @@ export class CorruptionCheck implements StoreObserver {
   }
 
   private tick(): void {
-    const { comparison, running, member } = this
-    // As the leader, this member could send its data to others.
-    if (this.release !== undefined && member.replica.status.leading) member.replica.transfer()
+    const { comparison, running } = this
     if (running !== undefined && comparison?.own !== undefined) {
       this.report(comparison)
       this.judge(running, comparison, comparison.own)
@@ -187,6 +185,12 @@ export class CorruptionCheck implements StoreObserver {
     }
     halt({ code: 'diverged', message: `its data is corrupt: ${finding}. Replace this member: ${advice}` })
   }
+}
+
+/** Returns a test for whether the member has yet to pass a check after a failed one. A new failure halts the member. */
+export function failedCheckIn(directory: string): () => boolean {
+  let isMarked = true
+  return () => (isMarked &&= existsSync(join(directory, markerFile)))
 }
 
 function describe({ revision, hash }: HashResult): string {

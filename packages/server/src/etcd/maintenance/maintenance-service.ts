@@ -38,6 +38,7 @@ function sendStatus(etcd: Parts, call: Unary): void {
   const shortage = etcd.space.memoryShortage()
   const memory = shortage === undefined ? [] : [`memory: ${shortage}`]
   const repair = standing.repairing ? [repairingError] : []
+  const { members, tolerance } = etcd.member.replica.health.view()
   const response = etcd.responses.encode('StatusResponse', {
     version: etcdVersion,
     // JSON omits a zero. etcd's sizes are never zero, so scripts expect both fields and divide by them.
@@ -63,6 +64,8 @@ function sendStatus(etcd: Parts, call: Unary): void {
     synodVersion: ownVersion,
     windowLow: standing.window?.low ?? 0,
     windowHigh: standing.window?.high ?? 0,
+    conditions: members.map(({ id, condition }) => ({ id: BigInt(`0x${id}`), condition })),
+    tolerance,
   })
   call.respond(response)
 }

@@ -35,11 +35,15 @@ export class Consents {
     const refused = state.runsEngine ? engine.change(changes) : undefined
     if (refused !== undefined && 'code' in refused && refused.code !== 'pending')
       return new Rejected(refused.message, { code: refused.code === 'not-leader' ? 'no-leader' : refused.code })
-    return this.changes.submit([{ type: 'update', id: options.self, contact: writeConsent(change) }], (outcome) => {
-      if (!('membership' in outcome)) return answer(outcome)
-      if (state.lifecycle.type === 'stopping') return answer(waitsForOthers('stopping'))
-      this.awaited = [...this.awaited, { change, answer, deadline: ports.clock.now() + options.changes.patience }]
-    })
+    return this.changes.submit(
+      [{ type: 'update', id: options.self, contact: writeConsent(change) }],
+      (outcome) => {
+        if (!('membership' in outcome)) return answer(outcome)
+        if (state.lifecycle.type === 'stopping') return answer(waitsForOthers('stopping'))
+        this.awaited = [...this.awaited, { change, answer, deadline: ports.clock.now() + options.changes.patience }]
+      },
+      changes,
+    )
   }
 
   /** Called at the end of each tick. */

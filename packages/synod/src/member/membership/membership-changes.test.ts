@@ -7,6 +7,7 @@ import {
   type MembershipChange,
 } from '../../core/index.ts'
 import { MembershipChanges, type MembershipChanged } from './membership-changes.ts'
+import type { Health } from '../health/health.ts'
 import type { MemberCore } from '../member-core.ts'
 import type { PeerMessage } from '../peer-messages.ts'
 
@@ -55,7 +56,7 @@ describe('a change that was sent to the leader of a term', () => {
       sequences: { take: () => sequence++ },
       transmit: (_: string, message: PeerMessage<never>) => said.push(message),
     }
-    changes = new MembershipChanges(member as unknown as MemberCore, () => undefined)
+    changes = new MembershipChanges(member as unknown as MemberCore, {} as Health, () => undefined)
     changes.submit([remove], (outcome) => outcomes.push(outcome))
     changes.flush()
   })

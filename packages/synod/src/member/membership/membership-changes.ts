@@ -15,6 +15,8 @@ import {
 } from '../../core/index.ts'
 import { validateChanges } from './change-validation.ts'
 import type { ChangeRefusal } from './membership-changes-codec.ts'
+import type { Health } from '../health/health.ts'
+import { QuorumCheck } from '../health/quorum-check.ts'
 import type { MemberCore } from '../member-core.ts'
 import type { ChangeLimits } from '../options.ts'
 import type { PeerMessage } from '../peer-messages.ts'
@@ -54,11 +56,22 @@ interface Pending {
   readonly answer: ChangeAnswer
   readonly deadline: Milliseconds
   state: State
+  /** Checks the change to which this member is about to consent. */
+  readonly consentCheck: QuorumCheck | undefined
   /** A change that waits to be published is retried on every tick, but validated only once per membership. */
   validated?: { readonly against: Membership; readonly sound: readonly MembershipChange[] | ChangeRefusal }
 }
 
 type AppendOutcome = { readonly index: Index } | ChangeRefusal
+
+/** A request on the leader. It has no outcome until its check has ended. */
+interface Received {
+  readonly id: number
+  readonly term: Term
+  readonly changes: readonly MembershipChange[]
+  readonly check: QuorumCheck
+  outcome?: AppendOutcome
+}
 
 /** Refusals that clear once there is a leader, and its first entry and the previous change are committed. */
 const temporaryRefusals: ReadonlySet<ChangeRefusal['code']> = new Set(['not-leader', 'pending', 'too-early'])
@@ -70,17 +83,18 @@ const temporaryRefusals: ReadonlySet<ChangeRefusal['code']> = new Set(['not-lead
  */
 export class MembershipChanges {
   private readonly core: Core
+  private readonly health: Health
   private readonly limits: ChangeLimits
   private readonly diskOf: (id: NodeId) => string | undefined
   private readonly queue: Pending[] = []
-  /** On the leader: each origin's last request in `answeredTerm`, and its outcome. */
-  private readonly answered = new Map<NodeId, { readonly id: number; readonly outcome: AppendOutcome }>()
-  private answeredTerm: Term = 0
+  /** On the leader: each origin's last request. */
+  private readonly received = new Map<NodeId, Received>()
   private closed = false
 
   /** `diskOf` returns a member's known disk ID. */
-  constructor(core: Core, diskOf: (id: NodeId) => string | undefined) {
+  constructor(core: Core, health: Health, diskOf: (id: NodeId) => string | undefined) {
     this.core = core
+    this.health = health
     this.limits = core.options.changes
     this.diskOf = diskOf
   }
@@ -92,9 +106,13 @@ export class MembershipChanges {
 
   /**
    * `answer` is called once, never inside the call. If `submit` returns a refusal, the caller has to deliver it, and
-   * `answer` is not called.
+   * `answer` is not called. If `changes` publishes a consent, `consentsTo` is its subject.
    */
-  submit(changes: readonly MembershipChange[], answer: ChangeAnswer): Rejected | undefined {
+  submit(
+    changes: readonly MembershipChange[],
+    answer: ChangeAnswer,
+    consentsTo?: readonly MembershipChange[],
+  ): Rejected | undefined {
     if (this.queue.length >= this.limits.waiting) {
       return new Rejected(`${this.limits.waiting} membership changes are already queued: try again later`, {
         code: 'overloaded',
@@ -102,12 +120,14 @@ export class MembershipChanges {
     }
     const now = this.core.ports.clock.now()
     const state = { type: 'waiting', until: now, why: undefined } as const
-    this.queue.push({ changes, answer, deadline: now + this.limits.patience, state })
+    const consentCheck = consentsTo && new QuorumCheck(this.core, this.health, consentsTo)
+    this.queue.push({ changes, answer, consentCheck, deadline: now + this.limits.patience, state })
     return undefined
   }
 
-  /** Called once per tick. Sends the first waiting change to the leader. */
+  /** Called once per tick. Continues the leader's checks, and sends the first waiting change to the leader. */
   flush(): void {
+    for (const [from, request] of this.received) if (request.outcome === undefined) this.respond(from, request)
     const [first] = this.queue
     if (first?.state.type !== 'waiting') return
     const { status, options, engine } = this.core
@@ -118,7 +138,7 @@ export class MembershipChanges {
     if (leader === undefined) return
     const id = this.core.sequences.take()
     first.state = { type: 'asked', id, term, leader, seen: [], at: now }
-    if (leading) this.handleOutcome(first, this.validateAndAppend(options.self, first.changes), term)
+    if (leading) this.handleRequest(options.self, { type: 'change', term, id, changes: first.changes })
     else this.ask(first.changes, id, term, leader)
   }
 
@@ -136,6 +156,8 @@ export class MembershipChanges {
       const message = `only member ${self} itself can change its name and its addresses`
       return this.finish(pending, new Rejected(message, { code: 'fixed-members' }))
     }
+    const verdict = pending.consentCheck?.advance() ?? 'passed'
+    if (verdict !== 'passed') return verdict === 'waiting' ? undefined : this.handleOutcome(pending, verdict, 0)
     // If this fails, one of this member's commands is in flight, and the next tick retries.
     if (engine.publishContact(change.contact, this.core.sequences.take()))
       pending.state = { type: 'published', contact: change.contact }
@@ -167,25 +189,42 @@ export class MembershipChanges {
   // As leader
 
   /**
-   * Handles a change that another member has forwarded. A duplicate gets the same response, and is not appended again.
+   * Handles a change from any member, including this one. A duplicate gets the same response, and is not appended again.
    */
   handleRequest(from: NodeId, { term, id, changes }: Extract<PeerMessage<never>, { type: 'change' }>): void {
     const { status } = this.core
     // Only the current leader of that term may refuse. A former leader may already have appended an earlier copy.
     if (!status.leading || status.term !== term) return
-    if (term !== this.answeredTerm) this.answered.clear()
-    this.answeredTerm = term
-    const known = this.answered.get(from)
-    if (known !== undefined && id < known.id) return
-    const outcome = known?.id === id ? known.outcome : this.validateAndAppend(from, changes)
-    this.answered.set(from, { id, outcome })
-    if ('index' in outcome) this.core.transmit(from, { type: 'changing', id, index: outcome.index })
-    else this.core.transmit(from, { type: 'unchanged', id, ...outcome })
+    const known = this.received.get(from)
+    if (known?.term === term && id <= known.id) return id === known.id ? this.respond(from, known) : undefined
+    const request = { id, term, changes, check: new QuorumCheck(this.core, this.health, changes) }
+    this.received.set(from, request)
+    this.respond(from, request)
   }
 
-  private validateAndAppend(origin: NodeId, changes: readonly MembershipChange[]): AppendOutcome {
+  private respond(to: NodeId, request: Received): void {
+    const outcome = request.outcome ?? this.checkAndAppend(to, request)
+    if (outcome === 'waiting') return
+    request.outcome = outcome
+    const { id, term } = request
+    if (to === this.core.options.self) {
+      const pending = this.waitingFor(to, id)
+      if (pending !== undefined) this.handleOutcome(pending, outcome, term)
+    } else if ('index' in outcome) this.core.transmit(to, { type: 'changing', id, index: outcome.index })
+    else this.core.transmit(to, { type: 'unchanged', id, ...outcome })
+  }
+
+  private checkAndAppend(origin: NodeId, { term, changes, check }: Received): AppendOutcome | 'waiting' {
+    const { status, engine } = this.core
+    if (!status.leading || status.term !== term)
+      return {
+        code: 'not-leader',
+        message: 'the leader changed while it checked the members: the change was not applied',
+      }
     const sound = this.validate(origin, changes)
-    return 'code' in sound ? sound : this.core.engine.change(sound)
+    if ('code' in sound) return sound
+    const verdict = check.advance()
+    return verdict === 'passed' ? engine.change(sound) : verdict
   }
 
   private validate(origin: NodeId, changes: readonly MembershipChange[]): readonly MembershipChange[] | ChangeRefusal {

@@ -1,5 +1,6 @@
 import { membersOf, type MembershipChange, type NodeId, type Refusal } from '../../core/index.ts'
 import type { Directory } from '../disk/directory.ts'
+import type { Health } from '../health/health.ts'
 import type { MemberCore } from '../member-core.ts'
 import { Consents } from './consents.ts'
 import { KnownDisks } from './known-disks.ts'
@@ -12,6 +13,7 @@ import { believes } from './witnesses.ts'
 interface Parts {
   readonly protocol: string
   readonly directory: Directory
+  readonly health: Health
   /** Requests a change as an administrator would. */
   change(changes: readonly MembershipChange[], answer: ChangeAnswer): void
   /** Called once all other initial members have accepted this disk. */
@@ -62,7 +64,9 @@ export class MembershipManager {
         this.removal.begin(`member ${self} was removed from the cluster by ${cause}`, farewell)
       },
     })
-    this.changes = new MembershipChanges(core, (id) => (id === self ? core.state.diskId : this.knownDisks.diskOf(id)))
+    this.changes = new MembershipChanges(core, parts.health, (id) =>
+      id === self ? core.state.diskId : this.knownDisks.diskOf(id),
+    )
     this.removal = new Removal(core, directory, () => parts.removed())
     this.selfDescription = new SelfDescription(core, (changes, answer) => parts.change(changes, answer))
     this.consents = core.faultModel.isByzantine ? new Consents(core, this.changes) : undefined

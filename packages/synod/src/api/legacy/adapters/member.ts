@@ -4,7 +4,9 @@ import { present } from '../../../core/index.ts'
 import type {
   DiskError,
   Index,
+  EngineStatus,
   Links,
+  Membership,
   Milliseconds,
   NodeId,
   Ports,
@@ -152,10 +154,32 @@ function applyLoopFields({
   }
 }
 
+/** What `DiskSpace` knew about the peers' disks. */
+interface PeerSpace {
+  readonly noneReportedFull: boolean
+  peerIsFull(peer: NodeId, now: Milliseconds): void
+  isPeerFull(peer: NodeId, now: Milliseconds): boolean
+  allowsWrites(status: EngineStatus, self: NodeId, now: Milliseconds): boolean
+  hasQuorumWithSpace(membership: Membership, now: Milliseconds, without?: NodeId): boolean
+}
+
+function peerSpace(health: current.Member<unknown, unknown, never>['health']): PeerSpace {
+  return {
+    get noneReportedFull() {
+      return health.hasSpace && !health.peers.isAnyFull
+    },
+    peerIsFull: (peer) => health.peers.reportedFull(peer),
+    isPeerFull: (peer) => health.peers.isFull(peer),
+    allowsWrites: () => health.hasSpace,
+    hasQuorumWithSpace: (membership, _now, without) => health.hasQuorumWithSpace(membership, without),
+  }
+}
+
 export class Member<Message, Durable, Context> extends MemberWithLeases<Message, Durable, Context> {
   declare readonly engine: current.Member<Message, Durable, Context>['engine'] &
     LogEngine<unknown, Message, Durable> &
     Pick<Replica<Context>, 'standing'>
+  declare readonly disk: current.Member<Message, Durable, Context>['disk'] & { readonly space: PeerSpace }
   declare readonly counters: MemberCounters
   declare readonly reads: current.Member<Message, Durable, Context>['reads'] & {
     timings: current.ReadTimings | undefined
@@ -179,6 +203,7 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
         engine: (env: Parameters<typeof parts.engine>[0]) => currentEngine(parts.engine(env)),
       }),
     )
+    Object.defineProperties(this.disk.space, Object.getOwnPropertyDescriptors(peerSpace(this.health)))
     alias.counters(this.counters)
     alias.journal(this.journal)
     this.syncWatch = Object.assign(this.disk.syncWatch, { onDuration: undefined })
@@ -236,7 +261,7 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   }
 
   /** @deprecated Use `disk.space`. */
-  get diskSpace(): DiskSpace {
+  get diskSpace(): DiskSpace & PeerSpace {
     return this.disk.space
   }
 
@@ -312,7 +337,7 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   }
 
   /** @deprecated Use `disk.space`. */
-  get room(): WithFormerNames<DiskSpace, Renamed['room']> {
+  get room(): WithFormerNames<DiskSpace & PeerSpace, Renamed['room']> {
     return alias.room(this.diskSpace)
   }
 

@@ -1,0 +1,200 @@
+import { membersOf, type Index, type Membership, type NodeId } from '../../core/index.ts'
+import type { MemberCore } from '../member-core.ts'
+import { conditions, isHealthy, spareVoters } from './condition.ts'
+import type { ClusterHealth, Condition, MemberHealth, ReportedCondition } from './condition.ts'
+import { OwnHealth, type OwnFacts } from './own-health.ts'
+import { PeerHealth } from './peer-health.ts'
+import type { HealthReport } from './report.ts'
+
+type Core = Pick<
+  MemberCore,
+  'ports' | 'options' | 'state' | 'status' | 'engine' | 'timers' | 'effects' | 'links' | 'transmit' | 'scheduleFlush'
+>
+
+/** The `survey` of a periodic query, which writes nothing. */
+const routine = 0
+
+/**
+ * The condition of every member, and the number of failures that the cluster tolerates. Once per election timeout, a
+ * member checks itself and asks its peers for their reports. It also reports each change of its condition at once.
+ */
+export class Health {
+  readonly own: OwnHealth
+  readonly peers: PeerHealth
+  /** Reports need the handshake of `MemberOptions.watermarks`. Without it, no timer runs, and every peer is `unknown`. */
+  readonly isShared: boolean
+  private readonly core: Core
+  private readonly parts: OwnFacts
+  /** The latest survey to which each member has responded. */
+  private readonly surveyed = new Map<NodeId, number>()
+  /** The members whose survey waits for this member's disk. */
+  private readonly surveyors = new Set<NodeId>()
+  private committedAtCheck: Index = 0
+  private announced: ReportedCondition = 'healthy'
+  private logged: string | undefined
+
+  constructor(core: Core, parts: OwnFacts) {
+    this.core = core
+    this.parts = parts
+    this.own = new OwnHealth(core, parts)
+    this.peers = new PeerHealth(core.ports.clock, core.links)
+    this.isShared = core.options.watermarks === true
+    core.timers.on('health', () => this.check())
+  }
+
+  // The view
+
+  get condition(): Condition {
+    return this.own.condition
+  }
+
+  conditionOf(id: NodeId): Condition {
+    if (id === this.core.options.self) return this.condition
+    if (this.isShared) return this.peers.conditionOf(id)
+    return this.peers.isFull(id) ? 'disk-full' : 'unknown'
+  }
+
+  view(): ClusterHealth {
+    const { status, options, state } = this.core
+    const partitioned = this.partitionedVoters()
+    const conditionOf = (id: NodeId): Condition => (partitioned.includes(id) ? 'partitioned' : this.conditionOf(id))
+    const lag = Math.max(0, this.own.committed - state.applied)
+    const own = { applied: state.applied, lag, sizeBytes: this.parts.hooks.sizeBytes?.() }
+    const members = membersOf(status.membership).map((id): MemberHealth => {
+      const report = id === options.self ? own : this.peers.reportOf(id)
+      return {
+        id,
+        condition: conditionOf(id),
+        applied: report?.applied,
+        lag: report?.lag,
+        sizeBytes: report?.sizeBytes,
+      }
+    })
+    const healthy = this.spare(status.membership, (id) => isHealthy(conditionOf(id)))
+    const voting = this.spare(status.membership, (id) => conditions[conditionOf(id)].votes)
+    // An unhealthy member that still votes keeps the cluster working, but is not relied on after another failure.
+    return { tolerance: Math.max(healthy, Math.min(0, voting)), members }
+  }
+
+  /** By how many the voters that count exceed a quorum. */
+  spare(membership: Pick<Membership, 'voters' | 'outgoing'>, counts: (id: NodeId) => boolean): number {
+    return spareVoters(membership, this.core.engine.faultModel.quorum, counts)
+  }
+
+  /** Of two voters that cannot reach each other, only one counts. A Byzantine member could use this against another. */
+  private partitionedVoters(): readonly NodeId[] {
+    const { membership, leader } = this.core.status
+    if (this.core.engine.faultModel.isByzantine) return []
+    const healthy = [...membership.voters, ...membership.outgoing].filter((id) => isHealthy(this.conditionOf(id)))
+    const counted = healthy.filter((id) => id === leader)
+    for (const id of healthy) if (!counted.some((other) => this.peers.arePartitioned(id, other))) counted.push(id)
+    return healthy.filter((id) => !counted.includes(id))
+  }
+
+  /** Whether a new proposal could be stored, here and on a quorum. It is checked for every operation. */
+  get hasSpace(): boolean {
+    const { status } = this.core
+    if (!this.parts.space.hasSpaceHere) return false
+    return !this.peers.isAnyFull || !status.leading || this.hasQuorumWithSpace(status.membership)
+  }
+
+  /** Whether the voters that have not reported a full disk form a quorum, not counting `without`. */
+  hasQuorumWithSpace(membership: Membership, without?: NodeId): boolean {
+    return (
+      membership.voters.length === 0 || this.spare(membership, (id) => id !== without && !this.peers.isFull(id)) >= 0
+    )
+  }
+
+  // Checks and reports
+
+  /** Called when the links open, and again when the engine starts. */
+  begin(): void {
+    if (this.isShared) this.check()
+  }
+
+  check(): void {
+    const { timers, options } = this.core
+    this.own.check()
+    if (this.isShared || this.parts.space.hasSpaceHere) this.parts.reads.probe()
+    this.logProblem()
+    if (!this.isShared) return
+    timers.set('health', options.electionTimeout)
+    this.committedAtCheck = this.own.committed
+    this.peers.check(this.others)
+    for (const id of this.others) this.ask(id)
+  }
+
+  /** Called at the end of each tick. */
+  announce(): void {
+    const { condition } = this.own
+    if (condition === this.announced || !this.isShared) return
+    this.announced = condition
+    for (const id of this.others) this.report(id, undefined)
+  }
+
+  /** Asks a member for its report. In a `survey`, which needs a new sequence number, it first syncs its disk. */
+  ask(id: NodeId, survey: number = routine): void {
+    const { options, state } = this.core
+    if (!this.isShared || !state.runsEngine) return
+    if (id === options.self) this.handleQuery(id, survey)
+    else this.core.transmit(id, { type: 'healthQuery', survey })
+  }
+
+  /** Whether a response to this survey may still come. None comes from a disconnected member, or an earlier release. */
+  awaits(id: NodeId, survey: number): boolean {
+    const responds = id === this.core.options.self || this.peers.exchangesReports(id)
+    return responds && (this.surveyed.get(id) ?? routine) < survey
+  }
+
+  handleQuery(from: NodeId, survey: number): void {
+    if (survey === routine || !conditions[this.condition].votes) {
+      this.report(from, survey)
+      // A peer that has just come back need not wait for the next check.
+      if (this.conditionOf(from) === 'unreachable') this.ask(from)
+    } else if (!this.surveyors.has(from)) {
+      this.surveyors.add(from)
+      // The record changes nothing. It shows whether the disk still works.
+      const { effects, engine } = this.core
+      effects.persist(engine.mark?.() ?? engine.checkpoint())
+      effects.onceDurable(() => {
+        this.surveyors.delete(from)
+        this.report(from, survey)
+      })
+    }
+  }
+
+  handleReport(from: NodeId, report: HealthReport): void {
+    const { survey = routine } = report
+    if (survey !== routine) this.surveyed.set(from, survey)
+    this.peers.reported(from, report, this.committedAtCheck)
+  }
+
+  /** A handover or a survey may be waiting for this peer. */
+  disconnected(id: NodeId): void {
+    this.peers.disconnected(id)
+    this.surveyed.delete(id)
+    if (this.isShared) this.core.scheduleFlush()
+  }
+
+  private report(to: NodeId, survey: number | undefined): void {
+    const { state, options } = this.core
+    const silent = this.others.filter((id) => this.peers.isSilent(id))
+    const sizeBytes = this.parts.hooks.sizeBytes?.()
+    const report = { survey, condition: this.own.condition, applied: state.applied, sizeBytes, silent }
+    if (to === options.self) this.handleReport(to, report)
+    else this.core.transmit(to, { type: 'healthReport', report })
+  }
+
+  private get others(): readonly NodeId[] {
+    return membersOf(this.core.status.membership).filter((id) => id !== this.core.options.self)
+  }
+
+  private logProblem(): void {
+    const { problem } = this.own
+    const { ports, status } = this.core
+    if (problem === this.logged || (problem === undefined && status.leader === undefined)) return
+    this.logged = problem
+    if (problem === undefined) ports.log.info('this member is healthy again')
+    else ports.log.warn(`this member cannot apply new entries: ${problem}`)
+  }
+}

@@ -1,0 +1,148 @@
+import type { Index } from '../../core/index.ts'
+import type { MemberCore } from '../member-core.ts'
+import type { MemberHooks } from '../member-parts.ts'
+import type { Reads } from '../reads.ts'
+import { checksMax, type ReportedCondition } from './condition.ts'
+
+type Core = Pick<MemberCore, 'state' | 'status'>
+
+/** What a member's other parts know about its health. */
+export interface OwnFacts {
+  readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
+  readonly hooks: Pick<MemberHooks<never>, 'sizeBytes' | 'isDiverged'>
+  readonly space: { readonly hasSpaceHere: boolean }
+  /** While the journal waits for the disk, returns the number of records that are durable. */
+  syncingAfter(): number | undefined
+}
+
+/** The reasons why a member cannot apply new entries. */
+const problems = {
+  'disk-full': 'the disk is full, or too many files are open',
+  'disk-stalled': 'the disk does not respond',
+  isolated: 'the other members do not respond to this member',
+  blocked: 'the state machine is blocked',
+  lagging: 'this member is behind the leader and not catching up',
+} as const
+
+/** A member may be this many checks behind, or more if it has been catching up all along. */
+const checksBehindMax = 6
+
+/** Counts the consecutive checks at which a member waited for something that did not advance. */
+class Wait {
+  private position: number | undefined
+  private checks = 0
+
+  /** `position` is undefined if the member is not waiting. */
+  check(position: number | undefined): void {
+    this.checks = position !== undefined && position === this.position ? this.checks + 1 : 0
+    this.position = position
+  }
+
+  isStuckAt(position: number | undefined): boolean {
+    return this.checks >= checksMax && position === this.position
+  }
+}
+
+/**
+ * Computes this member's own condition. Heartbeats prove nothing: they also arrive if its disk is full or hangs, or if
+ * its own messages are lost. It therefore relies on the read indexes that `Health` requests, which write nothing.
+ */
+export class OwnHealth {
+  private readonly core: Core
+  private readonly facts: OwnFacts
+  private readonly disk = new Wait()
+  private readonly leader = new Wait()
+  private readonly quorum = new Wait()
+  private readonly entries = new Wait()
+  private samples: { readonly applied: Index; readonly committed: Index }[] = []
+  /** The member is lagging until it has applied this index. */
+  private overdue: Index = 0
+
+  constructor(core: Core, facts: OwnFacts) {
+    this.core = core
+    this.facts = facts
+  }
+
+  /** It is `healthy` again as soon as the cause is gone. Conditions in which a member does not vote come first. */
+  get condition(): ReportedCondition {
+    const { obstacle, core } = this
+    if (obstacle === 'disk-full' || obstacle === 'disk-stalled') return obstacle
+    if (core.state.lifecycle.type === 'stopping') return 'stopping'
+    if (core.status.repairing) return 'repairing'
+    return this.facts.hooks.isDiverged?.() === true ? 'diverged' : (obstacle ?? 'healthy')
+  }
+
+  /** Why this member cannot apply new entries. */
+  get problem(): string | undefined {
+    const { obstacle } = this
+    return obstacle === undefined ? undefined : problems[obstacle]
+  }
+
+  private get obstacle(): keyof typeof problems | undefined {
+    const { stage, applied } = this.core.state
+    if (!this.facts.space.hasSpaceHere) return 'disk-full'
+    if (this.disk.isStuckAt(this.facts.syncingAfter())) return 'disk-stalled'
+    if (this.leader.isStuckAt(this.waitsAfterResponse)) return 'isolated'
+    if (this.entries.isStuckAt(this.waitsAfterEntry)) return stage.type === 'blocked' ? 'blocked' : 'lagging'
+    return applied < this.overdue ? 'lagging' : undefined
+  }
+
+  /** Whether no quorum has confirmed a read index for three checks, with or without a leader. */
+  get isQuorumLost(): boolean {
+    return this.quorum.isStuckAt(this.facts.reads.confirmations.count)
+  }
+
+  /** The highest index that this member knows to be committed. */
+  get committed(): Index {
+    return Math.max(this.facts.reads.confirmations.index, this.core.status.decided)
+  }
+
+  /** Called once per election timeout. */
+  check(): void {
+    const { facts } = this
+    this.disk.check(facts.syncingAfter())
+    this.quorum.check(facts.reads.confirmations.count)
+    // An election does not restart this count: only a response shows that this member's messages arrive.
+    if (this.core.status.leader !== undefined) this.leader.check(this.waitsAfterResponse)
+    this.entries.check(this.waitsAfterEntry)
+    this.checkLag(this.core.state.applied, this.committed)
+  }
+
+  /** A member starts to lag when it is far behind and has lost ground. It stops only once it is no longer far behind. */
+  private checkLag(applied: Index, committed: Index): void {
+    // One long entry or installation counts as a single check. A series of them is a backlog.
+    if (this.isBusy && applied === this.samples.at(-1)?.applied) return
+    this.samples = [...this.samples.slice(-checksBehindMax), { applied, committed }]
+    const oldest = this.samples.at(-1 - checksBehindMax)
+    if (oldest === undefined) return
+    const hasLostGround = committed - applied > oldest.committed - oldest.applied
+    if (hasLostGround || applied < this.overdue) this.overdue = oldest.committed
+  }
+
+  /** Whether the state machine is making progress that does not show in its applied index. */
+  private get isBusy(): boolean {
+    switch (this.core.state.stage.type) {
+      case 'inEntry':
+      case 'installing':
+        return true
+      case 'idle':
+      case 'yielding':
+      case 'awaitingSync':
+      case 'blocked':
+        return false
+    }
+  }
+
+  /** The absence of a leader is reported by the engine's status. */
+  private get waitsAfterResponse(): number | undefined {
+    const { facts } = this
+    return this.core.status.leader === undefined || !facts.space.hasSpaceHere
+      ? undefined
+      : facts.reads.confirmations.count
+  }
+
+  private get waitsAfterEntry(): Index | undefined {
+    const { applied } = this.core.state
+    return applied < this.committed && !this.isBusy ? applied : undefined
+  }
+}

@@ -1,0 +1,76 @@
+import type { Clock, Index, Milliseconds, NodeId } from '../../core/index.ts'
+import type { PeerLinks } from '../peer-links.ts'
+import { checksMax, type Condition } from './condition.ts'
+import type { HealthReport } from './report.ts'
+
+/** How long a `full` message is valid. The peer repeats it every second, and when it refuses entries. */
+const fullValidFor: Milliseconds = 2000
+
+/** What this member has heard from its peers, and the condition of each that follows from it. */
+export class PeerHealth {
+  private readonly clock: Clock
+  private readonly links: Pick<PeerLinks<never>, 'releaseOf'>
+  private readonly reports = new Map<NodeId, HealthReport & { readonly lag: number }>()
+  /** The checks since each peer's last response. Only a response shows that both directions work. */
+  private silence = new Map<NodeId, number>()
+  private readonly fullUntil = new Map<NodeId, Milliseconds>()
+
+  constructor(clock: Clock, links: Pick<PeerLinks<never>, 'releaseOf'>) {
+    this.clock = clock
+    this.links = links
+  }
+
+  disconnected(id: NodeId): void {
+    this.reports.delete(id)
+  }
+
+  /** `committed` is this member's commit index at its last query, so that the time in transit does not count as lag. */
+  reported(id: NodeId, report: HealthReport, committed: Index): void {
+    this.reports.set(id, { ...report, lag: Math.max(0, committed - report.applied) })
+    if (report.survey !== undefined) this.silence.delete(id)
+  }
+
+  /** Every release says when it refuses entries for lack of space. */
+  reportedFull(id: NodeId): void {
+    this.fullUntil.set(id, this.clock.now() + fullValidFor)
+  }
+
+  /** Called once per election timeout, before these peers are queried. */
+  check(peers: readonly NodeId[]): void {
+    this.silence = new Map(peers.map((id) => [id, (this.silence.get(id) ?? 0) + 1]))
+  }
+
+  exchangesReports(id: NodeId): boolean {
+    return this.links.releaseOf(id) === 'current'
+  }
+
+  isSilent(id: NodeId): boolean {
+    return (this.silence.get(id) ?? 0) > checksMax
+  }
+
+  /** Checked for every operation. */
+  get isAnyFull(): boolean {
+    if (this.fullUntil.size === 0) return false
+    for (const id of this.fullUntil.keys()) if (!this.isFull(id)) this.fullUntil.delete(id)
+    return this.fullUntil.size > 0
+  }
+
+  isFull(id: NodeId): boolean {
+    return this.clock.now() < (this.fullUntil.get(id) ?? -Infinity)
+  }
+
+  conditionOf(id: NodeId): Condition {
+    if (this.links.releaseOf(id) === 'earlier') return this.isFull(id) ? 'disk-full' : 'unknown'
+    return this.reportOf(id)?.condition ?? 'unreachable'
+  }
+
+  /** The peer's latest report, unless it has stopped responding. */
+  reportOf(id: NodeId): (HealthReport & { readonly lag: number }) | undefined {
+    return this.isSilent(id) ? undefined : this.reports.get(id)
+  }
+
+  /** Both must say so: one of them alone may not have noticed yet that the other is back. */
+  arePartitioned(a: NodeId, b: NodeId): boolean {
+    return this.reports.get(a)?.silent.includes(b) === true && this.reports.get(b)?.silent.includes(a) === true
+  }
+}

@@ -1,0 +1,76 @@
+import {
+  planChanges,
+  type ChangeRefused,
+  type MembershipChange,
+  type Milliseconds,
+  type NodeId,
+} from '../../core/index.ts'
+import type { MemberCore } from '../member-core.ts'
+import { readContact } from '../membership/contact.ts'
+import { conditions, isHealthy } from './condition.ts'
+import type { Health } from './health.ts'
+
+type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'engine' | 'timers' | 'sequences'>
+
+/**
+ * Checks that one membership change leaves a healthy quorum. A member may have died, or its disk may have begun to hang,
+ * just before the request. A voter therefore counts only after it has responded to a survey that began afterwards.
+ */
+export class QuorumCheck {
+  private readonly core: Core
+  private readonly health: Health
+  private readonly changes: readonly MembershipChange[]
+  private survey: { readonly id: number; readonly deadline: Milliseconds; askAt: Milliseconds } | undefined
+
+  constructor(core: Core, health: Health, changes: readonly MembershipChange[]) {
+    this.core = core
+    this.health = health
+    this.changes = changes
+  }
+
+  /** Called in each tick while it returns `waiting`. The result holds only for the current membership. */
+  advance(): 'passed' | 'waiting' | ChangeRefused {
+    const { ports, options, status, timers, sequences } = this.core
+    const plan = planChanges(status.membership, this.changes, () => undefined)
+    // The engine explains why a change is impossible. A new member begins as a learner, which affects no quorum.
+    if (!this.health.isShared || 'code' in plan) return 'passed'
+    const { voters } = plan.result
+    if (voters.length === 0 || voters.join() === status.membership.voters.join()) return 'passed'
+
+    const now = ports.clock.now()
+    const timeout = Math.min(2 * options.electionTimeout + options.retry, options.changes.patience / 2)
+    const survey = (this.survey ??= { id: sequences.take(), deadline: now + timeout, askAt: now })
+    const awaited = voters.filter((id) => this.health.awaits(id, survey.id))
+    const refusal = this.refusal(voters, awaited)
+    if (refusal === undefined) return 'passed'
+    if (awaited.length === 0 || now >= survey.deadline) return refusal
+    if (now >= survey.askAt) {
+      survey.askAt = now + Math.min(options.retry, timeout / 4)
+      for (const id of awaited) this.health.ask(id, survey.id)
+    }
+    timers.ensureWithin('repeat', Math.min(survey.askAt, survey.deadline) - now)
+    return 'waiting'
+  }
+
+  private refusal(voters: readonly NodeId[], awaited: readonly NodeId[]): ChangeRefused | undefined {
+    const { health } = this
+    const { voters: before, contacts } = this.core.status.membership
+    const leaving = before.filter((id) => !voters.includes(id))
+    // Removing only unhealthy voters makes nothing worse, so it is enough that the others can commit.
+    const isCleanup = leaving.length > 0 && !leaving.some((id) => isHealthy(health.conditionOf(id)))
+    const failing = voters.filter((id) => {
+      const condition = health.conditionOf(id)
+      return awaited.includes(id) || !(isCleanup ? conditions[condition].votes : isHealthy(condition))
+    })
+    const reason = (id: NodeId): string => {
+      const text = awaited.includes(id) ? 'did not respond in time' : conditions[health.conditionOf(id)].text
+      return `${readContact(contacts[id]).name || id} ${text}`
+    }
+    const promoted = failing.find((id) => !before.includes(id))
+    if (promoted !== undefined) return { code: 'not-caught-up', message: reason(promoted) }
+    const needed = this.core.engine.faultModel.quorum(voters.length)
+    if (voters.length - failing.length >= needed) return undefined
+    const message = `after this change, ${needed} of ${voters.length} voters would be needed for a quorum, but ${failing.map(reason).join(', and ')}: fix or remove the unhealthy members first`
+    return { code: 'loses-quorum', message }
+  }
+}

@@ -1,0 +1,34 @@
+import { Malformed, readOptional, writeOptional } from '../../core/index.ts'
+import type { Index, NodeId, Reader, Writer } from '../../core/index.ts'
+import { reportedConditions, type ReportedCondition } from './condition.ts'
+
+/** What a member says about itself. */
+export interface HealthReport {
+  /** The `survey` of the query to which this responds. Undefined if it was sent because the condition has changed. */
+  readonly survey: number | undefined
+  readonly condition: ReportedCondition
+  readonly applied: Index
+  readonly sizeBytes: number | undefined
+  /** The members that have stopped responding to the sender. */
+  readonly silent: readonly NodeId[]
+}
+
+export function writeHealthReport(report: HealthReport, out: Writer): void {
+  writeOptional(report.survey, (survey) => out.u53(survey), out)
+  out.u8(reportedConditions.indexOf(report.condition))
+  out.u53(report.applied)
+  writeOptional(report.sizeBytes, (size) => out.u53(size), out)
+  out.nodes(report.silent)
+}
+
+export function readHealthReport(input: Reader): HealthReport {
+  const [survey, condition] = [readOptional(input, () => input.u53()), reportedConditions[input.u8()]]
+  if (condition === undefined) throw new Malformed('a health report without a known condition')
+  return {
+    survey,
+    condition,
+    applied: input.u53(),
+    sizeBytes: readOptional(input, () => input.u53()),
+    silent: input.nodes(),
+  }
+}

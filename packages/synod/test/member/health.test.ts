@@ -1,0 +1,147 @@
+import { describe, expect, test, vi } from 'vitest'
+import type { NodeId } from '../../src/core/index.ts'
+import { Member } from '../../src/member/index.ts'
+import { HealthCluster as Cluster, timeout } from '../fixtures/health-cluster.ts'
+
+// Goal: all members agree on who is healthy, and neither a membership change nor a handover relies on one that is not.
+// Method: whole members on virtual disks and links.
+
+type Fault = (cluster: Cluster, id: NodeId) => void
+
+const dies: Fault = (cluster, id) => cluster.kill(id)
+const hangs: Fault = (cluster, id) => cluster.isolate(id)
+const stops: Fault = (cluster, id) => cluster.act(id, () => cluster.present(id).stop(() => undefined))
+const lags: Fault = (cluster, id) => {
+  cluster.machineOf(id).stepsPerEntry = timeout / 2
+  cluster.check(12, () => cluster.puts(1, 5))
+}
+const faults: [what: string, condition: string, fault: Fault][] = [
+  ['has died', 'unreachable', dies],
+  ['hangs', 'unreachable', hangs],
+  ['cannot send', 'unreachable', (cluster, id) => cluster.members.forEach((to) => cluster.cut.add(`${id}>${to}`))],
+  ['cannot receive', 'unreachable', (cluster, id) => cluster.members.forEach((by) => cluster.cut.add(`${by}>${id}`))],
+  ['is stopping', 'stopping', stops],
+  ['has a full disk', 'disk-full', (cluster, id) => cluster.fillDisks([id], cluster.leading)],
+  ['has a hanging disk', 'disk-stalled', (cluster, id) => void (cluster.node(id).diskStalledUntil = 1e9)],
+  ['lags', 'lagging', lags],
+]
+const losesQuorum = { name: 'Rejected', detail: { code: 'loses-quorum' } }
+
+describe.each(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
+  test.each(faults)('every member reports one that %s, and tolerates no failure', (_, condition, fault) => {
+    const cluster = new Cluster(engine)
+    const [faulty = ''] = cluster.followers()
+    const others = cluster.members.filter((id) => id !== faulty)
+    cluster.run(timeout)
+    for (const id of cluster.members) expect(cluster.seenBy(id)).toEqual({ tolerance: 1 })
+    fault(cluster, faulty)
+    cluster.write(cluster.leading)
+    cluster.run(5 * timeout)
+    for (const id of others) expect(cluster.seenBy(id)).toEqual({ tolerance: 0, [faulty]: condition })
+  })
+})
+
+describe.each(['raft', 'multi-paxos'])('%s', (engine) => {
+  test.each(faults)('right after a member %s, only that member can be removed', (_, __, fault) => {
+    const cluster = new Cluster(engine)
+    const [leader, [faulty = '', healthy = '']] = [cluster.leading, cluster.followers()]
+    cluster.run(timeout)
+    fault(cluster, faulty)
+    expect(cluster.change(leader, { type: 'remove', id: healthy })).toMatchObject(losesQuorum)
+    expect(cluster.change(healthy, { type: 'demote', id: leader })).toMatchObject({
+      ...losesQuorum,
+      message: expect.stringContaining(`but ${faulty} `),
+    })
+    expect(cluster.change(healthy, { type: 'remove', id: faulty })).toHaveProperty('index')
+    expect(cluster.write(healthy)).toBeTypeOf('number')
+  })
+
+  test('a dead member can be removed while another lags', () => {
+    const cluster = new Cluster(engine)
+    const [leader, [slow = '', dead = '']] = [cluster.leading, cluster.followers()]
+    dies(cluster, dead)
+    lags(cluster, slow)
+    expect(cluster.seenBy(leader)).toEqual({ tolerance: 0, [slow]: 'lagging', [dead]: 'unreachable' })
+    expect(cluster.change(leader, { type: 'remove', id: dead })).toHaveProperty('index')
+  })
+
+  test('a new leader does not count the one that it has replaced', () => {
+    const cluster = new Cluster(engine)
+    const [old, [first = '', second = '']] = [cluster.leading, cluster.followers()]
+    hangs(cluster, old)
+    expect(cluster.change(first, { type: 'remove', id: second })).toMatchObject(losesQuorum)
+    expect(cluster.change(first, { type: 'remove', id: old })).toHaveProperty('index')
+  })
+
+  test('a learner is not promoted while its disk hangs', () => {
+    const cluster = new Cluster(engine)
+    const [leader, [id = '']] = [cluster.leading, cluster.followers()]
+    cluster.change(leader, { type: 'demote', id })
+    cluster.run(5 * timeout)
+    cluster.node(id).diskStalledUntil = cluster.now + 4 * timeout
+    expect(cluster.change(leader, { type: 'promote', id })).toMatchObject({ detail: { code: 'not-caught-up' } })
+    cluster.run(5 * timeout)
+    expect(cluster.change(leader, { type: 'promote', id })).toHaveProperty('index')
+  })
+
+  test('two followers that cannot reach each other count as one', () => {
+    const cluster = new Cluster(engine)
+    const [first = '', second = ''] = cluster.followers()
+    cluster.cut.add(`${first}>${second}`)
+    cluster.run(7 * timeout)
+    expect(cluster.seenBy(cluster.leading)).toEqual({ tolerance: 0, [second]: 'partitioned' })
+    cluster.heal()
+    cluster.run(3 * timeout)
+    expect(cluster.seenBy(cluster.leading)).toEqual({ tolerance: 1 })
+  })
+
+  test.each([
+    ['has died', dies],
+    ['hangs', hangs],
+    ['is stopping', stops],
+    ['lags', lags],
+  ])('a stopping leader finds another successor if the first %s', (_, fault) => {
+    const cluster = new Cluster(engine)
+    const [leader, [first = '', second = '']] = [cluster.leading, cluster.followers()]
+    const { term } = cluster.present(leader).status
+    cluster.run(timeout)
+    fault(cluster, first)
+    stops(cluster, leader)
+    cluster.run(timeout)
+    expect([cluster.leading, cluster.present(second).status.term]).toEqual([second, term + 1])
+  })
+
+  test('a leader whose state machine is blocked hands over', () => {
+    const cluster = new Cluster(engine)
+    const [leader, [follower = '']] = [cluster.leading, cluster.followers()]
+    cluster.machineOf(leader).isBlocked = true
+    cluster.write(follower)
+    expect(cluster.check(6)).toEqual({ [leader]: 'the state machine is blocked' })
+    expect(cluster.followers()).toContain(leader)
+  })
+})
+
+test('a PBFT member does not consent to a removal that leaves no healthy quorum', () => {
+  const cluster = new Cluster('pbft', { members: ['a', 'b', 'c', 'd', 'e'] })
+  for (const id of ['c', 'd']) stops(cluster, id)
+  expect(cluster.change('b', { type: 'remove', id: 'e' })).toMatchObject(losesQuorum)
+})
+
+test('a member of an earlier release counts while it is connected, and is sent nothing new', () => {
+  using lastSeen = vi.spyOn(Member.prototype, 'lastSeen')
+  lastSeen.mockReturnValue(undefined)
+  const cluster = new Cluster('raft')
+  const [leader, [first = '', second = '']] = [cluster.leading, cluster.followers()]
+  cluster.run(5 * timeout)
+  expect(cluster.seenBy(leader)).toEqual({ tolerance: 1, [first]: 'unknown', [second]: 'unknown' })
+  expect(
+    cluster
+      .present(leader)
+      .health.view()
+      .members.filter(({ lag }) => lag !== undefined),
+  ).toHaveLength(1)
+  cluster.fillDisks([first], leader)
+  cluster.run(timeout)
+  expect(cluster.change(leader, { type: 'remove', id: second })).toMatchObject(losesQuorum)
+  expect(cluster.change(leader, { type: 'remove', id: first })).toHaveProperty('index')
+})
