@@ -13,6 +13,10 @@ const exceptions = [
   'synod/src/simulator/world.ts: visit',
   // A protected getter that users inherit through each of our own subprotocols.
   'synod/src/core/subprotocol.ts: own',
+  // `replicate` and the simulated replicas create these handles.
+  'synod/src/replicate/replicated.ts: advance',
+  'synod/src/replicate/replicated.ts: halted',
+  'synod/src/replicate/replicated.ts: stopped',
   // The store creates these objects.
   'synod/src/store/mvcc/keys.ts: last',
   'synod/src/store/mvcc/revisions.ts: changedSince',

@@ -369,6 +369,21 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+
+  /** @deprecated Internal, with no public replacement. */
+  advance(): void {
+    this.replica.advance()
+  }
+
+  /** @deprecated Internal, with no public replacement. */
+  halted(reason: Halt): void {
+    this.replica.halted(reason)
+  }
+
+  /** @deprecated Internal, with no public replacement. */
+  stopped(reason: Halt | undefined): void {
+    this.replica.stopped(reason)
+  }
 }
 
 /** Returns an error instead of throwing it, which inside the member would halt it. */
