@@ -42,7 +42,9 @@ function documented({ exports }: EntryPoint): Export[] {
 }
 
 function pageOf({ folder, file }: EntryPoint): string {
-  return `${file === 'index' ? basename(folder) : file}.md`
+  const name = basename(folder)
+  if (file === 'index') return `${name}.md`
+  return name === 'synod' ? `${file}.md` : `${name}-${file}.md`
 }
 
 function titleOf({ specifier, file }: EntryPoint): string {

@@ -51,6 +51,16 @@ test('an API page describes the class that an adapter extends', () => {
   expect(pages.get('api/raft.md')).toContain(`Replicates.\n\n\`\`\`ts\n${source}`)
 })
 
+test('entry points with the same name in two packages get separate pages', () => {
+  const declaration: Declaration = { name: 'A', source: '', signature: '', comment: '', mentions: new Set() }
+  const entry = { file: 'testing', specifier: '', exports: [{ name: 'A', declaration, deprecated: undefined }] }
+  const pages = apiPages([
+    { ...entry, folder: 'packages/synod' },
+    { ...entry, folder: 'packages/server' },
+  ])
+  expect([...pages.keys()]).toEqual(['api.md', 'api/testing.md', 'api/server-testing.md'])
+})
+
 test('the pages list settings and subcommands, but no hidden ones', async () => {
   const pages = await commandPages()
   expect(pages.get('configuration.md')).toContain(`- Default: \`1000\`
