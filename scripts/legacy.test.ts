@@ -11,6 +11,9 @@ const exceptions = [
   'synod/src/simulator/virtual/virtual-link.ts: impose',
   'synod/src/simulator/virtual/virtual-link.ts: lift',
   'synod/src/simulator/world.ts: visit',
+  // Fields of plain data, which a user passes in and the command line loads.
+  'synod/src/simulator/subject.ts: withFastFailover',
+  'synod/src/simulator/swarm.ts: fastFailover',
   // A protected getter that users inherit through each of our own subprotocols.
   'synod/src/core/subprotocol.ts: own',
   // `replicate` and the simulated replicas create these handles.
