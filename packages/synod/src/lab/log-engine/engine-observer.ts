@@ -4,6 +4,24 @@ import type { EngineEnvironment } from '../../member/index.ts'
 /** The environment that a member gives its engine. */
 export type MemberEnvironment<Message, Durable> = EngineEnvironment<Message, Durable> & TakesSnapshots
 
+/** Wraps an environment, and counts how many of its records are durable. The journal also holds the member's own. */
+export function countingDurable<Message, Durable>(
+  env: MemberEnvironment<Message, Durable>,
+  journal: () => { readonly appended: number; readonly durable: number },
+): [env: MemberEnvironment<Message, Durable>, durableCount: () => number] {
+  const positions: number[] = []
+  let count = 0
+  const persist = (record: Durable): void => {
+    env.persist(record)
+    positions.push(journal().appended)
+  }
+  const durableCount = (): number => {
+    for (; (positions[0] ?? Infinity) <= journal().durable; count++) positions.shift()
+    return count
+  }
+  return [overlay(env, { persist }), durableCount]
+}
+
 /**
  * Tracks one member's engine across restarts, for invariants and coverage goals. Besides the live state, it maintains
  * the state that a recovery would produce, by applying each record once it is synced.

@@ -30,7 +30,7 @@ import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
 import { StoreClients } from './store-client.ts'
 import { storeService } from './store-service.ts'
-import type { MemberEnvironment } from './engine-observer.ts'
+import { countingDurable, type MemberEnvironment } from './engine-observer.ts'
 import type { WatchesAndLocks } from './watches-and-locks.ts'
 
 export type StoreMember<Message, Durable> = MemberWithLeases<Message, Durable, StoreContext>
@@ -214,7 +214,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const parts = memberPartsOf<Message, Durable, StoreContext>({
       engine: {
         ...engine,
-        create: (env) => running.engine(environmentOf(this.plan, env), () => member.journal.durable - 1),
+        create: (env) => running.engine(...countingDurable(environmentOf(this.plan, env), () => member.journal)),
       },
       ports,
       machine,
