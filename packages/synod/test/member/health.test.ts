@@ -11,6 +11,7 @@ type Fault = (cluster: Cluster, id: NodeId) => void
 const dies: Fault = (cluster, id) => cluster.kill(id)
 const hangs: Fault = (cluster, id) => cluster.isolate(id)
 const stops: Fault = (cluster, id) => cluster.act(id, () => cluster.present(id).stop(() => undefined))
+const fills: Fault = (cluster, id) => cluster.fillDisks([id], cluster.leading)
 const lags: Fault = (cluster, id) => {
   cluster.machineOf(id).stepsPerEntry = timeout / 2
   cluster.check(12, () => cluster.puts(1, 5))
@@ -21,7 +22,7 @@ const faults: [what: string, condition: string, fault: Fault][] = [
   ['cannot send', 'unreachable', (cluster, id) => cluster.members.forEach((to) => cluster.cut.add(`${id}>${to}`))],
   ['cannot receive', 'unreachable', (cluster, id) => cluster.members.forEach((by) => cluster.cut.add(`${by}>${id}`))],
   ['is stopping', 'stopping', stops],
-  ['has a full disk', 'disk-full', (cluster, id) => cluster.fillDisks([id], cluster.leading)],
+  ['has a full disk', 'disk-full', fills],
   ['has a hanging disk', 'disk-stalled', (cluster, id) => void (cluster.node(id).diskStalledUntil = 1e9)],
   ['lags', 'lagging', lags],
 ]
@@ -38,6 +39,15 @@ describe.each(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
     cluster.write(cluster.leading)
     cluster.run(5 * timeout)
     for (const id of others) expect(cluster.seenBy(id)).toEqual({ tolerance: 0, [faulty]: condition })
+  })
+
+  test('nothing is reported if a round trip takes a third of the election timeout', () => {
+    const cluster = new Cluster(engine, { latency: timeout / 6 })
+    cluster.run(2 * timeout)
+    for (let i = 0; i < 15; i++) {
+      cluster.write('a')
+      for (const id of cluster.members) expect(cluster.seenBy(id)).toEqual({ tolerance: 1 })
+    }
   })
 })
 
@@ -127,7 +137,11 @@ test('a PBFT member does not consent to a removal that leaves no healthy quorum'
   expect(cluster.change('b', { type: 'remove', id: 'e' })).toMatchObject(losesQuorum)
 })
 
-test('a member of an earlier release counts while it is connected, and is sent nothing new', () => {
+test.each([
+  ['has died', dies],
+  ['hangs', hangs],
+  ['has a full disk', fills],
+])('a member of an earlier release sends no reports, and counts until it %s', (_, fault) => {
   using lastSeen = vi.spyOn(Member.prototype, 'lastSeen')
   lastSeen.mockReturnValue(undefined)
   const cluster = new Cluster('raft')
@@ -140,8 +154,7 @@ test('a member of an earlier release counts while it is connected, and is sent n
       .health.view()
       .members.filter(({ lag }) => lag !== undefined),
   ).toHaveLength(1)
-  cluster.fillDisks([first], leader)
-  cluster.run(timeout)
+  fault(cluster, first)
   expect(cluster.change(leader, { type: 'remove', id: second })).toMatchObject(losesQuorum)
   expect(cluster.change(leader, { type: 'remove', id: first })).toHaveProperty('index')
 })

@@ -40,7 +40,9 @@ export class QuorumCheck {
     const now = ports.clock.now()
     const timeout = Math.min(2 * options.electionTimeout + options.retry, options.changes.patience / 2)
     const survey = (this.survey ??= { id: sequences.take(), deadline: now + timeout, askAt: now })
-    const awaited = voters.filter((id) => this.health.awaits(id, survey.id))
+    // An earlier release cannot respond. By the deadline, its connection or the engine shows whether it has failed.
+    const isUnproven = (id: NodeId): boolean => now < survey.deadline && this.health.conditionOf(id) === 'unknown'
+    const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || isUnproven(id))
     const refusal = this.refusal(voters, awaited)
     if (refusal === undefined) return 'passed'
     if (awaited.length === 0 || now >= survey.deadline) return refusal
