@@ -95,7 +95,7 @@ test('a storage is not saved once the guard has halted the member', () => {
   const saves: number[] = []
   const machine = recording([])
   const files: StorageFiles = { saved: () => undefined, save: (index) => saves.push(index), sync: () => undefined }
-  const guard = { hasStopped: false, applied() {}, snapshotAt() {} }
+  const guard = { hasStopped: false, applied() {}, snapshotAt() {}, outcomeOf() {} }
   const log = new Log(
     { ...machine, open: (options) => ({ ...machine.open(options), files }) },
     { guard: guard as never },
