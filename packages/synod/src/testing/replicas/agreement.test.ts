@@ -108,6 +108,8 @@ test('the cluster does not switch while its members have different migrations', 
   const next = (migrate: (total: number) => number) => versioned({ ...previous, version: 1, previous, migrate })
   await simulateReplicas({ ...calm, machine: next((total) => total * 2), upgradeFrom: previous }, async (replicas) => {
     await replicas.replica().propose(5)
+    // A voter that has not published its first metadata yet would not prevent the switch.
+    await replicas.sleep(2000)
     replicas.deploy('a')
     replicas.deploy('b')
     replicas.deploy(
