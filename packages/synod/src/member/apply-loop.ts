@@ -3,7 +3,6 @@ import type { ApplyControl, Blocker, Index, Milliseconds, SnapshotId, Term } fro
 import type { Output } from './effects.ts'
 import type { Leadership } from './leadership.ts'
 import type { MemberCore } from './member-core.ts'
-import type { MemberHooks } from './member-parts.ts'
 import type { MembershipChanges } from './membership/membership-changes.ts'
 import type { Proposals } from './proposals.ts'
 import type { Reads } from './reads.ts'
@@ -13,7 +12,7 @@ import type { ApplyStage } from './states.ts'
 
 type Core<Context> = Pick<
   MemberCore<Context>,
-  'state' | 'status' | 'machine' | 'effects' | 'applyTime' | 'timers' | 'ports' | 'options' | 'scheduleFlush'
+  'state' | 'status' | 'machine' | 'effects' | 'applyTime' | 'timers' | 'ports' | 'options' | 'scheduleFlush' | 'hooks'
 >
 
 /** The parts that the engine's outputs concern. */
@@ -22,7 +21,8 @@ interface Parts<Context> {
   readonly proposals: Pick<Proposals<Context>, 'outstanding' | 'timings' | 'termDecided' | 'decided' | 'stateReplaced'>
   readonly reads: Pick<Reads<Context>, 'outstanding' | 'readable' | 'unreadable' | 'applied'>
   readonly changes: Pick<MembershipChanges, 'decided' | 'stateReplaced'>
-  readonly snapshots: Pick<Snapshots<never>, 'advance' | 'take' | 'install' | 'loaded'>
+  readonly snapshots: Pick<Snapshots<never>, 'advance' | 'install'>
+  readonly compaction: Pick<Snapshots<never>['compaction'], 'snapshotBegan' | 'takeSnapshot'>
   readonly leadership: Pick<Leadership, 'update'>
   readonly requests: Pick<Requests, 'leaderChanged'>
 }
@@ -37,7 +37,6 @@ const idle: ApplyStage = { type: 'idle' }
  */
 export class ApplyLoop<Context> implements ApplyControl {
   private readonly core: Core<Context>
-  private readonly hooks: Pick<MemberHooks<never>, 'applied'>
   private readonly parts: Parts<Context>
   /** The outputs that wait for the stage to become `idle`. */
   private readonly backlog: Output[] = []
@@ -46,9 +45,8 @@ export class ApplyLoop<Context> implements ApplyControl {
   private timeBefore: Milliseconds = 0
   private isOwn = false
 
-  constructor(core: Core<Context>, parts: Parts<Context>, hooks: Pick<MemberHooks<never>, 'applied'>) {
+  constructor(core: Core<Context>, parts: Parts<Context>) {
     this.core = core
-    this.hooks = hooks
     this.parts = parts
     core.timers.on('apply', () => this.proceed())
   }
@@ -57,7 +55,7 @@ export class ApplyLoop<Context> implements ApplyControl {
   startAfter(snapshot: SnapshotId | undefined): void {
     this.core.state.applied = snapshot?.index ?? 0
     this.lastTerm = snapshot?.term ?? 0
-    this.parts.snapshots.loaded()
+    this.parts.compaction.snapshotBegan()
   }
 
   /** Takes the outputs of one call into the engine. */
@@ -113,7 +111,7 @@ export class ApplyLoop<Context> implements ApplyControl {
       case 'install':
         return this.install(output.snapshot)
       case 'takeSnapshot':
-        return parts.snapshots.take(output.snapshot)
+        return parts.compaction.takeSnapshot(output.snapshot)
       case 'reconfigured':
         return
     }
@@ -149,7 +147,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     if (!state.runsEngine) return
     if (isUnfinished) return state.stage.type === 'blocked' ? undefined : timers.set('apply', 1)
     state.enterStage(idle)
-    this.hooks.applied?.(applyTime.total - this.timeBefore, this.isOwn ? this.parts.proposals.timings : undefined)
+    this.core.hooks.applied?.(applyTime.total - this.timeBefore, this.isOwn ? this.parts.proposals.timings : undefined)
     this.entryApplied(index, term, false)
   }
 

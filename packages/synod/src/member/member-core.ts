@@ -41,12 +41,13 @@ interface Owner<Durable> {
  * The engine and the services below a member's parts. Each part picks those that it needs. No part can be reached from
  * here: one that needs another gets it as an argument of its constructor.
  */
-export class MemberCore<Context = never, Message = unknown, Durable = unknown> {
+export class MemberCore<Context = unknown, Message = unknown, Durable = unknown> {
   readonly state: MemberState = new MemberState()
   readonly counters: MemberCounters = new MemberCounters()
   readonly ports: Ports
   readonly options: MemberOptions
   readonly machine: StateMachine<Context>
+  readonly hooks: MemberHooks<Context>
   readonly timers: Timers
   readonly applyTime: ApplyTime
   readonly sequences: Sequences
@@ -61,7 +62,6 @@ export class MemberCore<Context = never, Message = unknown, Durable = unknown> {
   readonly afterEngineCall: () => void
   readonly scheduleFlush: () => void
   readonly halt: (reason: Halt) => void
-  private readonly hooks: Pick<MemberHooks<never>, 'failed'>
 
   constructor(parts: MemberParts<Message, Durable, Context>, owner: Owner<Durable>) {
     const { ports, options, codec } = parts

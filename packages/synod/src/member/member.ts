@@ -15,7 +15,7 @@ import { Health } from './health/health.ts'
 import { Leadership } from './leadership.ts'
 import { MemberCore } from './member-core.ts'
 import type { MemberCounters } from './member-counters.ts'
-import type { MemberHooks, MemberParts } from './member-parts.ts'
+import type { MemberParts } from './member-parts.ts'
 import type { ChangeAnswer } from './membership/membership-changes.ts'
 import { MembershipManager } from './membership/membership-manager.ts'
 import type { MemberDescription } from './membership/self-description.ts'
@@ -69,18 +69,17 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** @internal Created from the directory's contents, if `MemberOptions.watermarks` is set. */
   watermarks: Watermarks | undefined
 
-  private readonly hooks: MemberHooks<Context>
   private readonly stopCallbacks: (() => void)[] = []
   private wasRepairing = false
   private isFlushScheduled = false
 
   constructor(parts: MemberParts<Message, Durable, Context>) {
-    const { ports, codec, hooks = {} } = parts
+    const { ports, codec } = parts
     const core = new MemberCore(parts, {
       append: (record) => this.disk.append(record),
       decided: (index, command) => {
         this.watermarks?.decided(index, command)
-        if (this.state.runsEngine) hooks.decided?.(index, command)
+        if (this.state.runsEngine) this.core.hooks.decided?.(index, command)
       },
       reserveEpoch: (epoch, done) => this.disk.reserveEpoch(epoch, done),
       afterEngineCall: () => this.afterEngineCall(),
@@ -90,7 +89,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.core = core
     this.ports = ports
     this.codec = codec
-    this.hooks = hooks
     this.options = core.options
     this.engine = core.engine
     this.machine = core.machine
@@ -98,13 +96,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.timers = core.timers
     this.state = core.state
 
-    const proposals = (this.proposals = new Proposals(core, hooks))
-    const reads = (this.reads = new Reads(core, proposals, hooks))
+    const proposals = (this.proposals = new Proposals(core))
+    const reads = (this.reads = new Reads(core, proposals))
     const space = new DiskSpace()
     const syncingAfter = (): number | undefined => (this.disk.isSyncing ? this.journal.durable : undefined)
-    const health = (this.health = new Health(core, { reads, space, hooks, syncingAfter }))
+    const health = (this.health = new Health(core, { reads, space, syncingAfter }))
     const leadership = (this.leadership = new Leadership(core, health))
-    const syncWatch = new SyncWatch(core, leadership, hooks)
+    const syncWatch = new SyncWatch(core, leadership)
     this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable: (count) => this.durable(count) })
     const journal = (this.journal = this.disk.journal)
     const snapshots = (this.snapshots = new Snapshots(core, journal, leadership))
@@ -119,7 +117,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const { changes } = this.membership
     const requests = (this.requests = new Requests(core))
     for (const tracker of [proposals, reads, changes]) requests.track(tracker)
-    this.applyLoop = new ApplyLoop(core, { journal, proposals, reads, changes, snapshots, leadership, requests }, hooks)
+    const { compaction } = snapshots
+    const waiting = { requests, proposals, reads, changes }
+    this.applyLoop = new ApplyLoop(core, { ...waiting, journal, snapshots, compaction, leadership })
     this.failover = new Failover(core)
     this.startup = new StartupSlices(ports.clock, core.timers)
   }
@@ -157,10 +157,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
    * participates. It receives undefined if the member halted instead.
    */
   open(done: (opened: Opened | undefined) => void): void {
-    const { core, journal, codec, hooks, state } = this
+    const { core, journal, codec, state } = this
     assert(state.diskId === undefined, 'a member is opened only once')
     const [{ directory }, snapshots] = [this.disk, this.snapshots.store]
-    openMember({ core, directory, journal, snapshots, codec, hooks, run: this.startup.run }, (outcome) => {
+    openMember({ core, directory, journal, snapshots, codec, run: this.startup.run }, (outcome) => {
       if ('code' in outcome) this.halt(outcome)
       else if (!state.isHalted) return this.beginRun(outcome, done)
       done(undefined)
@@ -198,7 +198,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       peerSet.begin(opened.peers?.introducers ?? {})
     }
     if (state.isHalted) return done(undefined)
-    this.hooks.opened?.()
+    this.core.hooks.opened?.()
     done(opened)
     knownDisks.restore(opened.peers)
     if (knownDisks.isConfirmed) return this.join()

@@ -13,6 +13,7 @@ function forwardTimes(bytes: number): number[] {
     status: { leader: 'a', leading: false, term: 1 },
     faultModel: crashFaults,
     ports: { clock: { now: () => now }, checksum: () => 0 },
+    hooks: {},
     timers: { ensureWithin: () => {} },
     sequences: { take: () => 1 },
     transmit: () => times.push(now),

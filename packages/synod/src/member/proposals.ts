@@ -10,14 +10,24 @@ import {
   type Term,
 } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
-import type { CommandTimings, MemberHooks } from './member-parts.ts'
+import type { CommandTimings } from './member-parts.ts'
 import type { ProposalLimits } from './options.ts'
 import type { PeerMessage } from './peer-messages.ts'
 import type { RequestTracker } from './requests.ts'
 
 type Core<Context> = Pick<
   MemberCore<Context>,
-  'ports' | 'options' | 'engine' | 'status' | 'fail' | 'faultModel' | 'timers' | 'sequences' | 'counters' | 'transmit'
+  | 'ports'
+  | 'options'
+  | 'engine'
+  | 'status'
+  | 'fail'
+  | 'faultModel'
+  | 'timers'
+  | 'sequences'
+  | 'counters'
+  | 'transmit'
+  | 'hooks'
 >
 
 /** Every release and every engine can replicate an operation of this size. */
@@ -63,7 +73,6 @@ export class Proposals<Context> implements RequestTracker {
   readonly limits: ProposalLimits
   /** The timings of the last decided command. The object is reused. */
   readonly timings: CommandTimings = { opened: 0, proposed: 0, decided: 0, operations: 0, bytes: 0 }
-  private readonly hooks: Pick<MemberHooks<Context>, 'preface'>
   /** Batches that are not proposed yet or are known to be lost, oldest first. */
   private readonly queue: Batch<Context>[] = []
   /** Proposed commands by sequence, in the order in which they were proposed. */
@@ -87,9 +96,8 @@ export class Proposals<Context> implements RequestTracker {
    */
   private pausedUntil: Milliseconds = 0
 
-  constructor(core: Core<Context>, hooks: Pick<MemberHooks<Context>, 'preface'> = {}) {
+  constructor(core: Core<Context>) {
     this.core = core
-    this.hooks = hooks
     this.limits = core.options.proposals
   }
 
@@ -112,7 +120,7 @@ export class Proposals<Context> implements RequestTracker {
     }
     let batch = this.queue.at(-1)
     if (batch === undefined || this.isClosed(batch, operation.length)) batch = this.open()
-    const preface = batch.length === 0 ? this.hooks.preface?.() : undefined
+    const preface = batch.length === 0 ? this.core.hooks.preface?.() : undefined
     if (preface !== undefined) this.append(batch, preface.operation, preface.context)
     this.append(batch, operation, context)
     return undefined

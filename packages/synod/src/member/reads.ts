@@ -8,7 +8,7 @@ import {
   type ReadId,
 } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
-import type { MemberHooks, ReadTimings } from './member-parts.ts'
+import type { ReadTimings } from './member-parts.ts'
 import type { PeerMessage } from './peer-messages.ts'
 import type { Proposals } from './proposals.ts'
 import type { RequestTracker } from './requests.ts'
@@ -27,6 +27,7 @@ type Core<Context> = Pick<
   | 'sequences'
   | 'counters'
   | 'transmit'
+  | 'hooks'
 >
 
 interface Waiting<Context> {
@@ -54,7 +55,6 @@ interface Confirmed<Context> extends ReadTimings {
  */
 export class Reads<Context> implements RequestTracker {
   private readonly core: Core<Context>
-  private readonly hooks: Pick<MemberHooks<never>, 'served'>
   private readonly proposals: Pick<Proposals<Context>, 'proposeNothing'>
   readonly patience: Milliseconds
   /** How long to wait for the leader's response before resending the request. */
@@ -75,15 +75,10 @@ export class Reads<Context> implements RequestTracker {
   private count = 0
   private wantsProbe = false
 
-  constructor(
-    core: Core<Context>,
-    proposals: Pick<Proposals<Context>, 'proposeNothing'>,
-    hooks: Pick<MemberHooks<never>, 'served'>,
-  ) {
+  constructor(core: Core<Context>, proposals: Pick<Proposals<Context>, 'proposeNothing'>) {
     const { proposals: limits, retry } = core.options
     this.proposals = proposals
     this.core = core
-    this.hooks = hooks
     this.patience = limits.patience
     this.retry = retry
     this.limit = limits.operations
@@ -212,7 +207,7 @@ export class Reads<Context> implements RequestTracker {
         this.count--
         this.core.machine.read(context)
       }
-      if (ready.waiting.length > 0) this.hooks.served?.(ready)
+      if (ready.waiting.length > 0) this.core.hooks.served?.(ready)
     }
   }
 

@@ -2,7 +2,6 @@ import { DiskError, Malformed, membersOf } from '../../core/index.ts'
 import type { Codec, Halt, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
 import { isSegmentFileName, JournalUnreadable, UnknownFormat, type Journal, type Scan } from '../../journal/index.ts'
 import type { MemberCore } from '../member-core.ts'
-import type { MemberHooks } from '../member-parts.ts'
 import { removedHalt } from '../membership/removal.ts'
 import type { MemberOptions } from '../options.ts'
 import { fetchingFile } from '../snapshots/snapshot-fetcher.ts'
@@ -21,12 +20,11 @@ const replaceAdvice = 'remove the member and add it again with an empty director
 
 /** The parts of a member that startup needs. */
 interface Opening {
-  readonly core: Pick<MemberCore, 'ports' | 'options' | 'engine' | 'faultModel'>
+  readonly core: Pick<MemberCore, 'ports' | 'options' | 'engine' | 'faultModel' | 'hooks'>
   readonly directory: Directory
   readonly journal: Journal<unknown>
   readonly snapshots: SnapshotStore
   readonly codec: Pick<Codec<never, never>, 'protocol'>
-  readonly hooks: Pick<MemberHooks<never>, 'prepare'>
   readonly run: RunSteps
 }
 
@@ -48,8 +46,8 @@ export type Recovered = Opened & { readonly history: StoredWatermarks }
  */
 export function openMember(opening: Opening, done: (outcome: Recovered | Halt) => void): void {
   const start = (isSetAside: boolean): void => runOpening(open(opening, isSetAside), done)
-  if (opening.hooks.prepare === undefined) return start(false)
-  opening.hooks.prepare((outcome) => ('code' in outcome ? done(outcome) : start(outcome.isSetAside)))
+  if (opening.core.hooks.prepare === undefined) return start(false)
+  opening.core.hooks.prepare((outcome) => ('code' in outcome ? done(outcome) : start(outcome.isSetAside)))
 }
 
 function* open(opening: Opening, isSetAside: boolean): Task<Recovered | Halt> {
@@ -222,16 +220,18 @@ function* replayJournal({ engine, ports }: Opening['core'], found: Scan<unknown>
   if (found.lostEnd !== undefined) ports.log.error(`the end of the journal is lost: ${found.lostEnd}`)
   for (const item of found.items) {
     yield
-    if (item.type === 'checkpoint') engine.restore(item.record)
-    else if (item.type === 'records') for (const record of item.records) engine.restore(record)
-    else {
-      ports.log.error('corrupt journal', { from: item.from, to: item.to })
-      engine.lost('records')
-    }
+    if (item.type === 'hole') ports.log.error('corrupt journal', { from: item.from, to: item.to })
+    restoreItem(engine, item)
   }
-  if (found.items.some(({ type }) => type !== 'checkpoint' && type !== 'records') && !engine.status.repairing)
+  if (found.items.some(({ type }) => type === 'hole') && !engine.status.repairing)
     ports.log.info('the corrupt part of the journal is not needed')
   if (found.torn > 0) ports.log.info('discarded a torn write at the end of the journal', { bytes: found.torn })
+}
+
+export function restoreItem(engine: MemberCore['engine'], item: Scan<unknown>['items'][number]): void {
+  if (item.type === 'checkpoint') engine.restore(item.record)
+  else if (item.type === 'records') for (const record of item.records) engine.restore(record)
+  else engine.lost('records')
 }
 
 /** The snapshot that the state machine now holds, or why the one that the journal needs cannot be used. */
@@ -269,7 +269,7 @@ function filesMissing(storedIndex: number, { index }: SnapshotId): Halt {
   return { code: 'corrupt', message }
 }
 
-function lostRecords({ lostEnd }: Scan<unknown>): string {
+export function lostRecords({ lostEnd }: Scan<unknown>): string {
   return `the journal has lost records that were synced${lostEnd === undefined ? '' : ` (${lostEnd})`}`
 }
 

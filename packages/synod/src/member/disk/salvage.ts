@@ -14,6 +14,8 @@ import { loadFiles } from '../snapshots/load-snapshot.ts'
 import type { MemberParts } from '../member-parts.ts'
 import { SnapshotFiles, snapshotName, type Position } from '../snapshots/snapshot-files.ts'
 import { Directory } from './directory.ts'
+import { lostRecords, restoreItem } from './opening.ts'
+import { outcomeOf, resultOf, runTask, type Task } from './task.ts'
 import { checkJournalOwner, expectedPosition } from './watermark-file.ts'
 
 /** The files of a member that is not running, and what is needed to read them. */
@@ -62,24 +64,36 @@ export function salvageMember<Message, Durable>(
   member: StoppedMember<Message, Durable>,
   done: (outcome: Salvaged | Error) => void,
 ): void {
-  member.disk.list((names) => {
-    if (names instanceof DiskError) return done(names)
-    scanJournal(member, names, (scan) => {
-      if (scan instanceof UnknownFormat || scan instanceof DiskError) return done(scan)
-      const damage: string[] = scan instanceof Error ? [scan.message] : []
-      const fromJournal = scan instanceof Error ? undefined : readLog(member, scan, damage)
-      const files = new SnapshotFiles()
-      files.add(names)
-      const stored = member.stored?.index ?? 0
-      const alone = [...(stored === 0 ? [] : [{ index: stored, term: 0 }]), ...files.positions].map((snapshot) => ({
-        snapshot,
-        log: { commands: [], decided: snapshot.index, omitted: 0 },
-      }))
-      const sources = [...(fromJournal === undefined ? [] : [fromJournal]), ...alone]
-      const newestFirst = sources.toSorted((a, b) => reachOf(b) - reachOf(a))
-      loadFirst(member, { files, fromJournal, damage }, newestFirst, done)
-    })
-  })
+  runTask(salvage(member), done)
+}
+
+function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Task<Salvaged | Error> {
+  const { disk, checksum } = member
+  const names = yield* resultOf<readonly string[]>((done) => disk.list(done))
+  const scan = yield* outcomeOf<Scan<Durable> | Error>((done) => scanJournal(member, names, done))
+  if (scan instanceof UnknownFormat || scan instanceof DiskError) return scan
+  const damage: string[] = scan instanceof Error ? [scan.message] : []
+  const fromJournal = scan instanceof Error ? [] : [readLog(member, scan, damage)]
+  const files = new SnapshotFiles()
+  files.add(names)
+  const stored = member.stored?.index ?? 0
+  const alone = [...(stored === 0 ? [] : [{ index: stored, term: 0 }]), ...files.positions].map((snapshot) => ({
+    snapshot,
+    log: { commands: [], decided: snapshot.index, omitted: 0 },
+  }))
+  for (const source of [...fromJournal, ...alone].toSorted((a, b) => reachOf(b) - reachOf(a))) {
+    const { snapshot, log } = source
+    const salvaged = { ...log, snapshotIndex: snapshot.index, damage }
+    if (snapshot.index <= stored) return salvaged
+    const parts = files.of(snapshot) ?? [snapshotName(snapshot)]
+    const outcome = yield* outcomeOf((done) => loadFiles(disk, checksum, parts, member.install(snapshot.index), done))
+    if (!(outcome instanceof Error)) return salvaged
+    if (outcome instanceof DiskError && outcome.code !== 'not-found' && outcome.code !== 'unreadable') return outcome
+    const why = files.describeGap(snapshot) ?? outcome.message
+    // The member never relied on a snapshot that its journal does not name.
+    if (fromJournal.includes(source)) damage.push(`the snapshot at index ${snapshot.index} is unusable (${why})`)
+  }
+  return new NothingToSalvage(damage)
 }
 
 /** Reads a stopped member's journal as its next start would. `names` lists the files of its directory. */
@@ -109,12 +123,13 @@ function reachOf({ snapshot, log }: Source): Index {
 
 function readLog<Message, Durable>(
   member: StoppedMember<Message, Durable>,
-  { items, lostEnd }: Scan<Durable>,
+  scan: Scan<Durable>,
   damage: string[],
 ): Source {
+  const { items } = scan
   const whole = replay(member, items)
   if (!whole.isIncomplete) return whole
-  damage.push(`the journal has lost records that were synced${lostEnd === undefined ? '' : ` (${lostEnd})`}`)
+  damage.push(lostRecords(scan))
   // A Byzantine engine discards its whole log when it is told of a loss.
   const hole = items.findIndex(({ type }) => type === 'hole')
   return whole.rebuildsAfterLoss && hole >= 0 ? replay(member, items.slice(0, hole)) : whole
@@ -126,39 +141,10 @@ function replay<Message, Durable>(
 ): Source & { readonly isIncomplete: boolean; readonly rebuildsAfterLoss: boolean } {
   const engine = member.engine(new Effects({ ...noEffects, self: '' }))
   if (engine.salvage === undefined) throw new TypeError('this engine cannot salvage its log')
-  for (const item of items) {
-    if (item.type === 'checkpoint') engine.restore(item.record)
-    else if (item.type === 'records') for (const record of item.records) engine.restore(record)
-    else engine.lost('records')
-  }
+  for (const item of items) restoreItem(engine, item)
   const log = engine.salvage()
   const { snapshot = { index: 0, term: 0 }, repairing } = engine.status
   return { snapshot, log, isIncomplete: repairing, rebuildsAfterLoss: engine.faultModel.isByzantine }
-}
-
-function loadFirst<Message, Durable>(
-  member: StoppedMember<Message, Durable>,
-  found: { readonly files: SnapshotFiles; readonly fromJournal: Source | undefined; readonly damage: string[] },
-  [source, ...older]: readonly Source[],
-  done: (outcome: Salvaged | Error) => void,
-): void {
-  const { files, fromJournal, damage } = found
-  if (source === undefined) return done(new NothingToSalvage(damage))
-  const { snapshot, log } = source
-  const salvaged = { ...log, snapshotIndex: snapshot.index, damage }
-  if (snapshot.index <= (member.stored?.index ?? 0)) return done(salvaged)
-  const names = files.of(snapshot) ?? [snapshotName(snapshot)]
-  loadFiles(member.disk, member.checksum, names, member.install(snapshot.index), (outcome) => {
-    if (!(outcome instanceof Error)) return done(salvaged)
-    if (outcome instanceof DiskError && outcome.code !== 'not-found' && outcome.code !== 'unreadable')
-      return done(outcome)
-    // The member never relied on a snapshot that its journal does not name.
-    if (source === fromJournal)
-      damage.push(
-        `the snapshot at index ${snapshot.index} is unusable (${files.describeGap(snapshot) ?? outcome.message})`,
-      )
-    loadFirst(member, found, older, done)
-  })
 }
 
 function unexpected(): never {

@@ -1,9 +1,8 @@
 import { isJoint, type Milliseconds } from '../../core/index.ts'
 import type { Leadership } from '../leadership.ts'
 import type { MemberCore } from '../member-core.ts'
-import type { MemberHooks } from '../member-parts.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'timers'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'timers' | 'hooks'>
 
 /**
  * Watches for slow syncs. A leader that cannot sync serves no clients, although it still sends heartbeats (the "faux
@@ -13,19 +12,17 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'timers'>
 export class SyncWatch {
   private readonly core: Core
   private readonly leadership: Pick<Leadership, 'transfer'>
-  private readonly hooks: Pick<MemberHooks<never>, 'synced'>
   private began: Milliseconds | undefined
 
-  constructor(core: Core, leadership: Pick<Leadership, 'transfer'>, hooks: Pick<MemberHooks<never>, 'synced'>) {
+  constructor(core: Core, leadership: Pick<Leadership, 'transfer'>) {
     this.core = core
     this.leadership = leadership
-    this.hooks = hooks
     core.timers.on('sync', () => this.handleTimeout())
     core.timers.on('resign', () => core.engine.resign())
   }
 
   begin(): void {
-    if (this.hooks.synced !== undefined) this.began ??= this.core.ports.clock.now()
+    if (this.core.hooks.synced !== undefined) this.began ??= this.core.ports.clock.now()
     this.core.timers.ensure('sync', this.core.options.electionTimeout)
   }
 
@@ -35,7 +32,7 @@ export class SyncWatch {
     if (this.began === undefined) return
     const time = this.core.ports.clock.now() - this.began
     this.began = undefined
-    this.hooks.synced?.(time)
+    this.core.hooks.synced?.(time)
   }
 
   handleTimeout(): void {

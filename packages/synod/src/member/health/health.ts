@@ -8,7 +8,17 @@ import type { HealthReport } from './report.ts'
 
 type Core = Pick<
   MemberCore,
-  'ports' | 'options' | 'state' | 'status' | 'engine' | 'timers' | 'effects' | 'links' | 'transmit' | 'scheduleFlush'
+  | 'ports'
+  | 'options'
+  | 'state'
+  | 'status'
+  | 'engine'
+  | 'timers'
+  | 'effects'
+  | 'links'
+  | 'transmit'
+  | 'scheduleFlush'
+  | 'hooks'
 >
 
 /** The `survey` of a periodic query, which writes nothing. */
@@ -59,7 +69,7 @@ export class Health {
     const partitioned = this.partitionedVoters()
     const conditionOf = (id: NodeId): Condition => (partitioned.includes(id) ? 'partitioned' : this.conditionOf(id))
     const lag = Math.max(0, this.own.committed - state.applied)
-    const own = { applied: state.applied, lag, sizeBytes: this.parts.hooks.sizeBytes?.() }
+    const own = { applied: state.applied, lag, sizeBytes: this.core.hooks.sizeBytes?.() }
     const members = membersOf(status.membership).map((id): MemberHealth => {
       const report = id === options.self ? own : this.peers.reportOf(id)
       return {
@@ -179,7 +189,7 @@ export class Health {
   private report(to: NodeId, survey: number | undefined): void {
     const { state, options } = this.core
     const silent = this.others.filter((id) => this.peers.isSilent(id))
-    const sizeBytes = this.parts.hooks.sizeBytes?.()
+    const sizeBytes = this.core.hooks.sizeBytes?.()
     const report = { survey, condition: this.own.condition, applied: state.applied, sizeBytes, silent }
     if (to === options.self) this.handleReport(to, report)
     else this.core.transmit(to, { type: 'healthReport', report })

@@ -1,15 +1,13 @@
 import type { Index } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
-import type { MemberHooks } from '../member-parts.ts'
 import type { Reads } from '../reads.ts'
 import { checksMax, type ReportedCondition } from './condition.ts'
 
-type Core = Pick<MemberCore, 'state' | 'status'>
+type Core = Pick<MemberCore, 'state' | 'status' | 'hooks'>
 
 /** What a member's other parts know about its health. */
 export interface OwnFacts {
   readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
-  readonly hooks: Pick<MemberHooks<never>, 'sizeBytes' | 'isDiverged'>
   readonly space: { readonly hasSpaceHere: boolean }
   /** While the journal waits for the disk, returns the number of records that are durable. */
   syncingAfter(): number | undefined
@@ -69,7 +67,7 @@ export class OwnHealth {
     if (obstacle === 'disk-full' || obstacle === 'disk-stalled') return obstacle
     if (core.state.lifecycle.type === 'stopping') return 'stopping'
     if (core.status.repairing) return 'repairing'
-    return this.facts.hooks.isDiverged?.() === true ? 'diverged' : (obstacle ?? 'healthy')
+    return this.core.hooks.isDiverged?.() === true ? 'diverged' : (obstacle ?? 'healthy')
   }
 
   /** Why this member cannot apply new entries. */

@@ -32,13 +32,13 @@ export class Snapshots<Message> {
   readonly server: SnapshotServer
   readonly fetcher: SnapshotFetcher
   readonly compaction: LogCompaction
-  private readonly core: MemberCore<never, Message>
+  private readonly core: MemberCore<unknown, Message>
   private offers: Offer<Message>[] = []
   private isSaveDue = false
   private retryLoad: (() => void) | undefined
 
   constructor(
-    core: MemberCore<never, Message>,
+    core: MemberCore<unknown, Message>,
     journal: CompactedJournal,
     leadership: Pick<Leadership, 'snapshotSaved' | 'snapshotFailed'>,
   ) {
@@ -80,11 +80,6 @@ export class Snapshots<Message> {
     if (!state.runsEngine || !state.allows.saving) return
     this.isSaveDue = false
     if (state.applied > (machine.stored?.index ?? Infinity)) machine.stored?.save(state.applied)
-  }
-
-  /** Takes the snapshot that the engine has requested. */
-  take(snapshot: SnapshotId): void {
-    this.compaction.takeSnapshot(snapshot)
   }
 
   // Replacing the state
@@ -137,10 +132,5 @@ export class Snapshots<Message> {
       const message = `the snapshot at index ${snapshot.index} cannot be read: ${outcome.message}`
       core.halt({ code, message, cause: outcome })
     })
-  }
-
-  /** Called when the state machine has been loaded, at startup or by an installation. */
-  loaded(): void {
-    this.compaction.snapshotBegan()
   }
 }
