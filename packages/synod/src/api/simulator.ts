@@ -14,7 +14,7 @@
  *
  * @module
  */
-export type { ParticipantEnvironment } from '../member/participant.ts'
+export type { ParticipantEnvironment } from '../participant/index.ts'
 export type { ByzantineFaults } from '../simulator/byzantine.ts'
 export type { OutcomeCounts } from '../simulator/clients.ts'
 export { agreement, consensusInvariants, integrity, validity } from '../simulator/consensus-invariants.ts'

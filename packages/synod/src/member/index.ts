@@ -14,7 +14,6 @@ export type { ClusterHealth, Condition, MemberHealth } from './health/condition.
 export { Member } from './member.ts'
 export { defaultMemberOptions, memberTimeouts } from './options.ts'
 export type { MemberOptions } from './options.ts'
-export type { ParticipantEnvironment, ParticipantObserver } from './participant.ts'
 export type { CommandTimings, MemberHooks, MemberParts, ReadTimings } from './member-parts.ts'
 export type { Replica } from './replica.ts'
 export { StateDigest } from './snapshots/state-digest.ts'

@@ -11,14 +11,14 @@ import {
   type Protocol,
   type Reorganizes,
 } from '../core/index.ts'
-import { DirectoryAdmission } from '../member/membership/directory-admission.ts'
 import { writeContact } from '../member/index.ts'
 import {
+  DirectoryAdmission,
   Participant,
   type ParticipantEnvironment,
   type ParticipantObserver,
   type ParticipantParts,
-} from '../member/participant.ts'
+} from '../participant/index.ts'
 import { startTimeout, withResolvers } from '../platform/index.ts'
 import { HashSearch } from './hash-search.ts'
 import { fixedTls } from './fixed-tls.ts'

@@ -7,7 +7,7 @@ import {
   type Signs,
   type TimerName,
 } from '../core/index.ts'
-import type { ParticipantEnvironment } from '../member/participant.ts'
+import type { ParticipantEnvironment } from '../participant/index.ts'
 import { chance, pick, shuffled } from './plan/draws.ts'
 import type { Json } from './plan/plan.ts'
 

@@ -13,8 +13,7 @@ import {
   type RandomState,
   type Signs,
 } from '../core/index.ts'
-import { admitAll } from '../member/membership/admission.ts'
-import type { ParticipantEnvironment } from '../member/participant.ts'
+import { admitAll, type ParticipantEnvironment } from '../participant/index.ts'
 import {
   byzantineNode,
   byzantineSettings,

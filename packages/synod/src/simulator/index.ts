@@ -25,7 +25,7 @@ export {
 export { lastingFaultTypes, partitionShapes } from './plan/faults.ts'
 export type { Fault, FaultName, FaultType, LastingFault } from './plan/faults.ts'
 export { jsonCodec, jsonCommand, jsonOf } from './json-codec.ts'
-export type { ParticipantEnvironment } from '../member/index.ts'
+export type { ParticipantEnvironment } from '../participant/index.ts'
 export type { SimulatedParticipant as Participant } from './simulated-participant.ts'
 export type { Decision, ParticipantNode } from './observed-participant.ts'
 export { ArtefactUnreadable, artefactVersion, readArtefact, writeArtefact } from './plan/plan.ts'

@@ -12,7 +12,7 @@ import {
   type Protocol,
   type Term,
 } from '../core/index.ts'
-import type { ParticipantEnvironment, ParticipantObserver } from '../member/index.ts'
+import type { ParticipantEnvironment, ParticipantObserver } from '../participant/index.ts'
 import { jsonOf } from './json-codec.ts'
 import type { Json } from './plan/plan.ts'
 

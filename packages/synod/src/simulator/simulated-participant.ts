@@ -1,5 +1,5 @@
 import type { Protocol } from '../core/index.ts'
-import { Participant, type ParticipantParts } from '../member/participant.ts'
+import { Participant, type ParticipantParts } from '../participant/index.ts'
 import type { ObservedParticipant } from './observed-participant.ts'
 import type { Json } from './plan/plan.ts'
 import type { SimulatedNode } from './simulated-node.ts'

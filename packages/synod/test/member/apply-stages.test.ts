@@ -62,7 +62,7 @@ test('a blocked state machine is not polled, and its backlog and reads continue 
 test('each command is reported once, without the time it was blocked, and with timings only at its origin', () => {
   const { cluster, member, machine, wake } = withBlockedFollower()
   const applied = vi.fn<(duration: number, own: unknown) => void>()
-  Object.assign(member['hooks'], { applied })
+  Object.assign(member.core.hooks, { applied })
   wake(0)
   machine.isBusy = false
   wake(1)

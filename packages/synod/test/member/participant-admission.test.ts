@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { present, type NodeId } from '../../src/core/index.ts'
-import { DirectoryAdmission } from '../../src/member/membership/directory-admission.ts'
-import { Participant } from '../../src/member/participant.ts'
+import { DirectoryAdmission, Participant } from '../../src/participant/index.ts'
 import { defaultPaxosOptions, Paxos, paxosCodec, type Durable, type Message } from '../../src/protocols/paxos/index.ts'
 import { jsonCommand, World } from '../../src/simulator/index.ts'
 

@@ -19,7 +19,7 @@ export { /** @deprecated Internal, with no public replacement. */ writeContact }
 export { /** @deprecated Internal, with no public replacement. */ type Address } from '../../member/membership/contact.ts'
 export { /** @deprecated Use `MembershipChanged`. */ type MembershipChanged as Changed } from '../../member/membership/membership-changes.ts'
 export { /** @deprecated Use `MemberDescription`. */ type MemberDescription as About } from '../../member/membership/self-description.ts'
-export { /** @deprecated Internal, with no public replacement. */ type Participant } from '../../member/participant.ts'
+export { /** @deprecated Internal, with no public replacement. */ type Participant } from '../../participant/index.ts'
 export { /** @deprecated Internal, with no public replacement. */ readPeerMessage } from '../../member/peer-messages.ts'
 export { /** @deprecated Internal, with no public replacement. */ readPeerMessage as readWire } from '../../member/peer-messages.ts'
 export { /** @deprecated Use `MemberParts`. */ type MemberParts as Parts } from './adapters/member.ts'

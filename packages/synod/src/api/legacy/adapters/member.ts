@@ -122,7 +122,7 @@ function applyLoopFields({
   state,
   applyTime,
   afterEngineCall,
-}: current.Member<unknown, unknown, never>['core']): ApplyLoopFields {
+}: current.Member<unknown, unknown, unknown>['core']): ApplyLoopFields {
   return {
     time: applyTime,
     run: afterEngineCall,

@@ -23,11 +23,11 @@ import {
   type TimerName,
 } from '../core/index.ts'
 import { isSegmentFileName, Journal, segmentFileName, type Scan } from '../journal/index.ts'
-import type { Admission } from './membership/admission.ts'
-import { diskHalt, runOpening } from './disk/directory.ts'
-import { outcomeOf, resultOf, type Task } from './disk/task.ts'
-import { Effects } from './effects.ts'
-import { Timers } from './timers.ts'
+import type { Admission } from './admission.ts'
+import { diskHalt, runOpening } from '../member/disk/directory.ts'
+import { outcomeOf, resultOf, type Task } from '../member/disk/task.ts'
+import { Effects } from '../member/effects.ts'
+import { Timers } from '../member/timers.ts'
 
 /**
  * The environment that a participant gives its protocol. A single-decision protocol reports its decision at index 1.

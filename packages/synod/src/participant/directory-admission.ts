@@ -6,11 +6,11 @@ import {
   type NodeId,
   type Ports,
   type Refusal,
-} from '../../core/index.ts'
+} from '../core/index.ts'
 import type { Admission } from './admission.ts'
-import { Directory, runOpening, writeIdentityFiles, type Identity, type Peers } from '../disk/directory.ts'
-import { resultOf, type Task } from '../disk/task.ts'
-import { KnownDisks } from './known-disks.ts'
+import { Directory, runOpening, writeIdentityFiles, type Identity, type Peers } from '../member/disk/directory.ts'
+import { resultOf, type Task } from '../member/disk/task.ts'
+import { KnownDisks } from '../member/membership/known-disks.ts'
 
 /** The dependencies of `DirectoryAdmission`. */
 export interface DirectoryAdmissionParts {

@@ -1,4 +1,4 @@
-import type { Halt, Hello, NodeId, Refusal } from '../../core/index.ts'
+import type { Halt, Hello, NodeId, Refusal } from '../core/index.ts'
 
 /** Decides whether this participant may start, and which peers may connect to it. */
 export interface Admission {
