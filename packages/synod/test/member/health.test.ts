@@ -25,6 +25,7 @@ const faults: [what: string, condition: string, fault: Fault][] = [
   ['has a full disk', 'disk-full', fills],
   ['has a hanging disk', 'disk-stalled', (cluster, id) => void (cluster.node(id).diskStalledUntil = 1e9)],
   ['lags', 'lagging', lags],
+  ['has diverged', 'diverged', (cluster, id) => void (cluster.present(id).core.hooks.isDiverged = () => true)],
 ]
 const losesQuorum = { name: 'Rejected', detail: { code: 'loses-quorum' } }
 

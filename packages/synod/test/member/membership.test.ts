@@ -164,6 +164,7 @@ describe('a joined member that has lost its membership records', () => {
     expect(cluster.node('d').halted).toBeUndefined()
     const { repairing, membership } = cluster.present('d').status
     expect({ repairing, voters: membership.voters }).toEqual({ repairing: true, voters: [] })
+    expect(cluster.present('d').health.condition).toBe('repairing')
     cluster.heal()
     expect(cluster.run(10_000, () => !cluster.present('d').status.repairing)).toBe(true)
     // Its report must first reach the leader.

@@ -1,6 +1,7 @@
 import { serve } from 'synod/internal/grpc'
 import type { Unary } from 'synod/internal/grpc'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { Member as Replica } from 'synod/internal/member'
 import { encode } from '../../proto/codec.ts'
 import type { Member } from '../../proto/message-types.ts'
 import { ProtoWriter } from 'synod/internal/wire'
@@ -202,19 +203,27 @@ describe('unknown outcomes', () => {
     expect(ended.code).toBe(code)
   })
 
-  thorough('a leadership transfer to a stopped member has an unknown outcome', async () => {
-    const cluster = await new RealCluster().start(3)
-    onTestFinished(() => cluster.stop())
-    const leader = await cluster.leader()
-    const dead = cluster.member((leader % 3) + 1)
-    await dead.stop()
-    const endpoints = ['--endpoints', cluster.member(leader).url]
-    const moved = await runHere(['move-leader', dead.name, ...endpoints])
-    expect(moved).toMatchObject({ code: 3, stderr: expect.stringContaining('leadership may still move') })
-    expect(moved.stderr).not.toContain('write')
-    const removed = await runHere(['member', 'remove', dead.name, ...endpoints])
-    expect(removed.stdout + removed.stderr).toMatch(/is removed\. If it is running, its process will exit\n$/)
-  })
+  thorough(
+    'a leadership transfer to a stopped member is refused, or has an unknown outcome if it has begun',
+    async () => {
+      const cluster = await new RealCluster().start(3)
+      onTestFinished(() => cluster.stop())
+      const leader = await cluster.leader()
+      const dead = cluster.member((leader % 3) + 1)
+      await dead.stop()
+      const endpoints = ['--endpoints', cluster.member(leader).url]
+      const refused = await runHere(['move-leader', dead.name, ...endpoints])
+      expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(/is (unreachable|stopping)/) })
+      // As if the member had stopped just after the transfer began.
+      using transfer = vi.spyOn(Replica.prototype, 'transfer')
+      transfer.mockReturnValueOnce(true)
+      const moved = await runHere(['move-leader', dead.name, ...endpoints])
+      expect(moved).toMatchObject({ code: 3, stderr: expect.stringContaining('leadership may still move') })
+      expect(moved.stderr).not.toContain('write')
+      const removed = await runHere(['member', 'remove', dead.name, ...endpoints])
+      expect(removed.stdout + removed.stderr).toMatch(/is removed\. If it is running, its process will exit\n$/)
+    },
+  )
 })
 
 thorough('cluster dev reports a removed member, and does not treat it as a failure', async () => {

@@ -11,6 +11,7 @@ import { messageOf } from '../../config/exit.ts'
 import { hexadecimal } from '../../config/identity.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import type { LocalMember } from '../local-member.ts'
+import { markerFile } from './failed-check.ts'
 import { HashComparison, isSame, type HashResult } from './hash-comparison.ts'
 
 const tickMs = 200
@@ -18,8 +19,6 @@ const tickMs = 200
 const retryMs = 10_000
 /** Followers wait longer, so that they start a check only if the leader does not. */
 const followerDelay = 1.5
-/** Exists from a failed check until one passes. */
-const markerFile = 'diverged'
 const advice = 'see docs/operate/troubleshooting.md#members-have-different-data'
 
 interface Running {
@@ -185,12 +184,6 @@ export class CorruptionCheck implements StoreObserver {
     }
     halt({ code: 'diverged', message: `its data is corrupt: ${finding}. Replace this member: ${advice}` })
   }
-}
-
-/** Returns a test for whether the member has yet to pass a check after a failed one. A new failure halts the member. */
-export function failedCheckIn(directory: string): () => boolean {
-  let isMarked = true
-  return () => (isMarked &&= existsSync(join(directory, markerFile)))
 }
 
 function describe({ revision, hash }: HashResult): string {
