@@ -4,11 +4,16 @@ import type { Stamp } from '../../../protocols/failure-detectors/messages.ts'
 import * as accrual from '../../../protocols/failure-detectors/accrual.ts'
 import * as heartbeat from '../../../protocols/failure-detectors/heartbeat.ts'
 import * as perfect from '../../../protocols/failure-detectors/perfect.ts'
+import { isInstance } from './instances.ts'
 
 // A subclass may override `beat` and `hear`, so the current methods call them. The three classes repeat this because
 // the declaration of a mixin cannot have protected methods.
 
 export class AccrualDetector extends accrual.AccrualDetector {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this, AccrualDetector)
+  }
+
   /** @deprecated Use `sendHeartbeats`. */
   protected beat(): void {
     super.sendHeartbeats()
@@ -29,6 +34,10 @@ export class AccrualDetector extends accrual.AccrualDetector {
 }
 
 export class HeartbeatDetector extends heartbeat.HeartbeatDetector {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this, HeartbeatDetector)
+  }
+
   /** @deprecated Use `sendHeartbeats`. */
   protected beat(): void {
     super.sendHeartbeats()
@@ -49,6 +58,10 @@ export class HeartbeatDetector extends heartbeat.HeartbeatDetector {
 }
 
 export class PerfectDetector extends perfect.PerfectDetector {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this, PerfectDetector)
+  }
+
   /** @deprecated Use `sendHeartbeats`. */
   protected beat(): void {
     super.sendHeartbeats()

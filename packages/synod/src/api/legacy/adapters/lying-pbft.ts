@@ -2,8 +2,13 @@ import type { Attack } from '../../../lab/pbft/attacks.ts'
 import * as current from '../../../lab/pbft/simulated-pbft.ts'
 import { distrustOf, type Distrust } from './engine.ts'
 import type { Pbft } from './pbft.ts'
+import { isInstance } from './instances.ts'
 
 export class LyingPbft extends current.LyingPbft {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this, LyingPbft)
+  }
+
   /** @deprecated Use the methods of `ByzantineEngine`. */
   readonly distrust: Distrust = distrustOf(this)
 

@@ -10,6 +10,7 @@ import type {
   Milliseconds,
   NodeId,
   Ports,
+  Rejected,
   SnapshotId,
   TakesSnapshots,
 } from '../../../core/index.ts'
@@ -32,6 +33,7 @@ import { currentEngine, standingOf, type GivenEngine, type LogEngine, type Stand
 import { formerNames, type WithFormerNames } from './former-names.ts'
 import type { Journal } from './journal.ts'
 import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
+import { isInstance } from './instances.ts'
 
 /** For each part of a member, the names that its fields and methods had in the first release. */
 const renamed = {
@@ -89,6 +91,10 @@ export interface Replica<Context> extends current.Replica<Context> {
 }
 
 export class MemberCounters extends current.MemberCounters {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this, MemberCounters)
+  }
+
   /** @deprecated Use `leaderChanged`. */
   led(status: Pick<Standing, 'leader'>): void {
     this.leaderChanged(status)
@@ -176,6 +182,10 @@ function peerSpace(health: current.Member<unknown, unknown, never>['health']): P
 }
 
 export class Member<Message, Durable, Context> extends MemberWithLeases<Message, Durable, Context> {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this, Member)
+  }
+
   declare readonly engine: current.Member<Message, Durable, Context>['engine'] &
     LogEngine<unknown, Message, Durable> &
     Pick<Replica<Context>, 'standing'>
@@ -186,10 +196,10 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   }
   declare readonly applyLoop: ApplyLoop<Context> & ApplyLoopFields
   /** @deprecated Internal, with no public replacement. */
-  readonly syncWatch: TimedSyncWatch
+  declare readonly syncWatch: TimedSyncWatch
   declare readonly journal: Journal<Durable>
   /** @deprecated Use `engine.faultModel`. */
-  readonly trust: TrustPolicy = trustPolicyOf(this.core)
+  declare readonly trust: TrustPolicy
 
   constructor(parts: MemberParts<Message, Durable, Context>) {
     super(
@@ -203,11 +213,7 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
         engine: (env: Parameters<typeof parts.engine>[0]) => currentEngine(parts.engine(env)),
       }),
     )
-    Object.defineProperties(this.disk.space, Object.getOwnPropertyDescriptors(peerSpace(this.health)))
-    alias.counters(this.counters)
-    alias.journal(this.journal)
-    this.syncWatch = Object.assign(this.disk.syncWatch, { onDuration: undefined })
-    Object.defineProperties(this.applyLoop, Object.getOwnPropertyDescriptors(applyLoopFields(this.core)))
+    addReleasedFields(this)
   }
 
   /** @deprecated Internal, with no public replacement. */
@@ -228,6 +234,17 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   /** @deprecated Internal, with no public replacement. */
   diskFailed(error: DiskError): void {
     this.core.diskFailed(error)
+  }
+
+  /** @deprecated Use `phase`. */
+  protected get isStopping(): boolean {
+    const { type } = this.state.lifecycle
+    return type === 'stopping' || type === 'cancelled'
+  }
+
+  /** @deprecated Internal, with no public replacement. */
+  protected refuseChange(answer: current.ChangeAnswer, refused: Rejected): void {
+    this.requests.rejectLater(() => answer(refused))
   }
 
   /** @deprecated Use `membership.changes`. */
@@ -360,4 +377,21 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   settled(): void {
     this.afterEngineCall()
   }
+}
+
+function addReleasedFields<Message, Durable, Context>(member: current.Member<Message, Durable, Context>): void {
+  Object.defineProperties(member.disk.space, Object.getOwnPropertyDescriptors(peerSpace(member.health)))
+  alias.counters(member.counters)
+  alias.journal(member.journal)
+  const syncWatch = Object.assign(member.disk.syncWatch, { onDuration: undefined })
+  Object.defineProperties(member.applyLoop, Object.getOwnPropertyDescriptors(applyLoopFields(member.core)))
+  Object.assign(member, { syncWatch, trust: trustPolicyOf(member.core) })
+}
+
+/** Adds the released names to a member that Synod's own code has created. */
+export function releasedMember<Message, Durable, Context>(
+  member: MemberWithLeases<Message, Durable, Context>,
+): Member<Message, Durable, Context> {
+  addReleasedFields(member)
+  return Object.setPrototypeOf(member, Member.prototype) as Member<Message, Durable, Context>
 }

@@ -5,6 +5,7 @@ import * as state from '../../../protocols/multi-paxos/state.ts'
 import { standingOf, type Standing } from './engine.ts'
 import { formerNames } from './former-names.ts'
 import { progressAliases, type WithParting } from './progress.ts'
+import { isInstance } from './instances.ts'
 
 export interface Progress extends WithParting<state.Progress> {
   /** @deprecated Use `toldDecided`. */
@@ -43,6 +44,10 @@ export function durablePart(whole: state.MultiPaxosState): MultiPaxosState {
 }
 
 export class MultiPaxos extends current.MultiPaxos {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this, MultiPaxos)
+  }
+
   override state: MultiPaxosState = initialState()
 
   /** @deprecated Use `status`. */
@@ -65,4 +70,10 @@ export class MultiPaxos extends current.MultiPaxos {
     aliasProgress(this.state)
     return outcome
   }
+}
+
+/** Adds the released names to an engine that Synod's own code has created. */
+export function releasedMultiPaxos(engine: current.MultiPaxos): MultiPaxos {
+  aliasState(engine.state)
+  return Object.defineProperty(engine, 'standing', { get: () => standingOf(engine.status) }) as MultiPaxos
 }

@@ -5,6 +5,7 @@ import * as state from '../../../protocols/raft/state.ts'
 import { standingOf, type Standing } from './engine.ts'
 import { formerNames } from './former-names.ts'
 import { progressAliases, type WithParting } from './progress.ts'
+import { isInstance } from './instances.ts'
 
 export type Progress = WithParting<state.Progress>
 
@@ -28,6 +29,10 @@ export function durablePart(whole: state.RaftState): RaftState {
 }
 
 export class Raft extends current.Raft {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this, Raft)
+  }
+
   override state: RaftState = initialState()
 
   /** @deprecated Use `status`. */
@@ -50,4 +55,10 @@ export class Raft extends current.Raft {
     aliasProgress(this.state)
     return outcome
   }
+}
+
+/** Adds the released names to an engine that Synod's own code has created. */
+export function releasedRaft(engine: current.Raft): Raft {
+  aliasState(engine.state)
+  return Object.defineProperty(engine, 'standing', { get: () => standingOf(engine.status) }) as Raft
 }

@@ -5,6 +5,7 @@ import type { TallyContext } from '../../../testing/tally-machine.ts'
 import { TallyWorld } from '../../../testing/tally-world.ts'
 import { Member, type MemberParts } from './member.ts'
 import { Raft } from './raft.ts'
+import { isInstance } from './instances.ts'
 
 export interface EngineParts<Message, Durable> extends Omit<current.EngineParts<Message, Durable>, 'engine'> {
   readonly engine: MemberParts<Message, Durable, unknown>['engine']
@@ -16,6 +17,10 @@ export class MemberWorld<
   Context,
   Running extends Member<Message, Durable, Context> = Member<Message, Durable, Context>,
 > extends current.MemberWorld<Message, Durable, Context, Running> {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this, MemberWorld)
+  }
+
   constructor(
     options: current.MemberWorldOptions<Message, Durable, Context>,
     parts: EngineParts<Message, Durable>,

@@ -1,0 +1,87 @@
+import { overlay } from '../../../core/overlay.ts'
+import type { System } from '../../../explorer/index.ts'
+import type { StoreMember } from '../../../lab/log-engine/store-run.ts'
+import * as multiPaxos from '../../../lab/multi-paxos/index.ts'
+import {
+  multiPaxosModel as currentMultiPaxosModel,
+  type MultiPaxosBounds,
+} from '../../../lab/multi-paxos/multi-paxos-model.ts'
+import * as pbft from '../../../lab/pbft/index.ts'
+import * as raft from '../../../lab/raft/index.ts'
+import { raftModel as currentRaftModel, type RaftBounds } from '../../../lab/raft/raft-model.ts'
+import type { Subject } from '../../../simulator/index.ts'
+import type { StoreContext } from '../../../store/index.ts'
+import { distrustOf } from './engine.ts'
+import { releasedMember, type Member } from './member.ts'
+import { MultiPaxos, releasedMultiPaxos } from './multi-paxos.ts'
+import { Pbft } from './pbft.ts'
+import { Raft, releasedRaft } from './raft.ts'
+
+// The subjects and models create their own members and engines, which a program's own checks may read.
+
+type ReleasedSubject<Current> =
+  Current extends Subject<StoreMember<infer Message, infer Durable>, infer Node>
+    ? Subject<Member<Message, Durable, StoreContext>, Node>
+    : never
+
+type ReleasedModel<Current, Engine extends Raft | MultiPaxos> =
+  Current extends System<infer _, infer Env, infer Past> ? System<Engine, Env, Past> : never
+
+function addEngineNames(engine: object): void {
+  if (engine instanceof Raft) releasedRaft(engine)
+  else if (engine instanceof MultiPaxos) releasedMultiPaxos(engine)
+  else if (engine instanceof Pbft) Object.assign(engine, { distrust: distrustOf(engine) })
+}
+
+function releasedSubject<Message, Durable, Node>(
+  subject: Subject<StoreMember<Message, Durable>, Node>,
+): Subject<Member<Message, Durable, StoreContext>, Node> {
+  return {
+    ...subject,
+    play(plan, stage) {
+      // The world holds only the members that are returned below.
+      const run = subject.play(plan, stage as unknown as Parameters<typeof subject.play>[1])
+      return overlay(run, {
+        member(...given: Parameters<typeof run.member>) {
+          const member = run.member(...given)
+          addEngineNames(member.engine)
+          return releasedMember(member)
+        },
+      })
+    },
+  }
+}
+
+export const raftSubject: ReleasedSubject<typeof raft.raftSubject> = /* @__PURE__ */ releasedSubject(raft.raftSubject)
+
+export function raftJudgedBy(...given: Parameters<typeof raft.raftJudgedBy>): typeof raftSubject {
+  return releasedSubject(raft.raftJudgedBy(...given))
+}
+
+export const multiPaxosSubject: ReleasedSubject<typeof multiPaxos.multiPaxosSubject> = /* @__PURE__ */ releasedSubject(
+  multiPaxos.multiPaxosSubject,
+)
+
+export function multiPaxosJudgedBy(
+  ...given: Parameters<typeof multiPaxos.multiPaxosJudgedBy>
+): typeof multiPaxosSubject {
+  return releasedSubject(multiPaxos.multiPaxosJudgedBy(...given))
+}
+
+export const pbftSubject: ReleasedSubject<typeof pbft.pbftSubject> = /* @__PURE__ */ releasedSubject(pbft.pbftSubject)
+
+export function pbftJudgedBy(...given: Parameters<typeof pbft.pbftJudgedBy>): typeof pbftSubject {
+  return releasedSubject(pbft.pbftJudgedBy(...given))
+}
+
+export function raftModel(bounds: RaftBounds): ReleasedModel<ReturnType<typeof currentRaftModel>, Raft> {
+  const system = currentRaftModel(bounds)
+  return { ...system, make: (...given) => releasedRaft(system.make(...given)) }
+}
+
+export function multiPaxosModel(
+  bounds: MultiPaxosBounds,
+): ReleasedModel<ReturnType<typeof currentMultiPaxosModel>, MultiPaxos> {
+  const system = currentMultiPaxosModel(bounds)
+  return { ...system, make: (...given) => releasedMultiPaxos(system.make(...given)) }
+}
