@@ -225,6 +225,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** In any other state, the member serves no new requests anyway. */
   private removed(): void {
     if (this.state.lifecycle.type === 'running') this.state.enter({ type: 'removed' })
+    else if (this.state.lifecycle.type === 'joining') this.state.enter({ type: 'cancelled', isOpen: true })
   }
 
   /**
@@ -259,6 +260,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   private finishStopping(): void {
     const { state } = this
+    // The process must not end before the revert is recorded. The halt follows that.
+    if (state.lifecycle.type === 'reverted') return
     const { needsSuccessor } = this.leadership
     if (state.runsEngine && (needsSuccessor || this.requests.areOutstanding || !state.allows.stopping)) return
     const callbacks = this.stopCallbacks.splice(0)
@@ -284,6 +287,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.failRequests()
     this.requests.deliverRejections()
     this.ports.halt(reason)
+    for (const done of this.stopCallbacks.splice(0)) done()
   }
 
   private failRequests(): void {
@@ -479,8 +483,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   /** Delivers the engine's messages to itself, and then passes its outputs to the apply loop. */
   private drainEngine(): void {
-    const { effects, state } = this.core
-    if (!state.runsEngine) return
+    const { effects, state, applyTime } = this.core
+    // If the state machine itself has called the member, the outputs wait for the end of the tick.
+    if (!state.runsEngine || applyTime.isRunning) return
     for (let message = effects.inbox.shift(); message !== undefined; message = effects.inbox.shift())
       this.engine.receive(message, this.options.self)
     if (effects.outputs.length === 0) return

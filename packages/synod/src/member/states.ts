@@ -1,6 +1,7 @@
 /**
  * The states of a member. It is always in one state of its life cycle, and its apply loop is in one stage. The tables
- * list every legal transition with its cause, and `MemberState` asserts them.
+ * list every legal transition with its cause, and `MemberState` asserts them. A graceful stop ends in `stopping` or
+ * `cancelled`, and anything else in `halted`.
  */
 import { assert } from '../core/index.ts'
 import type { Blocker, Halt, Index, Milliseconds, SnapshotId, Term } from '../core/index.ts'
@@ -19,33 +20,37 @@ export type Lifecycle =
   | { readonly type: 'removed' }
   /** It rejects new requests, completes the others and transfers leadership. The engine runs until the process ends. */
   | { readonly type: 'stopping' }
-  /** It was stopped before its engine started, and never starts it. It may still be reading its directory. */
+  /** It was stopped or removed before its engine started, and fails all requests. It may still be opening. */
   | { readonly type: 'cancelled'; readonly isOpen: boolean }
   /** Its directory is an older copy. It sends, handles and applies nothing while it records that. */
   | { readonly type: 'reverted' }
+  /** All requests have failed, and it does nothing more. */
   | { readonly type: 'halted'; readonly reason: Halt }
 
 const stop = '`stop` is called'
 const revert = 'a peer or the log shows writes that the directory lacks'
-const failure = 'the disk or the state machine fails, or the peers refuse the member for good'
+const failure = 'the disk or the state machine fails, the peers refuse it for good, or its removal is complete'
 
 const lifecycleTransitions: Transitions<Lifecycle> = {
   opening: { joining: 'everything that was read is durable', cancelled: stop, halted: 'the directory is unusable' },
   joining: {
     running: 'the disk is accepted, and the engine starts',
-    cancelled: stop,
+    cancelled: '`stop` is called, or it learns of its removal',
     reverted: revert,
     halted: failure,
   },
   running: { removed: 'it learns of its removal', stopping: stop, reverted: revert, halted: failure },
-  removed: { stopping: stop, reverted: revert, halted: 'the removal is recorded, and the grace period is over' },
+  removed: { stopping: stop, reverted: revert, halted: failure },
   stopping: { reverted: revert, halted: failure },
   cancelled: { cancelled: 'the directory is open', reverted: revert, halted: failure },
-  reverted: { halted: 'the revert is recorded' },
+  reverted: { halted: 'the revert is recorded, or the disk fails' },
   halted: {},
 }
 
-/** In every stage but `idle`, the engine's further outputs wait in the apply loop's backlog. */
+/**
+ * In every stage but `idle`, decided entries and snapshots wait in the apply loop's backlog. The stage stays as it is
+ * once the engine no longer runs.
+ */
 export type ApplyStage =
   /** Everything that the engine has decided is applied. */
   | { readonly type: 'idle' }
@@ -115,7 +120,7 @@ export class MemberState {
     return type === 'running' || type === 'removed' || type === 'stopping'
   }
 
-  /** Whether the engine has not started yet. */
+  /** Whether the engine must stay silent, because it is only restored. */
   get isStarting(): boolean {
     const { type } = this.lifecycle
     return type === 'opening' || type === 'joining' || type === 'cancelled'
@@ -139,7 +144,7 @@ export class MemberState {
 interface StageRules {
   /** A read must never see a partly applied command. */
   readonly reads: boolean
-  /** The state may be saved or copied to a snapshot: it is the result of `applied`, and is not being replaced. */
+  /** The state may be saved: it is the result of `applied`, and is not being replaced. */
   readonly saving: boolean
   /** A graceful stop waits for the backlog, but not for an installation, which the next start repeats. */
   readonly stopping: boolean

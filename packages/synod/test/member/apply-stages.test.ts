@@ -3,7 +3,9 @@ import { DiskError, Malformed, present, type ApplyControl, type Index } from '..
 import { defaultMemberOptions } from '../../src/member/index.ts'
 import { MemberState } from '../../src/member/states.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
-import { TallyMachine, type TallyContext } from '../../src/testing/tally-machine.ts'
+import { TallyMachine, tallyOperation, type TallyContext } from '../../src/testing/tally-machine.ts'
+import { TallyWorld } from '../../src/testing/tally-world.ts'
+import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
 
 // Goal: each stage of the apply loop is entered and left as states.ts says. Method: simulated clusters in which one
 // follower's state machine blocks, or cannot load a snapshot.
@@ -122,6 +124,28 @@ test('loading a snapshot is retried when no file can be opened', () => {
   const { cluster, member } = withFailedInstallation(new DiskError('no-descriptor', 'too many open files'))
   expect(member.state.stage.type).toBe('installing')
   expect(cluster.agree()).toBe(true)
+})
+
+test('outputs that the state machine causes by calling the member are not left in the backlog', () => {
+  const cluster = new TallyWorld(['a', 'b', 'c', 'd'], pbftParts({}))
+  cluster.startAll()
+  cluster.run(600)
+  const member = cluster.present('a')
+  member.submit(tallyOperation(1), { applied: () => member.transfer(), failed: () => {}, readable: () => {} })
+  cluster.run(2000)
+  expect([member.status.leading, member.applyLoop['backlog']]).toEqual([false, []])
+})
+
+test('a member that learns of its removal while it joins never starts its engine', () => {
+  const cluster = new TallyCluster()
+  cluster.start('a')
+  cluster.run(300)
+  const member = cluster.present('a')
+  member.refused('b', { code: 'removed', message: 'it was removed' })
+  member.join()
+  expect(member.state.lifecycle.type).toBe('cancelled')
+  cluster.run(100)
+  expect(cluster.node('a').halted?.code).toBe('removed')
 })
 
 test('a transition that is not listed fails an assertion', () => {

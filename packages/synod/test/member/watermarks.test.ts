@@ -157,3 +157,19 @@ test('a single member halts if its newest segment is missing together with the s
   })
   expect(cluster.node('a').halted?.message).toContain('missing after the last record in journal-0000000001')
 })
+
+test('a member that is stopped just as it notices a revert records it first', () => {
+  const cluster = raft()
+  const { id, revert } = copied(cluster)
+  cluster.puts(4, 4)
+  cluster.run(300)
+  cluster.kill(id)
+  revert()
+  cluster.start(id)
+  const member = cluster.present(id)
+  expect(cluster.run(500, () => member.state.lifecycle.type === 'reverted')).toBe(true)
+  let wasRecorded: boolean | undefined
+  member.stop(() => (wasRecorded = member.watermarks?.saved?.isReverted ?? false))
+  cluster.run(500)
+  expect(wasRecorded).toBe(true)
+})
