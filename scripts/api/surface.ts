@@ -123,6 +123,8 @@ class SurfaceReader {
 
 function identifiersIn(node: Node): Node[] {
   if (isIdentifier(node)) return [node]
+  // The types behind an internal member are not part of the API.
+  if (/^\s*\/\*\* @internal/.test(node.getFullText())) return []
   const found: Node[] = []
   node.forEachChild((child) => void found.push(...identifiersIn(child)))
   return found
