@@ -90,12 +90,13 @@ export interface MemberOptions {
   readonly electionTimeout: Milliseconds
   /**
    * If true, an election starts as soon as the leader's connections close, or a starting cluster has connected.
-   * Default: true.
+   * `defaultMemberOptions` sets it.
    */
   readonly fastFailover?: boolean
   /**
    * If true, the member records how far its journal reaches, on its own disk and at its peers. It then notices if its
-   * newest files are lost, or if it runs on an older copy of its directory. Health reports also need it. Default: true.
+   * newest files are lost, or if it runs on an older copy of its directory. Health reports also need it.
+   * `defaultMemberOptions` sets it.
    */
   readonly watermarks?: boolean
   /**

@@ -36,6 +36,8 @@ export class FrameArrival<Simulated extends SimulatedNode> extends NodeEvent<Sim
   }
 
   override call(): void {
+    const { received } = this.node
+    received.set(this.from, (received.get(this.from) ?? 0) + 1)
     this.node.member?.arrived(this.from, this.frame)
   }
 }

@@ -347,6 +347,7 @@ export class World<Simulated extends SimulatedNode> {
       },
       happened: (operation, written) => {
         node.operations++
+        if (operation === 'sync') node.syncs++
         if (written !== undefined) this.trace.event(traced.write, this.now, node.number, crc32(written))
         this.onDisk?.(node, operation)
       },

@@ -26,11 +26,13 @@ import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from './durabil
 import type { HistoryJudge } from './judge-history.ts'
 import { removedStopped } from '../raft/situations.ts'
 import { environmentOf, settingsOf } from './old-replay-files.ts'
+import { QuorumAfterChange } from './quorum-after-change.ts'
 import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
 import { StoreClients } from './store-client.ts'
 import { storeService } from './store-service.ts'
 import { countingDurable, type MemberEnvironment } from './engine-observer.ts'
+import { ToleranceCheck } from './tolerance-check.ts'
 import type { WatchesAndLocks } from './watches-and-locks.ts'
 
 export type StoreMember<Message, Durable> = MemberWithLeases<Message, Durable, StoreContext>
@@ -144,6 +146,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   readonly invariants: readonly Invariant<Node>[]
   readonly situations: readonly Situation<Node>[]
   readonly roundTripMax: Milliseconds
+  /** Undefined if the members do not share their health, as in older replay files. */
+  protected readonly quorum: QuorumAfterChange<StoreMember<Message, Durable>> | undefined
   private readonly tested: TestedEngine<Message, Durable, Node>
   private readonly plan: Plan
   private readonly settings: StoreSettings
@@ -177,8 +181,13 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.plan = plan
     this.reverts = new Reverts(stage.world)
     this.settings = settingsOf(plan) as StoreSettings
-    const { electionTimeout } = { ...defaultMemberOptions, ...this.settings.member }
+    const { electionTimeout, watermarks } = { ...defaultMemberOptions, ...this.settings.member }
     this.roundTripMax = roundTripWithProgress(electionTimeout)
+    if (watermarks === true) {
+      const { faultModel } = tested.engine
+      this.quorum = new QuorumAfterChange(stage.world, faultModel)
+      new ToleranceCheck(stage, { faultModel, electionTimeout, liars: this.liars }).run()
+    }
     this.stage = stage
     this.judgeHistory = judgeHistory
     this.clients = new StoreClients(stage.now)
@@ -265,8 +274,16 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.reverts.changed(id)
     const observed = this.observed.get(id)
     if (observed?.changed() === false) return false
-    if (observed !== undefined && this.plan.errands.length > 0) this.decided.look(observed.known)
+    if (observed !== undefined && this.plan.errands.length > 0) this.checkMemberships(observed.known)
     return true
+  }
+
+  private checkMemberships(known: KnownMemberships): void {
+    for (const { membership } of known.memberships) {
+      const broken = this.quorum?.logged(membership, this.decided.newest)
+      if (broken !== undefined) this.stage.violation('a membership change leaves a working quorum', broken)
+    }
+    this.decided.look(known)
   }
 
   submit(id: NodeId, client: string, operation: unknown, answer: (how: Answer, said: string) => void): void {
@@ -290,9 +307,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const changes = changesOf(errand, { leader, membership, isDown })
     if (changes.length === 0) return answer('rejected')
     this.changes.asked(changes)
+    const answered = this.quorum?.requested(changes)
     member.change(changes, (outcome) => {
       const how = 'membership' in outcome ? 'ok' : outcome instanceof Rejected ? 'rejected' : 'unknown'
       this.changes.answered(changes, how)
+      answered?.(how)
       answer(how)
     })
   }

@@ -71,6 +71,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       if (!toleratesLiars(staying, replicas, this.liarsHere)) return world.schedule.after(1, () => answer('rejected'))
       this.leaving.add(change.id)
     }
+    this.quorum?.requested([change])
     // Faulty members consent to everything.
     const asked = few ? replicas.filter((id, i) => i === 0 || this.liarsHere.includes(id)) : replicas
     let left = asked.length

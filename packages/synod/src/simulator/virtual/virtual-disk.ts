@@ -101,6 +101,8 @@ export class VirtualDisk implements Disk {
   unwitnessed: { readonly name: string; saved: boolean } | undefined
   /** Whether a write failed on a bad block that the process had rewritten, because that rewrite was misdirected. */
   hasRefusedMissed = false
+  /** @internal The first refused allocation since a journal segment was last created or reused. */
+  shortage: DiskError | undefined
   private names = new Map<string, Inode>()
   private syncedNames = new Map<string, Inode>()
   private changes: NameChange[] = []
@@ -140,6 +142,7 @@ export class VirtualDisk implements Disk {
     this.world.schedule('allocate', () => {
       if (!this.hasSpace(size - (this.names.get(name)?.bytes.length ?? 0))) {
         this.suffer('fullDisk')
+        this.shortage ??= noSpace('allocate', name)
         return done(noSpace('allocate', name))
       }
       const inode: Inode = {
@@ -151,6 +154,7 @@ export class VirtualDisk implements Disk {
       }
       if (!this.opens(inode)) return done(noDescriptor('allocate', name))
       this.link(name, inode)
+      this.shortage = undefined
       this.world.happened('allocate')
       done(undefined)
     })
@@ -232,6 +236,7 @@ export class VirtualDisk implements Disk {
     this.world.schedule('rename', () => {
       if (!this.names.has(from)) return done(this.notFound('rename', from))
       this.change({ type: 'rename', from, to })
+      if (kindOf(to) === 'journal') this.shortage = undefined
       this.world.happened('rename')
       done(undefined)
     })

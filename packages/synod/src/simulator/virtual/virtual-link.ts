@@ -62,6 +62,10 @@ export class VirtualLink {
     return this.trouble.cut === true
   }
 
+  get isImpaired(): boolean {
+    return this.impairments.size > 0
+  }
+
   impair(trouble: LinkImpairment): void {
     this.impairments.add(trouble)
     this.trouble = combined(this.impairments)

@@ -21,6 +21,10 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   life = 0
   /** The number of operations that have changed the disk, in all incarnations. */
   operations = 0
+  /** The number of disk syncs that have completed, in all incarnations. */
+  syncs = 0
+  /** The number of frames that the machine has handled from each peer, in all incarnations. */
+  readonly received: Map<NodeId, number> = new Map()
   /** The peers that have accepted this incarnation's handshake. */
   readonly welcomedBy: Set<NodeId> = new Set()
   /** The peers to connect to, with their metadata. Undefined while the process is reading its disk. */

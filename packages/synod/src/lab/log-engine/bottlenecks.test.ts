@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest'
+import { drawPlan, shrink, simulate, storyOf, type Bottleneck, type Plan } from '../../simulator/index.ts'
+import { raftSubject } from '../raft/index.ts'
+
+const quiet: Plan = {
+  ...drawPlan(raftSubject, 1, { nodes: 2, duration: 6000, without: 'all' }),
+  settings: { member: { segmentBytes: 1024 * 1024 } },
+  latency: { kind: 'uniform', min: 1, max: 1 },
+  syncTime: { kind: 'uniform', min: 1, max: 1 },
+  patience: 0,
+}
+const link = { type: 'link', between: ['a', 'b'], roundTrip: 0, megabits: 1000 } as const
+
+function put(at: number, value: string): Plan['operations'][number] {
+  return { at, client: `client ${at}`, node: 'a', operation: { type: 'put', key: 'a', value } }
+}
+
+/** Whether a put of 125 kB is acknowledged within 100 simulated milliseconds. */
+function isQuick(bottleneck: Bottleneck): boolean {
+  const plan = { ...quiet, duration: 4100, bottlenecks: [bottleneck], operations: [put(4000, 'x'.repeat(125_000))] }
+  return simulate(raftSubject, plan).answers.ok === 1
+}
+
+test('latency, bandwidth and sync time each delay a write', () => {
+  expect(isQuick(link)).toBe(true)
+  expect(isQuick({ ...link, roundTrip: 100 })).toBe(false)
+  expect(isQuick({ ...link, megabits: 10 })).toBe(false)
+  expect(isQuick({ type: 'sync', node: 'b', time: 100 })).toBe(false)
+})
+
+test('a slow state machine yields with a backlog, and shrinking keeps only that bottleneck', () => {
+  const subject: typeof raftSubject = {
+    ...raftSubject,
+    play(plan, stage) {
+      const { world } = stage
+      const look = (): void => {
+        if (world.nodes.get('b')?.member?.state.stage.type === 'yielding') stage.violation('no backlog', 'b yields')
+        world.schedule.after(10, look)
+      }
+      look()
+      return raftSubject.play(plan, stage)
+    },
+  }
+  const slow = { type: 'apply', node: 'b', time: 50 } as const
+  // After its restart, b has all entries to apply at once.
+  const faults = [{ type: 'crash', node: 'b', at: 2000, for: 100 }] as const
+  const operations = [put(1000, '1'), put(1500, '2')]
+  const bottlenecks = [link, slow, { type: 'apply', node: 'a', time: 1 }] as const
+  const settings = { member: { segmentBytes: 16 * 1024 } }
+  const { plan = quiet } = shrink(subject, { ...quiet, settings, faults, operations, bottlenecks }, 'no backlog') ?? {}
+  expect(plan.bottlenecks).toEqual([slow])
+  expect(storyOf(subject, plan)).toContain('applying takes about 50 ms per step at b')
+})

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest'
+import { drawPlan, simulate, type Fault, type Outcome, type Plan } from '../../simulator/index.ts'
+import { raftSubject } from '../raft/index.ts'
+
+// Goal: the simulator's own checks notice a wrong view of health. Method: each plan gives c one long fault, and expects
+// only that nothing is violated. The mutants that name this file show that the checks can fail.
+
+const spell = { at: 2000, for: 30_000 }
+const faults = {
+  'has lost power': { type: 'powerCut', ...spell, node: 'c', operations: 0 },
+  'is paused': { type: 'stall', ...spell, node: 'c' },
+  'has a disk that hangs': { type: 'stalledDisk', ...spell, node: 'c' },
+  'has a full disk': { type: 'fullDisk', ...spell, node: 'c', spare: 0 },
+  'receives nothing': { type: 'partition', ...spell, shape: 'deaf', links: ['a>c', 'b>c'] },
+} satisfies Record<string, Fault>
+
+/** The values are large enough to use up a journal segment within seconds. */
+function run(duration: number, fault: Fault, errands: Plan['errands'] = []): Outcome {
+  const operation = { type: 'put', key: 'a', value: 'x'.repeat(20_000) }
+  const times = Array.from({ length: duration / 500 }, (_, i) => 500 * i)
+  const operations = times.map((at) => ({ at, client: `client ${at}`, node: 'a', operation }))
+  const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration, without: 'all' })
+  const settings = { member: { segmentBytes: 128 * 1024 } }
+  const plan = { ...quiet, settings, operations, errands, faults: [fault], patience: 0 }
+  return simulate(raftSubject, plan, { unjudged: true })
+}
+
+test.each(Object.entries(faults))('a removal leaves a working quorum while a member %s', (_, fault) => {
+  const removals = [2001, 8000].map((at) => {
+    const errand = { at, nodes: ['a'], type: 'remove', newcomers: [], operation: { type: 'remove', of: ['b'] } }
+    return run(at + 3000, fault, [errand]).violation
+  })
+  expect(removals).toEqual([undefined, undefined])
+})
+
+test.each(Object.entries(faults))('the reported tolerance is true while a member %s', (_, fault) => {
+  const { violation, silent } = run(30_000, fault)
+  expect([violation, silent]).toEqual([undefined, []])
+})
+
+test('the reported tolerance is true after a member has recovered', () => {
+  const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 30_000, without: 'all' })
+  const plan = { ...quiet, operations: [], faults: [{ ...faults['is paused'], for: 6000 }] }
+  expect(simulate(raftSubject, plan).violation).toBeUndefined()
+})

@@ -1,0 +1,85 @@
+import type { FaultModel, Membership, MembershipChange, NodeId } from '../../core/index.ts'
+import type { Answer, SimulatedNode, World } from '../../simulator/index.ts'
+
+interface Request {
+  /** The members that it would remove, demote or promote. */
+  readonly ids: readonly NodeId[]
+  /** The machines that had a fault when it was made. */
+  readonly faults: ReadonlyMap<NodeId, KnownFault>
+}
+
+interface KnownFault {
+  readonly text: string
+  /** Whether the machine has been unable to store and acknowledge entries ever since. */
+  lasts(): boolean
+}
+
+/**
+ * Checks that an accepted membership change leaves a working quorum. A voter does not work if it has a fault from before
+ * the request until the change enters a log. The response is no guide, because a change that loses the quorum gets none.
+ */
+export class QuorumAfterChange<Simulated extends SimulatedNode> {
+  private readonly world: World<Simulated>
+  private readonly faultModel: FaultModel
+  /** The requests that may still take effect, the oldest first. */
+  private readonly requests = new Set<Request>()
+  private readonly seen = new Set<string>()
+
+  constructor(world: World<Simulated>, faultModel: FaultModel) {
+    this.world = world
+    this.faultModel = faultModel
+  }
+
+  /** Returns the function that takes the response. */
+  requested(changes: readonly MembershipChange[]): (answer: Answer) => void {
+    const ids = changes.filter(({ type }) => ['remove', 'demote', 'promote'].includes(type)).map(({ id }) => id)
+    const faults = new Map<NodeId, KnownFault>()
+    for (const id of this.world.nodes.keys()) {
+      const fault = this.faultOf(id)
+      if (fault !== undefined) faults.set(id, fault)
+    }
+    const request = { ids, faults }
+    this.requests.add(request)
+    return (answer) => {
+      if (answer !== 'unknown') this.requests.delete(request)
+    }
+  }
+
+  /** Called with each membership in a member's log, and the decided one. Returns a violation, if any. */
+  logged({ voters }: Membership, decided: Membership | undefined): string | undefined {
+    const key = voters.join()
+    if (this.seen.has(key) || voters.length === 0) return undefined
+    this.seen.add(key)
+    if (decided === undefined) return undefined
+    // A joining member becomes a voter without a request.
+    const isChanged = (id: NodeId): boolean =>
+      voters.includes(id) !== decided.voters.includes(id) && !decided.joining.includes(id)
+    const request = [...this.requests].find(({ ids }) => ids.some(isChanged))
+    const failed = [...(request?.faults ?? [])].filter(([id, fault]) => voters.includes(id) && fault.lasts())
+    if (voters.length - failed.length >= this.faultModel.quorum(voters.length)) return undefined
+    const reasons = failed.map(([id, { text }]) => `${id} ${text}`).join(', and ')
+    return `the voters were changed from ${decided.voters.join(', ')} to ${voters.join(', ')}, although ${reasons}`
+  }
+
+  private faultOf(id: NodeId): KnownFault | undefined {
+    const { world } = this
+    const node = world.node(id)
+    const { life, syncs, disk } = node
+    const { shortage } = disk
+    const received = (): string => [...node.received.values()].join()
+    const before = received()
+    const isCutOff = (): boolean => [...node.links.keys()].every((peer) => world.link(`${peer}>${id}`).isCut)
+    const faults: KnownFault[] = [
+      { text: 'is down', lasts: () => !world.isUp(id) && node.life === life },
+      { text: 'is paused', lasts: () => node.stalled && node.syncs === syncs },
+      { text: 'has a disk that hangs', lasts: () => node.diskStalledUntil > world.now && node.syncs === syncs },
+      {
+        text: 'has a full disk',
+        lasts: () => shortage !== undefined && disk.shortage === shortage && node.life === life,
+      },
+      // A leader that becomes the only voter needs no peer.
+      { text: 'receives no messages', lasts: () => isCutOff() && received() === before && node.syncs === syncs },
+    ]
+    return faults.find((fault) => fault.lasts())
+  }
+}
