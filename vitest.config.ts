@@ -82,7 +82,10 @@ const byNode: InlineConfig = {
   ...(isReference ? reference : own()),
   name: 'node',
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  setupFiles: hasMutant ? ['verify/mutants/runner/mutant-setup.ts'] : [],
+  setupFiles: [
+    ...(hasMutant ? ['verify/mutants/runner/mutant-setup.ts'] : []),
+    ...(process.env['SYNOD_COVERAGE'] === undefined ? [] : ['verify/coverage/test-setup.ts']),
+  ],
 }
 
 const byVite = {
