@@ -251,7 +251,11 @@ export class World<Simulated extends SimulatedNode> {
     const { member, life } = peer
     const link = this.linkBetween(node, peer.id)
     if (member?.options.fastFailover !== true || link.isCut || this.cut.has(link.name)) return
-    const report = new LocalEvent(this, peer, life, traced.closed, node.number, () => member.disconnected?.(node.id))
+    const { handshakes } = link
+    const report = new LocalEvent(this, peer, life, traced.closed, node.number, () => {
+      // Like the real transport, ignore the end of a connection that a newer one has replaced.
+      if (link.handshakes === handshakes) member.disconnected?.(node.id)
+    })
     this.schedule.add(link.closeArrival(this.transmit(node, link, 0)), report)
   }
 
@@ -450,6 +454,7 @@ export class World<Simulated extends SimulatedNode> {
       if (!current()) return
       this.enter(peer, lives[1], traced.start, node.number, () =>
         peer.member?.greeted(hello, (refusal) => {
+          if (refusal === undefined && lastSeen !== undefined) there.handshakes++
           this.schedule.at(this.transmit(peer, back, 0) + back.latency(), () => {
             if (!current()) return
             if (refusal?.code === 'busy') again()

@@ -43,3 +43,13 @@ test('the reported tolerance is true after a member has recovered', () => {
   const plan = { ...quiet, operations: [], faults: [{ ...faults['is paused'], for: 6000 }] }
   expect(simulate(raftSubject, plan).violation).toBeUndefined()
 })
+
+test('the reported tolerance is true after new connections have overtaken the end of the old ones', () => {
+  const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 25_000, without: 'all' })
+  const links = ['a>c', 'c>a']
+  const resets: Fault[] = [
+    { type: 'latency', at: 2000, for: 20, links, latency: { kind: 'uniform', min: 500, max: 500 } },
+    { type: 'flapping', at: 2010, for: 10, every: 100, links },
+  ]
+  expect(simulate(raftSubject, { ...quiet, operations: [], faults: resets }).violation).toBeUndefined()
+})

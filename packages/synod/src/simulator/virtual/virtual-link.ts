@@ -40,6 +40,8 @@ export class VirtualLink {
   readonly name: string
   /** How many frames were sent over it. */
   sent = 0
+  /** How many handshakes with a watermark were accepted over it. Older replay files have none. */
+  handshakes = 0
   private readonly usual: Duration
   private readonly end: LinkEnd
   private readonly times: RandomState
