@@ -1,17 +1,18 @@
 import type { NodeId, Term } from '../core/index.ts'
-import { isHealthy } from './health/condition.ts'
+import { conditions, isHealthy, type MemberHealth } from './health/condition.ts'
 import type { Health } from './health/health.ts'
 import type { MemberCore } from './member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'timers'>
+type HealthView = Pick<Health, 'condition' | 'view' | 'isShared'>
 
 /** Transfers leadership to the most up-to-date healthy voter, and tries the next if that one does not take over. */
 export class Handover {
   private readonly core: Core
-  private readonly health: Pick<Health, 'conditionOf' | 'isShared'>
+  private readonly health: HealthView
   private attempt: { readonly term: Term; readonly to: NodeId; readonly tried: readonly NodeId[] } | undefined
 
-  constructor(core: Core, health: Pick<Health, 'conditionOf' | 'isShared'>) {
+  constructor(core: Core, health: HealthView) {
     this.core = core
     this.health = health
     core.timers.on('handover', () => this.tryNext())
@@ -21,19 +22,23 @@ export class Handover {
     return this.attempt?.term === this.core.status.term && this.core.status.leading
   }
 
-  /** The healthy voters, the most up-to-date first. */
+  /** The voters that may take over, the most up-to-date first. Entries that one has yet to apply count against it. */
   get successors(): readonly NodeId[] {
-    const reached = (id: NodeId): number => this.core.status.reached?.(id) ?? 0
-    return this.others
-      .filter((id) => isHealthy(this.health.conditionOf(id)))
-      .toSorted((a, b) => reached(b) - reached(a))
+    const { health, others } = this
+    const voters = health.view().members.filter(({ id }) => others.includes(id))
+    let able = voters.filter(({ condition }) => isHealthy(condition))
+    // If this member cannot go on, a lagging voter would be elected anyway, but only after an outage.
+    if (able.length === 0 && !conditions[health.condition].votes)
+      able = voters.filter(({ condition }) => condition === 'lagging')
+    const progress = ({ id, lag = 0 }: MemberHealth): number => (this.core.status.reached?.(id) ?? 0) - lag
+    return able.toSorted((a, b) => progress(b) - progress(a)).map(({ id }) => id)
   }
 
   private get others(): readonly NodeId[] {
     return this.core.status.membership.voters.filter((id) => id !== this.core.options.self)
   }
 
-  /** Returns false if no healthy voter can take over. If `to` is given, no other is tried. */
+  /** Returns false if no voter can take over. If `to` is given, no other is tried. */
   begin(to?: NodeId): boolean {
     const { engine } = this.core
     const { successors } = this
@@ -46,7 +51,7 @@ export class Handover {
 
   /** Called at the end of each tick, so that no time is lost on a successor that has just stopped. */
   watchSuccessor(): void {
-    if (this.attempt !== undefined && !isHealthy(this.health.conditionOf(this.attempt.to))) this.tryNext()
+    if (this.attempt !== undefined && !this.successors.includes(this.attempt.to)) this.tryNext()
   }
 
   private tryNext(): void {

@@ -1,4 +1,4 @@
-import type { Index, NodeId } from '../core/index.ts'
+import type { Index, Milliseconds, NodeId } from '../core/index.ts'
 import { Handover } from './handover.ts'
 import { conditions, type Condition } from './health/condition.ts'
 import type { Health } from './health/health.ts'
@@ -16,6 +16,9 @@ const stallChecks = 10
  * restarts under a successor that has committed nothing, or two such members could keep taking turns.
  */
 const backOffChecks = 8
+
+/** Load may make every leader lag, so a member hands over for that reason only once in this many election timeouts. */
+const lagHandoverInterval = 300
 
 /** In these conditions a leader is better than none, so it makes way only for a healthy successor. */
 const stillCommits: ReadonlySet<Condition> = new Set(['lagging', 'blocked', 'diverged', 'stopping'])
@@ -40,6 +43,7 @@ export class Leadership {
   /** The commit index when this member last stepped down for a lack of progress. */
   private stalledAt: Index = 0
   private hasLeftForSnapshot = false
+  private nextLagHandover: Milliseconds = -Infinity
 
   constructor(core: Core, health: Health) {
     this.core = core
@@ -82,7 +86,7 @@ export class Leadership {
     else if (this.core.status.leading && this.health.isShared) this.preferHealthyLeader()
   }
 
-  /** Transfers leadership to `to`, or to the most up-to-date voter. An unhealthy member is never chosen. */
+  /** Transfers leadership to `to`, or to the best of `Handover.successors`. */
   transfer(to?: NodeId): boolean {
     return this.handover.begin(to)
   }
@@ -104,7 +108,12 @@ export class Leadership {
   private preferHealthyLeader(): void {
     const { condition } = this.health
     if (!stillCommits.has(condition) || this.handover.isInProgress || this.handover.successors.length === 0) return
-    if (this.transfer()) this.core.ports.log.warn(`the leader ${conditions[condition].text}: transferring leadership`)
+    const { ports, options } = this.core
+    if (condition === 'lagging') {
+      if (ports.clock.now() < this.nextLagHandover) return
+      this.nextLagHandover = ports.clock.now() + lagHandoverInterval * options.electionTimeout
+    }
+    if (this.transfer()) ports.log.warn(`the leader ${conditions[condition].text}: transferring leadership`)
   }
 
   /** A peer is fetching a snapshot. The next commit may have to wait for it, under any leader. */

@@ -97,7 +97,10 @@ export class Health {
     if (this.core.engine.faultModel.isByzantine) return []
     const healthy = [...membership.voters, ...membership.outgoing].filter((id) => isHealthy(this.conditionOf(id)))
     const counted = healthy.filter((id) => id === leader)
-    for (const id of healthy) if (!counted.some((other) => this.peers.arePartitioned(id, other))) counted.push(id)
+    // The best connected voters come first, so that one badly connected voter does not discount all the others.
+    const reach = (id: NodeId): number => this.peers.reachableFrom(id, healthy).length
+    for (const id of healthy.toSorted((a, b) => reach(b) - reach(a)))
+      if (!counted.some((other) => this.peers.arePartitioned(id, other))) counted.push(id)
     return healthy.filter((id) => !counted.includes(id))
   }
 

@@ -37,7 +37,8 @@ export class PeerHealth {
 
   /** Called once per election timeout, before these peers are queried. */
   check(peers: readonly NodeId[]): void {
-    this.silence = new Map(peers.map((id) => [id, (this.silence.get(id) ?? 0) + 1]))
+    const queried = peers.filter((id) => this.links.releaseOf(id) !== 'earlier')
+    this.silence = new Map(queried.map((id) => [id, (this.silence.get(id) ?? 0) + 1]))
   }
 
   exchangesReports(id: NodeId): boolean {
@@ -67,6 +68,10 @@ export class PeerHealth {
   /** The peer's latest report, unless it has stopped responding. */
   reportOf(id: NodeId): (HealthReport & { readonly lag: number }) | undefined {
     return this.isSilent(id) ? undefined : this.reports.get(id)
+  }
+
+  reachableFrom(id: NodeId, members: readonly NodeId[]): readonly NodeId[] {
+    return members.filter((other) => !this.arePartitioned(id, other))
   }
 
   /** Both must say so: one of them alone may not have noticed yet that the other is back. */

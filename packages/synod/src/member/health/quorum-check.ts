@@ -45,7 +45,9 @@ export class QuorumCheck {
     const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || isUnproven(id))
     const refusal = this.refusal(voters, awaited)
     if (refusal === undefined) return 'passed'
-    if (awaited.length === 0 || now >= survey.deadline) return refusal
+    const mayReconnect = (id: NodeId): boolean =>
+      this.health.conditionOf(id) === 'unreachable' && !this.health.peers.isSilent(id)
+    if ((awaited.length === 0 && !voters.some(mayReconnect)) || now >= survey.deadline) return refusal
     if (now >= survey.askAt) {
       survey.askAt = now + Math.min(options.retry, timeout / 4)
       for (const id of awaited) this.health.ask(id, survey.id)
@@ -58,21 +60,31 @@ export class QuorumCheck {
     const { health } = this
     const { voters: before, contacts } = this.core.status.membership
     const leaving = before.filter((id) => !voters.includes(id))
-    // Removing only unhealthy voters makes nothing worse, so it is enough that the others can commit.
-    const isCleanup = leaving.length > 0 && !leaving.some((id) => isHealthy(health.conditionOf(id)))
+    // A change that removes no healthy voter makes nothing worse, so it is enough that the remaining ones can commit.
+    const isHarmless = !leaving.some((id) => isHealthy(health.conditionOf(id)))
     const failing = voters.filter((id) => {
       const condition = health.conditionOf(id)
-      return awaited.includes(id) || !(isCleanup ? conditions[condition].votes : isHealthy(condition))
+      return (
+        awaited.includes(id) ||
+        !(isHarmless && before.includes(id) ? conditions[condition].votes : isHealthy(condition))
+      )
     })
+    const nameOf = (id: NodeId): string => readContact(contacts[id]).name || id
     const reason = (id: NodeId): string => {
       const text = awaited.includes(id) ? 'did not respond in time' : conditions[health.conditionOf(id)].text
-      return `${readContact(contacts[id]).name || id} ${text}`
+      return `${nameOf(id)} ${text}`
     }
     const promoted = failing.find((id) => !before.includes(id))
     if (promoted !== undefined) return { code: 'not-caught-up', message: reason(promoted) }
     const needed = this.core.engine.faultModel.quorum(voters.length)
-    if (voters.length - failing.length >= needed) return undefined
-    const message = `after this change, ${needed} of ${voters.length} voters would be needed for a quorum, but ${failing.map(reason).join(', and ')}: fix or remove the unhealthy members first`
+    const working = voters.filter((id) => !failing.includes(id))
+    // The change may remove the only member that reaches all the others.
+    if (working.some((id) => health.peers.reachableFrom(id, working).length >= needed)) return undefined
+    const cause =
+      working.length < needed
+        ? failing.map(reason).join(', and ')
+        : `${working.map(nameOf).join(' and ')} cannot all reach each other`
+    const message = `after this change, ${needed} of ${voters.length} voters would be needed for a quorum, but ${cause}: fix or remove the unhealthy members first`
     return { code: 'loses-quorum', message }
   }
 }

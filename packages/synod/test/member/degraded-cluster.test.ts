@@ -1,0 +1,99 @@
+import { describe, expect, test, vi } from 'vitest'
+import type { NodeId } from '../../src/core/index.ts'
+import { Member } from '../../src/member/index.ts'
+import { HealthCluster as Cluster, timeout } from '../fixtures/health-cluster.ts'
+
+// Goal: a cluster that is overloaded, restarting or partly connected can still be operated, and keeps its quorum.
+// Method: whole members on virtual disks and links.
+
+function overload(cluster: Cluster, slow: readonly NodeId[], writer: NodeId): void {
+  for (const id of slow) cluster.machineOf(id).stepsPerEntry = timeout / 2
+  cluster.check(13, () => cluster.puts(1, 5, () => writer))
+}
+
+/** Returns the successor, if one takes over without an election timeout. */
+function stopLeader(cluster: Cluster): NodeId {
+  const leader = cluster.leading
+  cluster.act(leader, () => cluster.present(leader).stop(() => undefined))
+  cluster.run(timeout / 3)
+  return cluster.leading
+}
+
+describe.each(['raft', 'multi-paxos'])('%s', (engine) => {
+  test('the leader is not removed if the other voters cannot reach each other', () => {
+    const cluster = new Cluster(engine)
+    const [leader, [first = '', second = '']] = [cluster.leading, cluster.followers()]
+    cluster.cut.add(`${first}>${second}`)
+    cluster.run(7 * timeout)
+    expect(cluster.change(leader, { type: 'remove', id: leader })).toMatchObject({ detail: { code: 'loses-quorum' } })
+    expect(cluster.change(leader, { type: 'remove', id: first })).toHaveProperty('index')
+    expect(cluster.write(second)).toBeTypeOf('number')
+  })
+
+  test('a voter that reaches only the leader is the one reported, and does not succeed it', () => {
+    const cluster = new Cluster(engine, { members: ['a', 'b', 'c', 'd', 'e'] })
+    const [first = '', ...others] = cluster.followers()
+    for (const id of others) cluster.cut.add(`${first}>${id}`)
+    cluster.run(7 * timeout)
+    expect(cluster.seenBy(cluster.leading)).toEqual({ tolerance: 1, [first]: 'partitioned' })
+    expect(others).toContain(stopLeader(cluster))
+  })
+
+  test.each(['current', 'earlier'])('a dead member can be removed while another restarts: %s release', (release) => {
+    using lastSeen = vi.spyOn(Member.prototype, 'lastSeen')
+    if (release === 'earlier') lastSeen.mockReturnValue(undefined)
+    const cluster = new Cluster(engine)
+    const [leader, [dead = '', restarting = '']] = [cluster.leading, cluster.followers()]
+    cluster.run(5 * timeout)
+    for (const id of [dead, restarting]) cluster.kill(id)
+    let outcome: unknown
+    cluster.present(leader).change([{ type: 'remove', id: dead }], (result) => (outcome = result))
+    cluster.run(timeout / 3)
+    cluster.start(restarting)
+    cluster.run(20 * timeout, () => outcome !== undefined)
+    expect(outcome).toHaveProperty('index')
+  })
+
+  test.each(['voters', 'learner'])('lag prevents a promotion only if the learner has it: %s', (slow) => {
+    const cluster = new Cluster(engine)
+    const [leader, [id = '', voter = '']] = [cluster.leading, cluster.followers()]
+    cluster.change(leader, { type: 'demote', id })
+    const writer = slow === 'voters' ? id : leader
+    overload(cluster, slow === 'voters' ? [leader, voter] : [id], writer)
+    expect(cluster.change(writer, { type: 'promote', id })).toMatchObject(
+      slow === 'voters' ? { index: expect.any(Number) } : { detail: { code: 'not-caught-up' } },
+    )
+  })
+
+  test('if all followers lag, the leader hands over only when it stops', () => {
+    const cluster = new Cluster(engine)
+    const followers = cluster.followers()
+    overload(cluster, followers, cluster.leading)
+    expect(cluster.present(cluster.leading).transfer()).toBe(false)
+    expect(followers).toContain(stopLeader(cluster))
+  })
+
+  test('a stopping leader prefers a successor that has applied its log', () => {
+    const cluster = new Cluster(engine)
+    const [first = '', second = ''] = cluster.followers()
+    cluster.machineOf(first).stepsPerEntry = timeout / 2
+    cluster.puts(1, 20)
+    cluster.run(2 * timeout)
+    expect(cluster.seenBy(cluster.leading)).toEqual({ tolerance: 1 })
+    expect(stopLeader(cluster)).toBe(second)
+  })
+
+  test('leadership settles if the load makes every leader lag', () => {
+    const cluster = new Cluster(engine)
+    const leaders: NodeId[] = []
+    cluster.check(50, () => {
+      const leader = cluster.leader()
+      if (leader === undefined) return
+      if (leader !== leaders.at(-1)) leaders.push(leader)
+      for (const id of cluster.members) cluster.machineOf(id).stepsPerEntry = id === leader ? timeout : 0
+      cluster.puts(1, 3, () => cluster.members.findLast((id) => id !== leader) ?? '')
+    })
+    expect(leaders.length).toBeGreaterThan(1)
+    expect(leaders.length).toBeLessThanOrEqual(1 + cluster.members.length)
+  })
+})
