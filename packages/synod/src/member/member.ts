@@ -393,6 +393,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
     const message = this.state.runsEngine ? this.core.links.read(from, frame, version) : undefined
     if (message === undefined) return
+    this.health.peers.heard(from)
     if (!this.core.faultModel.isByzantine || !needsTrust(message)) this.dispatch(from, message)
     this.afterEngineCall()
   }

@@ -54,6 +54,24 @@ describe.each(['raft', 'multi-paxos'])('%s', (engine) => {
     expect(outcome).toHaveProperty('index')
   })
 
+  test('every member reports a follower of an earlier release that hangs', () => {
+    const cluster = new Cluster(engine)
+    const [leader, [old = '', follower = '']] = [cluster.leading, cluster.followers()]
+    cluster.kill(old)
+    cluster.run(timeout)
+    cluster.start(old)
+    vi.spyOn(cluster.present(old), 'lastSeen').mockReturnValue(undefined)
+    const expectView = (view: object): void => {
+      cluster.run(6 * timeout)
+      for (const id of [leader, follower]) expect(cluster.seenBy(id)).toEqual(view)
+    }
+    expectView({ tolerance: 1, [old]: 'unknown' })
+    cluster.isolate(old)
+    expectView({ tolerance: 0, [old]: 'unreachable' })
+    cluster.heal()
+    expectView({ tolerance: 1, [old]: 'unknown' })
+  })
+
   test.each(['voters', 'learner'])('lag prevents a promotion only if the learner has it: %s', (slow) => {
     const cluster = new Cluster(engine)
     const [leader, [id = '', voter = '']] = [cluster.leading, cluster.followers()]

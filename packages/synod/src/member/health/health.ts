@@ -60,7 +60,8 @@ export class Health {
 
   conditionOf(id: NodeId): Condition {
     if (id === this.core.options.self) return this.condition
-    if (this.isShared) return this.peers.conditionOf(id)
+    const { engine, status } = this.core
+    if (this.isShared) return this.peers.conditionOf(id, engine.faultModel.isByzantine ? undefined : status.leader)
     return this.peers.isFull(id) ? 'disk-full' : 'unknown'
   }
 
@@ -126,14 +127,15 @@ export class Health {
   }
 
   check(): void {
-    const { timers, options } = this.core
+    const { timers, options, engine, status } = this.core
     this.own.check()
     if (this.isShared || this.parts.space.hasSpaceHere) this.parts.reads.probe()
     this.logProblem()
     if (!this.isShared) return
     timers.set('health', options.electionTimeout)
     this.committedAtCheck = this.own.committed
-    this.peers.check(this.others)
+    // Peers respond to a leader's heartbeats, and they campaign if there is no leader.
+    this.peers.check(this.others, !engine.faultModel.isByzantine && (status.leading || status.leader === undefined))
     for (const id of this.others) this.ask(id)
   }
 

@@ -30,15 +30,20 @@ export class PeerHealth {
     if (report.survey !== undefined) this.silence.delete(id)
   }
 
+  /** An earlier release responds to no query, so any message from it ends its silence. */
+  heard(id: NodeId): void {
+    if (this.links.releaseOf(id) === 'earlier') this.silence.delete(id)
+  }
+
   /** Every release says when it refuses entries for lack of space. */
   reportedFull(id: NodeId): void {
     this.fullUntil.set(id, this.clock.now() + fullValidFor)
   }
 
   /** Called once per election timeout, before these peers are queried. */
-  check(peers: readonly NodeId[]): void {
-    const queried = peers.filter((id) => this.links.releaseOf(id) !== 'earlier')
-    this.silence = new Map(queried.map((id) => [id, (this.silence.get(id) ?? 0) + 1]))
+  check(peers: readonly NodeId[], engineHearsAll: boolean): void {
+    const expected = peers.filter((id) => engineHearsAll || this.links.releaseOf(id) !== 'earlier')
+    this.silence = new Map(expected.map((id) => [id, (this.silence.get(id) ?? 0) + 1]))
   }
 
   exchangesReports(id: NodeId): boolean {
@@ -60,9 +65,12 @@ export class PeerHealth {
     return this.clock.now() < (this.fullUntil.get(id) ?? -Infinity)
   }
 
-  conditionOf(id: NodeId): Condition {
-    if (this.links.releaseOf(id) === 'earlier') return this.isFull(id) ? 'disk-full' : 'unknown'
-    return this.reportOf(id)?.condition ?? 'unreachable'
+  /** A follower hears nothing from another follower of an earlier release, so it relies on its leader's report. */
+  conditionOf(id: NodeId, leader: NodeId | undefined): Condition {
+    if (this.links.releaseOf(id) !== 'earlier') return this.reportOf(id)?.condition ?? 'unreachable'
+    const isSilentAtLeader = leader !== undefined && this.reportOf(leader)?.silent.includes(id) === true
+    if (this.isSilent(id) || isSilentAtLeader) return 'unreachable'
+    return this.isFull(id) ? 'disk-full' : 'unknown'
   }
 
   /** The peer's latest report, unless it has stopped responding. */

@@ -71,7 +71,8 @@ export class QuorumCheck {
     })
     const nameOf = (id: NodeId): string => readContact(contacts[id]).name || id
     const reason = (id: NodeId): string => {
-      const text = awaited.includes(id) ? 'did not respond in time' : conditions[health.conditionOf(id)].text
+      const condition = health.conditionOf(id)
+      const text = isHealthy(condition) ? 'did not respond in time' : conditions[condition].text
       return `${nameOf(id)} ${text}`
     }
     const promoted = failing.find((id) => !before.includes(id))
