@@ -9,25 +9,51 @@ import {
   lastingFaultText,
   valueText,
 } from 'synod/internal/simulator'
-import type { Plan } from 'synod/internal/simulator'
+import type { Bottleneck, Plan } from 'synod/internal/simulator'
 import type { Protocol, Told } from './protocols.ts'
 import type { Result } from './tasks.ts'
 
 /** Above this many events, client operations are counted instead of listed. */
 const readable = 200
+/** Above this many bottlenecks, only their ranges are shown. A random plan has one for every link. */
+const listedBottlenecks = 12
 
 /** The heading of a run: its nodes, network and disk speeds, and settings. */
-export function surroundings(plan: Plan): string {
+export function surroundings(
+  plan: Pick<Plan, 'nodes' | 'duration' | 'latency' | 'syncTime' | 'settings' | 'seed' | 'bottlenecks' | 'outage'>,
+): string {
   const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [] } = plan
   return [
     `${counted(nodes.length, 'node')} ${nodes.join(', ')}, ${grouped(duration)} ms, seed ${seed}`,
     `messages take ${durationText(latency)}; syncs take ${durationText(syncTime)}`,
-    ...bottlenecks.map(bottleneckText),
+    ...(bottlenecks.length > listedBottlenecks ? bottleneckRanges(bottlenecks) : bottlenecks.map(bottleneckText)),
     ...(settings === null ? [] : [`settings: ${valueText(settings)}`]),
     ...outage.map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
   ]
     .map((line) => `  ${line}\n`)
     .join('')
+}
+
+function bottleneckRanges(all: readonly Bottleneck[]): string[] {
+  const links = all.filter((one) => one.type === 'link')
+  const syncs = all.flatMap((one) => (one.type === 'sync' ? one.time : []))
+  const steps = all.flatMap((one) => (one.type === 'apply' ? one.time : []))
+  const delay = rangeText(links.map(({ roundTrip }) => roundTrip))
+  const bandwidth = rangeText(links.map(({ megabits }) => megabits))
+  return [
+    ...(links.length === 0
+      ? []
+      : [`round trips take ${delay} ms longer on ${counted(links.length, 'link')} of ${bandwidth} Mbit/s`]),
+    ...(syncs.length === 0 ? [] : [`syncs take ${rangeText(syncs)} ms longer on ${counted(syncs.length, 'disk')}`]),
+    ...(steps.length === 0
+      ? []
+      : [`applying takes about ${rangeText(steps)} ms per step at ${counted(steps.length, 'node')}`]),
+  ]
+}
+
+function rangeText(values: readonly number[]): string {
+  const [min, max] = [Math.min(...values), Math.max(...values)]
+  return min === max ? `${min}` : `${min} to ${max}`
 }
 
 /** Lists the plan's faults and operations in time order, one per line. */

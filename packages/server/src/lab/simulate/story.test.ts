@@ -1,0 +1,24 @@
+import type { Bottleneck } from 'synod/internal/simulator'
+import { expect, test } from 'vitest'
+import { surroundings } from './story.ts'
+
+// Goal: the heading of a run stays short. Method: plans with a bottleneck on every disk and link.
+
+function heading(nodes: readonly string[]): string {
+  const bottlenecks = nodes.flatMap((node, i): Bottleneck[] => [
+    { type: 'sync', node, time: i + 1 },
+    ...nodes
+      .slice(0, i)
+      .map((other): Bottleneck => ({ type: 'link', between: [other, node], roundTrip: i, megabits: 100 })),
+  ])
+  const latency = { kind: 'uniform', min: 1, max: 1 } as const
+  return surroundings({ nodes, duration: 1000, seed: 1, latency, syncTime: latency, settings: null, bottlenecks })
+}
+
+test('a few bottlenecks are listed, and many are summarized', () => {
+  expect(heading(['a', 'b'])).toContain('a – b adds 1 ms to a round trip')
+  expect(heading(['a', 'b', 'c', 'd', 'e']).split('\n').slice(2, -1)).toEqual([
+    '  round trips take 1 to 4 ms longer on 10 links of 100 Mbit/s',
+    '  syncs take 1 to 5 ms longer on 5 disks',
+  ])
+})
