@@ -70,6 +70,17 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     ],
     labels: {},
   },
+  SynodNoWriteQuorum: {
+    firing: [
+      [series('synod_failures_tolerated'), '-1+0x60'],
+      [series('etcd_server_has_leader'), '1x60'],
+    ],
+    quiet: [
+      [series('synod_failures_tolerated'), '0x60'],
+      [series('etcd_server_has_leader'), '1x60'],
+    ],
+    labels: {},
+  },
   SynodNoFailureTolerated: { firing: withoutSpare('unreachable'), quiet: withoutSpare('healthy'), labels: {} },
   SynodMemberUnhealthy: {
     firing: withoutSpare('disk-stalled'),

@@ -17,6 +17,15 @@ groups:
         annotations:
           summary: No member has a leader, so the cluster accepts no writes.
           runbook_url: docs/operate/troubleshooting.md#writes-fail-with-no-leader-or-time-out
+      - alert: SynodNoWriteQuorum
+        expr: |
+          max by (job) (synod_failures_tolerated{job="synod"}) < 0
+          and on (job) etcd_server_has_leader{job="synod"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The cluster has a leader, but too few voters can store writes, so writes fail.
+          runbook_url: docs/operate/monitoring.md#member-conditions-and-fault-tolerance
       - alert: SynodNoFailureTolerated
         expr: |
           max by (job) (synod_failures_tolerated{job="synod"}) < 1
