@@ -71,6 +71,16 @@ test('leader and membership changes are logged once, with member names', async (
   expect(news()).toEqual([])
 })
 
+test("a peer's problem and its recovery are logged once", async () => {
+  const cluster = await logged()
+  grow(cluster, 'b', 'c')
+  const lines = (['healthy', 'unreachable', 'healthy', 'disk-stalled', 'healthy'] as const).flatMap((condition) => {
+    cluster.node.replica.peerHealth = [{ id: 'b', condition }]
+    return cluster.news(3000)
+  })
+  expect(lines).toEqual(['member b has a disk that does not respond', 'member b is healthy again'])
+})
+
 test('changes to users, roles and authentication are logged without passwords or keys', async () => {
   const { node, news } = await logged()
   for (const [words, line] of [

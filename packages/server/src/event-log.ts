@@ -1,6 +1,6 @@
 import { membersOf } from 'synod/internal/core'
 import type { Logger, Membership, NodeId } from 'synod/internal/core'
-import { readContact } from 'synod/internal/member'
+import { conditions, readContact, type Condition } from 'synod/internal/member'
 import { startInterval } from 'synod/internal/runtime'
 import { alarmTypes } from 'synod/internal/store'
 import type { Alarm, Role, User } from 'synod/internal/store'
@@ -13,10 +13,14 @@ import { SideJob } from './side-job.ts'
 
 /** Shorter than an election. Polling keeps this work off the write path. */
 const intervalMs = 50
+/** Limits the lines about a member whose condition keeps changing. */
+const conditionIntervalMs = 1000
+/** Lost connections are logged by the transport. */
+const unlogged: ReadonlySet<Condition> = new Set(['unreachable', 'stopping', 'unknown'])
 
-type Context = Pick<LocalMember, 'replica' | 'store'>
+type Context = Pick<LocalMember, 'replica' | 'store' | 'identity'>
 
-/** Logs changes of the leader, the membership, alarms, compactions and users, as this member sees them. */
+/** Logs changes of the leader, the membership, the peers' conditions, alarms, compactions and users. */
 export class EventLog {
   private readonly member: Context
   private readonly initialNames: ReadonlyMap<NodeId, string>
@@ -28,6 +32,8 @@ export class EventLog {
   private compacted: number
   private membership: Membership
   private auth: AuthState
+  private readonly loggedConditions = new Map<NodeId, Condition>()
+  private conditionsChecked = -Infinity
 
   /** State that the member recovered from disk is not logged again. */
   constructor(etcd: Needs<'config' | 'member' | 'leader' | 'peers'>, connections: Connections) {
@@ -64,6 +70,7 @@ export class EventLog {
     this.leaders.check(log, now)
     if (committedMembership !== this.membership) this.logMembership(log, this.membership, committedMembership)
     this.membership = committedMembership
+    this.logConditions(log, now)
     this.logAlarms(log)
     this.logCompaction(log)
     const { enabled, revision } = this.member.store.users
@@ -71,6 +78,22 @@ export class EventLog {
     const before = this.auth
     this.auth = authStateOf(this.member)
     for (const change of authChanges(before, this.auth)) log.info(change, { authRevision: revision })
+  }
+
+  /** A member with a full or hung disk may be unable to write its own log. */
+  private logConditions(log: Logger, now: number): void {
+    if (now - this.conditionsChecked < conditionIntervalMs) return
+    this.conditionsChecked = now
+    const { members, tolerance } = this.member.replica.health.view()
+    for (const { id, condition } of members) {
+      if (id === this.member.identity.self || unlogged.has(condition)) continue
+      if (condition === (this.loggedConditions.get(id) ?? 'healthy')) continue
+      this.loggedConditions.set(id, condition)
+      const message = `member ${this.titleOf(id, this.membership)} ${conditions[condition].text}`
+      const fields = { member: id, condition, failuresTolerated: tolerance }
+      if (condition === 'healthy') log.info(`${message} again`, fields)
+      else log.warn(message, fields)
+    }
   }
 
   private logAlarms(log: Logger): void {
