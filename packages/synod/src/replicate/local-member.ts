@@ -2,6 +2,7 @@ import { Rejected, Unknown, Writer } from '../core/index.ts'
 import type { EngineStatus, Failure, Index, MembershipChange, NodeId } from '../core/index.ts'
 import { noteOperation, writeOperation } from '../machine/index.ts'
 import type { MachineContext, Note, Operation, Outcome } from '../machine/index.ts'
+import { conditions, isHealthy } from '../member/index.ts'
 import type { Member, MembershipChanged } from '../member/index.ts'
 import { membersWithout } from './features.ts'
 import { nameIn } from './names.ts'
@@ -169,7 +170,8 @@ export class LocalMember {
     }
     if (to !== undefined && !membership.voters.includes(to))
       return new Rejected(`member ${nameIn(to)} does not vote, so it cannot lead`, { code: 'no-voters' })
-    if ((await this.call<boolean>((settle) => settle(this.member.transfer(to)))) === false) return noSuccessor(to)
+    if ((await this.call<boolean>((settle) => settle(this.member.transfer(to)))) === false)
+      return new Rejected(whyNoSuccessor(this.member, to), { code: 'no-voters' })
     if (await this.waitFor(isDone, this.now() + transferTimeout * this.electionTimeout)) return undefined
     return this.stopped === undefined
       ? new Unknown('the successor has not taken over in time', { code: 'timeout' })
@@ -224,12 +226,13 @@ export class LocalMember {
   }
 }
 
-function noSuccessor(to: NodeId | undefined): Rejected {
-  const message =
-    to === undefined
-      ? 'no other voter can take over'
-      : `member ${nameIn(to)} cannot take over: it is not healthy, or it is not next in turn under pbft`
-  return new Rejected(message, { code: 'no-voters' })
+function whyNoSuccessor({ health, engine }: MachineMember, to: NodeId | undefined): string {
+  if (to === undefined) return 'no other voter can take over'
+  const refusal = `member ${nameIn(to)} cannot take over`
+  const condition = health.view().members.find(({ id }) => id === to)?.condition
+  if (condition !== undefined && !isHealthy(condition))
+    return `${refusal}, because it ${conditions[condition].text}: fix it first, or choose a healthy voter`
+  return `${refusal}${engine.faultModel.isByzantine ? ': with PBFT, only the next member in turn can' : ' now: try again'}`
 }
 
 /** Returns the note with a time and a seed that begins a log entry. The entry's other operations report its outcome. */

@@ -85,6 +85,7 @@ test('leadership moves to the named voter, and a transfer to one that is down fa
     expect(replicas.replica(next).leads).toBe(true)
     replicas.crash(last)
     expect(await failure(next, last)).toBe('Unknown: the successor has not taken over in time')
+    expect(await failure(next, last)).toContain(`Rejected: member ${last} cannot take over, because it is unreachable`)
   })
 })
 

@@ -213,7 +213,10 @@ describe('unknown outcomes', () => {
       await dead.stop()
       const endpoints = ['--endpoints', cluster.member(leader).url]
       const refused = await runHere(['move-leader', dead.name, ...endpoints])
-      expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(/is (unreachable|stopping)/) })
+      expect(refused).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(`member ${dead.name} is (unreachable|stopping): fix it first`),
+      })
       // As if the member had stopped just after the transfer began.
       using transfer = vi.spyOn(Replica.prototype, 'transfer')
       transfer.mockReturnValueOnce(true)

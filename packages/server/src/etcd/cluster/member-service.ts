@@ -167,7 +167,10 @@ function isUrlTaken(failure: Failure): boolean {
 
 function whyNotLeader({ member: { replica, faultModel } }: Parts, target: string): string | undefined {
   const condition = replica.health.view().members.find(({ id }) => id === target)?.condition
-  if (condition !== undefined && !isHealthy(condition)) return `member ${target} ${conditions[condition].text}`
+  if (condition !== undefined && !isHealthy(condition)) {
+    const { name } = readContact(replica.status.membership.contacts[target])
+    return `member ${name || target} ${conditions[condition].text}: fix it first, or choose a healthy voter`
+  }
   return faultModel.isByzantine ? nextInTurn(replica.status) : undefined
 }
 
