@@ -60,6 +60,17 @@ test('a member that is connected but unhealthy is named, with the reason', () =>
   ])
 })
 
+test('the tolerance is an upper bound during an upgrade, and a member that has not joined is not a failure', () => {
+  const m1 = { name: 'm1', clientUrls: [], isLearner: false, condition: 'healthy' } as const
+  expect(health(calm, { members: [m1, { ...m1, name: 'm3', condition: 'unknown' }] })).toContain(
+    'tolerates at most 1 failure: the health of m3 is unknown',
+  )
+  const added = { ...m1, name: 'm3', isLearner: true, condition: 'unreachable' } as const
+  expect(health({ ...calm, silent: ['m3'] }, { members: [m1, added] })).toBe(
+    'warning: m3 is unreachable. Writes stop if a voter fails. Start the new member.',
+  )
+})
+
 test('whatever stops writes is an outage', () => {
   expect(health({ ...leaderless, silent: ['m1', 'm3'] })).toBe(
     "outage: No quorum: writes fail. m1 and m3 are unreachable from m2. Restart 1 of them, or check m2's network.",

@@ -60,7 +60,11 @@ function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   if (spare < 0) {
     const headline = 'No quorum: writes fail'
     const others = reasonsIn({ ...presentOf(cluster), silent: [] }).map((reason) => `${reason}.`)
-    if (silent.length < -spare) return { headline, advice: `${reasonsIn(presentOf(cluster)).join('. ')}.` }
+    if (silent.length < -spare)
+      return {
+        headline,
+        advice: `${reasonsIn(presentOf(cluster)).join('. ')}. Fix these members, and keep the others running.`,
+      }
     const which = silent.length === -spare ? (silent.length === 1 ? 'it' : 'them') : `${-spare} of them`
     const advice = `${unreachable(silent)} from ${self}. Restart ${which}, or check ${self}'s network.`
     return { headline, advice: [advice, ...others].join(' ') }
@@ -84,11 +88,13 @@ const nearlyFull = 0.9
 
 function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   const { self, backups, sizeBytes, quotaBytes, engine } = cluster
-  const { leader, silent } = presentOf(cluster)
+  const { leader } = presentOf(cluster)
   const [headline, ...others] = reasonsIn(presentOf(cluster))
   if (headline !== undefined) {
-    const remedy = silent.length > 0 ? `Restart or replace ${list.format(silent)}.` : 'Keep the other members running.'
-    return { headline, advice: [...others.map((reason) => `${reason}.`), tolerance(cluster), remedy].join(' ') }
+    return {
+      headline,
+      advice: [...others.map((reason) => `${reason}.`), tolerance(cluster), remedy(cluster)].join(' '),
+    }
   }
   if (leader === undefined) {
     const { terms } = reportedFaultModel(engine)
@@ -104,10 +110,27 @@ function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   return { headline: 'The store is nearly full', advice }
 }
 
+function remedy(cluster: Cluster): string {
+  const { silent } = presentOf(cluster)
+  if (silent.length === 0) return 'Keep the other members running.'
+  // A member publishes its client URLs when it first joins.
+  const areNew = cluster.members.every(
+    ({ name, isLearner, clientUrls }) => !silent.includes(name) || (isLearner && clientUrls.length === 0),
+  )
+  return areNew
+    ? `Start the new ${silent.length === 1 ? 'member' : 'members'}.`
+    : `Restart or replace ${list.format(silent)}.`
+}
+
 function tolerance(cluster: Cluster): string {
-  const { spare, engine } = cluster
-  const isDegraded = reasonsIn(presentOf(cluster)).length > 0
+  const { spare, engine, members } = cluster
+  const { silent, unhealthy } = presentOf(cluster)
+  const voters = members.filter(({ isLearner }) => !isLearner)
+  const isDegraded = voters.some(({ name }) => silent.includes(name) || Object.hasOwn(unhealthy, name))
   if (spare === 0) return `Writes stop if ${isDegraded ? 'another' : 'a'} voter fails.`
   const fault = reportedFaultModel(engine).isByzantine ? 'faulty member' : 'failure'
-  return `The cluster tolerates ${counted(spare, `${isDegraded ? 'more ' : ''}${fault}`)}.`
+  const faults = counted(spare, `${isDegraded ? 'more ' : ''}${fault}`)
+  const unknown = voters.filter(({ condition }) => condition === 'unknown').map(({ name }) => name)
+  if (unknown.length === 0) return `The cluster tolerates ${faults}.`
+  return `The cluster tolerates at most ${faults}: the health of ${list.format(unknown)} is unknown until the upgrade is complete.`
 }

@@ -3,6 +3,7 @@ import { reportedFaultModel } from 'synod/internal/assembly/names'
 import { isServedAlone } from '../../cli/cluster/served-alone.ts'
 import { addressIn } from 'synod/internal/member'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
+import { cannotApplyError } from '../../proto/status-errors.ts'
 import { parseAddress } from '../../config/addresses.ts'
 import { wantsUser } from '../../cli/client.ts'
 import type { Client, ClientOptions } from '../../cli/client.ts'
@@ -37,7 +38,7 @@ const lagProblem = 5000
 const suspicion = 100
 
 const unhealthyAdvice =
-  'fix the unhealthy members before you stop another (docs/operate/monitoring.md#member-conditions-and-fault-tolerance)'
+  'fix the unhealthy members, and keep the others running (docs/operate/monitoring.md#member-conditions-and-fault-tolerance)'
 
 /** One member's response, or the reason why there is none. */
 export interface Answer extends MemberStatus {
@@ -198,7 +199,10 @@ function quorum(answers: readonly Answer[], members: readonly Member[]): Finding
     const seen = `only ${running} of ${voters} voters are reachable from here, but there is a leader, which needs ${needed}`
     return warning('quorum', seen, 'run this again, from a machine that can reach all members')
   }
-  if (spare < 0) return problem('quorum', found + why, repairing > 0 ? stalledRepairAdvice : unhealthyAdvice)
+  if (spare < 0) {
+    const advice = repairing > 0 ? stalledRepairAdvice : unhealthyAdvice
+    return problem('quorum', `${found}: writes fail, because too few can store them${why}`, advice)
+  }
   const survives = `${spare} more ${spare === 1 ? 'failure' : 'failures'} can be tolerated${why}`
   if (voters === 1) {
     return warning(
@@ -252,7 +256,7 @@ function lag(accounts: readonly Account[]): Finding {
     "run this again; if the lag grows, the member's disk or network is too slow, or it is fetching a snapshot (see its log)"
   if (worst.entries > lagProblem) return problem('lag', found, advice)
   if (worst.entries > lagWarning) return warning('lag', found, advice)
-  return ok('lag', `no member is more than ${worst.entries} entries behind`)
+  return ok('lag', `no member is more than ${worst.entries} ${worst.entries === 1 ? 'entry' : 'entries'} behind`)
 }
 
 function quota({ url, said }: Account): Finding {
@@ -281,7 +285,8 @@ function complaints({ url, said }: Account): Finding[] {
       )
     }
     if (error.includes('no leader')) return problem(check, error, 'the member has no leader: see "quorum" and "leader"')
-    return problem(check, error, 'see docs/operate/troubleshooting.md')
+    const section = error.startsWith(cannotApplyError) ? '#a-member-is-running-but-not-ready' : ''
+    return problem(check, error, `see docs/operate/troubleshooting.md${section}`)
   })
 }
 

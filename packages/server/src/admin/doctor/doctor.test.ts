@@ -324,6 +324,27 @@ describe("a cluster, based on its members' status", () => {
     })
   })
 
+  test('a member of an earlier release counts only if its own status shows no problem', () => {
+    const upgraded = account(1n, { tolerance: 1, conditions: [2n, 3n].map((id) => ({ id, condition: 'unknown' })) })
+    expect(trouble([upgraded, account(2n), account(3n)])).toEqual([])
+    const stalled = account(3n, { errors: ['this member cannot apply new entries: the disk does not respond'] })
+    expect(
+      judgeCluster([upgraded, account(2n), stalled], members).find(({ check }) => check === 'quorum'),
+    ).toMatchObject({
+      status: 'warning',
+      found: expect.stringContaining('0 more failures can be tolerated (m3 is not ready)'),
+    })
+  })
+
+  test('writes fail if too many disks are full, although all members are running', () => {
+    const full = { tolerance: -1, conditions: [2n, 3n].map((id) => ({ id, condition: 'disk-full' })) }
+    const findings = judgeCluster(
+      members.map(({ id }) => account(id, full)),
+      members,
+    )
+    expect(findings.find(({ check }) => check === 'quorum')?.found).toMatch(/writes fail.*m2 has a full disk/)
+  })
+
   test.each<[string, Answer[], string]>([
     ['one is missing', [account(1n), account(2n), silent(3n)], 'warning quorum'],
     ['the majority is missing', [account(1n, { leader: 0n }), silent(2n), silent(3n)], 'problem quorum'],

@@ -16,6 +16,7 @@ import {
   quorumOf,
   reportedHealth,
   stalledRepairAdvice,
+  titleOfMember,
 } from './member-status.ts'
 import type { MemberStatus } from './member-status.ts'
 import { printJson, printLine, table } from '../output.ts'
@@ -175,6 +176,7 @@ function quorumNote(reports: readonly Report[], members: readonly Member[]): str
   if (!isLost || reports.every(({ said }) => said === undefined)) return toleranceNote(reports, members)
   const hint = reports.length < members.length ? ' (--cluster asks all members)' : ''
   return [
+    ...(reportedHealth(reports, members)?.reasons ?? []),
     `no quorum found: ${running} of ${voters} voters known to be running, ${needed} needed${hint}`,
     `If the others are down: ${lostQuorumAdvice}`,
   ]
@@ -183,10 +185,17 @@ function quorumNote(reports: readonly Report[], members: readonly Member[]): str
 function toleranceNote(reports: readonly Report[], members: readonly Member[]): string[] {
   const health = reportedHealth(reports, members)
   if (health === undefined) return []
-  const { tolerance, reasons } = health
-  const failures = tolerance === 1 ? '1 failure' : `${tolerance === 0 ? 'no' : tolerance} failures`
-  const verdict = tolerance < 0 ? 'no quorum can store writes' : `the cluster tolerates ${failures}`
-  return [reasons.length === 0 ? verdict : `${verdict}: ${reasons.join('; ')}`]
+  const { tolerance, isUpperBound, reasons } = health
+  const why = reasons.length === 0 ? '' : `: ${reasons.join('; ')}`
+  if (tolerance < 0) return [`no quorum can store writes${why}`]
+  if (tolerance === 0) {
+    const { voters, needed } = quorumOf(reports, members)
+    const tooFew = voters === needed ? `: it has only ${voters} ${voters === 1 ? 'voter' : 'voters'}` : ''
+    return [`the cluster tolerates no failures${why || tooFew}`]
+  }
+  const count = isUpperBound ? `at most ${tolerance}` : why === '' ? tolerance : `${tolerance} more`
+  const hint = isUpperBound && reports.length < members.length ? ' (--cluster asks all members)' : ''
+  return [`the cluster tolerates ${count} ${tolerance === 1 ? 'failure' : 'failures'}${why}${hint}`]
 }
 
 /** Members differ during a view change or a checkpoint, or if one is Byzantine. */
@@ -219,11 +228,6 @@ function absent(reports: readonly Report[], members: readonly Member[]): string[
     ...unheard.map(({ id }) => titleOfMember(id, members)),
   ])
   return [...names]
-}
-
-function titleOfMember(id: bigint, members: readonly Member[]): string {
-  const name = members.find((member) => member.id === id)?.name ?? ''
-  return name === '' ? hexadecimal(id) : name
 }
 
 /** During an upgrade, members differ. */

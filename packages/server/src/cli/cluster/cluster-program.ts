@@ -57,7 +57,7 @@ function addEndpointCommands(program: Command, done: Done): void {
     )
   one(
     'health',
-    'Check that each member can serve a linearizable read. Exits with 1 if one cannot, as without a quorum, or if an alarm is active.',
+    'Check that each member can serve a linearizable read. Exits with 1 if one cannot, as without a quorum, if one reports a problem such as a full disk, or if an alarm is active.',
   ).action(async (options: TargetOptions) =>
     done(await (await import('./endpoint-commands.ts')).endpointHealth(options)),
   )

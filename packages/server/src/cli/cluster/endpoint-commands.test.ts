@@ -30,6 +30,25 @@ test('health: a member without a majority, one with an alarm and one that is dow
   expect((await runHere(['endpoint', 'health', '--cluster', '--endpoints', well.url])).code).toBe(0)
 })
 
+test('health: a member whose disk hangs is not healthy, although it serves reads', async () => {
+  const { url, replica } = await startedNode()
+  replica.problem = 'the disk does not respond'
+  expect(await runHere(['endpoint', 'health', '--endpoints', url])).toMatchObject({
+    code: 1,
+    stdout: `${url} is unhealthy: this member cannot apply new entries: the disk does not respond\n`,
+  })
+})
+
+test('health: a user needs no permissions, but the member still needs a quorum', async () => {
+  const { url, replica } = await startedNode({ bcryptCost: 4 })
+  for (const words of ['user add web:pw', 'user add root:pw', 'user grant-role root root', 'auth enable'])
+    await runHere([...words.split(' '), '--endpoints', url])
+  const command = ['endpoint', 'health', '--user', 'web:pw', '--command-timeout', '2s', '--endpoints', url]
+  expect(await runHere(command)).toMatchObject({ code: 0, stdout: expect.stringContaining('is healthy') })
+  replica.failure = noLeader
+  expect(await runHere(command)).toMatchObject({ code: 1 })
+})
+
 test('hashkv: compares at a common revision, and fails if members differ', async () => {
   const [first, second] = [await startedNode(), await startedNode()]
   for (const { url } of [first, second]) await put(url, 'a')

@@ -1,3 +1,5 @@
+import { printable } from 'synod/internal/core'
+import { errors } from 'synod/internal/store'
 import { alarmName } from '../../proto/alarm-text.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Decoded } from '../../proto/message-types.ts'
@@ -7,6 +9,7 @@ import { withClient } from '../client.ts'
 import type { Client } from '../client.ts'
 import { withLocalClient } from '../local-client.ts'
 import { printJson, printLine } from '../output.ts'
+import { ownProblem } from './member-status.ts'
 import { askTarget, targetsOf, titleOf } from './targets.ts'
 import type { Said, Target, TargetOptions } from './targets.ts'
 
@@ -19,7 +22,7 @@ interface Health {
   readonly error: string | undefined
 }
 
-/** Checks that each member serves a linearizable read and that no alarm is active. */
+/** Checks that each member serves a linearizable read and reports no problem, and that no alarm is active. */
 export async function endpointHealth(options: TargetOptions): Promise<number> {
   const all = await withClient(options, async (client) =>
     Promise.all((await targetsOf(client, options)).map(async (target) => healthOf(client, target))),
@@ -55,10 +58,21 @@ async function healthOf(client: Client, target: Target): Promise<Health> {
     (out) => writeRange(out, request),
     readRangeResponse,
   )
-  if ('error' in read) return { endpoint, ms: 0, error: `failed to commit proposal: ${read.error}` }
-  const alarms = await askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Alarm'))
+  const failed = (error: string): Health => ({ endpoint, ms: 0, error: `failed to commit proposal: ${error}` })
+  if ('error' in read && !read.error.includes(errors.permissionDenied.message)) return failed(read.error)
+  const [alarms, status] = await Promise.all([
+    askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Alarm')),
+    askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Status')),
+  ])
+  // Listing the alarms needs a quorum too, so it replaces the read for a user who may not read the key.
+  const confirmed = 'error' in read ? alarms : read
+  if ('error' in confirmed) return failed(confirmed.error)
+  const { ms } = confirmed
   const active = 'error' in alarms ? [] : alarms.answer.alarms.map(({ alarm }) => alarmName(alarm))
-  return { endpoint, ms: read.ms, error: active.length === 0 ? undefined : `Active Alarm(s): ${active.join(', ')}` }
+  if (active.length > 0) return { endpoint, ms, error: `Active Alarm(s): ${active.join(', ')}` }
+  // A member whose disk hangs still serves reads.
+  const problem = 'error' in status ? undefined : ownProblem(status.answer)
+  return { endpoint, ms, error: problem === undefined ? undefined : printable(problem) }
 }
 
 export interface HashKvOptions extends TargetOptions {

@@ -14,6 +14,7 @@ async function survivor(): Promise<(words: string) => Promise<Ended>> {
   for (const words of ['put k v', 'user add root:pw', 'user grant-role root root', 'auth enable']) await synod(words)
   const { voters } = simpleMembership([replica.self, '00000000000000b2', '00000000000000c3'])
   replica.membership = { ...replica.membership, voters }
+  replica.peerHealth = voters.filter((id) => id !== replica.self).map((id) => ({ id, condition: 'unreachable' }))
   replica.failure = noLeader
   replica.leader = undefined
   return synod
@@ -41,6 +42,26 @@ test('status and doctor say when repairs leave too few voters', async () => {
     const { stdout } = await runHere([command, '--endpoints', url])
     expect(stdout).toMatch(/cannot vote until repaired.*disaster-recovery\.md/)
   }
+})
+
+test.each([
+  ['voters', 'healthy', 1, 'tolerates 1 failure\n'],
+  ['voters', 'healthy', 0, 'tolerates no failures: it has only 2 voters\n'],
+  ['voters', 'unreachable', 1, 'tolerates 1 more failure: 00000000000000b2 is unreachable\n'],
+  ['voters', 'unknown', 1, 'tolerates at most 1 failure: 00000000000000b2 runs a release that does not report'],
+  ['learners', 'unreachable', 0, 'tolerates no failures: it has only 1 voter\n'],
+] as const)('status explains the tolerance if one of the %s is %s (%i)', async (role, condition, tolerance, text) => {
+  const { replica, url } = await startedNode()
+  const id = '00000000000000b2'
+  replica.membership = { ...replica.membership, [role]: [...replica.membership[role], id] }
+  replica.peerHealth = [{ id, condition }]
+  replica.tolerance = tolerance
+  expect((await runHere(['status', '--endpoints', url])).stdout).toContain(text)
+})
+
+test('status names the missing members when the quorum is lost', async () => {
+  const synod = await survivor()
+  expect((await synod('status --user root:pw')).stdout).toContain('00000000000000b2 is unreachable\n')
 })
 
 test('status says when the endpoints belong to different clusters', async () => {

@@ -2,11 +2,11 @@ import { explained } from '@synod/client/internal/cluster'
 import type { Endpoint } from '@synod/client/internal/cluster'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
 import { printable } from 'synod/internal/core'
-import { conditions, isHealthy, type Condition } from 'synod/internal/member'
+import { conditions, type Condition } from 'synod/internal/member'
 import { hexadecimal } from '../../config/identity.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
-import { repairingError } from '../../proto/status-errors.ts'
+import { cannotApplyError, repairingError } from '../../proto/status-errors.ts'
 import { grpcErrorOnly } from '../local-client.ts'
 import type { LocalClient } from '../local-client.ts'
 
@@ -46,9 +46,16 @@ export function isHeardByPeers(id: bigint, statuses: readonly MemberStatus[]): b
   return statuses.some(({ said }) => said?.phis.some((peer) => peer.id === id && peer.phi < phiOfTheDead) === true)
 }
 
+/** Why a member considers itself unhealthy. Earlier releases report this too. */
+export function ownProblem({ errors }: StatusResponse): string | undefined {
+  return errors.find((error) => error === repairingError || error.startsWith(cannotApplyError))
+}
+
 export interface ReportedHealth {
   readonly tolerance: number
-  /** A sentence for each member that is not healthy. */
+  /** The tolerance counts a voter whose health is not known. */
+  readonly isUpperBound: boolean
+  /** A sentence for each voter that is not known to be healthy. Learners do not affect the tolerance. */
   readonly reasons: readonly string[]
 }
 
@@ -63,13 +70,33 @@ export function reportedHealth(
   const views = statuses.flatMap(({ said }) => (said === undefined || said.conditions.length === 0 ? [] : said))
   const view = views.toSorted((a, b) => a.tolerance - b.tolerance)[Math.floor(views.length / 2)]
   if (view === undefined) return undefined
-  const reasons = view.conditions.flatMap(({ id, condition }) => {
-    const name = members.find((member) => member.id === id)?.name ?? ''
-    const title = name === '' ? hexadecimal(id) : name
-    if (!isCondition(condition)) return `${title} has the condition ${condition}`
-    return isHealthy(condition) ? [] : `${title} ${conditions[condition].text}`
-  })
-  return { tolerance: view.tolerance, reasons: reasons.map(printable) }
+  let { tolerance } = view
+  let isUpperBound = false
+  const reasons: string[] = []
+  for (const { id, condition } of view.conditions) {
+    if (condition === 'healthy' || members.some((member) => member.id === id && member.isLearner)) continue
+    const title = printable(titleOfMember(id, members))
+    const own = statuses.find(({ said }) => said?.header.memberId === id)?.said
+    if (condition !== 'unknown' || own === undefined) {
+      isUpperBound ||= condition === 'unknown'
+      reasons.push(`${title} ${conditionText(condition)}`)
+    } else if (ownProblem(own) !== undefined) {
+      // An earlier release reports its problem only to clients. It may still vote, so this does not prove an outage.
+      if (tolerance > 0) tolerance--
+      reasons.push(`${title} is not ready`)
+    }
+  }
+  return { tolerance, isUpperBound: isUpperBound && tolerance > 0, reasons: reasons.toSorted() }
+}
+
+/** A member that has not published its name yet is shown by its ID. */
+export function titleOfMember(id: bigint, members: readonly Member[]): string {
+  const name = members.find((member) => member.id === id)?.name ?? ''
+  return name === '' ? hexadecimal(id) : name
+}
+
+function conditionText(condition: string): string {
+  return isCondition(condition) ? conditions[condition].text : `has the condition ${printable(condition)}`
 }
 
 /** A later release may report others. */

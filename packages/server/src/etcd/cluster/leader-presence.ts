@@ -1,6 +1,7 @@
 import { Probe } from 'synod/internal/store'
 import { startInterval } from 'synod/internal/runtime'
 import type { LocalMember } from '../local-member.ts'
+import { cannotApplyError } from '../../proto/status-errors.ts'
 
 /** How many ticks a committed probe stays valid. */
 const ticksTrusted = 3
@@ -40,7 +41,7 @@ export class LeaderPresence {
   /** Why this member cannot apply new entries, apart from a missing leader. */
   get problem(): string | undefined {
     const { problem } = this.member.replica
-    return problem === undefined ? undefined : `this member cannot apply new entries: ${problem}`
+    return problem === undefined ? undefined : cannotApplyError + problem
   }
 
   /** A leader is of no use to clients if its entries are not applied here. */
