@@ -185,7 +185,7 @@ function quorumNote(reports: readonly Report[], members: readonly Member[]): str
 function toleranceNote(reports: readonly Report[], members: readonly Member[]): string[] {
   const health = reportedHealth(reports, members)
   if (health === undefined) return []
-  const { tolerance, isUpperBound, reasons } = health
+  const { tolerance, unknown, reasons } = health
   const why = reasons.length === 0 ? '' : `: ${reasons.join('; ')}`
   if (tolerance < 0) return [`no quorum can store writes${why}`]
   if (tolerance === 0) {
@@ -193,9 +193,13 @@ function toleranceNote(reports: readonly Report[], members: readonly Member[]): 
     const tooFew = voters === needed ? `: it has only ${voters} ${voters === 1 ? 'voter' : 'voters'}` : ''
     return [`the cluster tolerates no failures${why || tooFew}`]
   }
-  const count = isUpperBound ? `at most ${tolerance}` : why === '' ? tolerance : `${tolerance} more`
-  const hint = isUpperBound && reports.length < members.length ? ' (--cluster asks all members)' : ''
-  return [`the cluster tolerates ${count} ${tolerance === 1 ? 'failure' : 'failures'}${why}${hint}`]
+  const failures = `${tolerance} ${why === '' ? '' : 'more '}${tolerance === 1 ? 'failure' : 'failures'}`
+  if (unknown.length === 0) return [`the cluster tolerates ${failures}${why}`]
+  const hint = reports.length < members.length ? ' (--cluster asks all members)' : ''
+  return [
+    `the cluster tolerates at most ${failures}${why}`,
+    `not upgraded, so their health is unknown: ${unknown.join(', ')}${hint}`,
+  ]
 }
 
 /** Members differ during a view change or a checkpoint, or if one is Byzantine. */

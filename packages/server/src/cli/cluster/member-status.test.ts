@@ -48,7 +48,8 @@ test.each([
   ['voters', 'healthy', 1, 'tolerates 1 failure\n'],
   ['voters', 'healthy', 0, 'tolerates no failures: it has only 2 voters\n'],
   ['voters', 'unreachable', 1, 'tolerates 1 more failure: 00000000000000b2 is unreachable\n'],
-  ['voters', 'unknown', 1, 'tolerates at most 1 failure: 00000000000000b2 runs a release that does not report'],
+  ['voters', 'unknown', 1, 'tolerates at most 1 failure\nnot upgraded, so their health is unknown: 00000000000000b2'],
+  ['voters', 'unknown', 0, 'tolerates no failures: it has only 2 voters\n'],
   ['learners', 'unreachable', 0, 'tolerates no failures: it has only 1 voter\n'],
 ] as const)('status explains the tolerance if one of the %s is %s (%i)', async (role, condition, tolerance, text) => {
   const { replica, url } = await startedNode()

@@ -53,9 +53,9 @@ export function ownProblem({ errors }: StatusResponse): string | undefined {
 
 export interface ReportedHealth {
   readonly tolerance: number
-  /** The tolerance counts a voter whose health is not known. */
-  readonly isUpperBound: boolean
-  /** A sentence for each voter that is not known to be healthy. Learners do not affect the tolerance. */
+  /** The voters of an earlier release that returned no status. The tolerance assumes that they are healthy. */
+  readonly unknown: readonly string[]
+  /** A sentence for each voter that is not healthy. Learners do not affect the tolerance. */
   readonly reasons: readonly string[]
 }
 
@@ -71,22 +71,21 @@ export function reportedHealth(
   const view = views.toSorted((a, b) => a.tolerance - b.tolerance)[Math.floor(views.length / 2)]
   if (view === undefined) return undefined
   let { tolerance } = view
-  let isUpperBound = false
+  const unknown: string[] = []
   const reasons: string[] = []
   for (const { id, condition } of view.conditions) {
     if (condition === 'healthy' || members.some((member) => member.id === id && member.isLearner)) continue
     const title = printable(titleOfMember(id, members))
     const own = statuses.find(({ said }) => said?.header.memberId === id)?.said
-    if (condition !== 'unknown' || own === undefined) {
-      isUpperBound ||= condition === 'unknown'
-      reasons.push(`${title} ${conditionText(condition)}`)
-    } else if (ownProblem(own) !== undefined) {
+    if (condition !== 'unknown') reasons.push(`${title} ${conditionText(condition)}`)
+    else if (own === undefined) unknown.push(title)
+    else if (ownProblem(own) !== undefined) {
       // An earlier release reports its problem only to clients. It may still vote, so this does not prove an outage.
       if (tolerance > 0) tolerance--
       reasons.push(`${title} is not ready`)
     }
   }
-  return { tolerance, isUpperBound: isUpperBound && tolerance > 0, reasons: reasons.toSorted() }
+  return { tolerance, unknown: unknown.toSorted(), reasons: reasons.toSorted() }
 }
 
 /** A member that has not published its name yet is shown by its ID. */
