@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { crc32, encodeUtf8, Writer, type Ports } from '../core/index.ts'
+import { crc32, DiskError, encodeUtf8, Writer, type Ports } from '../core/index.ts'
 import { OutcomeFile } from './outcome-file.ts'
 
 test.each(['{"disk":', 'null', '{"through":"9","overruled":0,"overruledAt":0}'])(
@@ -22,3 +22,10 @@ test.each(['{"disk":', 'null', '{"through":"9","overruled":0,"overruledAt":0}'])
     expect(file.through).toBe(0)
   },
 )
+
+test('an I/O error stops the startup, and does not count as a missing file', () => {
+  const disk: Pick<Ports['disk'], 'size'> = { size: (_, done) => done(new DiskError('io', 'input/output error')) }
+  const done = vi.fn<() => void>()
+  new OutcomeFile({ disk } as Ports, () => undefined).load(done)
+  expect(done).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ code: 'disk' }))
+})

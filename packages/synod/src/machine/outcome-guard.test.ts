@@ -223,3 +223,13 @@ test('a blocked member halts after five seconds with a leader, and a late verdic
   for (const author of ['b', 'c']) guard.decided(3, author, votes([2]))
   expect([wake.mock.calls.length, machine.hasHalted]).toEqual([0, true])
 })
+
+test('a vote on a command that does not exist yet is discarded', () => {
+  const { guard } = new Process()
+  guard.decided(1, 'b', votes([5]))
+  guard.applied(1, 0)
+  guard.decided(2, 'c', votes([5]))
+  expect(guard.isRejected(5)).toBe(false)
+  guard.decided(3, 'b', votes([5]))
+  expect(guard.isRejected(5)).toBe(true)
+})
