@@ -167,8 +167,8 @@ class Outage<Simulated extends SimulatedNode> {
       return cannotServe && service.problem(id) === undefined && service.hasLeader(id) ? [id] : []
     })
     // A bare majority waits for its slowest message, so a report may be true for a few checks. It must not be the rule.
-    const isAlarmed = (id: NodeId): boolean =>
-      this.alarms.filter((members) => members.includes(id)).length > this.alarms.length / 2
+    const tolerated = this.faulty.size === service.spare ? this.alarms.length / 2 : 0
+    const isAlarmed = (id: NodeId): boolean => this.alarms.filter((members) => members.includes(id)).length > tolerated
     const alarmed = this.isPartial ? [] : this.healthy.filter(isAlarmed)
     if (silent.length > 0)
       this.fail('health is reported truly', 'a member that cannot serve reports no problem', silent)
