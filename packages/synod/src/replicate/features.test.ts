@@ -40,3 +40,10 @@ test('commands are strict, and may be rich, only while no member is known to run
   membership = { ...membership, contacts: { ...membership.contacts, b: contact('strict') } }
   expect([mark('{"add":1}'), mark(rich)]).toEqual([' {"add":1}', rich])
 })
+
+test('a command is marked while the members’ libraries behave differently', () => {
+  const using = (library: string): string => writeContact({ disk: '5f', features: ['strict', `library:${library}`] })
+  const mark = (b: string): string =>
+    markCommand('1', simpleMembership(['a', 'b'], { a: using('1 (x)'), b: using(b) }), 0)
+  expect([mark('2 (x)'), mark('2 (y)')]).toEqual([' 1', ' 1\t'])
+})

@@ -1,6 +1,7 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { DiskError, present } from '../../core/index.ts'
-import { drawPlan, simulate, type Outcome, type Plan, type VirtualDisk } from '../../simulator/index.ts'
+import { drawPlan, readArtefact, simulate, type Outcome, type Plan, type VirtualDisk } from '../../simulator/index.ts'
 import { raftSubject } from './index.ts'
 
 // Goal: losses that no fault of a disk explains are reported, and only those. Method: quiet runs of three nodes, in
@@ -85,16 +86,9 @@ test('a member may stop because its disk refuses a block that an earlier write s
 })
 
 test('no fault takes a synced write together with all proof of it, which no member could notice', () => {
-  // The power fails at each of the disk operations that follow a misdirected write.
-  const operations = [{ at: 3000, client: 'client', node: 'a', operation: { type: 'put', key: 'a', value: '1' } }]
-  const outcomes = Array.from({ length: 24 }, (_, seed) => {
-    const plan = drawPlan(raftSubject, seed, { nodes: 3, without: 'all', duration: 4000 })
-    const faults = [
-      { type: 'misdirectedWrite', at: 2999, for: 500, node: 'b' },
-      { type: 'powerCut', at: 2999, for: 500, node: 'b', operations: 2 + (seed % 3) },
-    ] as const
-    return simulate(raftSubject, { ...plan, operations, faults, patience: 0 })
-  })
-  expect(outcomes.flatMap(({ violation }) => violation ?? [])).toEqual([])
-  expect(outcomes.map(({ silent }) => silent)).toContainEqual([])
+  // The faults need exact timing, which an older replay file keeps when members change.
+  const file = new URL('../log-engine/testdata/raft-misdirected-write.json', import.meta.url)
+  const { violation, silent } = simulate(raftSubject, readArtefact(readFileSync(file, 'utf8')).plan)
+  expect(violation).toBeUndefined()
+  expect(silent).toEqual([])
 })
