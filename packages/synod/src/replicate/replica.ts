@@ -55,6 +55,7 @@ export class Replica {
   private readonly clock: ClusterClock
   private readonly effects: Effects<never> | undefined
   private readonly end = withResolvers<Halt | undefined>()
+  private haltReason: Halt | undefined
   readonly closed: Promise<Halt | undefined> = this.end.promise
   private hasWarned = false
 
@@ -217,13 +218,16 @@ export class Replica {
 
   /** The member responds to no more calls. `reason` is undefined if it was closed. */
   halted(reason: Halt | undefined): void {
+    this.haltReason ??= reason
     this.local.end(whyStopped(reason))
     this.events.stop()
     this.proposer.schedule()
   }
 
   /** The member has also released its directory and its port. */
-  stopped(reason: Halt | undefined): void {
+  stopped(given: Halt | undefined): void {
+    // A halt also completes a `close` that is in progress, which must not hide the reason.
+    const reason = this.haltReason ?? given
     this.halted(reason)
     for (const feed of [this.changes, this.events]) feed.end(reason && whyStopped(reason))
     this.effects?.end()

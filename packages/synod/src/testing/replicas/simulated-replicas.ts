@@ -160,6 +160,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
       stop: async () => {
         await new Promise<void>((resolve) => world.act(self, () => replica.member.stop(resolve)))
         if (world.node(self).lives(life)) world.kill(self)
+        else replica.halted(world.node(self).halted)
       },
     })
   }
