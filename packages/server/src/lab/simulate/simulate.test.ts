@@ -408,7 +408,7 @@ describe('invalid input is reported before anything is simulated', () => {
     },
     {
       name: 'an artefact with settings with which nothing goes on',
-      args: () => ['--artefact', changed((text) => text.replace('"retry":250', '"retry":0'))],
+      args: () => ['--artefact', changed((text) => text.replace('"retry":300', '"retry":0'))],
       says: /plan\.settings\.member\.retry: expected a number above 0/,
     },
     {
