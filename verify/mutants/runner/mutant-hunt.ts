@@ -1,15 +1,15 @@
 import type { Hunted } from './mutant-hunts.ts'
-import { mutate, readMutant } from './mutant.ts'
+import { mutantNamed, mutate } from './mutant.ts'
 
 /**
- * Searches for one mutant with the simulator, in this process: `node -C @synod/source verify/mutants/runner/mutant-hunt.ts FILE SEEDS
+ * Searches for one mutant with the simulator, in this process: `node -C @synod/source verify/mutants/runner/mutant-hunt.ts NAME SEEDS
  * SECONDS`. Sends the result to the parent process; without one, prints it.
  */
-const [file = '', seeds = '300', seconds = '60'] = process.argv.slice(2)
+const [name = '', seeds = '300', seconds = '60'] = process.argv.slice(2)
 /** Shrinking takes at most a minute, including the last run. */
 const shrinkMs = 57_000
 
-const mutant = readMutant(file)
+const mutant = mutantNamed(name)
 const isApplied = mutate(mutant)
 
 // after the hook is installed: modules that are loaded before keep their text

@@ -51,10 +51,10 @@ function checked(hunted: Hunted, { failsWithout }: HuntLimits): Hunted {
     : hunted
 }
 
-async function huntOne({ file }: Mutant, limits: HuntLimits): Promise<Hunted> {
+async function huntOne({ name }: Mutant, limits: HuntLimits): Promise<Hunted> {
   const { seeds, seconds, hunt = new URL('mutant-hunt.ts', import.meta.url) } = limits
   const over = new AbortController()
-  const child = fork(hunt, [file, `${seeds}`, `${seconds}`], {
+  const child = fork(hunt, [name, `${seeds}`, `${seconds}`], {
     execArgv: ['-C', '@synod/source'],
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   })

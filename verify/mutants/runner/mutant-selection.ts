@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { basename, dirname } from 'node:path'
+import { basename } from 'node:path'
 import type { Mutant } from './mutant.ts'
 import { modules } from '../../../scripts/modules.ts'
 
@@ -9,14 +9,14 @@ export class WrongCommand extends Error {
 }
 
 /**
- * The mutants that `words` select; all, if there are no words. A word is a folder of `verify/mutants`, by its name or
+ * The mutants that `words` select; all, if there are no words. A word is a file in `verify/mutants`, by its name or
  * its path, or else a part of a mutant's name. Throws `WrongCommand` for a word without a match.
  */
 export function ofNames(mutants: readonly Mutant[], words: readonly string[]): readonly Mutant[] {
   const selected = words.flatMap((word) => {
-    const inFolder = mutants.filter(({ file }) => basename(dirname(file)) === basename(word))
-    const found = inFolder.length > 0 ? inFolder : mutants.filter(({ name }) => name.includes(word))
-    if (found.length === 0) throw new WrongCommand(`no mutant is called ${word}: see the folders of verify/mutants`)
+    const inFile = mutants.filter(({ file }) => basename(file, '.txt') === basename(word, '.txt'))
+    const found = inFile.length > 0 ? inFile : mutants.filter(({ name }) => name.includes(word))
+    if (found.length === 0) throw new WrongCommand(`no mutant is called ${word}: see the files in verify/mutants`)
     return found
   })
   return words.length === 0 ? mutants : [...new Set(selected)]

@@ -11,7 +11,7 @@ import type { Mutant } from './mutant.ts'
 
 function mutant(name: string): Mutant {
   const path = 'packages/synod/src/core/quorum.ts'
-  return { name, file: `mutants/${name}.txt`, claim: 'it is wrong', module: path, test: path, old: 'a', new: 'b' }
+  return { name, file: `mutants/${name}.txt`, description: 'it is wrong', module: path, test: path, old: 'a', new: 'b' }
 }
 
 const plan = {
@@ -59,13 +59,13 @@ describe('a hunt', () => {
 
   test('gets its mutant and its limits, and results come in the order of the mutants', async () => {
     expect((await hunts(finding)).map(([name, hunted]) => [name, 'plan' in hunted && hunted.invariant])).toEqual(
-      ['one', 'two', 'three'].map((name) => [name, `mutants/${name}.txt 9 0.2`]),
+      ['one', 'two', 'three'].map((name) => [name, `${name} 9 0.2`]),
     )
   })
 
   test('that finds what fails without the mutant, too, has not found the mutant', async () => {
     const [[, hunted] = []] = await hunts(finding, true)
-    expect(hunted).toEqual({ why: 'seed 3 fails without the mutant, too: mutants/one.txt 9 0.2' })
+    expect(hunted).toEqual({ why: 'seed 3 fails without the mutant, too: one 9 0.2' })
   })
 
   test('whose runs hang finds nothing, and does not hang itself', async () => {

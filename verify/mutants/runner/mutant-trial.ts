@@ -60,7 +60,7 @@ const vitest = await createVitest({
 await vitest.standalone()
 for await (const [{ mutant, processorSeconds }] of orders) {
   using _ = limitTo(processorSeconds)
-  process.env['SYNOD_MUTANT'] = mutant.file
+  process.env['SYNOD_MUTANT'] = JSON.stringify(mutant)
   const testNamePattern = new RegExp(RegExp.escape(mutant.case ?? ''))
   await vitest.runTestSpecifications([
     vitest.getRootProject().createSpecification(resolve(mutant.test), { testNamePattern }),

@@ -1,63 +1,88 @@
-import { globSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync } from 'node:fs'
 import { registerHooks } from 'node:module'
-import { resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
-/** A bug that is put back into the code: one from another project, or one of our own. The named test must fail with it. */
-export interface Mutant {
-  readonly name: string
-  /** Its file: `verify/mutants/<module>/<name>.txt`. */
-  readonly file: string
-  /** The bug in a sentence. */
-  readonly claim: string
+/** A change to one source file. */
+export interface Mutation {
   readonly module: string
-  readonly test: string
-  /** A part of the name of the case that fails, if the cases before it take long; undefined: all are run. */
-  readonly case?: string | undefined
   /** Text that occurs exactly once in the module, and its replacement. */
   readonly old: string
   readonly new: string
 }
 
-/** All mutants of the project by name, each checked as `readMutant` does. */
-export function readMutants(): Mutant[] {
-  return globSync('verify/mutants/*/*.txt')
-    .map(readMutant)
-    .toSorted((a, b) => (`${a.name}.` < `${b.name}.` ? -1 : 1))
+/** A known bug, and the test that must fail when it is reintroduced. ../README.md describes the file format. */
+export interface Mutant extends Mutation {
+  readonly name: string
+  /** The file that defines it: `verify/mutants/MODULE.txt`. */
+  readonly file: string
+  readonly description: string
+  readonly test: string
+  /** Part of the failing test's title. Without it, the whole test file runs. */
+  readonly case?: string | undefined
 }
 
-/** The mutant with this name, in whichever folder it is. */
+export function readMutants(): Mutant[] {
+  return globSync('verify/mutants/*.txt')
+    .toSorted()
+    .flatMap((file) => parseMutants(file, readFileSync(file, 'utf8')))
+}
+
 export function mutantNamed(name: string): Mutant {
-  const [file] = globSync(`verify/mutants/*/${name}.txt`)
-  if (file === undefined) throw new Error(`no mutant is called ${name}: see the folders of verify/mutants`)
-  return readMutant(file)
+  const mutant = readMutants().find((one) => one.name === name)
+  if (mutant === undefined) throw new Error(`no mutant is called ${name}: see the files in verify/mutants`)
+  return mutant
+}
+
+const entryPattern =
+  /^## (\S+)\n(.+)\nmodule: (.+)\ntest: (.+)\n(?:case: (.+)\n)?--- old\n([^]+?)\n--- new(?:\n([^]*?))?\n*$/
+
+export function parseMutants(file: string, text: string): Mutant[] {
+  return text.split(/^(?=## )/m).map((entry) => {
+    const match = entryPattern.exec(entry)
+    // A second "--- old" belongs to an entry that has lost its heading.
+    if (match === null || entry.split('\n--- old\n').length > 2)
+      throw new Error(`${file}: the entry "${entry.split('\n')[0]}" is malformed: see verify/mutants/README.md`)
+    const [, name = '', description = '', module = '', test = '', title, old = '', replacement = ''] = match
+    return { name, file, description, module, test, case: title, old, new: replacement }
+  })
+}
+
+/** Explains why a mutant no longer matches its source or its test. Returns undefined if it matches. */
+export function whyStale({ module, test, case: title, old }: Mutant): string | undefined {
+  const missing = [module, test].find((path) => !existsSync(path))
+  if (missing !== undefined) return `${missing} does not exist`
+  const times = readFileSync(module, 'utf8').split(old).length - 1
+  if (times !== 1) return `the old text occurs ${times} times in ${module}, not once`
+  if (title !== undefined && !hasTitle(sourceWithSuites(test), title)) return `${test} has no title with "${title}"`
+  return undefined
+}
+
+/** A test may take its titles from a shared suite that it imports. */
+function sourceWithSuites(test: string): string {
+  const source = readFileSync(test, 'utf8')
+  const suites = source.match(/(?<=from ')\.\S+-suite\.ts/g) ?? []
+  return source + suites.map((path) => readFileSync(resolve(dirname(test), path), 'utf8')).join('')
 }
 
 /**
- * Reads a mutant's file: `# what is wrong`, `module: …`, `test: …`, perhaps `case: …`, then the texts after `--- old`
- * and `--- new`. Throws unless the old text occurs exactly once: a change of the code must also change its mutants.
+ * Looks for part of a title in a test's source, without running it. For a generated title, it is enough that the text on
+ * one side of a placeholder matches.
  */
-export function readMutant(file: string): Mutant {
-  const text = readFileSync(file, 'utf8')
-  const name = file.replace(/^.*\//, '').replace(/\.txt$/, '')
-  const found =
-    /^# (?<claim>.+)\nmodule: (?<module>.+)\ntest: (?<test>.+)\n(?:case: (?<case>.+)\n)?--- old\n(?<old>[^]+?)\n--- new\n(?<new>[^]*?)\n?$/.exec(
-      text,
-    )?.groups
-  if (found === undefined)
-    throw new Error(`${file} is not a mutant: expected "# claim", "module:", "test:", "--- old", "--- new"`)
-  const { claim = '', module = '', test = '', old = '' } = found
-  const mutant = { name, file, claim, module, test, case: found['case'], old, new: found['new'] ?? '' }
-  const times = readFileSync(resolve(module), 'utf8').split(old).length - 1
-  if (times !== 1) throw new Error(`${file}: its old text occurs ${times} times in ${module}, not once`)
-  return mutant
+export function hasTitle(source: string, title: string): boolean {
+  const text = source.replaceAll(/\\(?=['"`])/g, '')
+  if (text.includes(title)) return true
+  const template = text.replaceAll(/%[sdijo]|\$\{[^}]*\}|\$[\w.]+/g, '\0')
+  for (let length = 6; length < title.length; length++)
+    if (template.includes(`${title.slice(0, length)}\0`) || template.includes(`\0${title.slice(-length)}`)) return true
+  return false
 }
 
 /**
  * Puts the bug into its module when this thread loads it: production code has no switch for it. Modules that are loaded
  * before keep their text. The returned function tells whether the module has been loaded.
  */
-export function mutate(mutant: Mutant): () => boolean {
+export function mutate(mutant: Mutation): () => boolean {
   const mutated = pathToFileURL(resolve(mutant.module)).href
   let isApplied = false
   registerHooks({

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ofChangedModules, ofNames } from './mutant-selection.ts'
 import { headOf, readSwarm, rowOf } from './mutant-table.ts'
 import { tryAll } from './mutant-trials.ts'
-import { readMutant, readMutants, type Mutant } from './mutant.ts'
+import { hasTitle, parseMutants, readMutants, whyStale, type Mutant } from './mutant.ts'
 import { pitfallList, pitfallOf } from './pitfalls-page.ts'
 import { thorough } from '../../../scripts/thorough.ts'
 
@@ -15,16 +15,16 @@ import { thorough } from '../../../scripts/thorough.ts'
 const mutants = readMutants()
 const names = new Set(mutants.map(({ name }) => name))
 
-/** Each protocol, each other module of the library, and each other package has a folder. */
-function folderFor(module: string): string | undefined {
-  return /^packages\/(?:synod\/src\/(?:protocols\/)?)?([^/]+)\//.exec(module)?.[1]
+/** Each protocol, each other module of the library, and each other package has a file. */
+function fileFor(module: string): string {
+  return `verify/mutants/${/^packages\/(?:synod\/src\/(?:protocols\/)?)?([^/]+)\//.exec(module)?.[1]}.txt`
 }
 
 function mutant(name: string, module = 'packages/synod/src/core/quorum.ts', test = module): Mutant {
   return {
     name,
-    file: `verify/mutants/${folderFor(module)}/${name}.txt`,
-    claim: 'it is wrong',
+    file: fileFor(module),
+    description: 'it is wrong',
     module,
     test,
     old: 'a',
@@ -33,18 +33,30 @@ function mutant(name: string, module = 'packages/synod/src/core/quorum.ts', test
 }
 
 describe('the mutants', () => {
-  test('every one finds its text exactly once, and names a test', () => {
+  test('match their source text and their tests', () => {
     expect(mutants.length).toBeGreaterThan(30)
-    for (const { name, old, new: replacement, test: file } of mutants) {
-      expect(globSync(file), name).toHaveLength(1)
-      expect(replacement, name).not.toBe(old)
-    }
+    const stale = mutants.filter((one) => whyStale(one) !== undefined)
+    expect(stale.map((one) => `${one.file}, ${one.name}: ${whyStale(one)}`)).toEqual([])
+    expect(mutants.filter((one) => one.old === one.new)).toEqual([])
   })
 
-  test('every one lies in the folder of its module, under a name that no other has', () => {
-    const wanted = new Set(mutants.map(({ name, module }) => `verify/mutants/${folderFor(module)}/${name}.txt`))
-    expect(globSync('verify/mutants/**/*.txt').filter((file) => !wanted.has(file))).toEqual([])
+  test("are in their module's file, and have unique names", () => {
+    expect(mutants.filter(({ file, module }) => file !== fileFor(module))).toEqual([])
+    expect(globSync('verify/mutants/*/*.txt')).toEqual([])
     expect(names.size).toBe(mutants.length)
+  })
+
+  test('are rejected if an entry is malformed', () => {
+    const body = 'a bug\nmodule: m\ntest: t\n--- old\nx\n--- new\n'
+    expect(parseMutants('f', `## a\n${body}\n## b\n${body}y\n`).map((one) => one.new)).toEqual(['', 'y'])
+    expect(() => parseMutants('f', `## a\n${body}\n${body}`)).toThrow('f: the entry "## a" is malformed')
+    expect(() => parseMutants('f', body)).toThrow('malformed')
+  })
+
+  test('are stale if a title was reworded, even a generated one', () => {
+    const source = "test.each(engines)('%s elects a leader', run)"
+    const titles = ['a leader', 'raft elects', 'a primary', 'raft chooses a leader']
+    expect(titles.filter((title) => hasTitle(source, title))).toEqual(['a leader', 'raft elects'])
   })
 
   test('what was recorded of the swarm is of mutants that there are', () => {
@@ -126,10 +138,10 @@ describe('the selection', () => {
     expect(() => ofNames(all, ['g', 'z9'])).toThrow('no mutant is called z9')
   })
 
-  test('takes a folder by its name or its path, and then ignores the names of mutants', () => {
+  test('takes a file by its name or its path, and then ignores the names of mutants', () => {
     const elsewhere = mutant('store-is-in-my-name')
     expect(ofNames([...all, elsewhere], ['store'])).toEqual([store])
-    expect(ofNames(all, ['verify/mutants/raft/', 'server'])).toEqual([raft, lessor])
+    expect(ofNames(all, ['verify/mutants/raft.txt', 'server'])).toEqual([raft, lessor])
   })
 
   test('takes the modules that changed, by module or by test, and always those of Raft', () => {
@@ -161,11 +173,7 @@ describe('a trial', () => {
        import { one } from './one.mjs'
        test('is one', () => expect(one()).toBe(1))`,
     )
-    const tried = bodies.map((body, i) => {
-      const file = join(own, `${i}.txt`)
-      writeFileSync(file, `# wrong\nmodule: ${module}\ntest: ${testFile}\n--- old\nreturn 1\n--- new\n${body}\n`)
-      return readMutant(file)
-    })
+    const tried = bodies.map((body) => ({ ...mutant('wrong', module, testFile), old: 'return 1', new: body }))
     const found: (string | undefined)[] = []
     await tryAll(tried, { jobs: 1, processorSeconds }, (_, { by, why }) => void found.push(by?.test ?? why))
     return found

@@ -67,9 +67,9 @@ async function run(mutants: readonly Mutant[], jobs: number): Promise<number> {
     console.log(rowOf(mutant, verdict, swarm, width))
     if (verdict.by === undefined) survivors.push([mutant, verdict])
   })
-  for (const [{ name, file, claim, test }, { why }] of survivors) {
+  for (const [{ name, description, test }, { why }] of survivors) {
     console.log(
-      `\nSURVIVED ${name}: ${claim}\n  ${why}\n  again: THOROUGH=1 SYNOD_MUTANT=${file} npx vitest run ${test}`,
+      `\nSURVIVED ${name}: ${description}\n  ${why}\n  again: THOROUGH=1 SYNOD_MUTANT=${name} npx vitest run ${test}`,
     )
   }
   const caught = mutants.length - survivors.length
