@@ -1,8 +1,9 @@
 /**
- * Checks the answers that clients got. The store numbers its changes, which makes the check exact and cheap: the answer
- * to a write names the revision that the write made, the answer to a read the revision that it shows, and at the end
- * the whole history is read back, revision by revision. No search for an order of events is needed: the revisions are
- * the order. Nothing here does I/O.
+ * Checks the responses that clients received against the store's final history, which is read back revision by
+ * revision. Every response includes a revision, and revisions are totally ordered, so the check needs no search.
+ *
+ * This checker deliberately shares no code with `synod/history`, so that a bug in one of them cannot hide a failure
+ * from both the chaos runs and the simulations.
  */
 
 /** A key's state at some revision. */
