@@ -25,15 +25,9 @@ export const synod: ServerCommand = {
   arguments: [join(root, 'packages/server/bin/synod.js'), 'start'],
 }
 
-/** Synod from its source, for profiles that must name each function's file. */
-export const synodSource: ServerCommand = {
-  program: process.execPath,
-  arguments: ['-C', '@synod/source', join(root, 'packages/server/src/main.ts'), 'start'],
-}
-
 /** Synod with another engine. */
-export function withEngine(engine: string, command: ServerCommand = synod): ServerCommand {
-  return { ...command, arguments: [...command.arguments, `--engine=${engine}`] }
+export function withEngine(engine: string): ServerCommand {
+  return { ...synod, arguments: [...synod.arguments, `--engine=${engine}`] }
 }
 
 export function etcd(path: string): ServerCommand {

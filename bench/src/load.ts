@@ -49,7 +49,7 @@ function planOf(of: Row, target: Target, requests: number, keys: number): Genera
     keys,
     keyBytes: of.keyBytes,
     firstKey: of.firstKey,
-    valueBytes: of.valueBytes ?? value.length,
+    valueBytes: value.length,
     seed: of.seed ?? 1,
   }
 }
@@ -104,9 +104,9 @@ async function resultOf(child: Generator): Promise<GeneratorResult> {
 }
 
 /** Writes the body that h2load sends to a file. gRPC's frame is a byte for no compression and four bytes of length. */
-function writeBody({ body, valueBytes = value.length }: Row, file: string): void {
+function writeBody({ body }: Row, file: string): void {
   const messages: Record<Row['body'], () => Uint8Array> = {
-    put: () => putRequest(key, 'v'.repeat(valueBytes)),
+    put: () => putRequest(key, value),
     range: () => rangeRequest({ key }),
     'serializable range': () => rangeRequest({ key, serializable: true }),
   }

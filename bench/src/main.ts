@@ -25,21 +25,9 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'Synod beside etcd: puts and watches beside large reads; CPU for 1 MB values and for a backup',
     run: async (options) => (await import('./large/main.ts')).main(options),
   },
-  growth: {
-    about: 'how the cost of a put grows with keys, values, log, members and connections',
-    run: async (options) => (await import('./growth/main.ts')).main(options),
-  },
-  layers: {
-    about: 'where the processor time of a put goes, by layer, from a profile',
-    run: async (options) => (await import('./layers/main.ts')).main(options),
-  },
   startup: {
     about: 'fixed costs: the time of `synod get`, the memory of an idle member, and a restart beside etcd',
     run: async (options) => (await import('./startup.ts')).main(options),
-  },
-  stalls: {
-    about: 'every put that takes long, and what the servers did then',
-    run: async (options) => (await import('./stalls/main.ts')).main(options),
   },
   store: {
     about: 'what a store of many keys costs: memory, processor time, and its longest steps',
@@ -65,10 +53,6 @@ const benches: Readonly<Record<string, Bench>> = {
   sqlite: {
     about: 'inserts a second of sqlite() beside an unreplicated database, and its memory with a 2 GB database',
     run: async (options) => (await import('./replicate/sqlite.ts')).main(options),
-  },
-  chains: {
-    about: "headers checked beside npm's bcoin, races of an attacker, the choice of a head, the start of a node",
-    run: async (options) => (await import('./chains/main.ts')).main(options),
   },
   'raft-vs-pbft': {
     about: 'what it costs that one of four members may lie, beside three members with Raft',

@@ -18,8 +18,6 @@ export interface Row {
   readonly keyBytes?: 8 | 20
   readonly firstKey?: number
   readonly seed?: number
-  /** Bytes of the value of a put; default: 256. */
-  readonly valueBytes?: number
 }
 
 export function putRow(connections: number, streams: number): Row {

@@ -1,10 +1,13 @@
-import { synod } from '../cluster.ts'
-import { columns, medians, type LoadedCluster, total, type Measured } from '../loaded-cluster.ts'
+import { mkdtempSync } from 'node:fs'
+import { join } from 'node:path'
+import { budgetLimits } from 'synod/internal/store'
+import { withEngine } from '../cluster.ts'
+import { columns, medians, LoadedCluster, total, type Measured } from '../loaded-cluster.ts'
 import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
 import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
 import { getRow, putRow } from '../rows.ts'
-import { clusterOf, singleClientMin } from './cluster-of.ts'
+import { createSigningKeys } from '../signing-keys.ts'
 import { crashLeader } from './crashes.ts'
 import { quantile, table } from './tables.ts'
 import { scratchFolder } from '../scratch-folder.ts'
@@ -34,6 +37,8 @@ const rows = [
   { row: putRow(100, 10), bar: 0.6 },
   { row: getRow('linearizable', 64, 1), bar: 0.6 },
 ]
+/** With PBFT, a single client completes only a few hundred requests per second, so its rows are shorter. */
+const singleClientMin = 1000
 const withOneSilent = { row: putRow(64, 1), bar: 0.9 }
 const besideAll = `PBFT ${withOneSilent.row.name}`
 
@@ -64,7 +69,14 @@ function read(args: string[]): Effort {
 async function run(effort: Effort): Promise<number> {
   const folder = scratchFolder()
   console.log(`> ${conditions(folder)}; ${JSON.stringify(effort)}`)
-  const [raft, pbft] = [clusterOf('raft', folder, synod, singleClientMin), clusterOf('pbft', folder)]
+  // Each cluster is the smallest that tolerates one faulty member.
+  const raft = new LoadedCluster('Raft', withEngine('raft'), folder, { singleClientMin })
+  const pbft = new LoadedCluster('PBFT', withEngine('pbft'), folder, {
+    size: 4,
+    singleClientMin,
+    quotaBytes: budgetLimits.storeBytes,
+    environment: createSigningKeys(mkdtempSync(join(folder, 'keys-')), ['n1', 'n2', 'n3', 'n4']),
+  })
   const chosen = rows.filter(({ row }) => row.name.includes(effort.rows))
   if (chosen.length > 0) console.log(`\n${await measureLoad(raft, pbft, chosen, effort)}`)
   if ('crashes'.includes(effort.rows)) console.log(`\n${await measureCrashes(raft, pbft, effort.crashes)}`)

@@ -1,5 +1,5 @@
 import { table } from '../engines/tables.ts'
-import type { Panel } from '../growth/plot.ts'
+import type { Panel } from './plot.ts'
 import type { Results } from '../loaded-cluster.ts'
 import { median } from '../median.ts'
 import { allFigures, type FigureName, judged, type Values } from './figures.ts'
