@@ -179,7 +179,7 @@ export default defineConfig({
     ...outsiders,
     ...Object.entries(serverModules).map(([module, allowed]) => serverImportRules(module, allowed)),
     { files: tests, rules: { 'max-lines-per-function': 'off', 'no-shadow': 'off' } },
-    { files: ['*.config.ts', 'scripts/summary-reporter.ts'], rules: { 'import/no-default-export': 'off' } },
+    { files: ['*.config.ts', 'scripts/vitest/*.ts'], rules: { 'import/no-default-export': 'off' } },
     {
       files: [
         'scripts/**',

@@ -1,14 +1,22 @@
-import { existsSync, globSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import type { InlineConfig } from 'vitest/node'
 import { ruleSwitches } from './packages/web/plugins.config.ts'
-import { WaitingFirst } from './scripts/sequencer.ts'
+import { testSeed } from './scripts/seed.ts'
+import { WaitingFirst } from './scripts/vitest/sequencer.ts'
+
+declare module 'vitest' {
+  interface ProvidedContext {
+    readonly published: Readonly<Record<string, string>>
+  }
+}
 
 const source = { conditions: ['@synod/source'] }
 
 const isThorough = process.env['THOROUGH'] !== undefined
+const seed = testSeed()
 const hasMutant = process.env['SYNOD_MUTANT'] !== undefined
 
 /** Data that others published, by its name, and the folder that has it: `npm run reference` sets it. */
@@ -30,22 +38,14 @@ function own(): InlineConfig {
   const chromium = findChromium()
   return {
     include: ['packages/*/{src,test}/**/*.test.ts', '{scripts,verify,bench,examples}/**/*.test.ts'],
-    exclude: [
-      '**/node_modules/**',
-      '**/*.reference.test.ts',
-      needVite,
-      ...(chromium === undefined ? ['**/*.chromium.test.ts'] : []),
-      ...(isThorough ? [] : slowTests()),
-    ],
-    globalSetup: 'packages/server/test/fixtures/bundled-command.ts',
-    provide: chromium === undefined ? {} : { chromium },
+    exclude: ['**/node_modules/**', '**/*.reference.test.ts', ...(isThorough ? [needVite] : [])],
+    globalSetup: 'scripts/vitest/bundle-setup.ts',
+    ...(!hasMutant && { runner: 'scripts/vitest/runner.ts' }),
+    provide: {
+      ...(chromium !== undefined && { chromium }),
+      unloadable: [needVite, ...(chromium === undefined ? ['**/*.chromium.test.ts'] : [])],
+    },
   }
-}
-
-/** The files and folders that only `npm run test:thorough` runs. */
-function slowTests(): string[] {
-  const paths = readFileSync('scripts/slow-tests.txt', 'utf8').trim().split('\n')
-  return paths.map((path) => (path.endsWith('/') ? `${path}**` : path))
 }
 
 function findChromium(): string | undefined {
@@ -57,8 +57,7 @@ function findChromium(): string | undefined {
     .find((file) => existsSync(file))
   if (found !== undefined) return found
   if (process.env['CI'] !== undefined) throw new Error('CI needs chromium-headless-shell on the PATH')
-  console.warn('There is no chromium-headless-shell on the PATH: the tests of the browser are left out.')
-  process.env['SYNOD_SKIPPED'] = String(globSync('packages/*/{src,test}/**/*.chromium.test.ts').length)
+  console.warn('There is no chromium-headless-shell on the PATH: the browser tests are skipped.')
   return undefined
 }
 
@@ -66,13 +65,14 @@ function findChromium(): string | undefined {
 const common: InlineConfig = {
   pool: 'threads',
   isolate: false,
-  sequence: { shuffle: { tests: true } },
+  sequence: { shuffle: { tests: true }, seed },
+  tags: [{ name: 'slow' }],
   // Only what hangs is ended: a shared machine may be several times slower than another day.
   testTimeout: 100_000,
   hookTimeout: 100_000,
   expect: { poll: { timeout: 30_000, interval: 20 } },
   // Members and commands are processes of their own, some hundred of them: their modules are compiled once.
-  env: { NODE_COMPILE_CACHE: resolve('node_modules/.cache/node-compile') },
+  env: { NODE_COMPILE_CACHE: resolve('node_modules/.cache/node-compile'), TEST_SEED: String(seed) },
   execArgv: ['-C', '@synod/source'],
 }
 
@@ -83,7 +83,7 @@ const byNode: InlineConfig = {
   name: 'node',
   experimental: { viteModuleRunner: false, nodeLoader: false },
   setupFiles: [
-    ...(hasMutant ? ['verify/mutants/runner/mutant-setup.ts'] : []),
+    ...(hasMutant ? ['verify/mutants/runner/mutant-setup.ts'] : ['scripts/vitest/seed-setup.ts']),
     ...(process.env['SYNOD_COVERAGE'] === undefined ? [] : ['verify/coverage/test-setup.ts']),
   ],
 }
@@ -101,7 +101,7 @@ export default defineConfig({
     ...(isThorough && !hasMutant && !isReference ? { projects: [{ test: byNode }, byVite] } : byNode),
     // One more than cores: much of the time of the longest files is spent waiting for processes that they started.
     maxWorkers: availableParallelism() + 1,
-    reporters: ['default', './scripts/summary-reporter.ts'],
-    sequence: { shuffle: { files: true, tests: true }, sequencer: WaitingFirst },
+    reporters: ['default', './scripts/vitest/summary-reporter.ts'],
+    sequence: { shuffle: { files: true, tests: true }, seed, sequencer: WaitingFirst },
   },
 })

@@ -1,7 +1,9 @@
 import { test } from 'vitest'
 
-/** Whether `npm run test:thorough` runs, or a mutant. */
+/** Whether the slow tests run. A test may use it to add seeds or raise bounds. */
 export const isThorough: boolean = process.env['THOROUGH'] !== undefined
 
-/** A test that `npm test` leaves out, because it takes long. */
-export const thorough: (name: string, run: () => Promise<void> | void) => void = isThorough ? test : () => undefined
+/** Declares a slow test, which `npm test` skips. */
+export function thorough(name: string, run: () => Promise<void> | void): void {
+  test(name, { tags: ['slow'] }, run)
+}

@@ -12,6 +12,6 @@ export default defineConfig({
     testTimeout: 300_000,
     hookTimeout: 300_000,
     expect: { poll: { timeout: 100_000, interval: 100 } },
-    reporters: ['default', './scripts/summary-reporter.ts'],
+    reporters: ['default', './scripts/vitest/summary-reporter.ts'],
   },
 })
