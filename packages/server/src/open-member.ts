@@ -2,20 +2,17 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { engines, memberPartsOf, MemberWithLeases, pbftEngineWith } from 'synod/internal/assembly'
 import type { Engine, MemberIdentity } from 'synod/internal/assembly'
 import { faultModels } from 'synod/internal/assembly/names'
-import type { Halt, Logger, Membership, NodeId } from 'synod/internal/core'
+import type { EngineStatus, Halt, Logger, Membership, NodeId } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
 import type { ClusterHealth, Member, MemberCounters, MemberHooks, Replica } from 'synod/internal/member'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, withResolvers } from 'synod/internal/runtime'
 import type { DiskCounters, PeerTls, ProcessParts, RunningMember } from 'synod/internal/runtime'
-import { Budget, budgetLimits, ReplicatedStore } from 'synod/internal/store'
-import type { LeaseQueryLink, StoreContext } from 'synod/internal/store'
+import { Budget, budgetLimits, ReplicatedStore, type LeaseQueryLink, type StoreContext } from 'synod/internal/store'
 import type { ServerConfig } from './config/server-config.ts'
-import { awaitQuorum } from './await-quorum.ts'
 import { pendingLimits } from './client-limits.ts'
 import { CommandError, exitCodes } from './config/exit.ts'
 import { failedCheckIn } from './etcd/maintenance/failed-check.ts'
 import { forcedWithoutQuorum, forceNewClusterIfAsked } from './force-new-cluster.ts'
-import { handOver } from './hand-over.ts'
 import { checkListenAddresses } from './listening.ts'
 import { ApplyMeters } from './metrics/applying.ts'
 import { PeerWatch } from './peer-watch.ts'
@@ -233,4 +230,59 @@ async function explainFailedStart(
   }
   if (!(error instanceof StartFailed)) return error
   return new CommandError(`${error.detail.code === 'address' ? '--listen-peer-urls' : '--data-dir'}: ${error.message}`)
+}
+
+/** Enough for peers that start at the same time to connect and elect a leader. */
+const electionTimeoutsMax = 15
+
+/** Waits for a member that has just started to reach a quorum. Returns false if it does not. */
+async function awaitQuorum(
+  replica: Pick<Replica<StoreContext>, 'read' | 'status'>,
+  { engine, electionTimeout, heartbeatInterval }: ServerConfig,
+): Promise<boolean> {
+  const read = { state: 'none' as 'none' | 'pending' | 'confirmed' }
+  const context: StoreContext = {
+    readable: () => (read.state = 'confirmed'),
+    failed: () => (read.state = 'none'),
+    applied: () => undefined,
+  }
+  for (let waited = 0; waited < electionTimeoutsMax * electionTimeout; waited += heartbeatInterval) {
+    // A PBFT replica knows its primary without hearing from it, so only a read shows that there is a quorum.
+    if (!faultModels[engine].isByzantine) {
+      if (replica.status.leader !== undefined) return true
+    } else if (read.state === 'confirmed') return true
+    else if (read.state === 'none') {
+      read.state = 'pending'
+      replica.read(context)
+    }
+    await sleep(heartbeatInterval)
+  }
+  return false
+}
+
+/** Twice the interval at which the other members' event logs look for a new leader. */
+const stayMs = 100
+
+interface StoppingMember {
+  readonly assembled: { readonly member: { readonly status: EngineStatus } }
+  handOver(graceMs: number, giveUp: Promise<unknown>): Promise<void>
+}
+
+/**
+ * Hands leadership over, and stays connected while the successor takes over. Closed connections would delay its first
+ * commit, and the other members would log them as the cause of the election.
+ */
+async function handOver(
+  running: StoppingMember,
+  graceMs: number,
+  giveUp: Promise<unknown>,
+  log: Logger,
+): Promise<void> {
+  const { member } = running.assembled
+  const needsSuccessor = member.status.leading && member.status.membership.voters.length > 1
+  await running.handOver(graceMs, giveUp)
+  if (!needsSuccessor) return
+  if (!member.status.leading) await sleep(stayMs)
+  if (member.status.leader !== undefined && !member.status.leading) log.info('transferred leadership')
+  else log.warn('stopping without a successor: the other members may be down or stopping too')
 }

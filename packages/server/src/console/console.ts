@@ -1,6 +1,9 @@
 import type { Logger } from 'synod/internal/core'
 import type { MethodCounters } from 'synod/internal/grpc'
+import type { Store } from 'synod/internal/store'
 import type { ScheduledBackups } from '../backups/scheduled-backups.ts'
+import type { BackupSettings } from '../config/backup-settings.ts'
+import { messageOf } from '../config/exit.ts'
 import type { Asking } from '../etcd/auth/access.ts'
 import type { Needs } from '../etcd/parts.ts'
 import { afterMeasuring } from '../etcd/maintenance/size-in-use.ts'
@@ -12,12 +15,11 @@ import type { Gateway } from '../http/gateway.ts'
 import type { ConsolePages } from '../http/pages.ts'
 import { builtSite, siteHeaders, type Site } from '../http/site.ts'
 import { statusOf } from '../http/status.ts'
-import { backupReport, backupState } from './backup-report.ts'
+import { enums } from '../proto/schema.ts'
 import { ClusterReport, type ClusterSources } from './cluster-report.ts'
 import { leaseReport } from './lease-report.ts'
 import { refusalOfCall, refusalOfPage } from './origin.ts'
 import { RequestRates } from './request-rates.ts'
-import { userReport } from './user-report.ts'
 import { SideJob } from '../side-job.ts'
 
 const sampleIntervalMs = 500
@@ -143,4 +145,55 @@ class Console implements ConsolePages {
 
 function askingOf(exchange: Exchange): Asking {
   return { metadata: (name) => exchange.header(name), certificateName: exchange.certificateName }
+}
+
+/** A backup that has been due for this long, and has neither succeeded nor failed, is probably stuck. */
+const overdueMs = 15 * 60_000
+
+/** Every user may see this much, as the metrics show it too. */
+export function backupState(
+  backups: Pick<ScheduledBackups, 'lastError' | 'dueAt'> | undefined,
+  now: number = Date.now(),
+): 'off' | 'ok' | 'failing' | 'overdue' {
+  if (backups === undefined) return 'off'
+  if (backups.lastError !== undefined) return 'failing'
+  return now - (backups.dueAt ?? now) > overdueMs ? 'overdue' : 'ok'
+}
+
+/** This member's schedule and files. The backup command is left out, because it may contain credentials. */
+async function backupReport(
+  settings: BackupSettings | undefined,
+  backups: ScheduledBackups | undefined,
+): Promise<object> {
+  if (settings === undefined || backups === undefined) return {}
+  const { directory, intervalMs, keep } = settings
+  const listed = await backups.files().then(
+    (files) => ({ files }),
+    (error: unknown) => ({ files: [], listError: messageOf(error) }),
+  )
+  const { lastSuccess, lastError, failures, dueAt } = backups
+  return {
+    schedule: { directory, intervalMs, keep, now: Date.now(), lastSuccess, lastError, failures, dueAt, ...listed },
+  }
+}
+
+/** All users and roles, sorted by name. Permissions have the gateway's form. Password hashes are left out. */
+function userReport({ users: { enabled, users, roles } }: Store): object {
+  const types = Object.keys(enums['authpb.Permission.Type'])
+  return {
+    enabled,
+    users: byName(users).map(({ name, roles: granted, noPassword }) => ({ name, roles: granted, noPassword })),
+    roles: byName(roles).map(({ name, permissions }) => ({
+      name,
+      permissions: permissions.map(({ type, key, rangeEnd }) => ({
+        permType: types[type],
+        key: Buffer.from(key).toString('base64'),
+        range_end: Buffer.from(rangeEnd).toString('base64'),
+      })),
+    })),
+  }
+}
+
+function byName<Named extends { readonly name: string }>(all: ReadonlyMap<string, Named>): Named[] {
+  return [...all.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
 }

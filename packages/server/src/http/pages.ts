@@ -1,8 +1,6 @@
 import type { Logger } from 'synod/internal/core'
 import { etcdClusterVersion, etcdVersion, synodVersion } from '../config/version.ts'
-import { allowOrigin, answerPreflight } from './cors.ts'
-import { answer, answerJson, answerNotFound, answerText, onlyGet } from './exchange.ts'
-import type { Exchange } from './exchange.ts'
+import { answer, answerJson, answerNotFound, answerText, onlyGet, type Exchange } from './exchange.ts'
 import { Gateway } from './gateway.ts'
 import type { Health } from './health.ts'
 
@@ -95,4 +93,24 @@ async function serveMetrics({ metrics, log }: Pages, exchange: Exchange): Promis
 function debugVariables(): string {
   const { rss, heapTotal, heapUsed } = process.memoryUsage()
   return JSON.stringify({ cmdline: process.argv, memstats: { Alloc: heapUsed, HeapSys: heapTotal, Sys: rss } })
+}
+
+/** Whether the request comes from a web page of one of these origins. If so, the page may read the response. */
+function allowOrigin(exchange: Exchange, origins: readonly string[]): boolean {
+  if (origins.length === 0) return false
+  const { addedHeaders } = exchange
+  addedHeaders['vary'] = 'origin'
+  const origin = exchange.header('origin')
+  if (origin === undefined || !(origins.includes(origin) || origins.includes('*'))) return false
+  addedHeaders['access-control-allow-origin'] = origins.includes(origin) ? origin : '*'
+  return true
+}
+
+/** A browser asks first before it sends JSON or a token. */
+function answerPreflight(exchange: Exchange): void {
+  const allowed = {
+    'access-control-allow-methods': 'GET, POST, OPTIONS',
+    'access-control-allow-headers': 'accept, content-type, authorization',
+  }
+  exchange.respond(200, allowed, '')
 }

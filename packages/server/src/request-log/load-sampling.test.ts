@@ -4,9 +4,8 @@ import { bytes, DirectCalls } from '../../test/fixtures/direct-calls.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 import { LoadTables } from '../etcd/load/load-tables.ts'
 import { encode } from '../proto/codec.ts'
-import { loadSampling } from './load-sampling.ts'
+import { loadSampling, Sampler } from './load-sampling.ts'
 import { withMonitors } from './monitors.ts'
-import { Sampler } from './sampler.ts'
 import { silent } from '../../test/fixtures/one-node.ts'
 
 // Goal: few calls are measured under load, and the estimates are still right. Method: random numbers come from a fixed

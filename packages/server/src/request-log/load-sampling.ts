@@ -1,5 +1,6 @@
 import type { Logger } from 'synod/internal/core'
 import type { Streaming, Unary } from 'synod/internal/grpc'
+import { startTimeout } from 'synod/internal/runtime'
 import { interval, keyText } from 'synod/internal/store'
 import { ProtoReader } from 'synod/internal/wire'
 import { prefixBytesMax, prefixOfKey, prefixOfRange } from '../etcd/load/key-prefix.ts'
@@ -13,7 +14,6 @@ import type { Monitor, OnCall, OnStream } from './monitors.ts'
 import type { CallObserver } from './observed-call.ts'
 import type { StreamObserver } from './observed-stream.ts'
 import { isForOneKey, userOf } from './request-details.ts'
-import { Sampler } from './sampler.ts'
 
 type Parts = Needs<'config' | 'access' | 'load'>
 type Sampling = Parts & { readonly job: SideJob }
@@ -129,4 +129,33 @@ function prefixOfEvents(events: Uint8Array): string | undefined {
 /** One more byte than a prefix has, so that a range end that was cut is not mistaken for the end of a prefix. */
 function startOf(key: Uint8Array): Uint8Array {
   return key.subarray(0, prefixBytesMax + 1)
+}
+
+const samplesPerSecond = 100
+
+/**
+ * Chooses which events to measure, so that the cost does not grow with their rate. A sample stands for the events that
+ * were skipped, so that weighted sums are right on average.
+ */
+export class Sampler {
+  /** The events in this second, and in the one before. */
+  private events = 0
+  private previous = 0
+
+  /** Counts an event. Returns its weight, or 0 if it is not sampled. */
+  next(): number {
+    const rate = Math.max(++this.events, this.previous)
+    if (rate === 1 && this.previous === 0) this.beginSecond()
+    if (rate <= samplesPerSecond) return 1
+    return Math.random() * rate < samplesPerSecond ? rate / samplesPerSecond : 0
+  }
+
+  /** The timer stops after a second without events. */
+  private beginSecond(): void {
+    startTimeout(() => {
+      this.previous = this.events
+      this.events = 0
+      if (this.previous > 0) this.beginSecond()
+    }, 1000).unref()
+  }
 }

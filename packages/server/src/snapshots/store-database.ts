@@ -13,7 +13,6 @@ import {
   revisionKey,
   storageVersionRow,
 } from './etcd-rows.ts'
-import { PlaceRuns } from './place-runs.ts'
 import { StoredChange } from './stored-change.ts'
 
 /** The work per tick: the number of changes or leases to scan, and the number of pages to lay out. */
@@ -108,5 +107,33 @@ export class StoreDatabase implements SnapshotSource {
     if (isCompacted) yield* [row(compactionRows.finished), row(compactionRows.scheduled)]
     yield storageVersionRow
     if (isCompacted && this.hasCompactedRevision) yield row(deletionsKeptRows.synod)
+  }
+}
+
+/**
+ * Ascending positions in the revision log, kept outside V8's heap. Most are consecutive, so they are stored as runs.
+ */
+class PlaceRuns {
+  /** The start and the exclusive end of each run. */
+  private bounds = new Float64Array(64)
+  private length = 0
+
+  add(place: number): void {
+    if (this.length === 0 || this.bounds[this.length - 1] !== place) this.begin(place)
+    this.bounds[this.length - 1] = place + 1
+  }
+
+  private begin(place: number): void {
+    if (this.length === this.bounds.length) {
+      const larger = new Float64Array(2 * this.length)
+      larger.set(this.bounds)
+      this.bounds = larger
+    }
+    this.bounds[this.length] = place
+    this.length += 2
+  }
+
+  *runs(): Generator<{ readonly start: number; readonly end: number }, void> {
+    for (let at = 0; at < this.length; at += 2) yield { start: this.bounds[at] ?? 0, end: this.bounds[at + 1] ?? 0 }
   }
 }

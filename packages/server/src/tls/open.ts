@@ -1,16 +1,18 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { createSecureContext } from 'node:tls'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Logger } from 'synod/internal/core'
 import type { ServerTls } from 'synod/internal/grpc'
-import { memberNamesIn } from 'synod/internal/runtime'
-import type { PeerTls } from 'synod/internal/runtime'
+import { memberNamesIn, type PeerTls } from 'synod/internal/runtime'
+import { createAuthority, issue } from '../certificates/certificate.ts'
 import { purposesOf } from '../certificates/reading.ts'
 import { isSocketUrl, parseAddress } from '../config/addresses.ts'
 import { CommandError } from '../config/exit.ts'
 import { peerUrlsOf } from '../config/identity.ts'
 import type { ServerConfig } from '../config/server-config.ts'
+import type { TlsProtocol } from '../config/tls-settings.ts'
 import { checkMs, Credentials } from './credentials.ts'
-import { mustBeReadable, mustName, type Judge } from './material.ts'
-import { selfSigned } from './self-signed.ts'
+import { mustBeReadable, mustName, protocolOptions, type Judge } from './material.ts'
 
 /** The certificates of a running member. */
 export interface MemberCredentials {
@@ -131,4 +133,23 @@ function peerJudge(config: ServerConfig, needsName: boolean): Judge {
 /** In a new cluster, the members know each other's names only from --initial-cluster. */
 function firstNames({ state, cluster }: ServerConfig): Readonly<Record<string, string>> {
   return state === 'new' ? Object.fromEntries(cluster.members.map(({ node, name }) => [node, name])) : {}
+}
+
+const dayMs = 86_400_000
+
+/** A certificate from a CA that exists only for this call. It encrypts connections, and proves nothing. */
+function selfSigned(
+  name: string,
+  hosts: readonly string[],
+  protocol: TlsProtocol,
+): Pick<PeerTls, 'options' | 'context' | 'onRenewed' | 'refuses'> {
+  const [from, to] = [new Date(Date.now() - dayMs), new Date(Date.now() + 3650 * dayMs)]
+  const authority = createAuthority('Synod auto-tls', from, to)
+  const { certificate: cert, key } = issue(
+    { commonName: name, hosts, uris: [], purposes: ['server', 'client'], from, to },
+    { certificate: new X509Certificate(authority.certificate), key: createPrivateKey(authority.key) },
+  )
+  const options = { cert, key, ...protocolOptions(protocol) }
+  const context = createSecureContext(options)
+  return { options: () => options, context: () => context, onRenewed: () => () => undefined, refuses: () => undefined }
 }

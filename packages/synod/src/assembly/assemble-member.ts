@@ -1,11 +1,5 @@
 import { simpleMembership, type Membership, type NodeId, type Ports, type StateMachine } from '../core/index.ts'
-import {
-  defaultMemberOptions,
-  Member,
-  type MemberHooks,
-  type MemberOptions,
-  type MemberParts,
-} from '../member/index.ts'
+import { defaultMemberOptions, type MemberHooks, type MemberOptions, type MemberParts } from '../member/index.ts'
 import type { Engine, EngineSettings, EngineTiming } from './engine.ts'
 
 /** Which member of which cluster this is, and how it starts if its directory is empty. */
@@ -44,14 +38,10 @@ export function failoverTiming<Timing extends EngineTiming>(timing: Timing): Tim
   return { electionTimeoutMax: 1.5 * timing.electionTimeoutMin, ...timing }
 }
 
-/** Builds a member from an engine and a state machine, for production and simulation alike. The caller opens it. */
-export function assembleMember<Message, Durable, Context>(
-  parts: AssemblyParts<Message, Durable, Context>,
-): Member<Message, Durable, Context> {
-  return new Member(memberPartsOf(parts))
-}
-
-/** Completes the settings with the defaults, and derives the engine's settings from them. */
+/**
+ * Returns the argument of `Member`'s constructor, for production and simulation alike. It completes the settings with
+ * the defaults, and derives the engine's settings from them.
+ */
 export function memberPartsOf<Message, Durable, Context>(
   parts: AssemblyParts<Message, Durable, Context>,
 ): MemberParts<Message, Durable, Context> {

@@ -1,15 +1,9 @@
 /**
- * The description of each log engine, and the one function that builds a member from it.
+ * The description of each log engine, and the one function that derives a member's parts from it.
  *
  * @module
  */
-export {
-  assembleMember,
-  failoverTiming,
-  memberPartsOf,
-  type AssemblyParts,
-  type MemberIdentity,
-} from './assemble-member.ts'
+export { failoverTiming, memberPartsOf, type AssemblyParts, type MemberIdentity } from './assemble-member.ts'
 export type { Engine, EngineSettings } from './engine.ts'
 export { engines } from './engines.ts'
 export { multiPaxosEngine } from './multi-paxos.ts'

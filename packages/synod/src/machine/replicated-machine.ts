@@ -1,9 +1,16 @@
 import { assert, Malformed, Reader, Rejected, Unknown } from '../core/index.ts'
-import type { ApplyControl, Failure, Halt, Index } from '../core/index.ts'
-import type { SnapshotSink, SnapshotSource, StateMachine, StoredState } from '../core/index.ts'
+import type {
+  ApplyControl,
+  Failure,
+  Halt,
+  Index,
+  SnapshotSink,
+  SnapshotSource,
+  StateMachine,
+  StoredState,
+} from '../core/index.ts'
 import { HeadRecords, recordsOf } from './head-records.ts'
 import { MachineState, Postponed, type Entry, type StateParts } from './machine-state.ts'
-import { OpenBackups } from './open-backups.ts'
 import { readOperationAt, type Operation } from './operations.ts'
 import { OwnDigests } from './own-digests.ts'
 import type { Outcome } from './sessions.ts'
@@ -315,5 +322,37 @@ function operationIn(input: Reader, start: number, end: number): Operation {
   } catch (error) {
     if (!(error instanceof Malformed)) throw error
     assert(false, `this release can read every operation in the log: ${error.message}`)
+  }
+}
+
+/**
+ * The snapshots that are being read for backups. A member closes its own snapshot before it replaces or closes its
+ * storage, but does not know of these.
+ */
+class OpenBackups {
+  private readonly interrupts = new Set<(why: string) => void>()
+
+  /** Returns a source that throws once it was interrupted. */
+  add(source: SnapshotSource): SnapshotSource {
+    let failure: Error | undefined
+    const close = (): void => {
+      if (this.interrupts.delete(interrupt)) source.close()
+    }
+    const interrupt = (why: string): void => {
+      failure = new Error(why)
+      close()
+    }
+    this.interrupts.add(interrupt)
+    return {
+      next: (isBorrowed) => {
+        if (failure !== undefined) throw failure
+        return source.next(isBorrowed)
+      },
+      close,
+    }
+  }
+
+  interrupt(why: string): void {
+    for (const interrupt of this.interrupts) interrupt(why)
   }
 }

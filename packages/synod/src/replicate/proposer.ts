@@ -1,8 +1,7 @@
 import { Rejected, Unknown, type Failure } from '../core/index.ts'
 import { encodeValue, type MachineContext, type Outcome, type Thrown } from '../machine/index.ts'
+import { abortedBefore, abortedMeanwhile } from './abort.ts'
 import { asRejected, deferred, type LocalMember } from './local-member.ts'
-import { Proposal } from './proposal.ts'
-import { Queue } from './queue.ts'
 import type { Rejections } from './rejections.ts'
 import type { Upgrades } from './upgrades.ts'
 
@@ -267,4 +266,81 @@ function unconfirmed({ message }: Thrown): Unknown {
 /** Whether the same operation may succeed at the next attempt. */
 function isRetryable({ detail }: Failure): boolean {
   return detail.code === 'timeout' || detail.code === 'no-leader'
+}
+
+/** One call of `propose`: its command, and the promise that its caller waits for. */
+class Proposal {
+  /** The encoded command. */
+  readonly text: string
+  /** The command is not sent, or sent again, after this time. */
+  readonly until: number
+  /** Whether the command may be in the log. */
+  isSent = false
+  /** Whether the caller has its response. */
+  isSettled = false
+  private readonly onAnswer: (answer: unknown) => void
+  private readonly onFailure: (failure: Failure) => void
+  private signal: AbortSignal | undefined
+
+  constructor(text: string, until: number, resolve: (answer: unknown) => void, reject: (failure: Failure) => void) {
+    this.text = text
+    this.until = until
+    this.onAnswer = resolve
+    this.onFailure = reject
+  }
+
+  abortWith(signal: AbortSignal): void {
+    this.signal = signal
+    if (signal.aborted) this.handleEvent()
+    else signal.addEventListener('abort', this)
+  }
+
+  /** Called by the signal. */
+  handleEvent(): void {
+    if (this.signal !== undefined) this.reject(this.isSent ? abortedMeanwhile(this.signal) : abortedBefore(this.signal))
+  }
+
+  resolve(answer: unknown): void {
+    this.settle()
+    this.onAnswer(answer)
+  }
+
+  reject(failure: Failure): void {
+    this.settle()
+    this.onFailure(failure)
+  }
+
+  private settle(): void {
+    this.isSettled = true
+    this.signal?.removeEventListener('abort', this)
+  }
+}
+
+/** A first-in, first-out queue. `Array.shift` would copy a long array on each call. */
+class Queue<Item> {
+  private items: (Item | undefined)[] = []
+  private start = 0
+
+  get first(): Item | undefined {
+    return this.items[this.start]
+  }
+
+  get length(): number {
+    return this.items.length - this.start
+  }
+
+  push(item: Item): void {
+    this.items.push(item)
+  }
+
+  shift(): Item | undefined {
+    if (this.length === 0) return undefined
+    const item = this.items[this.start]
+    this.items[this.start++] = undefined
+    if (this.start >= 1024 && this.start >= this.length) {
+      this.items = this.items.slice(this.start)
+      this.start = 0
+    }
+    return item
+  }
 }

@@ -1,8 +1,8 @@
-import { assembleMember, engines, type AssemblyParts } from '../assembly/index.ts'
+import { engines, memberPartsOf, type AssemblyParts } from '../assembly/index.ts'
 import type { EngineName } from '../assembly/names/index.ts'
 import { isByzantineEngine, Writer, type Command, type Halt, type Index, type Logger } from '../core/index.ts'
 import { notesIn, OutcomeGuard, ReplicatedMachine, type MachineCode, type MachineContext } from '../machine/index.ts'
-import type { MemberDescription } from '../member/index.ts'
+import { Member, type MemberDescription } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { withInputs } from './ambient/command-scope.ts'
 import { ByzantineFilter } from './byzantine-filter.ts'
@@ -150,7 +150,7 @@ export class Replica {
   private createMember(isByzantine: boolean): MachineMember {
     const { engine, settings, host } = this.parts
     const out = new Writer(128)
-    return assembleMember({
+    const parts = memberPartsOf({
       ...this.parts,
       engine: engines[engine],
       machine: this.machine,
@@ -168,6 +168,7 @@ export class Replica {
         preface: () => inputsNote(host, out),
       },
     })
+    return new Member(parts)
   }
 
   /** Reads what earlier runs have recorded about the state, before the member opens its journal. */

@@ -22,7 +22,7 @@ export { type Resolvers, startInterval, startTimeout, withResolvers } from '../p
 export { newcomerKeyProblem } from './newcomer-keys.ts'
 export { Ed25519Signatures, Ed25519Verifier, nativeDigest } from './signatures.ts'
 export { StartFailed } from './start-failed.ts'
-export { storedIdentity } from './stored-identity.ts'
+export { storedIdentity } from './resolve-identity.ts'
 export { syncDirectory } from './disk/sync-directory.ts'
 export type { PeerTls } from './transport/authentication.ts'
 export { alternativeNames, memberNamesIn, memberUri, namesHost } from './transport/certificate-names.ts'

@@ -6,10 +6,9 @@ import { CheckedFile } from './checked-file.ts'
 import { Checkpointer, durability } from './checkpointer.ts'
 import { IncomingFile } from './incoming-file.ts'
 import type { Medium } from './medium.ts'
-import { damaged, failureOf, orFail } from './node-sqlite.ts'
+import { damaged, failureOf, openDatabase, orFail } from './node-sqlite.ts'
 import { release } from './open-files.ts'
 import type { PageSource } from './page-source.ts'
-import { keepTemporaryFilesIn } from './temporary-files.ts'
 
 const databaseName = 'state.sqlite'
 
@@ -206,5 +205,32 @@ function syncDirectoryOf(path: string): void {
     fsyncSync(directory)
   } finally {
     closeSync(directory)
+  }
+}
+
+/** The data directories of the open databases, oldest first. */
+const directories: string[] = []
+
+/**
+ * Makes SQLite keep its temporary files in a data directory, which may be the only writable place, until the returned
+ * function is called. SQLite has one such setting for the whole process, so the oldest open database decides.
+ */
+function keepTemporaryFilesIn(directory: string): () => void {
+  if (directories.length === 0) setDirectory(directory)
+  directories.push(directory)
+  return () => {
+    const at = directories.indexOf(directory)
+    directories.splice(at, 1)
+    if (at === 0) setDirectory(directories.find((other) => existsSync(other)) ?? '')
+  }
+}
+
+/** The pragma drops the temporary triggers of the connection that runs it, so it gets its own. */
+function setDirectory(directory: string): void {
+  const db = openDatabase(':memory:')
+  try {
+    db.exec(`PRAGMA temp_store_directory = '${directory.replaceAll("'", "''")}'`)
+  } finally {
+    db.close()
   }
 }

@@ -14,14 +14,12 @@ import {
 import type { LateReader } from './limits/answer-room.ts'
 import type { Budget } from './limits/budget.ts'
 import { malformedOperation } from './errors.ts'
-import { notifyAll } from './observers.ts'
 import { Operations } from './operations/command.ts'
 import type { Operation } from './operations/operation-types.ts'
 import { prefetch } from './mvcc/prefetch.ts'
 import { StoreSink } from './snapshot/snapshot-sink.ts'
 import { StoreSnapshot, wholeBytes } from './snapshot/snapshot.ts'
-import { Store } from './store.ts'
-import type { OperationResult, StoreObserver } from './store.ts'
+import { Store, type OperationResult, type StoreObserver } from './store.ts'
 
 /** Receives the outcome of one operation or read. Exactly one of the three methods is called, once. */
 export interface StoreContext {
@@ -237,5 +235,48 @@ class StoreIncrements implements Increments {
 
   since(revision: number): StoreSnapshot {
     return new StoreSnapshot(this.current(), revision)
+  }
+}
+
+/** Combines observers into one that notifies each of them in order. */
+function notifyAll(observers: readonly StoreObserver[]): StoreObserver {
+  return {
+    changed(revision, changes) {
+      for (const one of observers) one.changed?.(revision, changes)
+    },
+    get ignoresChanges() {
+      for (const one of observers) if (one.changed !== undefined && one.ignoresChanges !== true) return false
+      return true
+    },
+    changedMuch(revision, changes) {
+      for (const one of observers) {
+        if (one.changedMuch !== undefined) one.changedMuch(revision, changes)
+        else if (one.changed !== undefined) one.changed(revision, changes())
+      }
+    },
+    granted(lease) {
+      for (const one of observers) one.granted?.(lease)
+    },
+    ended(lease) {
+      for (const one of observers) one.ended?.(lease)
+    },
+    asked(id, question) {
+      for (const one of observers) one.asked?.(id, question)
+    },
+    renewalAsked(id, question) {
+      for (const one of observers) one.renewalAsked?.(id, question)
+    },
+    told(question, seconds) {
+      for (const one of observers) one.told?.(question, seconds)
+    },
+    checked(operation) {
+      for (const one of observers) one.checked?.(operation)
+    },
+    usersChanged() {
+      for (const one of observers) one.usersChanged?.()
+    },
+    restored(store) {
+      for (const one of observers) one.restored?.(store)
+    },
   }
 }

@@ -1,23 +1,20 @@
 import { dirname } from 'node:path'
-import type { Endpoint } from '@synod/client/internal/cluster'
-import { printable } from 'synod/internal/core'
-import { Rejected } from '@synod/client/internal/cluster'
-import { Code, GrpcError } from 'synod/internal/grpc'
+import { Rejected, type Endpoint } from '@synod/client/internal/cluster'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
+import { printable } from 'synod/internal/core'
+import { Code, GrpcError } from 'synod/internal/grpc'
+import { CommandError, exitCodes, messageOf, UsageError } from '../../config/exit.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Decoded, Member } from '../../proto/message-types.ts'
 import { networkAddressIn, parseAddresses } from '../../config/addresses.ts'
 import type { Address } from '../../config/addresses.ts'
-import { withClient } from '../client.ts'
-import type { Client, ClientOptions } from '../client.ts'
+import { withClient, type Client, type ClientOptions } from '../client.ts'
 import { checkName, checkReachable } from '../../config/server-config.ts'
-import { CommandError, exitCodes, UsageError } from '../../config/exit.ts'
 import { hexadecimal } from '../../config/identity.ts'
 import { signersIn } from '../../config/signers.ts'
 import { requireLeader, withLocalClient } from '../local-client.ts'
 import type { LocalClient } from '../local-client.ts'
 import { printJson, printLine, printWarning, table } from '../output.ts'
-import { changeMembers } from './consented-change.ts'
 import { invocation, quoted } from '../shell.ts'
 import { addedMemberCommand } from './added-member-command.ts'
 
@@ -287,5 +284,34 @@ async function leads(client: Client, address: Endpoint): Promise<boolean> {
   } catch (error) {
     if (error instanceof GrpcError) return false
     throw error
+  }
+}
+
+/**
+ * Changes the membership. With `--engine pbft`, no single member can do that: every endpoint is asked to consent, and
+ * the change takes effect once a quorum has.
+ */
+async function changeMembers<Answer>(
+  client: Client,
+  { engine, members }: { readonly engine: string; readonly members: readonly Member[] },
+  ...[path, write, read, options]: Parameters<typeof client.change<Answer>>
+): Promise<Answer> {
+  const { isByzantine, quorum } = reportedFaultModel(engine)
+  if (!isByzantine) return client.change(path, write, read, options)
+  const voters = members.filter(({ isLearner }) => !isLearner).length
+  const needed = quorum(voters)
+  if (client.endpoints.length < needed)
+    throw new UsageError(
+      `--endpoints names ${client.endpoints.length} of the members, and ${needed} of ${voters} must consent to this change: name all of them`,
+    )
+  const asked = client.endpoints.map(async (endpoint) => client.changeAt(endpoint, path, write, read, options))
+  try {
+    return await Promise.any(asked)
+  } catch (error) {
+    const failures: readonly unknown[] = error instanceof AggregateError ? error.errors : [error]
+    // An unknown outcome takes precedence over rejections from other members.
+    const worst = failures.find((failure) => !(failure instanceof Rejected))
+    if (worst !== undefined) throw worst
+    throw new CommandError(failures.map((failure) => messageOf(failure)).join('\n'))
   }
 }

@@ -1,8 +1,8 @@
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { syncDirectory } from 'synod/internal/runtime'
+import { lockDirectory, StartFailed, syncDirectory, type DirectoryLock } from 'synod/internal/runtime'
 import { faultModels } from 'synod/internal/assembly/names'
-import { CommandError, exitCodes, UsageError } from '../../config/exit.ts'
+import { CommandError, exitCodes, messageOf, UsageError } from '../../config/exit.ts'
 import { restoredCluster } from '../../config/identity.ts'
 import { isYes } from '../../config/options.ts'
 import { checkDataDir, resolveFirstMember } from '../../config/server-config.ts'
@@ -10,16 +10,17 @@ import type { FirstMemberOptions } from '../../config/server-config.ts'
 import { size } from '../../config/size.ts'
 import { publicKeysIn } from '../../config/signers.ts'
 import { firstMemberIdentity } from '../../member-identity.ts'
-import type { EtcdData } from '../../snapshots/etcd-directory.ts'
-import { restoreDirectory } from '../../snapshots/restore-directory.ts'
-import { describeSalvaged } from '../../snapshots/salvage-directory.ts'
+import { findEtcdFiles, readEtcdFiles, type EtcdData } from '../../snapshots/etcd-directory.ts'
+import { readSnapshot, type ReadOptions, type ReadSnapshot } from '../../snapshots/read-snapshot.ts'
+import { digestOf, restoreDirectory } from '../../snapshots/restore-directory.ts'
+import { describeSalvaged, memberOnDisk, salvageDirectory } from '../../snapshots/salvage-directory.ts'
+import type { SalvagedData } from '../../snapshots/salvage-directory.ts'
+import { writeSnapshot } from '../../snapshots/write-snapshot.ts'
+import { printJson, printLine, printWarning, table } from '../output.ts'
 import { refuseForeignData } from '../start/foreign-directory.ts'
 import { Interruption } from '../interruption.ts'
-import { printJson, printLine, printWarning, table } from '../output.ts'
 import { downloadSnapshot } from './snapshot-download.ts'
 import type { Download, DownloadOptions } from './snapshot-download.ts'
-import { snapshotFromDirectory } from './snapshot-offline.ts'
-import { describeWal, readSource } from './snapshot-source.ts'
 
 export interface SnapshotSaveOptions extends DownloadOptions {
   readonly dataDir?: string
@@ -163,4 +164,77 @@ function reportImport(etcd: EtcdData, others: readonly string[], cluster: string
       'that the others acknowledged, and their imports will not join it. Name all members, or use the directory whose ' +
       'WAL ends at the highest term and index (synod snapshot status DIRECTORY)',
   )
+}
+
+/** Writes a snapshot from the files of a stopped member. `skipDamaged` accepts a directory that has lost data. */
+async function snapshotFromDirectory(
+  file: string,
+  directory: string,
+  skipDamaged: boolean,
+): Promise<SalvagedData & { readonly bytes: number }> {
+  const { protocol } = await memberOnDisk(directory)
+  const lock = await keepMemberOut(directory)
+  const data = await salvageDirectory(directory, protocol).finally(() => lock?.release())
+  if (data.damage.length > 0 && !skipDamaged) {
+    throw new CommandError(
+      `--data-dir ${directory} is damaged: ${data.damage.join('; ')}. Its data is intact up to revision ` +
+        `${data.machine.store.revision}. Use another member's directory, or add --skip-damaged to save what is left`,
+    )
+  }
+  try {
+    return { ...data, bytes: writeSnapshot(data.machine.store, file) }
+  } catch (error) {
+    throw new CommandError(`${file} cannot be written: ${messageOf(error)}`)
+  }
+}
+
+/** Returns undefined if the lock cannot be written, as on a read-only or full disk, which must not prevent a rescue. */
+async function keepMemberOut(directory: string): Promise<DirectoryLock | undefined> {
+  try {
+    return await lockDirectory(directory)
+  } catch (error) {
+    if (!(error instanceof StartFailed)) throw error
+    if (error.detail.code !== 'locked') return undefined
+    const { pid } = error.detail
+    throw new CommandError(
+      `--data-dir ${directory} is in use by ${pid === undefined ? 'another process' : `process ${pid}`}. ` +
+        'Stop that member first, or save from the running member with --endpoints instead of --data-dir',
+    )
+  }
+}
+
+/** The contents of a snapshot file, or of an etcd member's data directory. */
+interface Source extends ReadSnapshot {
+  /** The size of the database. */
+  readonly bytes: number
+  readonly etcd?: EtcdData
+}
+
+async function readSource(path: string, options: ReadOptions, etcdWalDir: string | undefined): Promise<Source> {
+  const files = findEtcdFiles(path, etcdWalDir)
+  if (files === undefined) {
+    const read = await readSnapshot(path, options)
+    if (options.skipHashCheck)
+      printWarning(
+        `if ${path} comes from an etcd that was not stopped cleanly, it lacks the writes that were only in etcd's WAL`,
+      )
+    return { ...read, bytes: statSync(path).size }
+  }
+  const etcd = await readEtcdFiles(files)
+  const bytes = statSync(files.database).size
+  // If the database file was named and is complete, other members may be restored from copies of it.
+  if (files.database === path && etcd.replayed === 0) return { ...(await readSnapshot(path, options)), bytes }
+  if (options.markCompacted)
+    throw new UsageError(
+      "--bump-revision needs a snapshot file. etcd's data directory keeps its revisions: omit the flag",
+    )
+  // Each etcd member lays out its database differently. With a digest of the contents, every host can import its own
+  // directory, and only members with the same data form a cluster. If they are a majority of etcd's members, that data
+  // includes every acknowledged write.
+  return { machine: etcd.machine, digest: digestOf(etcd.machine), bytes, etcd }
+}
+
+function describeWal({ replayed, last }: EtcdData): string {
+  const writes = `${replayed} ${replayed === 1 ? 'write' : 'writes'}`
+  return `Replayed ${writes} from etcd's WAL, which ends at term ${last.term}, index ${last.index}`
 }

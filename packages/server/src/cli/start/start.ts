@@ -1,13 +1,14 @@
 import { statSync } from 'node:fs'
+import { setFlagsFromString } from 'node:v8'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Attack } from 'synod/internal/lab/pbft'
 import { isLoopback } from '../../config/addresses.ts'
+import { collectGarbage } from '../../config/garbage.ts'
 import { peerAddressesOf, resolveConfig } from '../../config/server-config.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { exitCodes, UsageError } from '../../config/exit.ts'
 import { isOpenToOthers } from '../../config/file-modes.ts'
-import { collectAfterStartup, collectLessOften } from './collector.ts'
 import { memoryHere } from '../../config/memory.ts'
 import { exitAfter, exitNow } from './force-exit.ts'
 import { refuseForeignData } from './foreign-directory.ts'
@@ -165,4 +166,27 @@ async function stopRequests(signals: readonly NodeJS.Signals[]): Promise<void> {
       process.channel?.unref()
     }
   })
+}
+
+/**
+ * Lets V8's heap grow to three times its live size between garbage collections; V8's own choice is at most four. The
+ * store and the log are outside that heap, but their growth counts toward its limit. With a heap as small as a
+ * member's, V8 would run a full collection after every 24 MB, which takes nearly half of a follower's CPU time.
+ */
+function collectLessOften(): void {
+  // A changed flag invalidates the precompiled code of every module that is loaded later, so startup goes first.
+  setTimeout(() => setFlagsFromString('--heap-growing-percent=200'), 500).unref()
+}
+
+/** Long enough for the first election and the first requests to go first. */
+const settledAfterMs = 2000
+/** A larger heap would make the pause noticeable. */
+const smallHeapBytes = 32 * 2 ** 20
+
+/**
+ * Collects garbage once, soon after startup. Recovery has read whole journal segments, and an idle member allocates too
+ * little for V8 to free them.
+ */
+function collectAfterStartup(): void {
+  setTimeout(() => collectGarbage(smallHeapBytes), settledAfterMs).unref()
 }

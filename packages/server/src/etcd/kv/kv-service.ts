@@ -1,7 +1,22 @@
 import type { Unary } from 'synod/internal/grpc'
-import { checkComparisons, checkDeleteRange, checkPut, checkRange, checkTxn } from 'synod/internal/store'
-import { isReadOnly, isSerializable } from 'synod/internal/store'
-import type { RangeRequest, RequestOp, TxnRequest } from 'synod/internal/store'
+import {
+  checkComparisons,
+  checkDeleteRange,
+  checkPut,
+  checkRange,
+  checkTxn,
+  isReadOnly,
+  isSerializable,
+} from 'synod/internal/store'
+import type {
+  LateReader,
+  OperationResult,
+  RangeRequest,
+  RequestOp,
+  ResponseOp,
+  TxnRequest,
+  UnreadPairs,
+} from 'synod/internal/store'
 import {
   readCompaction,
   readDeleteRange,
@@ -15,9 +30,8 @@ import type { Needs } from '../parts.ts'
 import { answerNow, refuse, requestTooLarge } from '../failures.ts'
 import type { Status } from '../failures.ts'
 import { readForRange, readLinearizable, readSerializable } from '../reads.ts'
-import { propose, refuseSpace } from '../writes.ts'
+import { propose, refuseSpace, WriteCall } from '../writes.ts'
 import { isLarge, LongResponse } from './long-response.ts'
-import { ReadingWrite } from './reading-write.ts'
 import { encodedBytes, expectedResponseBytes } from './response-size.ts'
 
 type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'deletions'>
@@ -136,4 +150,33 @@ function askedRevisionOf(request: TxnRequest): number {
     if (op?.type === 'range') return Math.max(newest, op.revision)
     return op?.type === 'txn' ? Math.max(newest, askedRevisionOf(op)) : newest
   }, 0)
+}
+
+/** A transaction or deletion that may return many pairs. They are read after it has been applied, in steps. */
+export class ReadingWrite extends WriteCall implements LateReader {
+  private readonly etcd: Needs<'member' | 'responses'>
+  private long: LongResponse | undefined = undefined
+
+  constructor(etcd: Needs<'member' | 'responses'>, call: Unary, onResult?: (result: OperationResult) => void) {
+    super(etcd.responses, call, onResult)
+    this.etcd = etcd
+  }
+
+  get reader(): LateReader {
+    return this
+  }
+
+  readLater(result: ResponseOp, pairs: UnreadPairs): void {
+    this.response.readLater(result, pairs)
+  }
+
+  protected override respond(result: OperationResult): void {
+    const hasPairs = result.type === 'txn' || result.type === 'deleteRange'
+    if (hasPairs && (this.long !== undefined || isLarge(result))) this.response.send(result, 'write')
+    else super.respond(result)
+  }
+
+  private get response(): LongResponse {
+    return (this.long ??= new LongResponse(this.etcd, this.call))
+  }
 }

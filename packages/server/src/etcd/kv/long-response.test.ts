@@ -10,7 +10,7 @@ import { OneNode } from '../../../test/fixtures/one-node.ts'
 import { leases, timeToLive } from '../lease/lease-service.ts'
 import { status } from '../maintenance/maintenance-service.ts'
 import { LongResponse } from './long-response.ts'
-import { ReadingWrite } from './reading-write.ts'
+import { ReadingWrite } from './kv-service.ts'
 
 // Goal: a response that is built in steps is the same as one that is built at once. Method: keys are changed, deleted
 // and compacted between its steps.

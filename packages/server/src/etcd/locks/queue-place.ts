@@ -8,12 +8,22 @@ import {
   sortOrders,
   sortTargets,
 } from 'synod/internal/store'
-import type { Caller, Compare, DeleteRangeRequest, KeyValue, RequestOp, Store, TxnRequest } from 'synod/internal/store'
+import type {
+  Caller,
+  Compare,
+  DeleteRangeRequest,
+  KeyValue,
+  RequestOp,
+  Store,
+  TxnRequest,
+  Watch,
+  Watches,
+  WatchReader,
+} from 'synod/internal/store'
 import { noBytes } from 'synod/internal/wire'
 import type { DelegatedCall, LockParts } from './delegated-call.ts'
 import { leaveOpen, noLeader, serverStopped } from '../failures.ts'
 import type { Status } from '../failures.ts'
-import { KeyDeletion } from './key-deletion.ts'
 import type { WaitingCall } from '../cluster/leader-loss.ts'
 
 /** The retry interval for a failed withdrawal. */
@@ -254,5 +264,48 @@ export class QueuePlace implements WaitingCall {
   private stopDeletions(): void {
     for (const one of this.deletions) one.stop()
     this.deletions = []
+  }
+}
+
+const noEnd = new Uint8Array(0)
+
+/** Waits until this member has applied a key's deletion, or a compaction may have hidden it. */
+class KeyDeletion implements WatchReader {
+  readonly isReady = true
+  private readonly watches: Watches
+  private readonly watch: Watch | undefined
+  private readonly deleted: () => void
+  private isOver = false
+
+  /** The key must exist. `deleted` is called once, in a later tick, unless the wait is stopped first. */
+  constructor(watches: Watches, key: Uint8Array, deleted: () => void) {
+    this.watches = watches
+    this.deleted = deleted
+    this.watch = watches.add({ key, rangeEnd: noEnd, from: 0, puts: false, deletions: true }, this)
+  }
+
+  take(): void {
+    this.end()
+  }
+
+  compacted(): void {
+    this.end()
+  }
+
+  private end(): void {
+    this.stopWatch()
+    setImmediate(() => {
+      if (!this.isOver) this.deleted()
+      this.isOver = true
+    })
+  }
+
+  private stopWatch(): void {
+    if (this.watch !== undefined) this.watches.remove(this.watch)
+  }
+
+  stop(): void {
+    this.isOver = true
+    this.stopWatch()
   }
 }

@@ -1,12 +1,14 @@
 import { DiskError, Malformed, membersOf } from '../../core/index.ts'
-import type { Codec, Halt, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
+import type { Clock, Codec, Halt, Milliseconds, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
 import { isSegmentFileName, JournalUnreadable, UnknownFormat, type Journal, type Scan } from '../../journal/index.ts'
+import { sliceMs } from '../apply-time.ts'
 import type { MemberCore } from '../member-core.ts'
 import { removedHalt } from '../membership/removal.ts'
 import type { MemberOptions } from '../options.ts'
 import { fetchingFile } from '../snapshots/snapshot-fetcher.ts'
 import { isSnapshot } from '../snapshots/snapshot-files.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
+import type { Timers } from '../timers.ts'
 import { runOpening, writeIdentityFiles } from './directory.ts'
 import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
 import { outcomeOf, removeIfPresent, resultOf, type Task } from './task.ts'
@@ -301,4 +303,41 @@ function* countOpening({ directory, journal }: Opening, usedEpoch: number): Task
   const epoch = Math.max(journal.epoch, (openings?.epoch ?? 0) + 1, usedEpoch + 1)
   yield* resultOf((done) => directory.writeOpenings({ epoch }, done))
   return epoch
+}
+
+/** Reads the journal in time slices, because the member may share its event loop with an application. */
+export class StartupSlices {
+  private readonly clock: Pick<Clock, 'now'>
+  private readonly timers: Timers
+  private paused: (() => void) | undefined
+
+  constructor(clock: Pick<Clock, 'now'>, timers: Timers) {
+    this.clock = clock
+    this.timers = timers
+  }
+
+  readonly run: RunSteps = (steps, done) => {
+    const began = this.clock.now()
+    do {
+      const step = steps.next()
+      if (step.done === true) return done(step.value)
+    } while (!this.isOver(began))
+    this.paused = () => this.run(steps, done)
+    this.timers.set('startup', 0)
+  }
+
+  /** Runs the next slice. Returns false if no work is paused. */
+  resume(): boolean {
+    const { paused } = this
+    if (paused === undefined) return false
+    this.paused = undefined
+    this.timers.clear('startup')
+    paused()
+    this.timers.rearm()
+    return true
+  }
+
+  isOver(began: Milliseconds): boolean {
+    return this.clock.now() - began >= sliceMs
+  }
 }

@@ -1,12 +1,14 @@
 import { assert, type Steps } from '../../core/index.ts'
+import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, PutRequest, PutResult } from '../../wire/requests.ts'
 import { errors, type StoreError } from '../errors.ts'
 import type { Change, KeyId, Place } from '../key.ts'
 import type { Leases } from '../leases/leases.ts'
 import type { AnswerRoom } from '../limits/answer-room.ts'
-import { DeletedPairs } from './deleted-pairs.ts'
+import type { RevisionLog } from '../mvcc/revisions.ts'
 import { keysNamed, type Doomed } from './long-deletion.ts'
+import { costs, type Pace } from './pace.ts'
 import type { Ranged } from './range-scan.ts'
-import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, PutRequest, PutResult } from '../../wire/requests.ts'
+import type { UnreadPairs } from './range.ts'
 
 /** Receives the changes of each revision. */
 export interface ChangeObserver {
@@ -173,5 +175,30 @@ export class RevisionWriter {
   private change(change: Change): void {
     const place = this.store.add(change)
     if (this.changes++ === 0) this.firstChange = place
+  }
+}
+
+/** The pairs that one request has deleted. Its deletions are consecutive changes, and each links to its pair. */
+class DeletedPairs implements UnreadPairs {
+  readonly found: number
+  private readonly log: RevisionLog
+  private readonly first: Place
+
+  constructor(log: RevisionLog, first: Place, count: number) {
+    this.log = log
+    this.first = first
+    this.found = count
+  }
+
+  *read(kvs: KeyValue[], pace: Pace): ReturnType<UnreadPairs['read']> {
+    const { log, first, found } = this
+    for (let deletion = first; deletion < first + found; deletion++) {
+      if (pace.endsStep()) yield
+      const place = log.pageOf(deletion).older(deletion)
+      const kv = log.pageOf(place).keyValue(place, true)
+      kvs.push(kv)
+      pace.spend(costs.key + costs.pair + kv.key.length * costs.byteCopied)
+    }
+    return { count: found, more: false }
   }
 }
