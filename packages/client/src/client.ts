@@ -222,7 +222,7 @@ export class Client implements AsyncDisposable {
     checkCall('watch', options)
     const { from = 0, previous = false, retry = false, signal } = options
     const followed = { ...this.namespace.range(keys), startRevision: from, prevKv: previous }
-    for await (const { events, revision } of follow(this.cluster, followed, this.patience(retry), signal)) {
+    for await (const { events, revision } of follow(this.cluster, followed, this.failoverTimeout(retry), signal)) {
       if (events.length === 0) continue
       yield { revision, changes: events.map((event) => changeOf(event, this.namespace)) }
     }
@@ -254,7 +254,7 @@ export class Client implements AsyncDisposable {
     signal: AbortSignal,
   ): AsyncGenerator<Changes> {
     const followed = { ...this.namespace.range(keys), startRevision: from, prevKv: false }
-    const options = { timeline, patience: Infinity, signal }
+    const options = { timeline, failoverTimeout: Infinity, signal }
     for await (const { events, revision } of followRead(this.cluster, followed, options))
       yield { revision, changes: events.map((event) => changeOf(event, this.namespace)) }
   }
@@ -353,7 +353,7 @@ export class Client implements AsyncDisposable {
     for await (const holder of holdersAndVacancies(
       this.cluster,
       this.namespace.name(name),
-      this.patience(retry),
+      this.failoverTimeout(retry),
       signal,
     ))
       if (holder !== undefined || vacancies) yield holder && new TextDecoder().decode(holder.value)
@@ -364,7 +364,7 @@ export class Client implements AsyncDisposable {
   }
 
   /** How long failover to another member may take, in milliseconds. */
-  private patience(retry: boolean): number {
+  private failoverTimeout(retry: boolean): number {
     return retry ? Infinity : this.cluster.options.timeout
   }
 

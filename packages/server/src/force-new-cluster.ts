@@ -8,7 +8,7 @@ import { quoted } from './cli/shell.ts'
 import { CommandError, messageOf } from './config/exit.ts'
 import { restoredCluster } from './config/identity.ts'
 import type { ServerConfig } from './config/server-config.ts'
-import { firstMemberIdentity } from './member-identity.ts'
+import { initialMemberIdentity } from './member-identity.ts'
 import { readSnapshot } from './snapshots/read-snapshot.ts'
 import { restoreDirectory } from './snapshots/restore-directory.ts'
 import { describeSalvaged, memberOnDisk, salvageDirectory } from './snapshots/salvage-directory.ts'
@@ -95,7 +95,7 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
         `left with \`synod snapshot save FILE --data-dir ${quoted(directory)} --skip-damaged\` and restore that file`,
     )
   }
-  const { self, membership } = firstMemberIdentity(config)
+  const { self, membership } = initialMemberIdentity(config)
   const alone = simpleMembership([self], { [self]: membership.contacts[self] ?? '' })
   const cluster = restoredCluster(config.cluster, randomUUID())
   const staging = join(directory, unfinished)

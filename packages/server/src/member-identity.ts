@@ -2,7 +2,7 @@ import type { MemberIdentity } from 'synod/internal/assembly'
 import { faultModels } from 'synod/internal/assembly/names'
 import { DiskError, simpleMembership } from 'synod/internal/core'
 import type { Halt, Logger, Membership, NodeId, Ports } from 'synod/internal/core'
-import { DirectoryUnusable, writeContact, writeNewcomer } from 'synod/internal/member'
+import { DirectoryUnusable, writeContact, writeContactWithKey } from 'synod/internal/member'
 import { askSeeds, resolveIdentity } from 'synod/internal/runtime'
 import type { AddressBook, Discovery, JoinFailure, PeerTls } from 'synod/internal/runtime'
 import type { ServerConfig } from './config/server-config.ts'
@@ -10,20 +10,23 @@ import { CommandError } from './config/exit.ts'
 import { hasSameMembers, memberWithKey, peerUrlsOf } from './config/identity.ts'
 import { signerText, type SigningSettings } from './config/signers.ts'
 
-type FirstMemberSettings = Pick<ServerConfig, 'cluster' | 'self'> & {
+type InitialMemberSettings = Pick<ServerConfig, 'cluster' | 'self'> & {
   readonly signing?: Pick<SigningSettings, 'publicKeys'> | undefined
 }
 
 /** An initial member as the flags describe it. All initial members compute the same cluster ID and membership. */
-export function firstMemberIdentity({
+export function initialMemberIdentity({
   cluster,
   self,
   signing,
-}: FirstMemberSettings): MemberIdentity & { readonly membership: Membership } {
+}: InitialMemberSettings): MemberIdentity & { readonly membership: Membership } {
   const contacts = cluster.members.map((member) => {
     const key = signing?.publicKeys[member.node]
     const peerUrls = peerUrlsOf(member)
-    return [member.node, key === undefined ? writeContact({ peerUrls }) : writeNewcomer(peerUrls, signerText(key))]
+    return [
+      member.node,
+      key === undefined ? writeContact({ peerUrls }) : writeContactWithKey(peerUrls, signerText(key)),
+    ]
   })
   const membership = simpleMembership(
     cluster.members.map(({ node }) => node),
@@ -51,7 +54,7 @@ export async function identifyMember(
 ): Promise<MemberIdentity> {
   const identity = await resolveIdentity(ports, {
     ...discoveryOf(config, tls),
-    initial: config.state === 'new' ? firstMemberIdentity(config) : undefined,
+    initial: config.state === 'new' ? initialMemberIdentity(config) : undefined,
     checkJoin: (self, { learners }) => {
       if (!learners.includes(self)) throw new CommandError(explain({ code: 'other-disk', self }, config))
     },
@@ -76,7 +79,7 @@ export function hasOtherSettings(config: ServerConfig, { cluster }: MemberIdenti
 }
 
 export function discoveryOf(
-  { engine, cluster, self, signing }: FirstMemberSettings & Pick<ServerConfig, 'engine'>,
+  { engine, cluster, self, signing }: InitialMemberSettings & Pick<ServerConfig, 'engine'>,
   tls: PeerTls | undefined,
 ): Discovery {
   const key = signing?.publicKeys[self.node]

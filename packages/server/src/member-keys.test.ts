@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { mergeContact, writeContact } from 'synod/internal/member'
 import { identify, memberWithKey } from './config/identity.ts'
 import { signerText } from './config/signers.ts'
-import { keysOfIntroducers, wrongKey } from './member-keys.ts'
-import { discoveryOf, firstMemberIdentity } from './member-identity.ts'
+import { keysOfSeedPeers, wrongKey } from './member-keys.ts'
+import { discoveryOf, initialMemberIdentity } from './member-identity.ts'
 
 // Goal: a Byzantine member that publishes another member's address cannot mislead a joining member. Method: the member
 // metadata that f + 1 honest members would then report.
@@ -26,11 +26,11 @@ function settings(names: readonly string[], token: string, name: string) {
 
 test('a joining member identifies an initial member by its original key, whatever address it publishes', () => {
   const liar = settings(['a', 'liar'], 'first', 'liar')
-  const { contacts } = firstMemberIdentity(liar).membership
+  const { contacts } = initialMemberIdentity(liar).membership
   const id = liar.self.node
   const introducers = { ...contacts, [id]: mergeContact(contacts[id], writeContact({ peerUrls: [url('a')] })) }
   const { cluster, signing } = settings(['a', 'liar', 'new'], 'another token', 'new')
-  const found = keysOfIntroducers(introducers, cluster.members, signing.publicKeys)
+  const found = keysOfSeedPeers(introducers, cluster.members, signing.publicKeys)
   expect(found[id]?.equals(keyOf('liar'))).toBe(true)
 })
 
@@ -41,7 +41,7 @@ test('a joining member recognizes its own ID by its key', () => {
 })
 
 test('a moved member refuses the directory of a member with another key', () => {
-  const first = firstMemberIdentity(settings(['a', 'liar'], 'first', 'a'))
+  const first = initialMemberIdentity(settings(['a', 'liar'], 'first', 'a'))
   const refusal = (name: string): string | undefined => {
     const moved = settings(['a', 'liar', 'new'], 'first', name)
     const signing = { ...moved.signing, keyFile: 'key', signersFile: 'signers' }

@@ -21,7 +21,7 @@ export function keysOf(
   const privateKey = readSigningKey(signing, hasMoved(settings, identity) ? settings.self.node : self)
   const publicKeys = {
     ...(areIdsTrue ? signing.publicKeys : {}),
-    ...keysOfIntroducers(introducers, settings.cluster.members, signing.publicKeys),
+    ...keysOfSeedPeers(introducers, settings.cluster.members, signing.publicKeys),
     [self]: createPublicKey(privateKey),
   }
   return { privateKey, publicKeys }
@@ -53,7 +53,7 @@ export function wrongKey(
  * it is preferred. Otherwise the key comes from the settings, by ID and only then by address, because a Byzantine
  * member can publish another member's address as its own.
  */
-export function keysOfIntroducers(
+export function keysOfSeedPeers(
   introducers: Readonly<Record<NodeId, string>>,
   named: readonly Pick<FirstMember, 'node' | 'peerUrl'>[],
   publicKeys: Readonly<Record<NodeId, KeyObject>>,

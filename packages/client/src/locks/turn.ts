@@ -52,7 +52,7 @@ const guardMs = 1000
 
 /** Waits for the lock. Returns undefined if `stop` is aborted first. Rejects with `LeaseLost` if the lease is lost. */
 export async function takeTurn(cluster: Cluster, lease: Lease, options: TurnOptions): Promise<Turn | undefined> {
-  const { name, value, patience } = options
+  const { name, value, patience: failoverTimeout } = options
   const key = keyOf(name, lease)
   const stop = AbortSignal.any([options.stop, lease.signal])
   const isNew = isCreatedAt(key, 0)
@@ -67,7 +67,7 @@ export async function takeTurn(cluster: Cluster, lease: Lease, options: TurnOpti
       void guard(cluster, lease, key, created)
       return { key, revision }
     }
-    await untilAnswered(stop, async () => isDeleted(cluster, before, revision + 1, patience, stop))
+    await untilAnswered(stop, async () => isDeleted(cluster, before, revision + 1, failoverTimeout, stop))
   }
   lease.signal.throwIfAborted()
   return undefined
@@ -146,11 +146,11 @@ async function isDeleted(
   cluster: Cluster,
   key: Uint8Array,
   startRevision: number,
-  patience: number,
+  failoverTimeout: number,
   stop: AbortSignal,
 ): Promise<boolean> {
   const followed = { key, rangeEnd: noBytes, startRevision, prevKv: false }
-  const options = { timeline: cluster.timelines.current, patience, signal: stop }
+  const options = { timeline: cluster.timelines.current, failoverTimeout, signal: stop }
   for await (const { events } of followRead(cluster, followed, options))
     if (events.some(({ isDeletion }) => isDeletion)) return true
   return false
@@ -175,21 +175,21 @@ export interface Holder {
 export async function* holders(
   cluster: Cluster,
   name: string,
-  patience: number,
+  failoverTimeout: number,
   signal?: AbortSignal,
 ): AsyncGenerator<Holder, void, void> {
-  for await (const holder of holdersAndVacancies(cluster, name, patience, signal))
+  for await (const holder of holdersAndVacancies(cluster, name, failoverTimeout, signal))
     if (holder !== undefined) yield holder
 }
 
-/** Like `holders`, but yields undefined when there is no holder. With infinite `patience`, it outlasts any outage. */
+/** Like `holders`, but yields undefined when there is no holder. With infinite `failoverTimeout`, it outlasts any outage. */
 export async function* holdersAndVacancies(
   cluster: Cluster,
   name: string,
-  patience: number,
+  failoverTimeout: number,
   signal: AbortSignal = new AbortController().signal,
 ): AsyncGenerator<Holder | undefined, void, void> {
-  const ask = patience === Infinity ? untilAnswered : untilStopped
+  const ask = failoverTimeout === Infinity ? untilAnswered : untilStopped
   let told: string | undefined
   while (!signal.aborted) {
     const timeline = cluster.timelines.current
@@ -202,7 +202,7 @@ export async function* holdersAndVacancies(
     if (now !== told) yield holder && { key: holder.key, value: holder.value, revision: holder.modRevision }
     told = now
     const followed = { ...keyRangeOf({ prefix: `${name}/` }), startRevision: header.revision + 1, prevKv: false }
-    for await (const { events } of followRead(cluster, followed, { timeline, patience, signal }))
+    for await (const { events } of followRead(cluster, followed, { timeline, failoverTimeout, signal }))
       if (events.length > 0) break
   }
 }

@@ -25,16 +25,16 @@ const overheadBytes = 256
 
 /**
  * Yields every change to a range until `signal` is aborted. If the member fails, the watch resumes on another one
- * without a gap. Failover may take up to `patience` milliseconds. If that is infinite, the watch also waits for its
+ * without a gap. Failover may take up to `failoverTimeout` milliseconds. If that is infinite, the watch also waits for its
  * first member. Throws `Compacted` if the changes are gone, also because the cluster was recovered or replaced.
  */
 export function follow(
   cluster: Cluster,
   followed: Followed,
-  patience: number,
+  failoverTimeout: number,
   signal?: AbortSignal,
 ): AsyncGenerator<Changes, void, void> {
-  return changesOf(cluster, followed, { timeline: cluster.timelines.current, patience, signal, resumes: true })
+  return changesOf(cluster, followed, { timeline: cluster.timelines.current, failoverTimeout, signal, resumes: true })
 }
 
 /**
@@ -57,7 +57,7 @@ export async function* followRead(
 interface FollowOptions {
   /** The timeline that the start revision belongs to. */
   readonly timeline: Timeline
-  readonly patience: number
+  readonly failoverTimeout: number
   readonly signal: AbortSignal | undefined
   /** If false, the iteration ends once the cluster is available again after a lost connection. */
   readonly resumes: boolean
@@ -66,7 +66,7 @@ interface FollowOptions {
 async function* changesOf(
   cluster: Cluster,
   followed: Followed,
-  { timeline, patience, signal, resumes }: FollowOptions,
+  { timeline, failoverTimeout, signal, resumes }: FollowOptions,
 ): AsyncGenerator<Changes, void, void> {
   const position = new WatchPosition(cluster, followed, timeline)
   let wasLost = false
@@ -75,7 +75,8 @@ async function* changesOf(
   const unlessStopped = (error: unknown): undefined => {
     if (!isStopped()) throw error
   }
-  const first = patience === Infinity ? nextStream(cluster, 0, patience, signal) : cluster.watchStream(signal)
+  const first =
+    failoverTimeout === Infinity ? nextStream(cluster, 0, failoverTimeout, signal) : cluster.watchStream(signal)
   let stream = await first.catch(unlessStopped)
   for (let isResumed = false; stream !== undefined; isResumed = true) {
     const watch = new MemberWatch(stream, { ...followed, startRevision: position.nextRevision })
@@ -101,15 +102,15 @@ async function* changesOf(
     if (isStopped()) return
     position.checkTimeline()
     wasLost ||= !watch.isSuspended
-    stream = await nextStream(cluster, watch.isSuspended ? 0 : pauseMs, patience, signal).catch(unlessStopped)
+    stream = await nextStream(cluster, watch.isSuspended ? 0 : pauseMs, failoverTimeout, signal).catch(unlessStopped)
   }
 }
 
-/** Retries for `patience` milliseconds: the members may be electing a leader, or the only one may be restarting. */
+/** Retries for `failoverTimeout` milliseconds: the members may be electing a leader, or the only one may be restarting. */
 async function nextStream(
   cluster: Cluster,
   firstPauseMs: number,
-  patience: number,
+  failoverTimeout: number,
   signal: AbortSignal | undefined,
 ): Promise<WatchStream> {
   const lostAt = performance.now()
@@ -118,7 +119,7 @@ async function nextStream(
     try {
       return await cluster.watchStream(signal)
     } catch (error) {
-      if (!isOutage(error) || performance.now() - lostAt >= patience) throw error
+      if (!isOutage(error) || performance.now() - lostAt >= failoverTimeout) throw error
     }
   }
 }

@@ -35,10 +35,12 @@ export function cipherList(text: string, min: TlsVersion, max: TlsVersion | unde
         `--cipher-suites: ${JSON.stringify(name)} is not supported: expected ${Object.keys(known).join(', ')}`,
       )
   }
-  const spoken = (['TLSv1.2', 'TLSv1.3'] as const).filter((version) => min <= version && version <= (max ?? version))
-  if (!names.some((name) => spoken.some((version) => Object.hasOwn(suites[version], name))))
+  const enabledVersions = (['TLSv1.2', 'TLSv1.3'] as const).filter(
+    (version) => min <= version && version <= (max ?? version),
+  )
+  if (!names.some((name) => enabledVersions.some((version) => Object.hasOwn(suites[version], name))))
     throw new UsageError(
-      `--cipher-suites: none of ${names.join(', ')} belongs to an allowed TLS version: ${spoken.join(', ')}`,
+      `--cipher-suites: none of ${names.join(', ')} belongs to an allowed TLS version: ${enabledVersions.join(', ')}`,
     )
   const chosen = (['TLSv1.3', 'TLSv1.2'] as const).flatMap((version) => {
     const own = names.filter((name) => Object.hasOwn(suites[version], name))

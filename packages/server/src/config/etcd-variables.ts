@@ -26,10 +26,10 @@ export function checkEtcdVariables(
 ): { readonly warnings: string[]; readonly errors: string[] } {
   const variables = variablesOf(environment, 'ETCD_')
   const unsafe = variables.filter((variable) => wouldChangeMember(command, variable))
-  const harmless = variables.filter((variable) => !unsafe.includes(variable))
+  const ignorable = variables.filter((variable) => !unsafe.includes(variable))
   const renamings = unsafe.map(({ name, flag }) => `${name} to ${environmentName(flag)}`)
   return {
-    warnings: ignoring(harmless, 'ETCD_'),
+    warnings: ignoring(ignorable, 'ETCD_'),
     errors:
       unsafe.length === 0
         ? []

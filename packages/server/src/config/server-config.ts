@@ -388,10 +388,10 @@ function resolveClients(
     throw new UsageError(`--listen-client-http-urls: ${shared.url} is also in --listen-client-urls: use another port`)
   if (options.advertiseClientUrls !== undefined) {
     const advertised = parseClientAddresses(options.advertiseClientUrls, '--advertise-client-urls')
-    const unheard = advertised.find(({ secure }) => !clientAddresses.some((address) => address.secure === secure))
-    if (unheard !== undefined) {
-      const spoken = unheard.secure ? 'plaintext' : 'TLS'
-      warnings.push(`--advertise-client-urls has ${unheard.url}, but --listen-client-urls accepts only ${spoken}`)
+    const unserved = advertised.find(({ secure }) => !clientAddresses.some((address) => address.secure === secure))
+    if (unserved !== undefined) {
+      const served = unserved.secure ? 'plaintext' : 'TLS'
+      warnings.push(`--advertise-client-urls has ${unserved.url}, but --listen-client-urls accepts only ${served}`)
     }
     return { clientAddresses, httpAddresses, advertisedClientUrls: advertised.map(({ url }) => url) }
   }
@@ -410,7 +410,7 @@ function resolvePeers(
   warnings: string[],
   checks: SettingChecks,
 ): Pick<ServerConfig, 'peerAddress' | 'otherPeerAddresses' | 'cluster' | 'self'> {
-  const { cluster, self, advertised } = resolveFirstMembers(options)
+  const { cluster, self, advertised } = resolveInitialMembers(options)
   checks.run(() => mustAgree(advertised, self))
   const listening = peerAddressesIn(options.listenPeerUrls ?? peerUrlsOf(self).join(), '--listen-peer-urls')
   if (side !== undefined) checks.run(() => checkPeerTls(options, side.tls, listening, cluster, self, warnings))
@@ -419,14 +419,14 @@ function resolvePeers(
 }
 
 /** The settings that determine the initial members, and which of them this one is. */
-export type FirstMemberOptions = Pick<
+export type InitialMemberOptions = Pick<
   StartOptions,
   'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'engine'
 > &
   Pick<SigningOptions, 'signersFile'>
 
-function resolveFirstMembers(
-  options: FirstMemberOptions,
+function resolveInitialMembers(
+  options: InitialMemberOptions,
 ): Pick<ServerConfig, 'cluster' | 'self'> & { readonly advertised: PeerAddresses | undefined } {
   const { name, initialCluster } = options
   const advertised =
@@ -450,9 +450,9 @@ function resolveFirstMembers(
 }
 
 /** Validates and resolves the member's identity without starting it. */
-export function resolveFirstMember(options: FirstMemberOptions): Pick<ServerConfig, 'cluster' | 'self'> {
+export function resolveInitialMember(options: InitialMemberOptions): Pick<ServerConfig, 'cluster' | 'self'> {
   checkName(options.name, '--name')
-  const { cluster, self, advertised } = resolveFirstMembers(options)
+  const { cluster, self, advertised } = resolveInitialMembers(options)
   mustAgree(advertised, self)
   return { cluster, self }
 }

@@ -328,7 +328,7 @@ function curveList(text: string): string {
     throw new UsageError(
       `--listen-curve-preferences: ${JSON.stringify(unknown)} is not supported: expected ${Object.keys(groups).join(', ')}`,
     )
-  const chosen = names.map((name) => groups[name] ?? '').filter(isSpoken)
+  const chosen = names.map((name) => groups[name] ?? '').filter(isSupportedGroup)
   if (chosen.length === 0)
     throw new UsageError(
       `--listen-curve-preferences: this Node.js, with OpenSSL ${process.versions.openssl}, has none of ${names.join(', ')}`,
@@ -336,7 +336,7 @@ function curveList(text: string): string {
   return chosen.join(':')
 }
 
-function isSpoken(group: string): boolean {
+function isSupportedGroup(group: string): boolean {
   try {
     createSecureContext({ ecdhCurve: group })
     return true

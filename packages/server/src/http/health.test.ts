@@ -19,7 +19,7 @@ async function get(path: string): Promise<string> {
   return `${status} ${text}`
 }
 
-function unwell(reason: string): string {
+function findProblem(reason: string): string {
   return `503 {"health":"false","reason":"${reason}"}\n`
 }
 
@@ -28,22 +28,22 @@ const well = '200 {"health":"true","reason":""}'
 describe('/health', () => {
   test('pitfall W5: it is false without a leader, unless the check is serializable', async () => {
     node.replica.leader = undefined
-    expect(await get('/health')).toBe(unwell('RAFT NO LEADER'))
+    expect(await get('/health')).toBe(findProblem('RAFT NO LEADER'))
     expect(await get('/health?serializable=true')).toBe(well)
   })
 
   test('it is false when a read finds no majority', async () => {
     node.replica.failure = new Unknown('no answer in time', { code: 'timeout' })
-    expect(await get('/health')).toBe(unwell('RANGE ERROR:etcdserver: request timed out'))
+    expect(await get('/health')).toBe(findProblem('RANGE ERROR:etcdserver: request timed out'))
   })
 
   test('it is false with an alarm, unless that alarm is excluded', async () => {
     alarms = ['NOSPACE']
-    expect(await get('/health')).toBe(unwell('ALARM NOSPACE'))
-    expect(await get('/health?exclude=CORRUPT')).toBe(unwell('ALARM NOSPACE'))
+    expect(await get('/health')).toBe(findProblem('ALARM NOSPACE'))
+    expect(await get('/health?exclude=CORRUPT')).toBe(findProblem('ALARM NOSPACE'))
     expect(await get('/health?exclude=NOSPACE')).toBe(well)
     alarms = ['NOSPACE', 'CORRUPT']
-    expect(await get('/health?exclude=NOSPACE')).toBe(unwell('ALARM CORRUPT'))
+    expect(await get('/health?exclude=NOSPACE')).toBe(findProblem('ALARM CORRUPT'))
     expect(await get('/health?exclude=NOSPACE&exclude=CORRUPT')).toBe(well)
   })
 

@@ -71,7 +71,7 @@ export class Health {
   private async health(exchange: Exchange): Promise<void> {
     const { query } = exchange
     const serializable = query.get('serializable') === 'true'
-    const reason = (await this.unwell(serializable, query.getAll('exclude'))) ?? ''
+    const reason = (await this.findProblem(serializable, query.getAll('exclude'))) ?? ''
     const healthy = reason === ''
     if (healthy) this.successes++
     else this.failures++
@@ -80,7 +80,7 @@ export class Health {
     else answerText(exchange, 503, `${text}\n`)
   }
 
-  private async unwell(serializable: boolean, excluded: readonly string[]): Promise<Finding> {
+  private async findProblem(serializable: boolean, excluded: readonly string[]): Promise<Finding> {
     const alarm = this.etcd.member.alarms().find((name) => !excluded.includes(name))
     if (alarm !== undefined) return `ALARM ${alarm}`
     const { problem } = this.etcd.leader

@@ -10,7 +10,7 @@ export const restoringFile = 'restoring'
 const etcdName = 'member'
 
 /** What is wrong with a data directory, and what to do about it. */
-export interface Trouble {
+export interface DirectoryProblem {
   readonly found: string
   readonly advice: string
 }
@@ -28,7 +28,7 @@ export function markRestored(directory: string): void {
   syncDirectory(directory)
 }
 
-export function findUnfinishedRestore(directory: string): Trouble | undefined {
+export function findUnfinishedRestore(directory: string): DirectoryProblem | undefined {
   if (!existsSync(join(directory, restoringFile))) return undefined
   return {
     found: `${directory} has an incomplete import: \`synod snapshot restore\` was interrupted, or is still running`,
@@ -37,7 +37,7 @@ export function findUnfinishedRestore(directory: string): Trouble | undefined {
 }
 
 /** Looks for etcd's files in a Synod member's directory. */
-export function findEtcdRun(directory: string): Trouble | undefined {
+export function findEtcdRun(directory: string): DirectoryProblem | undefined {
   const etcd = join(directory, etcdName)
   // Only its owner can look into etcd's directory, but its type is visible to anybody.
   if (!existsSync(join(directory, 'identity')) || !existsSync(`${etcd}/`)) return undefined

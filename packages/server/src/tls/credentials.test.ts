@@ -10,7 +10,7 @@ import { configFor, silent } from '../../test/fixtures/one-node.ts'
 import { temporaryFolder } from '../../test/fixtures/processes.ts'
 import { revocationLists, TestAuthority, withoutSubject, writePair } from '../../test/fixtures/certificates.ts'
 import { Credentials } from './credentials.ts'
-import { mustName, type Judge } from './material.ts'
+import { mustName, type CertificateCheck } from './material.ts'
 import { openCredentials } from './open.ts'
 import { revokedSerials } from './revocations.ts'
 import type { TlsSettings } from '../config/tls-settings.ts'
@@ -19,13 +19,13 @@ import type { TlsSettings } from '../config/tls-settings.ts'
 // unless they are bad. Method: files of each kind, on disk.
 
 const authority = new TestAuthority()
-const anything: Judge = () => undefined
+const anything: CertificateCheck = () => undefined
 
 interface Files {
   readonly settings: TlsSettings
   readonly directory: string
   readonly told: string[]
-  readonly open: (purposes?: readonly Purpose[], judge?: Judge) => Credentials
+  readonly open: (purposes?: readonly Purpose[], checkCertificate?: CertificateCheck) => Credentials
 }
 
 function files(pair = authority.issue(), ca: string | undefined = authority.pem): Files {
@@ -48,14 +48,14 @@ function files(pair = authority.issue(), ca: string | undefined = authority.pem)
   const told: string[] = []
   const tell = (level: string) => (message: string) => void told.push(`${level}: ${message}`)
   const log = { ...silent, info: tell('info'), warn: tell('warn'), error: tell('error') }
-  const open = (purposes: readonly Purpose[] = ['server'], judge = anything): Credentials =>
-    new Credentials(settings, purposes, judge, log)
+  const open = (purposes: readonly Purpose[] = ['server'], checkCertificate = anything): Credentials =>
+    new Credentials(settings, purposes, checkCertificate, log)
   return { settings, directory: folder.path, told, open }
 }
 
-function failure({ open }: Files, purposes?: readonly Purpose[], judge?: Judge): string {
+function failure({ open }: Files, purposes?: readonly Purpose[], checkCertificate?: CertificateCheck): string {
   try {
-    open(purposes, judge)
+    open(purposes, checkCertificate)
   } catch (error) {
     if (error instanceof CommandError) return error.message
     throw error
@@ -125,11 +125,13 @@ describe('at startup', () => {
     expect(failure(files(authority.issue({ purposes: ['server'] })), ['server', 'client'])).toMatch(
       /not valid for clients/,
     )
-    const judge = mustName([{ host: 'kv.prod.example', flag: '--advertise-client-urls' }])
-    expect(failure(files(), ['server'], judge)).toMatch(
+    const checkCertificate = mustName([{ host: 'kv.prod.example', flag: '--advertise-client-urls' }])
+    expect(failure(files(), ['server'], checkCertificate)).toMatch(
       /^--cert-file .* does not name kv.prod.example \(--advertise-client-urls\).*Its names are: 127.0.0.1$/,
     )
-    expect(failure(files(authority.issue({ hosts: ['*.prod.example'] })), ['server'], judge)).toBe('accepted')
+    expect(failure(files(authority.issue({ hosts: ['*.prod.example'] })), ['server'], checkCertificate)).toBe(
+      'accepted',
+    )
   })
 
   test('a CA file that holds a non-CA certificate', () => {

@@ -6,7 +6,7 @@ import type { Purpose } from '../certificates/certificate.ts'
 import { daysLeft, soonDays } from '../certificates/reading.ts'
 import { messageOf } from '../config/exit.ts'
 import { isOpenToAll } from '../config/file-modes.ts'
-import { readMaterial, refusalOf, type Judge, type Material } from './material.ts'
+import { readMaterial, refusalOf, type CertificateCheck, type Material } from './material.ts'
 import { serialOf } from './revocations.ts'
 import type { TlsSettings } from '../config/tls-settings.ts'
 
@@ -29,13 +29,13 @@ export class Credentials {
   /** The state of the files at the last attempt to read them. `seen` is their state at the last check. */
   private tried: string
   private seen: string
-  private toldOfEnd = Number.NEGATIVE_INFINITY
+  private warnedOfExpiryAt = Number.NEGATIVE_INFINITY
 
   /** Throws a `CommandError` that names flag and file. */
-  constructor(settings: TlsSettings, purposes: readonly Purpose[], judge: Judge, log: Logger) {
+  constructor(settings: TlsSettings, purposes: readonly Purpose[], checkCertificate: CertificateCheck, log: Logger) {
     this.settings = settings
     this.log = log
-    this.read = () => readMaterial(settings, purposes, judge)
+    this.read = () => readMaterial(settings, purposes, checkCertificate)
     this.tried = this.look()
     this.seen = this.tried
     this.material = this.read()
@@ -94,7 +94,7 @@ export class Credentials {
       serialNumber,
     })
     this.warnOfExposure()
-    this.toldOfEnd = Number.NEGATIVE_INFINITY
+    this.warnedOfExpiryAt = Number.NEGATIVE_INFINITY
     this.warnOfEnd()
     for (const listener of this.listeners) listener()
   }
@@ -122,7 +122,7 @@ export class Credentials {
 
   private warnOfEnd(): void {
     const now = Date.now()
-    if (now - this.toldOfEnd < reminderMs) return
+    if (now - this.warnedOfExpiryAt < reminderMs) return
     const { certificate, authority } = this.settings
     const ends = [
       { file: certificate, x509: this.material.certificate },
@@ -131,7 +131,7 @@ export class Credentials {
     for (const { file, x509 } of ends) {
       const days = daysLeft(x509, now)
       if (days >= soonDays) continue
-      this.toldOfEnd = now
+      this.warnedOfExpiryAt = now
       const when = `${days < 0 ? 'has expired' : `expires in ${days} days`} (${x509.validTo})`
       const message = `${file.flag} ${file.path} ${when}`
       this.log.warn(`${message}: renew it; no restart is needed (docs/operate/tls.md)`)

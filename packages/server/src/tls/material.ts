@@ -23,10 +23,14 @@ export interface Material {
 }
 
 /** An additional check of a valid certificate. Returns the reason if it is the wrong one. */
-export type Judge = (certificate: X509Certificate) => string | undefined
+export type CertificateCheck = (certificate: X509Certificate) => string | undefined
 
 /** `purposes` lists the required extended key usages. Throws a `CommandError` that names the flag and the file. */
-export function readMaterial(settings: TlsSettings, purposes: readonly Purpose[], judge: Judge): Material {
+export function readMaterial(
+  settings: TlsSettings,
+  purposes: readonly Purpose[],
+  checkCertificate: CertificateCheck,
+): Material {
   const { certificate: file, key: keyFile, authority: authorityFile } = settings
   const cert = readPem(file)
   const chain = certificatesOf(file, cert)
@@ -40,8 +44,8 @@ export function readMaterial(settings: TlsSettings, purposes: readonly Purpose[]
   const missing = purposes.find((purpose) => purposesOf(certificate)?.includes(purpose) === false)
   if (missing !== undefined)
     throw wrong(file, `is not valid for ${missing}s (extended key usage ${missing}Auth): see docs/operate/tls.md`)
-  const objection = judge(certificate)
-  if (objection !== undefined) throw wrong(file, objection)
+  const problem = checkCertificate(certificate)
+  if (problem !== undefined) throw wrong(file, problem)
   const ca = authorityFile === undefined ? undefined : readPem(authorityFile)
   const authorities = authorityFile === undefined || ca === undefined ? [] : readAuthorities(ca, authorityFile)
   const last = chain.at(-1) ?? certificate
@@ -94,9 +98,9 @@ function readAuthorities(text: string, file: NamedFile): X509Certificate[] {
   const valid = all.filter((one) => new Date(one.validTo) > new Date())
   // During a CA rotation, the old CA may stay in the file even after it has expired.
   if (valid.length === 0) refuseInvalid(file, all[0])
-  const stranger = all.find((one) => !one.ca)
-  if (stranger !== undefined)
-    throw wrong(file, `contains the certificate of ${subjectText(stranger.subject)}, which is not a CA certificate`)
+  const notCa = all.find((one) => !one.ca)
+  if (notCa !== undefined)
+    throw wrong(file, `contains the certificate of ${subjectText(notCa.subject)}, which is not a CA certificate`)
   return all
 }
 
@@ -182,7 +186,7 @@ export function refusalOf(
 }
 
 /** Checks that the certificate names the hosts of the advertised URLs. */
-export function mustName(hosts: readonly { readonly host: string; readonly flag: string }[]): Judge {
+export function mustName(hosts: readonly { readonly host: string; readonly flag: string }[]): CertificateCheck {
   return (certificate) => {
     const missing = hosts.find(({ host }) => !namesHost(certificate, host))
     if (missing === undefined) return undefined

@@ -12,7 +12,7 @@ import { peerUrlsOf } from '../config/identity.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { TlsProtocol } from '../config/tls-settings.ts'
 import { checkMs, Credentials } from './credentials.ts'
-import { mustBeReadable, mustName, protocolOptions, type Judge } from './material.ts'
+import { mustBeReadable, mustName, protocolOptions, type CertificateCheck } from './material.ts'
 
 /** The certificates of a running member. */
 export interface MemberCredentials {
@@ -34,11 +34,12 @@ export function openCredentials(config: ServerConfig, log: Logger): MemberCreden
   const clients = tls.clients && new Credentials(tls.clients, ['server'], mustName(clientHosts(config)), log)
   // A member that starts with its name in its certificate requires names from its peers, and from its own renewals.
   let needsName = faultModels[config.engine].isByzantine
-  const judge: Judge = (certificate) => peerJudge(config, needsName)(certificate)
+  const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
   const separate = tls.peers?.outgoing && { ...tls.peers, ...tls.peers.outgoing }
-  const peers = tls.peers && new Credentials(tls.peers, separate ? ['server'] : ['server', 'client'], judge, log)
+  const peers =
+    tls.peers && new Credentials(tls.peers, separate ? ['server'] : ['server', 'client'], checkCertificate, log)
   needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
-  const outgoing = separate && new Credentials(separate, ['client'], judge, log)
+  const outgoing = separate && new Credentials(separate, ['client'], checkCertificate, log)
   const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
   if (!needsName && !acceptsOneUsage) for (const one of [peers, outgoing]) mustHaveBothUsages(one)
   const all = [clients, peers, outgoing].filter((one) => one !== undefined)
@@ -119,7 +120,7 @@ function peerHosts({ self }: ServerConfig): { host: string; flag: string }[] {
 }
 
 /** Peers check the host to which they connect, and the member's name if the certificate has one. */
-function peerJudge(config: ServerConfig, needsName: boolean): Judge {
+function peerCertificateCheck(config: ServerConfig, needsName: boolean): CertificateCheck {
   const { name } = config
   const namesPlace = mustName(peerHosts(config))
   return (certificate) => {

@@ -30,12 +30,12 @@ const threadsMax = Math.max(1, Math.min(availableParallelism() - 1, 8))
 const costMax = 15
 
 /** The call that waits for the result. */
-interface Asker {
+interface Requester {
   readonly cancelled: boolean
 }
 
 interface Waiter {
-  readonly asker: Asker
+  readonly requester: Requester
   readonly bytes: number
   readonly resolve: (answer: PasswordAnswer) => void
   readonly reject: (error: Error) => void
@@ -76,16 +76,21 @@ export class Passwords {
     return this.waitingBytes >= waitingBytesMax
   }
 
-  async hash(password: string, asker: Asker): Promise<Uint8Array> {
+  async hash(password: string, requester: Requester): Promise<Uint8Array> {
     const task = { password, hash: undefined, cost: this.cost }
-    return Buffer.from(String(await this.ask(`hash ${this.hashes++}`, task, asker, password.length)))
+    return Buffer.from(String(await this.ask(`hash ${this.hashes++}`, task, requester, password.length)))
   }
 
   /**
    * Takes as long for an unknown user as for a wrong password, so that timing does not reveal which users exist. For
    * the same reason, logins with different names never share a check.
    */
-  async isRight(name: string, password: string, stored: Uint8Array | undefined, asker: Asker): Promise<boolean> {
+  async isRight(
+    name: string,
+    password: string,
+    stored: Uint8Array | undefined,
+    requester: Requester,
+  ): Promise<boolean> {
     const known = stored !== undefined && isPasswordHash(stored)
     const hash = known
       ? Buffer.from(stored).toString('latin1')
@@ -93,11 +98,16 @@ export class Passwords {
     const key = createHash('sha256')
       .update(JSON.stringify([name, password, hash]))
       .digest('base64')
-    const answer = await this.ask(key, { password, hash, cost: this.cost }, asker, name.length + password.length)
+    const answer = await this.ask(key, { password, hash, cost: this.cost }, requester, name.length + password.length)
     return answer === true && known
   }
 
-  private async ask(key: string, task: PasswordTask, asker: Asker, characters: number): Promise<PasswordAnswer> {
+  private async ask(
+    key: string,
+    task: PasswordTask,
+    requester: Requester,
+    characters: number,
+  ): Promise<PasswordAnswer> {
     if (this.isClosed) throw new PasswordsClosed()
     return new Promise((resolve, reject) => {
       let job = this.jobs.get(key)
@@ -107,7 +117,7 @@ export class Passwords {
         this.queue.add(job)
       }
       const bytes = callBytes + 2 * characters
-      job.waiters.add({ asker, bytes, resolve, reject })
+      job.waiters.add({ requester, bytes, resolve, reject })
       this.waitingBytes += bytes
       this.dispatch()
     })
@@ -115,7 +125,7 @@ export class Passwords {
 
   private dropCancelled(job: Job): void {
     for (const waiter of job.waiters) {
-      if (!waiter.asker.cancelled) continue
+      if (!waiter.requester.cancelled) continue
       job.waiters.delete(waiter)
       this.waitingBytes -= waiter.bytes
       waiter.reject(new Error('the call was cancelled'))

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test, vi } from 'vitest'
 import { simpleMembership } from 'synod/internal/core'
 import { writeContact } from 'synod/internal/member'
-import { firstMemberIdentity } from '../../src/member-identity.ts'
+import { initialMemberIdentity } from '../../src/member-identity.ts'
 import { configFor, ImmediateReplica, noLeader } from '../fixtures/one-node.ts'
 import { createEtcdParts } from '../../src/etcd/parts.ts'
 import type { EtcdParts } from '../../src/etcd/parts.ts'
@@ -17,7 +17,7 @@ let etcd: EtcdParts
 let now: number
 
 beforeEach(async () => {
-  replica = new ImmediateReplica(firstMemberIdentity(configFor('m1')).self)
+  replica = new ImmediateReplica(initialMemberIdentity(configFor('m1')).self)
   now = 0
   await changeLeader()
 })
@@ -28,7 +28,7 @@ async function settle(): Promise<void> {
 
 async function changeLeader(): Promise<void> {
   const config = configFor('m1')
-  const identity = firstMemberIdentity(config)
+  const identity = initialMemberIdentity(config)
   replica.term++
   etcd = createEtcdParts({ identity, replica, machine: replica.machine, applied: () => 0 }, config, () => now)
   etcd.lessor.tick()

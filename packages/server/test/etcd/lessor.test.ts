@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { putOf, type Lessor } from 'synod/internal/store'
 import { createEtcdParts } from '../../src/etcd/parts.ts'
 import type { EtcdParts } from '../../src/etcd/parts.ts'
-import { firstMemberIdentity } from '../../src/member-identity.ts'
+import { initialMemberIdentity } from '../../src/member-identity.ts'
 import { configFor, ImmediateReplica, noLeader } from '../fixtures/one-node.ts'
 
 // The test controls the lessor's clock, so nothing here waits.
@@ -14,7 +14,7 @@ let now: number
 
 beforeEach(() => {
   const config = configFor('m1')
-  const identity = firstMemberIdentity(config)
+  const identity = initialMemberIdentity(config)
   replica = new ImmediateReplica(identity.self)
   etcd = createEtcdParts(
     { identity, replica, machine: replica.machine, applied: () => replica.index },

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { WatchedLessor, type Operation } from 'synod/internal/store'
-import { firstMemberIdentity } from '../../src/member-identity.ts'
+import { initialMemberIdentity } from '../../src/member-identity.ts'
 import { configFor, ImmediateReplica, noLeader } from '../fixtures/one-node.ts'
 import { createEtcdParts } from '../../src/etcd/parts.ts'
 import type { EtcdParts } from '../../src/etcd/parts.ts'
@@ -17,7 +17,7 @@ let now: number
 
 beforeEach(() => {
   const config = configFor('m1')
-  const identity = firstMemberIdentity(config)
+  const identity = initialMemberIdentity(config)
   replica = new ImmediateReplica(identity.self)
   const opened = { identity, replica, machine: replica.machine, applied: () => replica.index }
   etcd = createEtcdParts(opened, config, () => now)

@@ -93,8 +93,8 @@ export function membershipProblem(membership: Membership): string | undefined {
   const joins = joining.find((id) => !learners.includes(id) && !learnersNext.includes(id))
   if (joins !== undefined) return `${joins} is to become a voter, and is no learner`
   if (autoLeave && outgoing.length === 0) return 'autoLeave is set outside joint consensus'
-  const stranger = Object.keys(contacts).find((id) => !members.has(id))
-  return stranger === undefined ? undefined : `${stranger} has contact information, but is not a member`
+  const nonMember = Object.keys(contacts).find((id) => !members.has(id))
+  return nonMember === undefined ? undefined : `${nonMember} has contact information, but is not a member`
 }
 
 /**

@@ -40,7 +40,7 @@ export function subprotocolEnvironment<Inner, Outer>(
   return {
     self: env.self,
     send: (to, message) => env.send(to, wrap(message)),
-    sendAhead: (to, message, isNews) => env.sendAhead(to, wrap(message), isNews),
+    sendAhead: (to, message, isDeferrable) => env.sendAhead(to, wrap(message), isDeferrable),
     setTimer: (timer, min, max) => env.setTimer(`${name}:${timer}`, min, max),
     clearTimer: (timer) => env.clearTimer(`${name}:${timer}`),
     choose: (alternatives) => env.choose(alternatives),

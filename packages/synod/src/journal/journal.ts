@@ -176,8 +176,8 @@ export class Journal<Durable> {
     this.unreadablePatches = { unused: patches(false), used: patches(true) }
     this.segments.restore(found.segments, files, found.fileBytes)
     // In a file that was truncated within a block, the copy of the head would share a block with records.
-    const isRagged = found.fileBytes % headAlignment !== 0 && found.fileBytes !== this.options.segmentBytes
-    if (found.lostEnd !== undefined || isRagged) this.abandonLastSegment(files)
+    const isMisaligned = found.fileBytes % headAlignment !== 0 && found.fileBytes !== this.options.segmentBytes
+    if (found.lostEnd !== undefined || isMisaligned) this.abandonLastSegment(files)
     return found
   }
 

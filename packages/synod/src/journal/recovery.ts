@@ -198,19 +198,19 @@ function reconstructHead(
   const at = nextRecord(bytes, headAlignment, bytes.length, header)
   const first = at === undefined ? undefined : header(at)
   const { version } = first ?? before
-  const anew = { version, id, index: checkpointLost, seed, epoch, checkpoint: new Uint8Array(0) }
+  const replacement = { version, id, index: checkpointLost, seed, epoch, checkpoint: new Uint8Array(0) }
   if (at === undefined || first === undefined) {
     const [one, another] = unreadable
     const isHidden =
       one?.from === 0 ? one.to > headAlignment || another !== undefined : isHeadOf(bytes, id) && one !== undefined
-    return isHidden ? { ...anew, start: position, length: headAlignment } : undefined
+    return isHidden ? { ...replacement, start: position, length: headAlignment } : undefined
   }
   const origin = first.position - at
   // Records truncated from the previous segment may still be readable after its end. The start is therefore never
   // placed earlier than the bytes before this record allow.
   const most = Math.min(position - origin, at)
   const length = Math.max(headAlignment, Math.floor(most / headAlignment) * headAlignment)
-  return { ...anew, start: origin + length, length }
+  return { ...replacement, start: origin + length, length }
 }
 
 /** Returns the position after the last record, or after the last range that should have held one. */

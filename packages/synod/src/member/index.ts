@@ -3,7 +3,7 @@
  * goes through ports that the caller provides.
  */
 export type { MembershipChanged, ChangeAnswer } from './membership/membership-changes.ts'
-export { consentIn, mayReplaceContact, signerIn, writeConsent, writeNewcomer } from './membership/consent.ts'
+export { consentIn, mayReplaceContact, signerIn, writeConsent, writeContactWithKey } from './membership/consent.ts'
 export { addressIn, contactLengthMax, mergeContact, readContact, writeContact } from './membership/contact.ts'
 export type { Address, Contact } from './membership/contact.ts'
 export { Directory, DirectoryUnusable } from './disk/directory.ts'
@@ -17,7 +17,7 @@ export type { MemberOptions } from './options.ts'
 export type { CommandTimings, MemberHooks, MemberParts, ReadTimings } from './member-parts.ts'
 export type { Replica } from './replica.ts'
 export { StateDigest } from './snapshots/state-digest.ts'
-export { MemberCounters } from './member-core.ts'
+export { MemberCounters } from './member-counters.ts'
 export type { MemberDescription } from './membership/self-description.ts'
 export { readPeerMessage, type PeerMessage } from './peer-messages.ts'
 export type { MemberCore } from './member-core.ts'

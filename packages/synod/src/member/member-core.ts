@@ -17,6 +17,7 @@ import { ApplyTime } from './apply-time.ts'
 import { DeferredMessages } from './deferred-messages.ts'
 import { diskHalt } from './disk/directory.ts'
 import { Effects } from './effects.ts'
+import { MemberCounters } from './member-counters.ts'
 import type { MemberHooks, MemberParts } from './member-parts.ts'
 import type { MemberOptions } from './options.ts'
 import { PeerLinks } from './peer-links.ts'
@@ -128,24 +129,5 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
 
   diskFailed(error: DiskError): void {
     this.halt(diskHalt(error))
-  }
-}
-
-/** A member's counters since it started. They only increase. */
-export class MemberCounters {
-  /** How often this member learned of a new leader, including itself. */
-  leaderChanges = 0
-  /** Number of operations that were rejected or had an unknown outcome. */
-  proposalsFailed = 0
-  readsFailed = 0
-  /** Requests for a read index that were not confirmed within the retry interval. */
-  slowReadIndexes = 0
-  /** Urgent protocol messages, mostly heartbeats, that the links dropped while this member was the leader. */
-  heartbeatsDropped = 0
-  private leader: NodeId | undefined = undefined
-
-  leaderChanged({ leader }: Pick<EngineStatus, 'leader'>): void {
-    if (leader !== undefined && leader !== this.leader) this.leaderChanges++
-    this.leader = leader
   }
 }

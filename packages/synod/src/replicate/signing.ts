@@ -1,7 +1,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto'
 import { encodeUtf8, sha256, type NodeId } from '../core/index.ts'
-import { mergeContact, writeContact, writeNewcomer } from '../member/index.ts'
-import { Ed25519Signatures, newcomerKeyProblem, type SigningKeys } from '../runtime/index.ts'
+import { mergeContact, writeContact, writeContactWithKey } from '../member/index.ts'
+import { Ed25519Signatures, addedKeyProblem, type SigningKeys } from '../runtime/index.ts'
 import type { JoiningMember } from './names.ts'
 import type { ReplicateSigning } from './options.ts'
 
@@ -55,9 +55,12 @@ export function joiningMemberWithKey(
 ): JoiningMember {
   if (publicKey === undefined) throw new TypeError('publicKey: pbft requires the public key of the new member')
   const key = signerOf(publicKey)
-  const problem = newcomerKeyProblem(key, contacts, initialKeys)
+  const problem = addedKeyProblem(key, contacts, initialKeys)
   if (problem !== undefined) throw new TypeError(`publicKey: ${problem}`)
-  return { id: idWithKey(name, publicKey), contact: mergeContact(writeNewcomer([url], key), writeContact({ name })) }
+  return {
+    id: idWithKey(name, publicKey),
+    contact: mergeContact(writeContactWithKey([url], key), writeContact({ name })),
+  }
 }
 
 /** Returns the ID of the member that is added with this name and public key. */

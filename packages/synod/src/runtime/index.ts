@@ -19,7 +19,7 @@ export {
 } from './run-participant.ts'
 export { HaltedAtStart, type RunningMember } from './start-member.ts'
 export { type Resolvers, startInterval, startTimeout, withResolvers } from '../platform/index.ts'
-export { newcomerKeyProblem } from './newcomer-keys.ts'
+export { addedKeyProblem } from './added-member-keys.ts'
 export { Ed25519Signatures, Ed25519Verifier, nativeDigest } from './signatures.ts'
 export { StartFailed } from './start-failed.ts'
 export { storedIdentity } from './resolve-identity.ts'

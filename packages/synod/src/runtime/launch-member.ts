@@ -3,7 +3,7 @@ import type { AssemblyParts, MemberIdentity } from '../assembly/index.ts'
 import type { Membership, Milliseconds, NodeId, Ports, Signs } from '../core/index.ts'
 import { memberTimeouts, type Member } from '../member/index.ts'
 import { startTimeout, withResolvers } from '../platform/index.ts'
-import { NewcomerKeys } from './newcomer-keys.ts'
+import { AddedMemberKeys } from './added-member-keys.ts'
 import { Ed25519Signatures, nativeDigest } from './signatures.ts'
 import { startMember, type RunningMember, type StartMemberOptions } from './start-member.ts'
 import type { Identity } from './transport/peer.ts'
@@ -92,7 +92,7 @@ async function open(member: WithMember['member']): Promise<Identity> {
 /** The keys of members that were added later are in their contacts. */
 function signaturesOf({ privateKey, publicKeys }: SigningKeys, contacts: () => Membership['contacts']): Signs {
   const known = new Ed25519Signatures(privateKey, publicKeys)
-  const added = new NewcomerKeys(contacts)
+  const added = new AddedMemberKeys(contacts)
   return {
     sign: (statement) => known.sign(statement),
     verify: (signer, statement, signature) =>

@@ -43,11 +43,11 @@ export {
   refuseReading,
   refuseRequest,
   refuseRoot,
-} from './auth/rights.ts'
+} from './auth/permissions.ts'
 export { permissionTypes, rootName, Users } from './auth/users.ts'
 export type { Permission, Role, Session, User } from './auth/user-records.ts'
 export type { Caller, HashReportOperation, HashRequestOperation, UsersChange } from './operations/operation-types.ts'
-export type { LateReader } from './limits/answer-room.ts'
+export type { LateReader } from './limits/pair-budget.ts'
 export type { UnreadPairs } from './requests/range.ts'
 export { costs, Pace } from './requests/pace.ts'
 export { ReplicatedStore } from './replicated-store.ts'

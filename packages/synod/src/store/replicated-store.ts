@@ -11,7 +11,7 @@ import {
   type SnapshotSource,
   type StateMachine,
 } from '../core/index.ts'
-import type { LateReader } from './limits/answer-room.ts'
+import type { LateReader } from './limits/pair-budget.ts'
 import type { Budget } from './limits/budget.ts'
 import { malformedOperation } from './errors.ts'
 import { Operations } from './operations/command.ts'

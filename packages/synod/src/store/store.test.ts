@@ -138,8 +138,8 @@ class Model {
         return { type: 'leaseGrant', revision: this.revision, id: operation.id, ttlSeconds: operation.ttlSeconds }
       case 'leaseRevoke': {
         if (!this.leases.delete(operation.id)) return errors.leaseNotFound
-        const doomed = this.state(this.revision).filter((kv) => kv.lease === operation.id)
-        for (const { key } of doomed) this.pending.push({ revision: this.revision + 1, key, put: undefined })
+        const toDelete = this.state(this.revision).filter((kv) => kv.lease === operation.id)
+        for (const { key } of toDelete) this.pending.push({ revision: this.revision + 1, key, put: undefined })
         return { type: 'leaseRevoke', revision: this.soFar }
       }
       default:
@@ -159,10 +159,10 @@ class Model {
   }
 
   private delete(request: DeleteRangeRequest): ResponseOp & { type: 'deleteRange' } {
-    const doomed = this.within(this.soFar, request.key, request.rangeEnd)
-    for (const { key } of doomed) this.pending.push({ revision: this.revision + 1, key, put: undefined })
-    const prevKvs = request.prevKv ? doomed.map((kv) => shown(kv)) : []
-    return { type: 'deleteRange', revision: this.soFar, deleted: doomed.length, prevKvs }
+    const toDelete = this.within(this.soFar, request.key, request.rangeEnd)
+    for (const { key } of toDelete) this.pending.push({ revision: this.revision + 1, key, put: undefined })
+    const prevKvs = request.prevKv ? toDelete.map((kv) => shown(kv)) : []
+    return { type: 'deleteRange', revision: this.soFar, deleted: toDelete.length, prevKvs }
   }
 
   private txn(request: TxnRequest): OperationResult {

@@ -14,7 +14,7 @@ import { errors, type StoreError } from './errors.ts'
 import type { Change, KeyId, Place } from './key.ts'
 import { Leases, type Lease } from './leases/leases.ts'
 import { Alarms, type Alarm } from './limits/alarms.ts'
-import { AnswerRoom, type LateReader } from './limits/answer-room.ts'
+import { PairBudget, type LateReader } from './limits/pair-budget.ts'
 import { heapBytesFor } from './limits/capacity.ts'
 import { KeyIndex } from './mvcc/key-index.ts'
 import { KeyTable } from './mvcc/key-table.ts'
@@ -23,7 +23,7 @@ import { Keys } from './mvcc/keys.ts'
 import { Reclaiming } from './mvcc/reclaiming.ts'
 import { RevisionLog } from './mvcc/revisions.ts'
 import { StateHash } from './mvcc/state-hash.ts'
-import { countDoomed, keysInOrder } from './requests/long-deletion.ts'
+import { countKeysToDelete, keysInOrder } from './requests/long-deletion.ts'
 import type {
   AlarmOperation,
   HashReportOperation,
@@ -151,7 +151,7 @@ export class Store {
   /** Runs a valid read-only transaction, with the same guarantees and limit as `range`. */
   read(txn: TxnRequest, pairsMax: number = Infinity): TxnResult | StoreError {
     this.tally.txns++
-    return finish(this.transactions.read(txn, this.now, new AnswerRoom(pairsMax), new Pace()))
+    return finish(this.transactions.read(txn, this.now, new PairBudget(pairsMax), new Pace()))
   }
 
   /**
@@ -167,11 +167,13 @@ export class Store {
     pace: Pace,
   ): Steps<RangeResult | TxnResult | StoreError> {
     const { now, transactions } = this
-    const room = new AnswerRoom(pairsMax, reader)
+    const pairBudget = new PairBudget(pairsMax, reader)
     if (request.type === 'range')
-      return checkRevision(request.revision, now.revision, now.compacted) ?? transactions.range(request, now, room)
+      return (
+        checkRevision(request.revision, now.revision, now.compacted) ?? transactions.range(request, now, pairBudget)
+      )
     this.tally.txns++
-    return yield* transactions.read(request, now, room, pace)
+    return yield* transactions.read(request, now, pairBudget, pace)
   }
 
   /** The newest revision, without the changes of an operation in progress. */
@@ -244,9 +246,9 @@ export class Store {
       case 'put':
         return this.put(operation)
       case 'deleteRange':
-        return this.beginDeletion(operation, keysLeft, new AnswerRoom(pairsMax, reader))
+        return this.beginDeletion(operation, keysLeft, new PairBudget(pairsMax, reader))
       case 'txn':
-        return this.beginTxn(operation, keysLeft, new AnswerRoom(pairsMax, reader))
+        return this.beginTxn(operation, keysLeft, new PairBudget(pairsMax, reader))
       case 'compact':
         return this.compact(operation.revision)
       case 'leaseGrant':
@@ -299,30 +301,37 @@ export class Store {
     return this.writer.commit(this.writer.checkPut(request) ?? this.writer.put(request))
   }
 
-  private beginDeletion(request: DeleteRangeRequest, keysLeft: number, room: AnswerRoom): OperationResult | undefined {
-    const isLong = countDoomed(this, request) > keysLeft
-    return this.start(this.writer.deleteRange(isLong ? keptOp(request) : request, room), isLong)
+  private beginDeletion(
+    request: DeleteRangeRequest,
+    keysLeft: number,
+    pairBudget: PairBudget,
+  ): OperationResult | undefined {
+    const isLong = countKeysToDelete(this, request) > keysLeft
+    return this.start(this.writer.deleteRange(isLong ? keptOp(request) : request, pairBudget), isLong)
   }
 
-  private beginTxn(txn: TxnRequest, keysLeft: number, room: AnswerRoom): OperationResult | undefined {
+  private beginTxn(txn: TxnRequest, keysLeft: number, pairBudget: PairBudget): OperationResult | undefined {
     this.tally.txns++
     const choosing = this.transactions.choose(txn, this.now, new Pace())
     const first = choosing.next()
     const path = first.done === true ? first.value : keysLeft === Infinity ? finish(choosing) : undefined
     if (path?.type === 'error') return path
-    if (path !== undefined && this.doomedBy(path) <= keysLeft)
-      return this.start(this.transactions.run(path, room), false)
+    if (path !== undefined && this.keysDeletedBy(path) <= keysLeft)
+      return this.start(this.transactions.run(path, pairBudget), false)
     // Nothing has changed yet, so a long transaction starts over with a copy of its bytes.
-    return this.start(this.longTxn(keptTxn(txn), room), true)
+    return this.start(this.longTxn(keptTxn(txn), pairBudget), true)
   }
 
-  private doomedBy(path: TxnPath): number {
-    return operationsOf(path).reduce((sum, op) => sum + (op.type === 'deleteRange' ? countDoomed(this, op) : 0), 0)
+  private keysDeletedBy(path: TxnPath): number {
+    return operationsOf(path).reduce(
+      (sum, op) => sum + (op.type === 'deleteRange' ? countKeysToDelete(this, op) : 0),
+      0,
+    )
   }
 
-  private *longTxn(txn: TxnRequest, room: AnswerRoom): Steps<OperationResult> {
+  private *longTxn(txn: TxnRequest, pairBudget: PairBudget): Steps<OperationResult> {
     const path = yield* this.transactions.choose(txn, this.now, new Pace())
-    return path.type === 'error' ? path : yield* this.transactions.run(path, room)
+    return path.type === 'error' ? path : yield* this.transactions.run(path, pairBudget)
   }
 
   /**

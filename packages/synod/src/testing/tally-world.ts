@@ -45,14 +45,14 @@ export class TallyWorld<
   }
 
   /** Submits an operation, runs the world until it is answered, and returns the result. */
-  put(id: NodeId, value: number, patience = 20_000): number | Failure | undefined {
+  put(id: NodeId, value: number, timeout = 20_000): number | Failure | undefined {
     let answer: number | Failure | undefined
     this.present(id).submit(tallyOperation(value), {
       applied: (position) => (answer = position),
       failed: (error) => (answer = error),
       readable: () => undefined,
     })
-    this.run(patience, () => answer !== undefined)
+    this.run(timeout, () => answer !== undefined)
     return answer
   }
 

@@ -33,9 +33,9 @@ export function checkKey(flag: string, file: string): Finding {
     return problem(check, `${file} cannot be accessed: ${messageOf(error)}`, 'specify a file that this user can read')
   }
   if (!hasFileModes()) return unknown(check, `the access control list of ${file} was not checked`)
-  const rights = `mode 0${(mode & 0o777).toString(8)}`
-  if (!isOpenToAll({ mode })) return ok(check, `${file} is not world-readable (${rights})`)
-  const found = `${file} is accessible to all users (${rights}): anyone who reads it can impersonate its owner`
+  const permissions = `mode 0${(mode & 0o777).toString(8)}`
+  if (!isOpenToAll({ mode })) return ok(check, `${file} is not world-readable (${permissions})`)
+  const found = `${file} is accessible to all users (${permissions}): anyone who reads it can impersonate its owner`
   return warning(check, found, `chmod 600 ${quoted(file)}, and renew the certificate if others may have read the key`)
 }
 

@@ -65,7 +65,7 @@ export async function checkCluster(options: ClientOptions): Promise<Finding[]> {
     const answers = [...asked, ...(await Promise.all(others.map(async (url) => ask(client, url))))]
     const isHeard = (url: string): boolean =>
       members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, answers))
-    return [...answers.map((answer) => reachability(answer, isHeard(answer.url))), ...judgeCluster(answers, members)]
+    return [...answers.map((answer) => reachability(answer, isHeard(answer.url))), ...clusterFindings(answers, members)]
   })
 }
 
@@ -116,7 +116,7 @@ function releaseOf({ engine, version, synodVersion }: StatusResponse): string {
 }
 
 /** Derives findings from the responses of all members together. */
-export function judgeCluster(answers: readonly Answer[], members: readonly Member[]): Finding[] {
+export function clusterFindings(answers: readonly Answer[], members: readonly Member[]): Finding[] {
   const accounts = answers.flatMap(({ url, said }) => (said === undefined ? [] : [{ url, said }]))
   if (accounts.length === 0) return [unknown('cluster', 'not checked, because no member returned its status')]
   const cluster = oneCluster(accounts)
@@ -126,8 +126,8 @@ export function judgeCluster(answers: readonly Answer[], members: readonly Membe
     agreement(accounts),
     quorum(answers, members),
     ...learners(members),
-    ...alike('engine', accounts, ({ engine }) => engine),
-    ...alike('version', accounts, releaseOf),
+    ...checkEqual('engine', accounts, ({ engine }) => engine),
+    ...checkEqual('version', accounts, releaseOf),
     lag(accounts),
     ...accounts.map(quota),
     ...accounts.flatMap(complaints),
@@ -239,7 +239,7 @@ function learners(members: readonly Member[]): Finding[] {
     )
 }
 
-function alike(check: string, accounts: readonly Account[], of: (said: StatusResponse) => string): Finding[] {
+function checkEqual(check: string, accounts: readonly Account[], of: (said: StatusResponse) => string): Finding[] {
   const values = new Set(accounts.map(({ said }) => of(said)))
   if (values.size < 2) return []
   const found = accounts.map(({ url, said }) => `${url}: ${of(said)}`).join('; ')

@@ -77,7 +77,7 @@ function target(descriptor: string): string {
 }
 
 /** Reports the owner, and which other users can read it. */
-export function checkRights({ path, exists }: DataDirectory): Finding {
+export function checkPermissions({ path, exists }: DataDirectory): Finding {
   const check = 'directory'
   if (!exists) return ok(check, `${path} does not exist: the first start creates it with mode 0700`)
   const stats = statSync(path)

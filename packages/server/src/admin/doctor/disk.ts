@@ -51,14 +51,14 @@ export function measureSyncs(directory: string): SyncTimes {
 
 export function checkSyncs(directory: string, heartbeatInterval: number): Finding {
   try {
-    return judgeSyncs(measureSyncs(directory), heartbeatInterval)
+    return syncFinding(measureSyncs(directory), heartbeatInterval)
   } catch (error) {
     const found = `${directory} cannot be written: ${messageOf(error)}`
     return problem('disk sync', found, "run this as the member's user, or give that user access to the directory")
   }
 }
 
-export function judgeSyncs({ p50, p99, count }: SyncTimes, heartbeatInterval: number): Finding {
+export function syncFinding({ p50, p99, count }: SyncTimes, heartbeatInterval: number): Finding {
   const found = `syncing 256 bytes takes ${p50.toFixed(2)} ms (p50), ${p99.toFixed(2)} ms (p99), over ${count} syncs`
   const faster = 'use a dedicated local SSD with power-loss protection'
   if (p99 > heartbeatInterval) {
@@ -75,11 +75,11 @@ export function judgeSyncs({ p50, p99, count }: SyncTimes, heartbeatInterval: nu
 
 export function checkSpace(directory: string, usedBytes: number, quotaBytes: number): Finding {
   const { bavail, bsize } = statfsSync(directory)
-  return judgeSpace(bavail * bsize, usedBytes, quotaBytes)
+  return spaceFinding(bavail * bsize, usedBytes, quotaBytes)
 }
 
 /** While a full snapshot is written, the earlier snapshot files may be twice its size. The journal comes on top. */
-export function judgeSpace(freeBytes: number, usedBytes: number, quotaBytes: number): Finding {
+export function spaceFinding(freeBytes: number, usedBytes: number, quotaBytes: number): Finding {
   const needed = 3 * quotaBytes + journalBytes
   const found = `${size(freeBytes)} free, ${size(usedBytes)} used by this member`
   if (freeBytes < almostNothing) {

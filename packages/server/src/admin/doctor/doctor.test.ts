@@ -19,9 +19,9 @@ import { runHere } from '../../../test/fixtures/processes.ts'
 import { RealNode } from '../../../test/fixtures/real-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 import { checkCertificates, checkKey } from './certificates.ts'
-import { judgeCluster } from './cluster.ts'
+import { clusterFindings } from './cluster.ts'
 import type { Answer } from './cluster.ts'
-import { judgeSpace, judgeSyncs } from './disk.ts'
+import { spaceFinding, syncFinding } from './disk.ts'
 import type { Finding } from './finding.ts'
 
 // Goal: each problem is reported in one line with advice, and nothing is changed. Method: the command on the test's own
@@ -126,7 +126,7 @@ describe('this machine', () => {
     ['warning', { p50: 2, p99: 24, count: 400 }],
     ['problem', { p50: 20, p99: 140, count: 60 }],
   ])('a disk is %s by its p99', (status, times) => {
-    expect(judgeSyncs(times, 100).status).toBe(status)
+    expect(syncFinding(times, 100).status).toBe(status)
   })
 
   test.each([
@@ -134,7 +134,7 @@ describe('this machine', () => {
     ['warning', 4],
     ['problem', 0.1],
   ])('space is %s with %d GiB free of a quota of 2 GiB', (status, free) => {
-    expect(judgeSpace(free * 2 ** 30, 0, 2 ** 31).status).toBe(status)
+    expect(spaceFinding(free * 2 ** 30, 0, 2 ** 31).status).toBe(status)
   })
 })
 
@@ -303,13 +303,13 @@ describe("a cluster, based on its members' status", () => {
   const silent = (id: bigint): Answer => ({ url: `http://m${id}:1`, ms: 1, error: 'refused', said: undefined })
   const all = [account(1n), account(2n), account(3n)]
   const trouble = (answers: Answer[], of = members): string[] =>
-    judgeCluster(answers, of)
+    clusterFindings(answers, of)
       .filter(({ status: one }) => one !== 'ok')
       .map((finding) => `${finding.status} ${finding.check}`)
 
   test('three members that agree are healthy', () => {
     expect(trouble(all)).toEqual([])
-    expect(judgeCluster(all, members).find(({ check }) => check === 'quorum')?.found).toContain(
+    expect(clusterFindings(all, members).find(({ check }) => check === 'quorum')?.found).toContain(
       '1 more failure can be tolerated',
     )
   })
@@ -317,7 +317,7 @@ describe("a cluster, based on its members' status", () => {
   test('a running member that is unhealthy does not count, whatever one member claims', () => {
     const stalled = { tolerance: 0, conditions: [{ id: 3n, condition: 'disk-stalled' }] }
     const healthy = { tolerance: 1, conditions: [{ id: 3n, condition: 'healthy' }] }
-    const findings = judgeCluster([account(3n, healthy), account(1n, stalled), account(2n, stalled)], members)
+    const findings = clusterFindings([account(3n, healthy), account(1n, stalled), account(2n, stalled)], members)
     expect(findings.find(({ check }) => check === 'quorum')).toMatchObject({
       status: 'warning',
       found: expect.stringContaining('0 more failures can be tolerated (m3 has a disk that does not respond)'),
@@ -329,7 +329,7 @@ describe("a cluster, based on its members' status", () => {
     expect(trouble([upgraded, account(2n), account(3n)])).toEqual([])
     const stalled = account(3n, { errors: ['this member cannot apply new entries: the disk does not respond'] })
     expect(
-      judgeCluster([upgraded, account(2n), stalled], members).find(({ check }) => check === 'quorum'),
+      clusterFindings([upgraded, account(2n), stalled], members).find(({ check }) => check === 'quorum'),
     ).toMatchObject({
       status: 'warning',
       found: expect.stringContaining('0 more failures can be tolerated (m3 is not ready)'),
@@ -338,7 +338,7 @@ describe("a cluster, based on its members' status", () => {
 
   test('writes fail if too many disks are full, although all members are running', () => {
     const full = { tolerance: -1, conditions: [2n, 3n].map((id) => ({ id, condition: 'disk-full' })) }
-    const findings = judgeCluster(
+    const findings = clusterFindings(
       members.map(({ id }) => account(id, full)),
       members,
     )
@@ -372,7 +372,7 @@ describe("a cluster, based on its members' status", () => {
   })
 
   test('members that imported different data are told so, and do not count as a quorum', () => {
-    const findingsWith = (other: bigint): Finding[] => judgeCluster([account(1n), account(2n, {}, other)], members)
+    const findingsWith = (other: bigint): Finding[] => clusterFindings([account(1n), account(2n, {}, other)], members)
     expect(findingsWith(8n).slice(0, 2)).toMatchObject([
       {
         found: expect.stringContaining('m2:1: 0000000000000008 at revision 1'),
@@ -384,7 +384,7 @@ describe("a cluster, based on its members' status", () => {
   })
 
   test('a restored member that has committed nothing has no negative lag', () => {
-    const findings = judgeCluster([account(1n, { raftIndex: 0, raftAppliedIndex: 1 })], members)
+    const findings = clusterFindings([account(1n, { raftIndex: 0, raftAppliedIndex: 1 })], members)
     expect(findings.find(({ check }) => check === 'lag')?.found).toContain('more than 0 entries')
   })
 
@@ -412,13 +412,13 @@ describe("a cluster, based on its members' status", () => {
       account(2n),
       account(3n),
     ]
-    expect(judgeCluster(answers, members).find(({ check }) => check.startsWith('peers'))?.found).toContain('m3')
+    expect(clusterFindings(answers, members).find(({ check }) => check.startsWith('peers'))?.found).toContain('m3')
   })
 
   test('a PBFT replica that requested a view change alone is not a disagreement while the others serve it', () => {
     const leaderWith = (errors: string[]): unknown => {
       const answers = [1n, 2n].map((id) => account(id, { engine: 'pbft' }))
-      const findings = judgeCluster([...answers, account(3n, { engine: 'pbft', leader: 0n, errors })], members)
+      const findings = clusterFindings([...answers, account(3n, { engine: 'pbft', leader: 0n, errors })], members)
       return findings.find(({ check }) => check === 'leader')?.status
     }
     expect([leaderWith([]), leaderWith(['etcdserver: no leader'])]).toEqual(['ok', 'warning'])
@@ -430,7 +430,7 @@ describe("a cluster, based on its members' status", () => {
   ])('voters under repair do not count toward the quorum: %i of 3', (count, expected, text, advice) => {
     const errors = ['being repaired from its peers: it has no vote, so stop no other member']
     const answers = [3n, 2n, 1n].map((id, i) => account(id, i < count ? { errors } : {}))
-    expect(found(judgeCluster(answers, members), 'quorum')).toMatchObject({
+    expect(found(clusterFindings(answers, members), 'quorum')).toMatchObject({
       status: expected,
       found: expect.stringContaining(text),
       advice: expect.stringContaining(advice),
@@ -449,7 +449,7 @@ describe("a cluster, based on its members' status", () => {
   ])('PBFT needs larger quorums: %i members, %i responding', (count, answering, expected, text) => {
     const of = Array.from({ length: count }, (_, i) => ({ ...members[0], id: BigInt(i + 1) }) as (typeof members)[0])
     const answers = of.slice(0, answering).map(({ id }) => account(id, { engine: 'pbft' }))
-    const finding = judgeCluster(answers, of).find(({ check }) => check === 'quorum')
+    const finding = clusterFindings(answers, of).find(({ check }) => check === 'quorum')
     expect(finding).toMatchObject({ status: expected, found: expect.stringContaining(text) })
     expect(JSON.stringify(finding)).not.toMatch(/replace them|remove one/)
   })

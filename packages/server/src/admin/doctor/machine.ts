@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs'
 import type { Logger } from 'synod/internal/core'
 import { findForeignData } from 'synod/internal/runtime'
 import { foreignDataError } from '../../cli/start/foreign-directory.ts'
-import { roomText } from '../../cli/cluster/room.ts'
+import { capacityText } from '../../cli/cluster/capacity.ts'
 import { openCredentials } from '../../tls/open.ts'
 import { resolveConfig } from '../../config/server-config.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { CommandError, messageOf } from '../../config/exit.ts'
 import { memoryHere } from '../../config/memory.ts'
-import { checkContents, checkRights, lookAt } from './directory.ts'
+import { checkContents, checkPermissions, lookAt } from './directory.ts'
 import type { DataDirectory } from './directory.ts'
 import { checkSpace, checkSyncs } from './disk.ts'
 import { checkEtcdData } from './etcd-data.ts'
@@ -24,7 +24,7 @@ const descriptorsWanted = 4096
 const stepMs = 100
 
 const nothing = (): void => undefined
-const unheard: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
+const silentLogger: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
 
 /** Checks this machine for a member with these settings. If it `replacesEtcd`, etcd may have its directory and ports. */
 export async function checkMachine(options: StartOptions, replacesEtcd: boolean): Promise<Finding[]> {
@@ -33,7 +33,7 @@ export async function checkMachine(options: StartOptions, replacesEtcd: boolean)
   try {
     config = resolveConfig(options)
     // The same check as at startup. Expiry is checked separately for every named certificate file.
-    openCredentials(config, unheard).close()
+    openCredentials(config, silentLogger).close()
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
     return [problem('settings', error.message, 'fix the settings: a member would not start with them')]
@@ -57,15 +57,15 @@ export async function checkMachine(options: StartOptions, replacesEtcd: boolean)
     const advice = "run this on etcd's host, and in etcd's working directory if --data-dir is relative"
     settings.push(warning('data', `${directory.path} has no etcd data to import`, advice))
   }
-  const rights = checkRights(directory)
+  const permissions = checkPermissions(directory)
   const findings = [
     ...settings,
     ...config.warnings.map((text) => warning('settings', text, 'see docs/operate/production.md')),
-    rights,
-    ...(rights.status === 'problem' || isImport ? [] : await checkContents(directory, config.engine)),
+    permissions,
+    ...(permissions.status === 'problem' || isImport ? [] : await checkContents(directory, config.engine)),
     checkSyncs(directory.standing, config.heartbeatInterval),
     checkSpace(directory.standing, directory.usedBytes, config.quotaBytes),
-    ok('memory', roomText(config, memoryHere())),
+    ok('memory', capacityText(config, memoryHere())),
     checkDescriptors(directory.owner),
   ]
   for (const address of config.clientAddresses)

@@ -153,13 +153,13 @@ function notes(reports: readonly Report[], members: readonly Member[]): string[]
       ? []
       : `${report.name ?? report.url ?? '-'} ${failureTexts[failureOf(report, reports, members)]}: ${report.error}`,
   )
-  const troubled = reports.flatMap((report) =>
+  const unhealthy = reports.flatMap((report) =>
     (report.said?.errors ?? []).map((error) => `${titleOf(report)} reports: ${error.trimEnd()}`),
   )
   const missed = reports.flatMap((report) =>
     (report.said?.phis ?? []).flatMap((peer) => missing(titleOf(report), peer, members)),
   )
-  const notable = [...silent, ...troubled, ...missed, ...quorumNote(reports, members)]
+  const notable = [...silent, ...unhealthy, ...missed, ...quorumNote(reports, members)]
   const ofViews = faultModelIn(reports).isByzantine
     ? [...views(reports, members), `missing: ${absent(reports, members).join(', ') || 'none'}`]
     : []

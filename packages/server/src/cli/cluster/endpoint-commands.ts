@@ -11,7 +11,7 @@ import { withLocalClient } from '../local-client.ts'
 import { printJson, printLine } from '../output.ts'
 import { ownProblem } from './member-status.ts'
 import { askTarget, targetsOf, titleOf } from './targets.ts'
-import type { Said, Target, TargetOptions } from './targets.ts'
+import type { EndpointResult, Target, TargetOptions } from './targets.ts'
 
 type HashKvResponse = Decoded<'HashKVResponse'>
 
@@ -109,14 +109,14 @@ async function commonRevision(client: Client, targets: readonly Target[]): Promi
 
 type Plain = { readonly endpoint: string } & ({ readonly error: string } | Omit<HashKvResponse, 'header'>)
 
-function plain(endpoint: string, said: Said<HashKvResponse> | undefined): Plain {
+function plain(endpoint: string, said: EndpointResult<HashKvResponse> | undefined): Plain {
   if (said === undefined || 'error' in said) return { endpoint, error: said?.error ?? '' }
   const { hash, hashRevision, compactRevision } = said.answer
   return { endpoint, hash, hashRevision, compactRevision: Math.max(0, compactRevision) }
 }
 
 /** Hashes are comparable only between members with the same compaction revision. */
-function areEqual(said: readonly Said<HashKvResponse>[]): boolean {
+function areEqual(said: readonly EndpointResult<HashKvResponse>[]): boolean {
   const hashes = new Map<number, number>()
   return said.every((one) => {
     if ('error' in one) return true

@@ -41,13 +41,13 @@ export function titleOf({ address, member }: Target): string {
 }
 
 /** One member's response, or why there is none. */
-export type Said<Answer> = { readonly answer: Answer; readonly ms: number } | { readonly error: string }
+export type EndpointResult<Answer> = { readonly answer: Answer; readonly ms: number } | { readonly error: string }
 
 export async function askTarget<Answer>(
   client: Client,
   { address, member }: Target,
   ...call: Rpc<Answer>
-): Promise<Said<Answer>> {
+): Promise<EndpointResult<Answer>> {
   if (address === undefined) return { error: whyNoAddress(member) }
   const askedAt = performance.now()
   try {

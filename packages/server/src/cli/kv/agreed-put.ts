@@ -20,13 +20,13 @@ export interface AgreedPut extends Pick<Agreement, 'agreeing' | 'asked'> {
 }
 
 /**
- * Writes a key, and returns once f + 1 endpoints confirm it. `patience` is how long each member gets for the write, in
+ * Writes a key, and returns once f + 1 endpoints confirm it. `timeout` is how long each member gets for the write, in
  * milliseconds.
  */
-export async function agreedPut(client: Client, put: PutRequest, patience: number): Promise<AgreedPut> {
+export async function agreedPut(client: Client, put: PutRequest, timeout: number): Promise<AgreedPut> {
   let known = await read(client, put)
   for (;;) {
-    const outcome = await tryAll(client, put, patience, known)
+    const outcome = await tryAll(client, put, timeout, known)
     if ('written' in outcome) return outcome
     known = outcome
   }
@@ -49,7 +49,7 @@ async function readBack(client: Client, put: PutRequest, revision = 0): Promise<
 async function tryAll(
   client: Client,
   put: PutRequest,
-  patience: number,
+  timeout: number,
   known: Agreement,
 ): Promise<AgreedPut | Agreement> {
   const [previous] = known.answer.kvs
@@ -57,7 +57,7 @@ async function tryAll(
   // An honest member may have applied the write, or may still apply it.
   let isOpen = false
   for (const endpoint of client.endpoints) {
-    const said = await writeAt(client, endpoint, ifUnchanged(put, previous), patience)
+    const said = await writeAt(client, endpoint, ifUnchanged(put, previous), timeout)
     if (said.failure !== undefined) failures.push(`${endpoint.url}: ${said.failure}`)
     isOpen ||= said.isOpen === true
     const { revision = 0 } = said
@@ -84,17 +84,17 @@ async function tryAll(
 }
 
 /** One member's response: the write's revision (0 if the key had changed), or the failure. */
-interface Said {
+interface WriteOutcome {
   readonly revision?: number
   readonly failure?: string
   /** The member may still apply the write despite the failure. */
   readonly isOpen?: boolean
 }
 
-async function writeAt(client: Client, endpoint: Endpoint, txn: TxnRequest, patience: number): Promise<Said> {
+async function writeAt(client: Client, endpoint: Endpoint, txn: TxnRequest, timeout: number): Promise<WriteOutcome> {
   try {
     const write = (out: ProtoWriter): void => writeTxn(out, txn)
-    const answer = await client.askOne(endpoint, '/etcdserverpb.KV/Txn', write, readTxnResponse, patience)
+    const answer = await client.askOne(endpoint, '/etcdserverpb.KV/Txn', write, readTxnResponse, timeout)
     return { revision: answer.succeeded ? answer.header.revision : 0 }
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error

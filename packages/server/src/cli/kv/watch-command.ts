@@ -25,7 +25,7 @@ export async function watch(
   behindDashes: readonly string[],
   options: WatchOptions,
 ): Promise<never> {
-  const { key, end, command } = parted(words, behindDashes)
+  const { key, end, command } = splitArguments(words, behindDashes)
   const followed = {
     ...intervalOf(key, end, options),
     startRevision: options.rev ?? 0,
@@ -53,11 +53,12 @@ interface Words {
 }
 
 /** The arguments after `--` are the command, unless the key is there too, as a key that begins with `-` must be. */
-function parted(words: readonly string[], behindDashes: readonly string[]): Words {
+function splitArguments(words: readonly string[], behindDashes: readonly string[]): Words {
   const before = words.slice(0, words.length - behindDashes.length)
   if (before.length === 0) {
     const second = words.indexOf('--')
-    if (second > 0) return parted([...words.slice(0, second), ...words.slice(second + 1)], words.slice(second + 1))
+    if (second > 0)
+      return splitArguments([...words.slice(0, second), ...words.slice(second + 1)], words.slice(second + 1))
   }
   const [key = '', end, ...more] = before.length === 0 ? words : before
   if (more.length > 0) throw new UsageError(`${more.join(' ')}: a command that runs for each change comes after --`)

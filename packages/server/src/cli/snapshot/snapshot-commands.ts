@@ -5,11 +5,11 @@ import { faultModels } from 'synod/internal/assembly/names'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../config/exit.ts'
 import { restoredCluster } from '../../config/identity.ts'
 import { isYes } from '../../config/options.ts'
-import { checkDataDir, resolveFirstMember } from '../../config/server-config.ts'
-import type { FirstMemberOptions } from '../../config/server-config.ts'
+import { checkDataDir, resolveInitialMember } from '../../config/server-config.ts'
+import type { InitialMemberOptions } from '../../config/server-config.ts'
 import { size } from '../../config/size.ts'
 import { publicKeysIn } from '../../config/signers.ts'
-import { firstMemberIdentity } from '../../member-identity.ts'
+import { initialMemberIdentity } from '../../member-identity.ts'
 import { findEtcdFiles, readEtcdFiles, type EtcdData } from '../../snapshots/etcd-directory.ts'
 import { readSnapshot, type ReadOptions, type ReadSnapshot } from '../../snapshots/read-snapshot.ts'
 import { digestOf, restoreDirectory } from '../../snapshots/restore-directory.ts'
@@ -111,7 +111,7 @@ export async function snapshotStatus(file: string, options: SnapshotStatusOption
   return exitCodes.ok
 }
 
-export interface SnapshotRestoreOptions extends FirstMemberOptions {
+export interface SnapshotRestoreOptions extends InitialMemberOptions {
   readonly dataDir?: string
   readonly bumpRevision?: number
   readonly markCompacted?: boolean | string
@@ -132,14 +132,14 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
   const { isByzantine } = faultModels[engine]
   if (isByzantine && options.signersFile === undefined)
     throw new UsageError(`--engine ${engine}: --signers-file is missing: it must list the public keys of all members`)
-  const first = resolveFirstMember(options)
+  const first = resolveInitialMember(options)
   const skipHashCheck = isYes(options.skipHashCheck)
   const directory = dataDir ?? `synod-data/${name}`
   refuseForeignData(directory, options)
   const read = await readSource(file, { skipHashCheck, bumpRevision, markCompacted }, options.etcdWalDir)
   const signersFile = isByzantine ? options.signersFile : undefined
   const signing = signersFile === undefined ? undefined : { publicKeys: publicKeysIn(signersFile, first.cluster) }
-  const { self, membership } = firstMemberIdentity({ ...first, signing })
+  const { self, membership } = initialMemberIdentity({ ...first, signing })
   const cluster = restoredCluster(first.cluster, read.digest, String(bumpRevision))
   // Until here, nothing was written, and a signal may end the process at once.
   const interruption = new Interruption()

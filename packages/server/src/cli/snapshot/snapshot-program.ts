@@ -22,7 +22,7 @@ const etcdWalDir: Setting = {
 const source = "Snapshot saved by synod or etcdctl, or a stopped etcd's data directory"
 
 /** The settings of `synod start` that determine the member's identity. */
-const firstMemberSettings = startSettings.filter(({ flag }) =>
+const initialMemberSettings = startSettings.filter(({ flag }) =>
   [
     '--config-file',
     '--name',
@@ -97,7 +97,7 @@ function addRestore(snapshot: Command, done: Done): void {
     'restore',
     "Create a member's data directory from a snapshot. The restored members form a new cluster.",
     [
-      ...firstMemberSettings,
+      ...initialMemberSettings,
       {
         flag: '--bump-revision',
         argument: 'count',

@@ -4,14 +4,14 @@ import { findForeignData } from 'synod/internal/runtime'
 import type { ForeignData } from 'synod/internal/runtime'
 import { defaultEngine } from 'synod/internal/assembly/names'
 import { UsageError } from '../../config/exit.ts'
-import type { FirstMemberOptions } from '../../config/server-config.ts'
+import type { InitialMemberOptions } from '../../config/server-config.ts'
 import { defaultClusterToken } from '../../config/start-settings.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { findUnfinishedRestore } from '../../snapshots/directory-markers.ts'
 import { quoted } from '../shell.ts'
 
 /** The member's settings, which an import must repeat. */
-type Settings = Partial<FirstMemberOptions> & Pick<StartOptions, 'walDir'>
+type Settings = Partial<InitialMemberOptions> & Pick<StartOptions, 'walDir'>
 
 /**
  * Throws a `UsageError` that says what to do if the directory holds another program's data, or an incomplete import.

@@ -13,7 +13,7 @@ import { memoryHere } from '../../config/memory.ts'
 import { exitAfter, exitNow } from './force-exit.ts'
 import { refuseForeignData } from './foreign-directory.ts'
 import { createLogger, type ServerLogger } from './logging.ts'
-import { roomText } from '../cluster/room.ts'
+import { capacityText } from '../cluster/capacity.ts'
 import { ServiceManager } from './service-manager.ts'
 import { quoted } from '../shell.ts'
 import { onStopSignals, stopSignals } from '../stop-signals.ts'
@@ -74,7 +74,7 @@ async function run(
   process.on('SIGUSR1', () => log.reopen())
   if (attack !== undefined) log.warn(`UNSAFE: this member is Byzantine (${attack})`)
   for (const warning of config.warnings) log.warn(warning)
-  log.info(roomText(config, memoryHere()))
+  log.info(capacityText(config, memoryHere()))
   warnOfOpenDirectory(config.directory, log)
   const etcdRun = findEtcdRun(config.directory)
   if (etcdRun !== undefined) log.warn(`${etcdRun.found}: ${etcdRun.advice}`)

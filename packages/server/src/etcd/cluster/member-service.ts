@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { isJoint, Rejected } from 'synod/internal/core'
 import type { EngineStatus, Failure, Membership, MembershipChange, NodeId } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
-import { conditions, isHealthy, readContact, writeContact, writeNewcomer } from 'synod/internal/member'
+import { conditions, isHealthy, readContact, writeContact, writeContactWithKey } from 'synod/internal/member'
 import { primaryOf } from 'synod/internal/protocols/pbft'
-import { newcomerKeyProblem } from 'synod/internal/runtime'
+import { addedKeyProblem } from 'synod/internal/runtime'
 import { parseAddress } from '../../config/addresses.ts'
 import { UsageError } from '../../config/exit.ts'
 import { hexadecimal, memberWithKey } from '../../config/identity.ts'
@@ -56,9 +56,9 @@ export function add(etcd: Parts, call: Unary, message: Uint8Array): void {
   const asked = decode('MemberAddRequest', message)
   const peerUrls = readUrls(asked.peerUrls)
   if (peerUrls === undefined) return refuse(call, invalidUrls)
-  const newcomer = identify(etcd, call, peerUrls)
-  if (newcomer === undefined) return
-  const { id, contact } = newcomer
+  const joiningMember = identify(etcd, call, peerUrls)
+  if (joiningMember === undefined) return
+  const { id, contact } = joiningMember
   const type = asked.isLearner ? 'addLearner' : 'addVoter'
   reconfigure(etcd, call, { type, id, contact }, (membership) => {
     const added = { id: BigInt(`0x${id}`), name: '', peerUrls, clientUrls: [], isLearner: asked.isLearner }
@@ -84,9 +84,9 @@ function identify(
   const key = call.metadata(signerOf)
   const { replica } = etcd.member
   const known = Object.values(etcd.config.signing?.publicKeys ?? {})
-  const problem = key === undefined ? noKey : newcomerKeyProblem(key, replica.status.membership.contacts, known)
+  const problem = key === undefined ? noKey : addedKeyProblem(key, replica.status.membership.contacts, known)
   if (key !== undefined && problem === undefined)
-    return { id: memberWithKey(key), contact: writeNewcomer(peerUrls, key) }
+    return { id: memberWithKey(key), contact: writeContactWithKey(peerUrls, key) }
   refuse(call, badKey, problem)
   return undefined
 }

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { putOf } from 'synod/internal/store'
 import type { StartOptions } from '../../config/start-settings.ts'
-import { firstMemberIdentity } from '../../member-identity.ts'
+import { initialMemberIdentity } from '../../member-identity.ts'
 import { configFor, ImmediateReplica, noLeader, silent } from '../../../test/fixtures/one-node.ts'
 import { createEtcdParts } from '../parts.ts'
 import type { EtcdParts } from '../parts.ts'
@@ -20,7 +20,7 @@ class Writing {
   constructor(options: Partial<StartOptions>, already = 0) {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
     const config = configFor('m1', options)
-    const identity = firstMemberIdentity(config)
+    const identity = initialMemberIdentity(config)
     this.replica = new ImmediateReplica(identity.self)
     const { replica } = this
     this.etcd = createEtcdParts({ identity, replica, machine: replica.machine, applied: () => replica.index }, config)

@@ -50,12 +50,17 @@ export function timeToLive(etcd: Parts, call: Unary, message: Uint8Array): void 
   const answer = (seconds: number | undefined): void => {
     if (call.cancelled) return
     if (seconds === undefined) refuse(call, timedOut)
-    else answerInSteps(etcd, call, telling(etcd, call, request, seconds))
+    else answerInSteps(etcd, call, respondWithTimeToLive(etcd, call, request, seconds))
   }
   readLinearizable(etcd.member, call, () => void askForTime(etcd, 'leaseAsk', request.id, answer))
 }
 
-function* telling(etcd: Parts, call: Unary, { id, keys }: TimeToLiveRequest, seconds: number): Steps<void> {
+function* respondWithTimeToLive(
+  etcd: Parts,
+  call: Unary,
+  { id, keys }: TimeToLiveRequest,
+  seconds: number,
+): Steps<void> {
   const refused = etcd.access.refusal(call, (store, caller) => (keys ? refuseLeaseKeys(store, caller, id) : undefined))
   if (refused !== undefined) return refuse(call, refused)
   const { leases: active, table } = etcd.member.store

@@ -18,7 +18,7 @@ const pieceBytes = 32 * 1024
 const piecesPerTurn = 8
 /** The limit on concurrent snapshots. While one is being read, compactions free no memory. */
 const openMax = 4
-const patienceMs = 60_000
+const stallTimeoutMs = 60_000
 
 /** FAILED_PRECONDITION, because etcdctl retries a snapshot forever after UNAVAILABLE, and never shows the message. */
 const noQuorum = {
@@ -129,7 +129,7 @@ export class SnapshotStream implements StreamHandler {
     if (this.call.send(out.finish(), blob)) return
     this.isCongested = true
     clearTimeout(this.timer)
-    this.timer = startTimeout(() => this.refuse(tooSlow), patienceMs)
+    this.timer = startTimeout(() => this.refuse(tooSlow), stallTimeoutMs)
   }
 
   private refuse(status: Status, reason?: string): void {

@@ -17,7 +17,7 @@ const tickMs = 500
  * Compacted memory is reclaimed in small steps after each command. Commands may be rare, so reclaiming also continues
  * here, with this many pages (of up to 1,024 revisions) per tick.
  */
-const pagesPerTurn = 2
+const pagesPerTick = 2
 /** The alarm clears only when this share of the quota is free. Otherwise every other put would raise it again. */
 const freeShare = 1 / 16
 /**
@@ -172,7 +172,7 @@ export class SpaceKeeper {
   /** Nothing can be reclaimed while the revision log has readers. A later tick continues then. */
   private reclaim(): void {
     const { store } = this.member
-    const goesOn = this.usage.measure() || (store.reclaim(pagesPerTurn) && !store.log.pinned)
+    const goesOn = this.usage.measure() || (store.reclaim(pagesPerTick) && !store.log.pinned)
     this.nextTurn = goesOn ? setImmediate(() => this.reclaim()) : undefined
   }
 

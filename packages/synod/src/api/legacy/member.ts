@@ -8,7 +8,7 @@ export { /** @deprecated Internal, with no public replacement. */ consentIn } fr
 export { /** @deprecated Internal, with no public replacement. */ mayReplaceContact } from '../../member/membership/consent.ts'
 export { /** @deprecated Internal, with no public replacement. */ signerIn } from '../../member/membership/consent.ts'
 export { /** @deprecated Internal, with no public replacement. */ writeConsent } from '../../member/membership/consent.ts'
-export { /** @deprecated Internal, with no public replacement. */ writeNewcomer } from '../../member/membership/consent.ts'
+export { /** @deprecated Internal, with no public replacement. */ writeContactWithKey as writeNewcomer } from '../../member/membership/consent.ts'
 export { /** @deprecated Use `Member`. */ Member as ConsentingMember } from './adapters/member.ts'
 export { /** @deprecated Internal, with no public replacement. */ addressIn } from '../../member/membership/contact.ts'
 export { /** @deprecated Internal, with no public replacement. */ contactLengthMax } from '../../member/membership/contact.ts'

@@ -113,7 +113,7 @@ interface Waiting {
 }
 
 /** A path's cached header block without metadata, and the generation of the dynamic table for which it is valid. */
-interface Opening {
+interface CachedHeaders {
   readonly block: readonly number[]
   readonly generation: number
 }
@@ -125,9 +125,9 @@ class ClientConnection
   private readonly authority: string
   private readonly scheme: 'http' | 'https'
   private readonly messageBytesMax: number
-  private readonly openings = new Map<string, Opening>()
+  private readonly headerCache = new Map<string, CachedHeaders>()
   private readonly queue = new Map<Waiting['call'], Waiting>()
-  private roomy: OutgoingStream[] = []
+  private writableStreams: OutgoingStream[] = []
   private nextStreamId = 1
   private concurrentStreamsMax = Number.POSITIVE_INFINITY
   /** Whether the TCP connection is established, and whether the TLS handshake is complete. */
@@ -226,7 +226,7 @@ class ClientConnection
     call.sendWindow = this.sender.initialStreamWindow
     call.receiveWindow = receiveStreamWindow
     this.streams.set(call.id, call)
-    this.sender.headers(call.id, 0, this.openingOf(path, options))
+    this.sender.headers(call.id, 0, this.cachedHeadersOf(path, options))
     this.sender.message(call, message)
     this.wake()
   }
@@ -235,7 +235,7 @@ class ClientConnection
     const id = this.takeStreamId()
     stream.receiveWindow = receiveStreamWindow
     this.streams.set(id, stream)
-    this.sender.headers(id, 0, this.openingOf(path, options))
+    this.sender.headers(id, 0, this.cachedHeadersOf(path, options))
     stream.begin(id, this.sender.initialStreamWindow)
     this.wake()
   }
@@ -255,9 +255,9 @@ class ClientConnection
     return id
   }
 
-  private openingOf(path: string, { timeout, metadata }: CallOptions): readonly number[] {
-    const opening = this.openings.get(path)
-    const block = opening?.generation === this.encoder.generation ? opening.block : this.encodeOpening(path)
+  private cachedHeadersOf(path: string, { timeout, metadata }: CallOptions): readonly number[] {
+    const cached = this.headerCache.get(path)
+    const block = cached?.generation === this.encoder.generation ? cached.block : this.encodeHeaders(path)
     if (timeout === undefined && metadata === undefined) return block
     const out = [...block]
     if (timeout !== undefined) this.encoder.literal(out, 'grpc-timeout', encodeTimeout(timeout))
@@ -265,7 +265,7 @@ class ClientConnection
     return out
   }
 
-  private encodeOpening(path: string): readonly number[] {
+  private encodeHeaders(path: string): readonly number[] {
     const block: number[] = []
     const { generation } = this.encoder
     this.encoder.begin(block)
@@ -276,7 +276,7 @@ class ClientConnection
     this.encoder.indexed(block, 'te', 'trailers')
     this.encoder.indexed(block, 'content-type', 'application/grpc')
     // A block that modified the dynamic table cannot be reused, because it would mean something else next time.
-    if (this.encoder.generation === generation) this.openings.set(path, { block, generation })
+    if (this.encoder.generation === generation) this.headerCache.set(path, { block, generation })
     return block
   }
 
@@ -317,8 +317,8 @@ class ClientConnection
     this.wake()
   }
 
-  roomFor(stream: OutgoingStream): void {
-    this.roomy.push(stream)
+  becameWritable(stream: OutgoingStream): void {
+    this.writableStreams.push(stream)
     this.wake()
   }
 
@@ -451,7 +451,8 @@ class ClientConnection
   }
 
   protected override moved(): void {
-    for (let stream = this.roomy.pop(); stream !== undefined; stream = this.roomy.pop()) stream.tellWritable()
+    for (let stream = this.writableStreams.pop(); stream !== undefined; stream = this.writableStreams.pop())
+      stream.tellWritable()
     this.openWaiting()
   }
 

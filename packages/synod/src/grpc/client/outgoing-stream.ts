@@ -40,7 +40,7 @@ export interface OutgoingStreamOwner {
   /** Fails a stream that the caller or the server has aborted. */
   giveUp(stream: OutgoingStream, code: number, message: string): void
   takenBy(stream: OutgoingStream): void
-  roomFor(stream: OutgoingStream): void
+  becameWritable(stream: OutgoingStream): void
   defect(error: unknown): void
 }
 
@@ -50,7 +50,7 @@ const nothing: ReadonlyMap<string, string> = new Map()
 export class OutgoingStream extends MessageStream implements ClientStream {
   private readonly owner: OutgoingStreamOwner
   private readonly handler: ClientStreamHandler
-  private waitsForRoom = false
+  private awaitsWritable = false
   private isEnding = false
   private isEnded = false
   /** The argument for `ended`, which is called after all earlier messages have been delivered. */
@@ -84,8 +84,8 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     if (this.id === 0) this.enqueue(framed(message))
     else this.owner.sender.message(this, message)
     this.owner.wake()
-    this.waitsForRoom = this.unsentBytes > unsentBytesMax
-    return !this.waitsForRoom
+    this.awaitsWritable = this.unsentBytes > unsentBytesMax
+    return !this.awaitsWritable
   }
 
   end(): void {
@@ -108,9 +108,9 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   override sent(): void {
     if (this.isEnding) {
       if (this.queued === undefined) this.isSent = true
-    } else if (this.waitsForRoom && this.unsentBytes * 2 <= unsentBytesMax) {
-      this.waitsForRoom = false
-      this.owner.roomFor(this)
+    } else if (this.awaitsWritable && this.unsentBytes * 2 <= unsentBytesMax) {
+      this.awaitsWritable = false
+      this.owner.becameWritable(this)
     }
   }
 

@@ -30,7 +30,7 @@ export class Output {
   }
 
   /** The bytes written since the last `flush`. */
-  get turnBytes(): number {
+  get tickBytes(): number {
     return this.earlier + this.length
   }
 

@@ -125,7 +125,7 @@ export class BackPressure {
 
   /** Whether the unsent responses, from this tick and earlier ones, are small enough for another request to run. */
   get hasCapacity(): boolean {
-    return this.connection.output.turnBytes + this.connection.sender.answerBytes < this.shared.limits.unsentBytesMax
+    return this.connection.output.tickBytes + this.connection.sender.answerBytes < this.shared.limits.unsentBytesMax
   }
 
   /** Defers the request until the client has read its responses. */

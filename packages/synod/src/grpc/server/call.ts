@@ -13,7 +13,7 @@ export interface Answering {
   refuseCall(call: Call, code: number, message: string, trailers: Readonly<Record<string, string>> | undefined): void
   answered(call: Call): void
   /** A streamed response can be written again. Its writer is notified later, not from within this call. */
-  roomFor(call: Call): void
+  becameWritable(call: Call): void
   claimResponse(call: Call): MemoryClaim
   failed(call: Call, error: unknown): void
 }
@@ -137,7 +137,7 @@ export class Call extends Stream implements Unary {
     if (parts === undefined) return this.connection.answered(this)
     if (!parts.isWaiting) return
     parts.isWaiting = false
-    this.connection.roomFor(this)
+    this.connection.becameWritable(this)
   }
 
   tellWritable(): void {

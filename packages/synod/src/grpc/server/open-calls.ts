@@ -157,7 +157,7 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     this.connection.wake()
   }
 
-  roomFor(call: AnyCall): void {
+  becameWritable(call: AnyCall): void {
     this.writableStreams.push(call)
     this.connection.wake()
   }

@@ -4,9 +4,9 @@ import { tooManyClientsAnswer } from '../http2/non-http2-peer.ts'
 import { Output } from '../http2/output.ts'
 
 /** How many refused clients can be sent a reason at the same time. Each needs a file descriptor, and few are left. */
-const toldMax = 16
+const refusalsMax = 16
 /** How long a refused client may take to send its first bytes and read the response. */
-const patienceMs = 1000
+const closeTimeoutMs = 1000
 
 const reason = 'the server has reached its connection limit: try another member, or try again later'
 
@@ -17,9 +17,9 @@ export class Refusals {
   private readonly told = new Set<Socket>()
 
   refuse(socket: Socket): void {
-    if (this.told.size >= toldMax) return void socket.destroy()
+    if (this.told.size >= refusalsMax) return void socket.destroy()
     this.told.add(socket)
-    const timer = setTimeout(() => socket.destroy(), patienceMs)
+    const timer = setTimeout(() => socket.destroy(), closeTimeoutMs)
     timer.unref()
     socket.on('error', () => socket.destroy())
     socket.on('close', () => {

@@ -35,7 +35,7 @@ export class SecureListener {
   private readonly unwatch: () => void
   /** Connections whose handshake is in progress, by the client's address and port. */
   private readonly handshakes = new Map<unknown, Socket>()
-  private toldAt = Number.NEGATIVE_INFINITY
+  private warnedAt = Number.NEGATIVE_INFINITY
 
   constructor(
     tls: ServerTls,
@@ -100,8 +100,8 @@ export class SecureListener {
     const fields = { client: socket.remoteAddress, failures: this.counts.handshakesFailed }
     const now = performance.now()
     const isPlaintext = plaintext.has(code)
-    if (isPlaintext && now - this.toldAt > silenceMs) {
-      this.toldAt = now
+    if (isPlaintext && now - this.warnedAt > silenceMs) {
+      this.warnedAt = now
       this.log.warn('refused a plaintext connection on a TLS port: the client has to use https://', fields)
     } else {
       this.log.debug(`refused a client: ${reason}`, fields)

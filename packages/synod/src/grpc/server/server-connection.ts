@@ -54,18 +54,18 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     const head = (list.meaning ??= this.heads.read(list))
     if (head.kind !== 'request') {
       this.spend(FrameKind.reset)
-      return this.turnAway(streamId, ErrorCode.protocolError, endStream)
+      return this.refuseStream(streamId, ErrorCode.protocolError, endStream)
     }
-    if (this.draining === 'final') return this.turnAway(streamId, ErrorCode.refusedStream, endStream)
+    if (this.draining === 'final') return this.refuseStream(streamId, ErrorCode.refusedStream, endStream)
     if (this.streams.size >= this.shared.limits.concurrentStreamsMax) {
       this.hit('streams')
-      return this.turnAway(streamId, ErrorCode.refusedStream, endStream)
+      return this.refuseStream(streamId, ErrorCode.refusedStream, endStream)
     }
     this.requests.open(streamId, head, endStream)
   }
 
   /** Refuses a stream before it becomes a call. */
-  private turnAway(streamId: number, code: number, endStream: boolean): void {
+  private refuseStream(streamId: number, code: number, endStream: boolean): void {
     this.spend(FrameKind.control)
     this.rstStream(streamId, code)
     if (!endStream) this.rememberClosed(streamId)

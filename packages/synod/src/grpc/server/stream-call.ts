@@ -17,7 +17,7 @@ export interface StreamCallOwner {
   takenBy(call: StreamCall): void
   failed(call: StreamCall, error: unknown): void
   /** The handler can send again. The connection calls its `writable` later, not from within this call. */
-  roomFor(call: StreamCall): void
+  becameWritable(call: StreamCall): void
   limitMet(call: StreamCall, fault: Unacceptable): void
   claimResponse(call: StreamCall): MemoryClaim
 }
@@ -31,10 +31,10 @@ export class StreamCall extends MessageStream implements Streaming {
   readonly expiresAt: number | undefined
   private readonly owner: StreamCallOwner
   private handler: StreamHandler = noHandler
-  private waitsForRoom = false
+  private awaitsWritable = false
   /** Memory for the unsent messages; created when it is first needed. */
   private claim: MemoryClaim | undefined = undefined
-  private readonly retry = (): void => this.owner.roomFor(this)
+  private readonly retry = (): void => this.owner.becameWritable(this)
   headersSent = false
   /** How much of `reservedBytes` its connection has counted. */
   countedBytes = 0
@@ -91,8 +91,8 @@ export class StreamCall extends MessageStream implements Streaming {
     if (this.isOver || this.isAnswered) return false
     this.owner.sendOn(this, message, tail)
     if (this.unsentBytes > 0 && !this.isOver) this.memory.holdMessages(this.unsentBytes)
-    this.waitsForRoom = this.unsentBytes > this.owner.streamUnsentBytesMax
-    return !this.waitsForRoom
+    this.awaitsWritable = this.unsentBytes > this.owner.streamUnsentBytesMax
+    return !this.awaitsWritable
   }
 
   maySend(): boolean {
@@ -130,9 +130,9 @@ export class StreamCall extends MessageStream implements Streaming {
     this.claim?.holdMessages(this.unsentBytes)
     if (this.isAnswered) {
       if (this.queued === undefined) this.owner.finish(this)
-    } else if (this.waitsForRoom && this.unsentBytes * 2 <= this.owner.streamUnsentBytesMax) {
-      this.waitsForRoom = false
-      this.owner.roomFor(this)
+    } else if (this.awaitsWritable && this.unsentBytes * 2 <= this.owner.streamUnsentBytesMax) {
+      this.awaitsWritable = false
+      this.owner.becameWritable(this)
     }
   }
 

@@ -21,7 +21,7 @@ const rescueAdvice =
 const replaceAdvice = 'remove the member and add it again with an empty directory'
 
 /** The parts of a member that startup needs. */
-interface Opening {
+interface StartupParts {
   readonly core: Pick<MemberCore, 'ports' | 'options' | 'engine' | 'faultModel' | 'hooks'>
   readonly directory: Directory
   readonly journal: Journal<unknown>
@@ -46,26 +46,26 @@ export type Recovered = Opened & { readonly history: StoredWatermarks }
  * Opens a member's data directory. It formats an empty directory, and rejects one that belongs to another cluster or
  * member. It then restores the engine from the journal and loads the snapshot into the state machine.
  */
-export function openMember(opening: Opening, done: (outcome: Recovered | Halt) => void): void {
-  const start = (isSetAside: boolean): void => runOpening(open(opening, isSetAside), done)
-  if (opening.core.hooks.prepare === undefined) return start(false)
-  opening.core.hooks.prepare((outcome) => ('code' in outcome ? done(outcome) : start(outcome.isSetAside)))
+export function openMember(parts: StartupParts, done: (outcome: Recovered | Halt) => void): void {
+  const start = (isSetAside: boolean): void => runOpening(open(parts, isSetAside), done)
+  if (parts.core.hooks.prepare === undefined) return start(false)
+  parts.core.hooks.prepare((outcome) => ('code' in outcome ? done(outcome) : start(outcome.isSetAside)))
 }
 
-function* open(opening: Opening, isSetAside: boolean): Task<Recovered | Halt> {
-  const { core, directory, snapshots } = opening
-  const claimed = yield* claimDirectory(opening)
+function* open(parts: StartupParts, isSetAside: boolean): Task<Recovered | Halt> {
+  const { core, directory, snapshots } = parts
+  const claimed = yield* claimDirectory(parts)
   if ('code' in claimed) return claimed
   const { identity, names } = claimed
   snapshots.files.add(names)
   const peers = yield* resultOf<Peers | undefined>((done) => directory.readPeers(done))
-  const watermarks = yield* readWatermarks(opening, identity)
-  const scan = yield* readJournal(opening, names, watermarks)
+  const watermarks = yield* readWatermarks(parts, identity)
+  const scan = yield* readJournal(parts, names, watermarks)
   if ('code' in scan) return scan
-  const loaded = yield* loadSnapshot(opening, isSetAside)
+  const loaded = yield* loadSnapshot(parts, isSetAside)
   if ('code' in loaded) return loaded
   const { snapshot, damage } = loaded
-  const hopeless = whyUnrepairable(opening, peers, damage ?? lostRecords(scan))
+  const hopeless = whyUnrepairable(parts, peers, damage ?? lostRecords(scan))
   if (hopeless !== undefined) return corrupt(hopeless)
   if (core.engine.status.repairing) {
     const { faultModel, ports } = core
@@ -76,7 +76,7 @@ function* open(opening: Opening, isSetAside: boolean): Task<Recovered | Halt> {
     if (isSetAside) ports.log.warn(`the state was set aside: ${meanwhile}`)
     else ports.log.error(`the disk has lost records that were synced: ${meanwhile}`)
   }
-  const epoch = yield* countOpening(opening, lastEpoch(watermarks))
+  const epoch = yield* countStartup(parts, lastEpoch(watermarks))
   const history = historyBefore(watermarks, { diskId: identity.diskId, epoch }, scan)
   return { identity, peers, snapshot, epoch, history }
 }
@@ -93,16 +93,16 @@ interface Claimed {
   readonly names: readonly string[]
 }
 
-function* claimDirectory(opening: Opening): Task<Claimed | Halt> {
-  const { core, directory } = opening
+function* claimDirectory(parts: StartupParts): Task<Claimed | Halt> {
+  const { core, directory } = parts
   const { disk } = core.ports
   const names = yield* resultOf<readonly string[]>((done) => disk.list(done))
   const identity = yield* resultOf<Identity | undefined>((done) => directory.readIdentity(done))
-  if (identity === undefined) return (yield* checkUnused(opening, names)) ?? (yield* format(opening, names))
-  const wrongEngine = engineMismatch(identity, opening.codec)
+  if (identity === undefined) return (yield* checkUnused(parts, names)) ?? (yield* format(parts, names))
+  const wrongEngine = engineMismatch(identity, parts.codec)
   if (wrongEngine !== undefined) return wrongEngine
   const mismatch = identityMismatch(identity, core.options)
-  if (mismatch !== undefined) return (yield* formatAgain(opening, names)) ?? mismatch
+  if (mismatch !== undefined) return (yield* formatAgain(parts, names)) ?? mismatch
   // A removed member halts again with the same reason, even if no peer is left to report the removal.
   const removed = yield* resultOf<Removed | undefined>((done) => directory.readRemoved(done))
   if (removed !== undefined) return removedHalt(removed.reason)
@@ -112,7 +112,7 @@ function* claimDirectory(opening: Opening): Task<Claimed | Halt> {
 }
 
 /** An engine cannot honor the promises that a different engine has made. */
-function engineMismatch({ protocol }: Identity, codec: Opening['codec']): Halt | undefined {
+function engineMismatch({ protocol }: Identity, codec: StartupParts['codec']): Halt | undefined {
   if (protocol === codec.protocol) return undefined
   const message =
     `this directory was written by the engine ${protocol}, but the member is set to ${codec.protocol}: use ${protocol}, ` +
@@ -138,16 +138,16 @@ function identityMismatch(identity: Identity, { cluster, self }: MemberOptions):
  * Reformats the directory of an initial member whose settings were corrected before it voted or acknowledged anything.
  * Returns undefined if the directory was already in use.
  */
-function* formatAgain(opening: Opening, names: readonly string[]): Task<Claimed | undefined> {
-  const { disk, log } = opening.core.ports
-  const peers = yield* outcomeOf<Peers | Error | undefined>((done) => opening.directory.readPeers(done))
+function* formatAgain(parts: StartupParts, names: readonly string[]): Task<Claimed | undefined> {
+  const { disk, log } = parts.core.ports
+  const peers = yield* outcomeOf<Peers | Error | undefined>((done) => parts.directory.readPeers(done))
   if (peers instanceof DiskError) throw peers
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
   if (!isUnused || names.some(isSnapshot)) return undefined
   log.info('the settings were corrected before this member took part: reformatting its data directory')
   // These segments were preallocated but never used.
   for (const name of names.filter(isLaterSegment)) yield* removeIfPresent(disk, name)
-  return yield* format(opening, names)
+  return yield* format(parts, names)
 }
 
 function isLaterSegment(name: string): boolean {
@@ -158,7 +158,7 @@ function isLaterSegment(name: string): boolean {
  * The identity is written last. A directory without one was therefore never in use, unless it contains more than an
  * interrupted format leaves behind.
  */
-function* checkUnused({ snapshots, journal }: Opening, names: readonly string[]): Task<Halt | undefined> {
+function* checkUnused({ snapshots, journal }: StartupParts, names: readonly string[]): Task<Halt | undefined> {
   if (names.some(isSnapshot) || names.some(isLaterSegment)) return lacksIdentity('data')
   if (snapshots.storedIndex > 0) return lacksIdentity('the state machine’s files', 'the other files')
   if (!names.some(isSegmentFileName)) return undefined
@@ -177,7 +177,7 @@ function lacksIdentity(contents: string, missing = 'that file'): Halt {
   )
 }
 
-function* format({ core, directory, journal, codec }: Opening, names: readonly string[]): Task<Claimed> {
+function* format({ core, directory, journal, codec }: StartupParts, names: readonly string[]): Task<Claimed> {
   const { cluster, self, diskId, membership, introducers } = core.options
   const identity = { cluster, self, diskId, protocol: codec.protocol }
   yield* resultOf((done) => journal.format(core.engine.bootstrap(membership), done))
@@ -188,7 +188,7 @@ function* format({ core, directory, journal, codec }: Opening, names: readonly s
 
 // Its contents
 
-function* readWatermarks({ core, directory }: Opening, { diskId }: Identity): Task<StoredWatermarks | undefined> {
+function* readWatermarks({ core, directory }: StartupParts, { diskId }: Identity): Task<StoredWatermarks | undefined> {
   if (core.options.watermarks !== true) return undefined
   const found = yield* outcomeOf<StoredWatermarks | Error | undefined>((done) => directory.readWatermarks(diskId, done))
   if (found instanceof DiskError) throw found
@@ -198,11 +198,11 @@ function* readWatermarks({ core, directory }: Opening, { diskId }: Identity): Ta
 }
 
 function* readJournal(
-  opening: Opening,
+  parts: StartupParts,
   names: readonly string[],
   watermarks?: StoredWatermarks,
 ): Task<Scan<unknown> | Halt> {
-  const { journal, run } = opening
+  const { journal, run } = parts
   const expected = expectedPosition(watermarks)
   const scan = yield* outcomeOf<Scan<unknown> | Error>((done) => journal.open(names, done, run, expected))
   const found = scan instanceof Error ? scan : (checkJournalOwner(watermarks, scan) ?? scan)
@@ -213,11 +213,11 @@ function* readJournal(
     const message = `${found.message}: the member has lost its record of votes. If the other members have a quorum, remove it and add it again with an empty directory. Otherwise ${rescueAdvice}`
     return { code: 'corrupt', message, cause: found }
   }
-  yield* outcomeOf((done) => run(replayJournal(opening.core, found), done))
+  yield* outcomeOf((done) => run(replayJournal(parts.core, found), done))
   return found
 }
 
-function* replayJournal({ engine, ports }: Opening['core'], found: Scan<unknown>): Steps<void> {
+function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unknown>): Steps<void> {
   for (const range of found.unreadable) ports.log.error('part of the journal is unreadable: replace the disk', range)
   if (found.lostEnd !== undefined) ports.log.error(`the end of the journal is lost: ${found.lostEnd}`)
   for (const item of found.items) {
@@ -242,7 +242,7 @@ interface Loaded {
   readonly damage?: string
 }
 
-function* loadSnapshot({ core, snapshots }: Opening, isSetAside: boolean): Task<Loaded | Halt> {
+function* loadSnapshot({ core, snapshots }: StartupParts, isSetAside: boolean): Task<Loaded | Halt> {
   const { snapshot, compacted } = core.engine.status
   const lost = (why: string): Loaded => {
     if (!isSetAside) core.ports.log.error('the snapshot cannot be used', { why, snapshot })
@@ -275,7 +275,7 @@ export function lostRecords({ lostEnd }: Scan<unknown>): string {
   return `the journal has lost records that were synced${lostEnd === undefined ? '' : ` (${lostEnd})`}`
 }
 
-function whyUnrepairable({ core }: Opening, peers: Peers | undefined, damage: string): string | undefined {
+function whyUnrepairable({ core }: StartupParts, peers: Peers | undefined, damage: string): string | undefined {
   if (core.engine.status.repairing && isAlone(core, peers))
     return `${damage}, and this is the only member, so no peer can repair it: ${rescueAdvice}. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
   if (core.engine.status.unrepairable)
@@ -288,7 +288,7 @@ function whyUnrepairable({ core }: Opening, peers: Peers | undefined, damage: st
  * member records each peer before it acts on that peer's messages, so a membership that was lost with part of the log
  * cannot have named another member either.
  */
-function isAlone({ engine, options }: Opening['core'], peers: Peers | undefined): boolean {
+function isAlone({ engine, options }: StartupParts['core'], peers: Peers | undefined): boolean {
   const members = membersOf(engine.status.membership)
   const met = { ...peers?.disks, ...peers?.introducers }
   return members.length > 0 && [...members, ...Object.keys(met)].every((id) => id === options.self)
@@ -298,7 +298,7 @@ function isAlone({ engine, options }: Opening['core'], peers: Peers | undefined)
  * Counts this startup in a separate file, because the journal's count is lost with its last records. Writing the file
  * also syncs the directory. After that, every file name that startup has found is durable, and peers may rely on it.
  */
-function* countOpening({ directory, journal }: Opening, usedEpoch: number): Task<number> {
+function* countStartup({ directory, journal }: StartupParts, usedEpoch: number): Task<number> {
   const openings = yield* resultOf<Openings | undefined>((done) => directory.readOpenings(done))
   const epoch = Math.max(journal.epoch, (openings?.epoch ?? 0) + 1, usedEpoch + 1)
   yield* resultOf((done) => directory.writeOpenings({ epoch }, done))

@@ -113,8 +113,8 @@ export class OwnHealth {
     this.samples = [...this.samples.slice(-checksBehindMax), { applied, committed }]
     const oldest = this.samples.at(-1 - checksBehindMax)
     if (oldest === undefined) return
-    const hasLostGround = committed - applied > oldest.committed - oldest.applied
-    if (hasLostGround || applied < this.overdue) this.overdue = oldest.committed
+    const hasLagGrown = committed - applied > oldest.committed - oldest.applied
+    if (hasLagGrown || applied < this.overdue) this.overdue = oldest.committed
   }
 
   /** Whether the state machine is making progress that does not show in its applied index. */

@@ -61,12 +61,12 @@ export class QuorumCheck {
     const { voters: before, contacts } = this.core.status.membership
     const leaving = before.filter((id) => !voters.includes(id))
     // A change that removes no healthy voter makes nothing worse, so it is enough that the remaining ones can commit.
-    const isHarmless = !leaving.some((id) => isHealthy(health.conditionOf(id)))
+    const removesOnlyUnhealthy = !leaving.some((id) => isHealthy(health.conditionOf(id)))
     const failing = voters.filter((id) => {
       const condition = health.conditionOf(id)
       return (
         awaited.includes(id) ||
-        !(isHarmless && before.includes(id) ? conditions[condition].votes : isHealthy(condition))
+        !(removesOnlyUnhealthy && before.includes(id) ? conditions[condition].votes : isHealthy(condition))
       )
     })
     const nameOf = (id: NodeId): string => readContact(contacts[id]).name || id

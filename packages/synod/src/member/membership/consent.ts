@@ -19,7 +19,7 @@ export function consentIn(contact: string): MembershipChange | undefined {
 }
 
 /** Returns a new member's first contact, with its peer URLs and public key. */
-export function writeNewcomer(peerUrls: readonly string[], signer: string): string {
+export function writeContactWithKey(peerUrls: readonly string[], signer: string): string {
   return JSON.stringify({ v: 1, peerUrls, signer })
 }
 

@@ -61,9 +61,9 @@ export class LogCompaction {
     // The state machine's own files are ahead of the replay, so it does not hold the state at this index.
     if (this.store.storedIndex > state.applied) return
     const entries = state.applied - (engine.status.snapshot?.index ?? 0)
-    const isObsolete = (this.core.machine.obsoleteThrough ?? 0) > state.applied - entries
+    const predatesMigration = (this.core.machine.obsoleteThrough ?? 0) > state.applied - entries
     // With a share of 0, any new entry makes a snapshot due.
-    const share = entries > 0 && (isObsolete || this.isReplayLong()) ? 0 : this.limitShare
+    const share = entries > 0 && (predatesMigration || this.isReplayLong()) ? 0 : this.limitShare
     if (!this.taker.due(entries, this.journal.position - this.snapshotPosition, share)) return
     this.take(engine.snapshotAt(state.applied))
   }
@@ -184,8 +184,8 @@ function shareOf(hash: number): number {
 
 /** Maximum number of snapshots that may wait on disk for confirmation. */
 const waitingMax = 3
-const patienceMin = 2
-const patienceMax = 16
+const skipLimitMin = 2
+const skipLimitMax = 16
 
 /**
  * In a Byzantine cluster, the engine relies on a snapshot only once its peers have written the same one, and the file
@@ -195,21 +195,21 @@ const patienceMax = 16
  */
 class WaitingSnapshots {
   /** Maximum number of snapshots to skip. It doubles each time skipping did not help. */
-  private patience = patienceMin
+  private skipLimit = skipLimitMin
   private skipsLeft: number | undefined
 
   /** Decides what to do when a snapshot is due and `waiting` others are unconfirmed. `chance` is a random integer. */
   next(waiting: number, chance: number): 'take' | 'skip' | 'replace' {
     if (waiting < waitingMax) return 'take'
-    this.skipsLeft ??= 1 + (chance % this.patience)
+    this.skipsLeft ??= 1 + (chance % this.skipLimit)
     if (this.skipsLeft-- > 0) return 'skip'
     this.skipsLeft = undefined
-    this.patience = Math.min(patienceMax, 2 * this.patience)
+    this.skipLimit = Math.min(skipLimitMax, 2 * this.skipLimit)
     return 'replace'
   }
 
   adopted(): void {
     this.skipsLeft = undefined
-    this.patience = Math.max(patienceMin, this.patience - 1)
+    this.skipLimit = Math.max(skipLimitMin, this.skipLimit - 1)
   }
 }

@@ -11,7 +11,7 @@ interface SavedState {
   readonly files: number
 }
 
-const noRoomFor: Milliseconds = 600_000
+const lacksSpaceFor: Milliseconds = 600_000
 /** An incremental snapshot is due when the journal has grown by this fraction of the state's size. */
 const incrementShare = 1 / 32
 /** Startup opens every file. A store that only grows stays below this limit up to 8 GiB, so it is never rewritten. */
@@ -30,7 +30,7 @@ export class SavedStates {
   readonly increments: Increments | undefined
   private newest: SavedState | undefined
   private wholeUntil: Milliseconds = 0
-  private noRoomUntil: Milliseconds = 0
+  private lacksSpaceUntil: Milliseconds = 0
 
   constructor(increments: Increments | undefined) {
     this.increments = increments
@@ -45,7 +45,7 @@ export class SavedStates {
     const { increments, newest } = this
     if (increments === undefined || newest === undefined || now < this.wholeUntil) return undefined
     if (newest.version < increments.oldest || newest.files >= filesMax) return undefined
-    return newest.bytes <= 2 * increments.wholeBytes || now < this.noRoomUntil ? newest : undefined
+    return newest.bytes <= 2 * increments.wholeBytes || now < this.lacksSpaceUntil ? newest : undefined
   }
 
   /**
@@ -62,7 +62,7 @@ export class SavedStates {
    * can still be truncated.
    */
   noRoomForWhole(now: Milliseconds): void {
-    this.noRoomUntil = now + noRoomFor
+    this.lacksSpaceUntil = now + lacksSpaceFor
   }
 
   /** Must be called while the machine still tracks all changes since this state. */

@@ -26,7 +26,7 @@ export function checkpointFrom(sequence: Sequence, interval: number): Sequence {
  * Whether the replica has joined a running cluster and has no state yet. It will start from a snapshot that f + 1 of
  * `replicas` attest to.
  */
-export function isNewcomer({ membership }: Pick<PbftState, 'membership'>): boolean {
+export function isJoining({ membership }: Pick<PbftState, 'membership'>): boolean {
   return membership.voters.length === 0
 }
 

@@ -7,7 +7,7 @@ import {
   simpleMembership,
   type Membership,
 } from '../../core/index.ts'
-import { firstViewOf, isMember, isNewcomer } from './configuration.ts'
+import { firstViewOf, isMember, isJoining } from './configuration.ts'
 import type { Durable, Entry, Head, KnownVoters, Request, Snapshot } from './messages.ts'
 import { beginOrdering, considerChange, enterNextConfiguration } from './reconfiguration.ts'
 import {
@@ -33,7 +33,7 @@ export function fold(pbft: Folding, record: Durable): void {
 
 /** Handles data loss on disk: the replica discards all its state except who its peers are. */
 export function lose(state: PbftState): void {
-  beginAnew(state, knownVotersOf(state))
+  resetState(state, knownVotersOf(state))
 }
 
 export function knownVotersOf(state: PbftState): KnownVoters {
@@ -49,14 +49,14 @@ export function knownVotersOf(state: PbftState): KnownVoters {
 export function repairAhead(state: PbftState): Repair | undefined {
   const { repair, bound, snapshot, configuration } = state
   const isReplaying = bound === undefined && snapshot === undefined && configuration === repair?.configuration
-  return isNewcomer(state) || isReplaying ? repair : undefined
+  return isJoining(state) || isReplaying ? repair : undefined
 }
 
 /**
  * Resets the state to wait for a snapshot, like a joining member. In the initial configuration the peers may have no
  * snapshot yet, so the replica keeps the initial membership and can replay from the first request.
  */
-function beginAnew(state: PbftState, { membership, configuration }: KnownVoters): void {
+function resetState(state: PbftState, { membership, configuration }: KnownVoters): void {
   const first = configuration === 0 ? state.first : undefined
   const voters = isJoint(membership) ? membership.outgoing : membership.voters
   const repair = { membership, configuration, isBegun: false }
@@ -82,7 +82,7 @@ function skip(state: PbftState, repair: Repair, record: Durable): void {
   if (head.type === 'head') state.first ??= head.first
   // A snapshot may be older than the segment head that precedes it.
   const isNewer = named.configuration >= repair.configuration + (head.type === 'head' ? 0 : 1)
-  beginAnew(state, isNewer || state.replicas.length === 0 ? named : repair)
+  resetState(state, isNewer || state.replicas.length === 0 ? named : repair)
 }
 
 function apply(pbft: Folding, record: Durable): void {
@@ -222,7 +222,7 @@ function foldSnapshot(state: PbftState, snapshot: Snapshot, through: number): vo
   const { index } = snapshot.id
   state.snapshot = snapshot
   if (index > decidedOf(state)) {
-    const isFollowing = !isNewcomer(state) && snapshot.executed.configuration === state.configuration
+    const isFollowing = !isJoining(state) && snapshot.executed.configuration === state.configuration
     state.log = []
     state.compacted = index
     beginWith(state, snapshot.executed)
@@ -246,7 +246,7 @@ function foldHead(state: PbftState, head: Head): void {
   state.log = []
   state.compacted = decided
   beginWith(state, executed)
-  state.first = decided === 0 && !isNewcomer(state) ? state.membership : head.first
+  state.first = decided === 0 && !isJoining(state) ? state.membership : head.first
   for (const { sequence, accepted, prepared, requests } of slots) {
     const slot = slotAt(state, sequence)
     slot.accepted = accepted
@@ -347,7 +347,7 @@ export function assertForward(state: PbftState, record: Durable): void {
     case 'snapshot': {
       const { snapshot, through } = record
       const { index } = snapshot.id
-      const isOfOthers = isNewcomer(state) || snapshot.executed.configuration > state.configuration
+      const isOfOthers = isJoining(state) || snapshot.executed.configuration > state.configuration
       return assert(
         through <= index && (index <= state.stable.sequence || isOfOthers),
         'requests may be discarded only if a snapshot covers them and no view change needs them',

@@ -18,7 +18,7 @@ import {
   type TimerName,
 } from '../../core/index.ts'
 import { onCheckpoint, onStabilized } from './checkpoints.ts'
-import { configurationOf, isNewcomer, isVoter, mayVote } from './configuration.ts'
+import { configurationOf, isJoining, isVoter, mayVote } from './configuration.ts'
 import { fold, headOf, lose } from './durable.ts'
 import { executeCommitted, onEntries, tellDecision } from './execution.ts'
 import type { Content, Durable, Message, SingleMessage } from './messages.ts'
@@ -235,7 +235,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   private hears(message: SingleMessage, from: NodeId): boolean {
     const { state, env } = this
     const { type } = message
-    if (isNewcomer(state)) return type === 'offer' && isVoter(state, from)
+    if (isJoining(state)) return type === 'offer' && isVoter(state, from)
     if ('view' in message && type !== 'status' && configurationOf(message.view) !== state.configuration) return false
     if (state.repair !== undefined && callsForVote.has(type)) return false
     if (isVoter(state, from)) return isVoter(state, env.self) || !votes.has(type)

@@ -1,6 +1,6 @@
 import { present, type NodeId } from '../../core/index.ts'
 import { repeatCheckpointVote } from './checkpoints.ts'
-import { configurationOf, isNewcomer, isVoter, mayVote } from './configuration.ts'
+import { configurationOf, isJoining, isVoter, mayVote } from './configuration.ts'
 import type { Entry, Fetch, FetchRequest, Sequence, Status } from './messages.ts'
 import { stopWaitingForOthers } from './new-view.ts'
 import { isOrdered, repeatVotes } from './ordering.ts'
@@ -165,7 +165,7 @@ function watchPace(pbft: PbftContext, decided: number): void {
 function watchProgress({ state }: PbftContext): void {
   const decided = decidedOf(state)
   const hasVerified = state.log.length > 0 || state.stable.sequence >= decided
-  state.caughtUp = !isNewcomer(state) && hasVerified && decided >= state.claimed
+  state.caughtUp = !isJoining(state) && hasVerified && decided >= state.claimed
   const claims = Object.values(state.claims).toSorted((a, b) => b - a)
   state.claimed = claims[weakQuorumOf(state) - 1] ?? Infinity
 }

@@ -1,5 +1,5 @@
 import type { Digest, Index, NodeId, SnapshotId } from '../../core/index.ts'
-import { configurationOf, isNewcomer } from './configuration.ts'
+import { configurationOf, isJoining } from './configuration.ts'
 import type { Offer, Sequence, Signed, Snapshot, Status } from './messages.ts'
 import { acceptProposed } from './ordering.ts'
 import { record, type PbftContext } from './pbft-context.ts'
@@ -86,7 +86,7 @@ export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): v
     state.confirmed[digest] = confirmed
     // Wait for the proof that the checkpoint is stable, or we would discard certificates that a view change must
     // report. Requests prepared in an earlier configuration are decided or lost by now.
-    const isLater = isNewcomer(state) || snapshot.executed.configuration > state.configuration
+    const isLater = isJoining(state) || snapshot.executed.configuration > state.configuration
     if (isLater || snapshot.id.index <= state.stable.sequence) install(pbft, confirmed)
     return
   }

@@ -38,7 +38,7 @@ export class NodeDisk implements Disk {
   private readonly names: (() => void)[] = []
   private namesBusy = false
   private readonly directoryDescriptor: number | undefined
-  private underWay = 0
+  private inFlight = 0
   private closed = false
   private whenIdle: (() => void) | undefined
 
@@ -259,12 +259,12 @@ export class NodeDisk implements Disk {
   private begin(start: () => void): void {
     assert(!this.closed, 'a closed disk is not asked')
     start()
-    this.underWay++
+    this.inFlight++
   }
 
   /** Calls back from a libuv callback, which already runs in its own tick. */
   private end(call: () => void): void {
-    this.underWay--
+    this.inFlight--
     this.enter(call)
     this.ifIdle()
   }
@@ -275,7 +275,7 @@ export class NodeDisk implements Disk {
   }
 
   private ifIdle(): void {
-    if (this.underWay === 0 && this.whenIdle !== undefined) {
+    if (this.inFlight === 0 && this.whenIdle !== undefined) {
       const idle = this.whenIdle
       this.whenIdle = undefined
       idle()

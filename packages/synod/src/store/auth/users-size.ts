@@ -22,7 +22,7 @@ export function bytesOfUsers({ users, roles }: Users): number {
 }
 
 /** The size of the user's roles, including their permissions. */
-export function bytesOfRights({ roles }: Users, user: User): number {
+export function bytesOfPermissions({ roles }: Users, user: User): number {
   let bytes = 0
   for (const name of user.roles) bytes += bytesOfRole(roles.get(name) ?? { name, permissions: [] })
   return bytes

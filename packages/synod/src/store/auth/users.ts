@@ -4,7 +4,7 @@ import { KeyRanges } from './key-ranges.ts'
 import { interval, keyText } from '../mvcc/key-text.ts'
 import type { SessionOperation, UsersChange } from '../operations/operation-types.ts'
 import type { Permission, Role, Session, User } from './user-records.ts'
-import { bytesOfRights } from './users-size.ts'
+import { bytesOfPermissions } from './users-size.ts'
 
 /** The permission types, numbered as in etcd's API. */
 export const permissionTypes = { read: 0, write: 1, readWrite: 2 } as const
@@ -16,7 +16,7 @@ export const rootName = 'root'
 const sessionsMax = 100_000
 
 /** Many users may share a large role, and each caches a copy of its ranges. Above this size, the cache is cleared. */
-const rightsBytesMax = 64 * 1024 * 1024
+const permissionBytesMax = 64 * 1024 * 1024
 
 interface Rights {
   readonly read: KeyRanges
@@ -34,7 +34,7 @@ export class Users {
   readonly sessions: Map<string, Session> = new Map()
   /** A cache of each user's permissions, filled on demand and cleared at every change. */
   private readonly rights = new Map<string, Rights>()
-  private rightsBytes = 0
+  private permissionBytes = 0
 
   /** Whether there has never been a user, role or session. Snapshots then omit this part. */
   get isUntouched(): boolean {
@@ -46,7 +46,7 @@ export class Users {
     this.enabled = false
     this.revision = 1
     for (const map of [this.users, this.roles, this.sessions]) map.clear()
-    this.forgetRights()
+    this.forgetPermissions()
   }
 
   /** Whether the user has the root role. */
@@ -57,8 +57,8 @@ export class Users {
   rightsOf(user: User): Rights {
     const known = this.rights.get(user.name)
     if (known !== undefined) return known
-    if (this.rightsBytes > rightsBytesMax) this.forgetRights()
-    this.rightsBytes += bytesOfRights(this, user)
+    if (this.permissionBytes > permissionBytesMax) this.forgetPermissions()
+    this.permissionBytes += bytesOfPermissions(this, user)
     const permissions = user.roles.flatMap((name) => this.roles.get(name)?.permissions ?? [])
     const without = (type: number): KeyRanges =>
       new KeyRanges(permissions.filter((one) => one.type !== type).map(({ key, rangeEnd }) => interval(key, rangeEnd)))
@@ -67,16 +67,16 @@ export class Users {
     return rights
   }
 
-  private forgetRights(): void {
+  private forgetPermissions(): void {
     this.rights.clear()
-    this.rightsBytes = 0
+    this.permissionBytes = 0
   }
 
   /** Applies a change, or returns the reason for rejecting it. */
   change(change: UsersChange): StoreError | undefined {
     const { revision } = this
     const refused = this.make(change)
-    if (this.revision !== revision) this.forgetRights()
+    if (this.revision !== revision) this.forgetPermissions()
     return refused
   }
 

@@ -24,18 +24,18 @@ interface Watched {
 export class WatchedLessor extends Lessor {
   private readonly clock: QuorumClock
   /** How long past its TTL a lease may stay active before this member expires it. */
-  private readonly patienceMs: number
+  private readonly overdueAfterMs: number
   private readonly watched = new Map<bigint, Watched>()
   /** The view whose primary this member monitors, or undefined during a view change. */
   private view: number | undefined
   /** Detects when this member has applied everything decided before its startup. Undefined from then on. */
   private startup: Probe | undefined
 
-  constructor(member: LessorMember, ports: LessorPorts, patienceMs: number, graceMs?: number) {
+  constructor(member: LessorMember, ports: LessorPorts, overdueAfterMs: number, graceMs?: number) {
     const clock = new QuorumClock(member, () => ports.now())
     super(member, { ...ports, now: () => clock.now() }, graceMs)
     this.startup = new Probe(member)
-    this.patienceMs = patienceMs
+    this.overdueAfterMs = overdueAfterMs
     this.clock = clock
   }
 
@@ -49,13 +49,13 @@ export class WatchedLessor extends Lessor {
     const now = this.clock.now()
     // The primary of a later view extends the lease, and this expiration must then have no effect. But if a faulty
     // member has claimed a future term, only the highest possible term overrides it.
-    const term = this.isUsurped ? Number.MAX_SAFE_INTEGER : this.view
+    const term = this.hasFutureClaim ? Number.MAX_SAFE_INTEGER : this.view
     let left = endsPerTick
     for (const [id, watched] of this.watched) {
       if (watched.overdueAt > now) continue
       if (left-- === 0) return
       // Propose the expiration again later, in case this one is lost.
-      watched.overdueAt = now + this.patienceMs
+      watched.overdueAt = now + this.overdueAfterMs
       this.member.submit({ type: 'leaseExpire', id, grantedAt: watched.lease.grantedAt, term }, ignored)
     }
   }
@@ -87,7 +87,7 @@ export class WatchedLessor extends Lessor {
   private resume(watched: Watched, idleTime: number): void {
     const now = this.clock.now()
     watched.renewedBy = Math.min(watched.renewedBy, now - idleTime)
-    watched.overdueAt = now + this.timeLeft(watched.lease, now - watched.renewedBy) + this.patienceMs
+    watched.overdueAt = now + this.timeLeft(watched.lease, now - watched.renewedBy) + this.overdueAfterMs
   }
 
   protected override idleTime({ id }: Lease): number {
@@ -128,21 +128,21 @@ export class WatchedLessor extends Lessor {
   }
 
   /** Whether a faulty member has claimed the leases for a future term. No leader responds then, and none is needed. */
-  private get isUsurped(): boolean {
+  private get hasFutureClaim(): boolean {
     return this.member.store.leases.term > this.member.replica.status.term
   }
 
   override asked(id: bigint, question: bigint): void {
     super.asked(id, question)
     const watched = this.watched.get(id)
-    if (watched === undefined || !this.isUsurped) return
-    const left = watched.overdueAt - this.patienceMs - this.clock.now()
+    if (watched === undefined || !this.hasFutureClaim) return
+    const left = watched.overdueAt - this.overdueAfterMs - this.clock.now()
     this.told(question, Math.max(0, Math.floor(left / 1000)))
   }
 
   private watch(lease: Lease): Watched {
     const now = this.clock.now()
-    const overdueAt = now + lease.ttlSeconds * 1000 + this.patienceMs
+    const overdueAt = now + lease.ttlSeconds * 1000 + this.overdueAfterMs
     const watched = { lease, overdueAt, renewedBy: now + renewalWindowMs }
     this.watched.set(lease.id, watched)
     return watched

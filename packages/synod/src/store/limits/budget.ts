@@ -5,7 +5,7 @@ import type { Store } from '../store.ts'
 import { withoutCaller } from '../operations/operation-types.ts'
 import { rowOf } from '../operations/table.ts'
 import { budgetLimits } from './budget-limits.ts'
-import { workLimit, workOfRights } from './work.ts'
+import { workLimit, workOfPermissions } from './work.ts'
 
 /** This much work is always allowed, so most operations are unaffected by the others in their command. */
 const littleWork = 200
@@ -51,7 +51,7 @@ export class Budget {
     const most = Math.max(littleWork, workLimit - this.work)
     let work = budget.work?.(store, bare) ?? 0
     if (operation.type === 'caller')
-      work += workOfRights(store, operation.user, budget.leases?.(bare) ?? [], most - work)
+      work += workOfPermissions(store, operation.user, budget.leases?.(bare) ?? [], most - work)
     // Estimating the work of a rejected operation takes time too.
     this.work += work <= most ? work : most / 8
     if (work > most) return errors.overBudget

@@ -3,7 +3,7 @@ import { interval } from '../mvcc/key-text.ts'
 import type { Users } from '../auth/users.ts'
 import type { Leases } from '../leases/leases.ts'
 import type { Ranged } from '../requests/range-scan.ts'
-import { bytesOfRights, bytesOfUsers } from '../auth/users-size.ts'
+import { bytesOfPermissions, bytesOfUsers } from '../auth/users-size.ts'
 import type { Alarms } from './alarms.ts'
 
 // Estimates the work that an operation causes beyond decoding: the part that depends on the state, which a small
@@ -84,12 +84,12 @@ function ofLargerBranch({ success, failure }: TxnRequest, amount: (op: RequestOp
  * The work of the checks in `rights.ts`. A user other than root needs permission on every key of a lease. Counting takes
  * time too, so it stops above `most`.
  */
-export function workOfRights(store: StoreState, name: string, leaseIds: readonly bigint[], most: number): number {
+export function workOfPermissions(store: StoreState, name: string, leaseIds: readonly bigint[], most: number): number {
   const { users, leases } = store
   const user = users.enabled ? users.users.get(name) : undefined
   if (user === undefined) return 0
   if (users.isRoot(user)) return user.roles.length
-  let work = bytesOfRights(users, user) / bytesCompared
+  let work = bytesOfPermissions(users, user) / bytesCompared
   for (const id of leaseIds) {
     const lease = leases.get(id)
     work += lease?.attached.size ?? 0

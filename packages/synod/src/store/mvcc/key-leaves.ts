@@ -3,7 +3,7 @@ import type { KeyText } from './key-text.ts'
 import type { KeyId } from '../key.ts'
 
 /** How many keys a leaf can hold. */
-export const leafRoom = 64
+export const leafCapacity = 64
 const leavesPerBlock = 1024
 
 /** A leaf of the key tree, with up to 64 sorted keys. */
@@ -83,19 +83,19 @@ export class Leaf {
 
 /** Allocates leaves in blocks, so that many share one array. */
 export class Leaves {
-  private block = new Uint32Array(leafRoom)
+  private block = new Uint32Array(leafCapacity)
   private used = 0
   private readonly freed: Leaf[] = []
 
   take(): Leaf {
     const freed = this.freed.pop()
     if (freed !== undefined) return new Leaf(freed.ids, freed.from)
-    const room = this.block.length / leafRoom
+    const room = this.block.length / leafCapacity
     if (this.used === room) {
-      this.block = new Uint32Array(leafRoom * Math.min(leavesPerBlock, 2 * room))
+      this.block = new Uint32Array(leafCapacity * Math.min(leavesPerBlock, 2 * room))
       this.used = 0
     }
-    return new Leaf(this.block, leafRoom * this.used++)
+    return new Leaf(this.block, leafCapacity * this.used++)
   }
 
   free(leaf: Leaf): void {

@@ -1,5 +1,5 @@
 import { assert, present } from '../../core/index.ts'
-import { Leaf, leafRoom, Leaves } from './key-leaves.ts'
+import { Leaf, leafCapacity, Leaves } from './key-leaves.ts'
 import type { KeyTable } from './key-table.ts'
 import type { KeyText } from './key-text.ts'
 import type { KeyId } from '../key.ts'
@@ -133,7 +133,7 @@ export class KeyTree {
     if (node instanceof Leaf) {
       const place = node.placeOf(this.table, text)
       node.insert(place, key)
-      return node.length === leafRoom ? this.splitLeaf(node, place) : undefined
+      return node.length === leafCapacity ? this.splitLeaf(node, place) : undefined
     }
     node.count++
     const place = placeAfter(node.bounds, text)
@@ -169,7 +169,7 @@ export class KeyTree {
    */
   private mergeAround(branch: Branch, place: number): void {
     const child = present(branch.children[place], 'every place of a branch has a child')
-    if (size(child) > leafRoom / 4) return
+    if (size(child) > leafCapacity / 4) return
     if (place > 0 && this.join(branch, place - 1)) return
     if (place + 1 < branch.children.length) this.join(branch, place)
   }
@@ -179,7 +179,7 @@ export class KeyTree {
     const into = present(branch.children[left], 'a neighbor on the left')
     const from = present(branch.children[left + 1], 'a neighbor on the right')
     const empty = size(into) === 0 || size(from) === 0
-    if (!empty && size(into) + size(from) > (leafRoom * 3) / 4) return false
+    if (!empty && size(into) + size(from) > (leafCapacity * 3) / 4) return false
     const bound = present(branch.bounds[left], 'a bound between neighbors')
     if (into instanceof Leaf && from instanceof Leaf) {
       from.moveTo(into, 0, this.table)

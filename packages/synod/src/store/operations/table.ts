@@ -1,5 +1,5 @@
 import { Malformed, type Reader } from '../../core/index.ts'
-import { refuseCaller, refuseLeaseChange, refuseRequest, refuseRoot, type Guarded } from '../auth/rights.ts'
+import { refuseCaller, refuseLeaseChange, refuseRequest, refuseRoot, type Guarded } from '../auth/permissions.ts'
 import { errors, type StoreError } from '../errors.ts'
 import { isAlarmType, type Alarm, type Alarms } from '../limits/alarms.ts'
 import { limitAlarms, limitKeys, limitLeases, limitSession, limitUsers } from '../limits/budget-limits.ts'

@@ -6,7 +6,7 @@ import type { Ranged } from './range-scan.ts'
 import type { DeleteRangeRequest } from '../../wire/requests.ts'
 
 /** The keys that one operation deletes, delivered in batches in key order. */
-export interface Doomed {
+export interface KeysToDelete {
   /**
    * Returns up to `most` keys, which must be deleted before the next call. A shorter batch is the last one. Returns
    * undefined if it needs another call to produce a batch.
@@ -15,14 +15,14 @@ export interface Doomed {
 }
 
 /** An upper bound on the number of keys that the request deletes. */
-export function countDoomed({ tree }: Ranged, { key, rangeEnd }: DeleteRangeRequest): number {
+export function countKeysToDelete({ tree }: Ranged, { key, rangeEnd }: DeleteRangeRequest): number {
   if (rangeEnd.length === 0) return 1
   const { start, end } = interval(key, rangeEnd)
   return tree.countBetween(start, end)
 }
 
 /** The existing keys in the request's range. */
-export function keysNamed(store: Ranged, request: DeleteRangeRequest): Doomed {
+export function keysNamed(store: Ranged, request: DeleteRangeRequest): KeysToDelete {
   return {
     next(most) {
       if (request.rangeEnd.length === 0) {
@@ -43,7 +43,7 @@ interface Entry {
 }
 
 /** The keys of a set, in order. Sorting them all at once would block too long, so they are merged from sorted runs. */
-export function keysInOrder(table: KeyTable, keys: ReadonlySet<KeyId>): Doomed {
+export function keysInOrder(table: KeyTable, keys: ReadonlySet<KeyId>): KeysToDelete {
   const unsorted = keys.values()
   const runs: Entry[][] = []
   let isSorted = false

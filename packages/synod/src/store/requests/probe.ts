@@ -5,7 +5,7 @@ import type { LessorMember } from '../leases/lessor-ports.ts'
  */
 export class Probe {
   private readonly member: Pick<LessorMember, 'submit'>
-  private isUnderWay = false
+  private isInFlight = false
 
   constructor(member: Pick<LessorMember, 'submit'>) {
     this.member = member
@@ -13,9 +13,9 @@ export class Probe {
 
   /** Does nothing while the previous probe is in flight. */
   send(decided: () => void = () => {}): void {
-    if (this.isUnderWay) return
-    this.isUnderWay = true
-    const done = (): void => void (this.isUnderWay = false)
+    if (this.isInFlight) return
+    this.isInFlight = true
+    const done = (): void => void (this.isInFlight = false)
     const applied = (): void => {
       done()
       decided()

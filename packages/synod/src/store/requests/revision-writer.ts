@@ -3,9 +3,9 @@ import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, PutRequest, PutRe
 import { errors, type StoreError } from '../errors.ts'
 import type { Change, KeyId, Place } from '../key.ts'
 import type { Leases } from '../leases/leases.ts'
-import type { AnswerRoom } from '../limits/answer-room.ts'
+import type { PairBudget } from '../limits/pair-budget.ts'
 import type { RevisionLog } from '../mvcc/revisions.ts'
-import { keysNamed, type Doomed } from './long-deletion.ts'
+import { keysNamed, type KeysToDelete } from './long-deletion.ts'
 import { costs, type Pace } from './pace.ts'
 import type { Ranged } from './range-scan.ts'
 import type { UnreadPairs } from './range.ts'
@@ -126,16 +126,16 @@ export class RevisionWriter {
     return { type: 'put', revision: modRevision, prevKv }
   }
 
-  *deleteRange(request: DeleteRangeRequest, room: AnswerRoom): Steps<DeleteRangeResult> {
+  *deleteRange(request: DeleteRangeRequest, pairBudget: PairBudget): Steps<DeleteRangeResult> {
     const { store } = this
     store.tally.deletes++
     const before = this.changes
     const first = store.log.end
     const prevKvs: KeyValue[] = []
     const collect = (key: KeyId): void => {
-      if (request.prevKv && room.take(1)) prevKvs.push(this.keyValue(store.table.newest(key)))
+      if (request.prevKv && pairBudget.take(1)) prevKvs.push(this.keyValue(store.table.newest(key)))
     }
-    const reader = request.prevKv && request.rangeEnd.length > 0 ? room.reader : undefined
+    const reader = request.prevKv && request.rangeEnd.length > 0 ? pairBudget.reader : undefined
     yield* this.deleteAll(keysNamed(store, request), reader === undefined ? collect : undefined)
     const result = { type: 'deleteRange', revision: this.revision, deleted: this.changes - before, prevKvs } as const
     reader?.readLater(result, new DeletedPairs(store.log, first, result.deleted))
@@ -143,10 +143,10 @@ export class RevisionWriter {
   }
 
   /** Yields whenever a step reaches its limit of deleted keys. */
-  *deleteAll(doomed: Doomed, before?: (key: KeyId) => void): Steps<void> {
+  *deleteAll(toDelete: KeysToDelete, before?: (key: KeyId) => void): Steps<void> {
     for (;;) {
       const most = this.stepEnd - this.store.deletedKeys
-      const keys = doomed.next(most)
+      const keys = toDelete.next(most)
       for (const key of keys ?? []) {
         before?.(key)
         this.delete(key)

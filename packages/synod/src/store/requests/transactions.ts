@@ -2,7 +2,7 @@ import { assert, type Steps } from '../../core/index.ts'
 import { isReadOnly } from '../../wire/requests.ts'
 import type { RangeRequest, RangeResult, ResponseOp, TxnRequest, TxnResult } from '../../wire/requests.ts'
 import { errors, type StoreError } from '../errors.ts'
-import type { AnswerRoom } from '../limits/answer-room.ts'
+import type { PairBudget } from '../limits/pair-budget.ts'
 import { txnKeysMax } from './checks.ts'
 import { checkRevision, evaluateRange, keysFor, UnreadRange, type Moment } from './range.ts'
 import { isSorted } from './range-selection.ts'
@@ -44,41 +44,44 @@ export class Transactions {
   }
 
   /** Runs the third phase for a path that `choose` returned. */
-  *run({ succeeded, taken }: TxnPath, room: AnswerRoom): Steps<TxnResult | StoreError> {
+  *run({ succeeded, taken }: TxnPath, pairBudget: PairBudget): Steps<TxnResult | StoreError> {
     const responses: ResponseOp[] = []
     for (const op of taken) {
       let response: ResponseOp | StoreError
       if (op.type === 'put') response = this.writer.put(op)
-      else if (op.type === 'range') response = this.range(op, this.soFar, room)
-      else if (op.type === 'deleteRange') response = yield* this.writer.deleteRange(op, room)
-      else response = yield* this.run(op, room)
+      else if (op.type === 'range') response = this.range(op, this.soFar, pairBudget)
+      else if (op.type === 'deleteRange') response = yield* this.writer.deleteRange(op, pairBudget)
+      else response = yield* this.run(op, pairBudget)
       // Only this member lacks the memory for the response, so the remaining operations must still run.
       if (response.type !== 'error') responses.push(response)
     }
-    if (room.isExceeded) return errors.appliedWithoutAnswer
+    if (pairBudget.isExceeded) return errors.appliedWithoutAnswer
     return { type: 'txn', revision: this.writer.revision, succeeded, responses }
   }
 
   /** Runs a read-only transaction. Unlike `run`, it does not see the changes of a revision in progress. */
-  *read(txn: TxnRequest, moment: Moment, room: AnswerRoom, pace: Pace): Steps<TxnResult | StoreError> {
+  *read(txn: TxnRequest, moment: Moment, pairBudget: PairBudget, pace: Pace): Steps<TxnResult | StoreError> {
     assert(isReadOnly(txn), 'a transaction that is not decided changes nothing')
     const path = yield* this.choose(txn, moment, pace)
-    return path.type === 'error' ? path : this.readPath(path, moment, room)
+    return path.type === 'error' ? path : this.readPath(path, moment, pairBudget)
   }
 
   /** Reads a range at a readable revision, or leaves its pairs to the room's reader. */
-  range(request: RangeRequest, moment: Moment, room: AnswerRoom): RangeResult | StoreError {
+  range(request: RangeRequest, moment: Moment, pairBudget: PairBudget): RangeResult | StoreError {
     const { store } = this
     store.tally.ranges++
-    if (room.reader !== undefined && request.rangeEnd.length > 0) {
+    if (pairBudget.reader !== undefined && request.rangeEnd.length > 0) {
       const result = { type: 'range', revision: moment.revision, kvs: [], more: false, count: 0 } as const
       // Only a sort needs memory for all of its pairs at once.
-      room.reader.readLater(result, new UnreadRange(store, request, moment, isSorted(request) ? room.left : Infinity))
+      pairBudget.reader.readLater(
+        result,
+        new UnreadRange(store, request, moment, isSorted(request) ? pairBudget.left : Infinity),
+      )
       return result
     }
-    const result = room.isExceeded ? errors.tooManyPairs : evaluateRange(store, request, moment, room.left)
+    const result = pairBudget.isExceeded ? errors.tooManyPairs : evaluateRange(store, request, moment, pairBudget.left)
     assert(result.type === 'range' || result === errors.tooManyPairs, 'a range that was checked can be read')
-    return room.take(result.type === 'range' ? result.kvs.length : Infinity) ? result : errors.tooManyPairs
+    return pairBudget.take(result.type === 'range' ? result.kvs.length : Infinity) ? result : errors.tooManyPairs
   }
 
   /** The state with the changes of the transaction in progress. */
@@ -86,11 +89,11 @@ export class Transactions {
     return { revision: this.writer.revision, compacted: this.store.compacted, end: this.store.log.end }
   }
 
-  private readPath({ succeeded, taken }: TxnPath, moment: Moment, room: AnswerRoom): TxnResult | StoreError {
+  private readPath({ succeeded, taken }: TxnPath, moment: Moment, pairBudget: PairBudget): TxnResult | StoreError {
     const responses: ResponseOp[] = []
     for (const op of taken) {
       assert(op.type === 'range' || op.type === 'path', 'a read has only ranges')
-      const response = op.type === 'range' ? this.range(op, moment, room) : this.readPath(op, moment, room)
+      const response = op.type === 'range' ? this.range(op, moment, pairBudget) : this.readPath(op, moment, pairBudget)
       if (response.type === 'error') return response
       responses.push(response)
     }

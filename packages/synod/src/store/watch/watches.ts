@@ -52,7 +52,7 @@ export class Watches implements StoreObserver {
   /** The newest revision seen. */
   private revision: number
   /** The size of all events since `due` was last empty, which is an upper bound for any one watch. */
-  private toldBytes = 0
+  private dueBytes = 0
   /** The number of pending events, summed over all watches. */
   pendingEvents = 0
   /** The total number of events delivered. */
@@ -105,7 +105,7 @@ export class Watches implements StoreObserver {
     else if (watch.state === 'behind') this.behind.delete(watch)
     this.scan?.watches.delete(watch)
     if (state !== 'live') {
-      this.untell(watch)
+      this.removeFromDue(watch)
       watch.rewind()
     }
     watch.state = state
@@ -115,7 +115,7 @@ export class Watches implements StoreObserver {
     this.wake()
   }
 
-  private untell(watch: Watch): void {
+  private removeFromDue(watch: Watch): void {
     if (!this.due.delete(watch)) return
     this.pendingEvents -= watch.pending.length
     if (watch.state === 'behind') this.dueBehind--
@@ -155,7 +155,7 @@ export class Watches implements StoreObserver {
       if (this.due.size === 0) this.wake()
       this.due.add(watch)
     })
-    if (event !== undefined) this.toldBytes += kv.key.length + kv.value.length
+    if (event !== undefined) this.dueBytes += kv.key.length + kv.value.length
   }
 
   /** A snapshot skips revisions. Their changes are either in the snapshot's history or compacted. */
@@ -196,18 +196,18 @@ export class Watches implements StoreObserver {
         this.move(watch, 'waiting')
         continue
       }
-      if (this.toldBytes > pendingBytesMax && watch.state === 'live' && isTooLong(watch.pending, this.store)) {
+      if (this.dueBytes > pendingBytesMax && watch.state === 'live' && isTooLong(watch.pending, this.store)) {
         this.move(watch, 'behind')
         continue
       }
-      this.untell(watch)
+      this.removeFromDue(watch)
       const { pending, packed } = watch
       watch.pending = []
       watch.packed = undefined
       this.eventsTotal += pending.length + (packed?.count ?? 0)
       watch.reader.take(pending, watch.state === 'live' ? this.revision : watch.next - 1, packed?.parts ?? noParts)
     }
-    this.toldBytes = 0
+    this.dueBytes = 0
   }
 
   /** Starts a scan at this watch's position, for all watches that are at or beyond it. */

@@ -49,12 +49,12 @@ const slow = {
   syncTime: { kind: 'uniform', min: 1, max: 10 },
 } as const
 /** A short timeout, so that commands are retried while their first attempts are still in flight. */
-const impatient = { proposals: { ...defaultMemberOptions.proposals, patience: 200 } }
+const shortTimeout = { proposals: { ...defaultMemberOptions.proposals, patience: 200 } }
 /** How long the final comparison waits for lagging members. Without a quorum, they never catch up. */
 const catchUpMs = 10_000
 const longestScenario = 600_000
 /** The number of microtasks to run between events, so that code after an `await` continues immediately. */
-const turnsPerEvent = 20
+const ticksPerEvent = 20
 const timing = { electionTimeoutMin: 150, heartbeatInterval: 15, maxMessageBytes: 4096 }
 /** A scenario needs progress throughout. The links in `slow` already take all that `roundTripWithProgress` allows. */
 const slowest = { apply: 12, sync: 5, roundTrip: 0 }
@@ -121,7 +121,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
       engine,
       ports,
       code: new MachineCode(strict),
-      settings: { ...smallMemberOptions, ...impatient, ...own },
+      settings: { ...smallMemberOptions, ...shortTimeout, ...own },
       timing: isByzantine ? byzantineTiming : timing,
       ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
       description: { name: self, clientUrls: [] },
@@ -303,7 +303,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
     )
     const { schedule } = this.world
     for (;;) {
-      for (let turn = 0; turn < turnsPerEvent; turn++) await Promise.resolve()
+      for (let turn = 0; turn < ticksPerEvent; turn++) await Promise.resolve()
       if (outcome !== undefined || this.fault !== undefined) break
       if (!schedule.step(until))
         throw new Error(

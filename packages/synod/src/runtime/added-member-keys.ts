@@ -9,7 +9,7 @@ type Contacts = Readonly<Record<NodeId, string>>
  * Verifies the signatures of members that were added to a Byzantine cluster. The other members' settings do not list
  * such a member. Its public key is in the membership, to which a quorum has consented.
  */
-export class NewcomerKeys implements Pick<Signs, 'verify'> {
+export class AddedMemberKeys implements Pick<Signs, 'verify'> {
   private readonly contacts: () => Contacts
   private readonly verifiers = new Map<NodeId, Ed25519Verifier>()
 
@@ -38,10 +38,10 @@ export class NewcomerKeys implements Pick<Signs, 'verify'> {
  * consents. `first` has the keys of the initial members. Signatures do not name their signer, so a shared key would
  * make one vote count twice.
  */
-export function newcomerKeyProblem(key: string, contacts: Contacts, first: readonly KeyObject[]): string | undefined {
+export function addedKeyProblem(key: string, contacts: Contacts, first: readonly KeyObject[]): string | undefined {
   try {
     const publicKey = publicKeyIn(key)
-    void new Ed25519Verifier({ newcomer: publicKey })
+    void new Ed25519Verifier({ added: publicKey })
     // Several texts in base64 are the same key.
     const added = Object.values(contacts).flatMap((text) => signerIn(text) ?? [])
     const isTaken = [...first, ...added.map(publicKeyIn)].some((other) => other.equals(publicKey))

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { putOf } from 'synod/internal/store'
 import { defaultQuota } from '../../config/memory.ts'
 import { OneNode } from '../../../test/fixtures/one-node.ts'
-import { roomText } from './room.ts'
+import { capacityText } from './capacity.ts'
 
 // Goal: the capacity that `start` and `doctor` report is correct. Method: machines on which each limit is reached
 // first, and a member that is filled with the reported number of keys.
@@ -21,13 +21,13 @@ test.each([
   [16, 2, 64, /^capacity for 16\.0 GiB .* 33,554,432 small keys .* the maximum number of keys/],
 ])('a quota of %d GiB, with %d GiB of heap and %d GiB of memory', (quota, heap, machine, said) => {
   const config = { quotaBytes: quota * gibibyte, storeHeapBytes: heap * gibibyte }
-  expect(roomText(config, { heapBytes: Infinity, machineBytes: machine * gibibyte })).toMatch(said)
+  expect(capacityText(config, { heapBytes: Infinity, machineBytes: machine * gibibyte })).toMatch(said)
 })
 
 test('if memory lowered the default quota, memory is reported as the limit', () => {
   const memory = { heapBytes: Infinity, machineBytes: gibibyte }
   const config = { quotaBytes: defaultQuota(memory), storeHeapBytes: gibibyte }
-  expect(roomText(config, memory)).toMatch(/^capacity for 341\.3 MiB .* a third of the 1\.0 GiB/)
+  expect(capacityText(config, memory)).toMatch(/^capacity for 341\.3 MiB .* a third of the 1\.0 GiB/)
 })
 
 test('a member is full at the reported number of keys, and not before', async () => {
@@ -40,6 +40,6 @@ test('a member is full at the reported number of keys, and not before', async ()
     store.apply(putOf(Buffer.from(String(i).padStart(28)), new Uint8Array(100)))
   const memory = { heapBytes: Infinity, machineBytes: gibibyte }
   const said = ` ${store.tree.count} small keys`
-  expect(roomText(config, memory)).toContain(said)
-  expect(roomText({ quotaBytes: store.sizeBytes, storeHeapBytes: gibibyte }, memory)).toContain(said)
+  expect(capacityText(config, memory)).toContain(said)
+  expect(capacityText({ quotaBytes: store.sizeBytes, storeHeapBytes: gibibyte }, memory)).toContain(said)
 })

@@ -8,7 +8,7 @@ export interface LateReader {
 }
 
 /** Limits the key-value pairs in one result. They are heap objects, and V8 aborts the process if its heap is full. */
-export class AnswerRoom {
+export class PairBudget {
   left: number
   /** Whether the result is incomplete, in which case nothing more is read for it. */
   isExceeded: boolean

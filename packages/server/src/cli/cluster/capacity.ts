@@ -7,7 +7,7 @@ import { size } from '../../config/size.ts'
 const smallBytes = 128
 
 /** Describes a member's capacity on this machine, and which limit it reaches first. Used at startup and by `doctor`. */
-export function roomText(
+export function capacityText(
   { quotaBytes, storeHeapBytes }: Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'>,
   memory: Memory,
 ): string {
