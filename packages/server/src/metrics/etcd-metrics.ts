@@ -86,7 +86,7 @@ export const etcdMetricGroups: MetricGroups = {
     ),
     gauge(
       'etcd_server_proposals_pending',
-      "Operations from this member's clients that are waiting to be committed and applied. At 5,000, further ones are rejected.",
+      "Operations from this member's clients that are waiting to be committed and applied. At 100,000, further ones are rejected.",
       ({ meters }) => meters.pending(),
     ),
     counter(
