@@ -4,6 +4,15 @@ import { defineConfig, type DefaultTheme, type UserConfig } from 'vitepress'
 import { anchorOf } from '../links.ts'
 import { sidebarOf } from './pages.ts'
 
+/**
+ * Ranks guides above reference entries, whose many short headings would otherwise match best. VitePress sends this
+ * function to the browser as text, so it cannot use anything outside its body.
+ */
+function searchWeight(url: string): number {
+  if (/^\/(start|concepts|operate|build|learn)\//.test(url)) return 1
+  return url.startsWith('/reference/api/') ? 0.15 : 0.3
+}
+
 /** The VitePress configuration for the pages in the folder `input`. */
 export function siteConfig(input: string): UserConfig<DefaultTheme.Config> {
   return defineConfig({
@@ -37,7 +46,7 @@ export function siteConfig(input: string): UserConfig<DefaultTheme.Config> {
       nav: [{ text: 'Playground', link: '/playground/index.html', target: '_self' }],
       sidebar: sidebarOf((page) => readFileSync(join(input, page), 'utf8')),
       outline: [2, 3],
-      search: { provider: 'local' },
+      search: { provider: 'local', options: { miniSearch: { searchOptions: { boostDocument: searchWeight } } } },
     },
   })
 }
