@@ -1,40 +1,40 @@
 import { present, Subprotocol } from '../core/index.ts'
 
-/** The digest that identifies a block, in hexadecimal digits. */
+/** A block's hash, in hexadecimal. */
 export type BlockId = string
 
-/** What the tree reads of a block. */
+/** The block fields that the tree uses. */
 export interface TreeBlock {
   readonly id: BlockId
   readonly parent: BlockId
 }
 
 /**
- * A valid block whose ancestors are all known and valid. `Derived` is what a protocol's rules compute for the branch
- * that ends with it, such as the sum of its work.
+ * A valid block whose ancestors are all known and valid. `Derived` is the data that a protocol computes for the branch
+ * ending in this block, such as its cumulative work.
  */
 export type TreeEntry<Block, Derived = unknown> = Derived & {
   readonly block: Block
-  /** Its distance from the first block of all. */
+  /** The distance from the genesis block. */
   readonly height: number
-  /** How many blocks came into the tree before it. */
+  /** The number of blocks that were added to the tree before this one. */
   readonly arrival: number
 }
 
 export interface BlockTreeState<Block, Derived> {
   entries: Record<BlockId, TreeEntry<Block, Derived>>
-  /** The number of blocks that ever came into the tree. */
+  /** The total number of blocks ever added to the tree. */
   arrivals: number
-  /** Blocks whose parent is not here yet, oldest first. */
+  /** Blocks whose parent has not arrived yet, oldest first. */
   orphans: readonly Block[]
   /** Blocks that break a rule, and their descendants. */
   invalid: Record<BlockId, true>
 }
 
 export interface BlockTreeRules<Block, Derived> {
-  /** How many blocks may wait for their parents. Any node can make such blocks, so they must not fill the memory. */
+  /** The maximum number of orphans. Any node can create them, so their memory must be bounded. */
   readonly orphansMax: number
-  /** What is derived for the block from its own branch alone; undefined: it breaks a rule. */
+  /** Computes the block's derived data from its own branch alone. Returns undefined if the block is invalid. */
   readonly derive: (block: Block, parent: TreeEntry<Block, Derived>) => Derived | undefined
 }
 
@@ -46,7 +46,7 @@ export function initialTree<Block extends TreeBlock, Derived>(
   return { entries: { [root.id]: entry }, arrivals: 1, orphans: [], invalid: {} }
 }
 
-/** All blocks that a node knows, each with its parent. Which of them count is for a selection rule to say. */
+/** All blocks that a node knows, linked to their parents. The protocol's fork choice rule selects the head. */
 export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<BlockTreeState<Block, Derived>> {
   private readonly rules: BlockTreeRules<Block, Derived>
 
@@ -59,14 +59,14 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return this.state.entries[id]
   }
 
-  /** Whether the block and all its ancestors have come. It may be invalid, and then need not be asked for either. */
+  /** Whether the block and all its ancestors have arrived. Invalid blocks count, so they are not requested again. */
   has(id: BlockId): boolean {
     return id in this.state.entries || id in this.state.invalid
   }
 
   /**
-   * Takes a block. Returns the blocks that have their place now, each after its parent: this one, and those that waited
-   * for it. None: it was here before, its parent is missing, or it is invalid.
+   * Adds a block. Returns the newly connected blocks, parents first: this block and any orphans that descend from it.
+   * Returns none if the block is a duplicate, an orphan or invalid.
    */
   add(block: Block): readonly TreeEntry<Block, Derived>[] {
     const { state } = this
@@ -82,7 +82,7 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return placed
   }
 
-  /** Places the blocks that waited for this one, and those that waited for them. */
+  /** Connects the orphans that descend from this block. */
   private placeOrphans(parent: BlockId, placed: TreeEntry<Block, Derived>[]): void {
     const { state } = this
     const waiting = state.orphans.filter((orphan) => orphan.parent === parent)
@@ -103,7 +103,7 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return undefined
   }
 
-  /** Puts a block back that was in the tree before a restart, without judging it again. */
+  /** Restores a block that was in the tree before a restart, without validating it again. */
   restore(block: Block, derive: (parent: TreeEntry<Block, Derived>) => Derived): TreeEntry<Block, Derived> {
     const parent = present(this.get(block.parent), 'a block is restored after its parent')
     return this.put(block, parent.height + 1, derive(parent))
@@ -115,7 +115,7 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return entry
   }
 
-  /** The block breaks a rule after all, so neither it nor any descendant can ever count. */
+  /** Marks a connected block and all its descendants as invalid. */
   invalidate(id: BlockId): void {
     const { entries, invalid } = this.state
     invalid[id] = true
@@ -123,12 +123,12 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     for (const one of Object.keys(invalid)) delete entries[one]
   }
 
-  /** The block and its ancestors, itself first, down to the oldest in the tree. */
+  /** Yields the block and then its ancestors, down to the oldest in the tree. */
   *ancestry(id: BlockId): Generator<TreeEntry<Block, Derived>> {
     for (let entry = this.get(id); entry !== undefined; entry = this.get(entry.block.parent)) yield entry
   }
 
-  /** Forgets all that does not descend from this block, which no reorganization can take back any more. */
+  /** Removes all blocks except `root`, which must be final, and its descendants. */
   prune(root: BlockId): void {
     const kept = new Set([root])
     for (const { block } of this.byArrival()) if (kept.has(block.parent)) kept.add(block.id)
@@ -136,13 +136,13 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     this.state.invalid = {}
   }
 
-  /** Forgets these blocks, which can never count again. */
+  /** Removes blocks that can never be part of the chain again. */
   forget(ids: Iterable<BlockId>): void {
     for (const id of ids) delete this.state.entries[id]
     this.state.invalid = {}
   }
 
-  /** A parent always comes before its children. */
+  /** All entries in the order in which they were connected, so parents precede their children. */
   byArrival(): TreeEntry<Block, Derived>[] {
     return Object.values(this.state.entries).toSorted((a, b) => a.arrival - b.arrival)
   }

@@ -1,9 +1,9 @@
 import type { Digest } from '../core/index.ts'
 
-const texts = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+const hexByByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
 
-function textOf(byte: number): string {
-  return texts[byte & 0xff] ?? ''
+function hexOf(byte: number): string {
+  return hexByByte[byte & 0xff] ?? ''
 }
 
 export function digestBytes(digest: Digest): Uint8Array {
@@ -17,15 +17,15 @@ function digit(digest: Digest, at: number): number {
   return code < 0x40 ? code - 0x30 : code - 0x57
 }
 
-/** The digest whose eight words SHA-256 has ended with. */
+/** Converts the eight output words of SHA-256 to a digest. */
 export function digestOfWords(words: Int32Array): Digest {
   let digest = ''
-  for (const word of words) digest += `${textOf(word >>> 24)}${textOf(word >>> 16)}${textOf(word >>> 8)}${textOf(word)}`
+  for (const word of words) digest += `${hexOf(word >>> 24)}${hexOf(word >>> 16)}${hexOf(word >>> 8)}${hexOf(word)}`
   return digest
 }
 
 export function digestOfBytes(bytes: readonly number[]): Digest {
   let digest = ''
-  for (const byte of bytes) digest += texts[byte] ?? ''
+  for (const byte of bytes) digest += hexByByte[byte] ?? ''
   return digest
 }

@@ -7,11 +7,11 @@ import { readPayment, writePayment } from './payment.ts'
 
 const idBytes = 32
 
-/** How a protocol writes its blocks. */
+/** A protocol's block encoding. */
 export interface BlockCodec<Block> {
   readonly write: (block: Block, out: Writer) => void
   readonly read: (input: Reader) => Block
-  /** No block is shorter. */
+  /** The minimum size of an encoded block. */
   readonly leastBytes: number
 }
 
@@ -19,9 +19,9 @@ interface Typed {
   readonly type: string
 }
 
-/** How a message or a record of one type is written. */
+/** The encoding of one message type or record type. */
 export interface Form<T> {
-  /** It is part of the format, and never gets another meaning. */
+  /** The type code. It is part of the format and must never be reused. */
   readonly number: number
   write(value: T, out: Writer): void
   read(input: Reader): T
@@ -29,7 +29,7 @@ export interface Form<T> {
 
 export type Forms<T extends Typed> = { readonly [Type in T['type']]: Form<Extract<T, { readonly type: Type }>> }
 
-/** The codec of a block chain: the forms of all its messages and records, by their types. */
+/** Builds a blockchain's codec from the encodings of its message and record types. */
 export function chainCodec<Message extends Typed, Durable extends Typed>(
   protocol: string,
   messages: Forms<Message>,
@@ -55,20 +55,20 @@ function oneOf<T extends Typed>(
   const byNumber = new Map(Object.values(byType).map((form) => [form.number, form]))
   return {
     write: (value, out) => {
-      const form = present(byType[value.type], 'each type has a form')
+      const form = present(byType[value.type], 'each type has an encoding')
       out.u8(form.number)
       form.write(value, out)
     },
     read: (input) => {
       const number = input.u8()
       const form = byNumber.get(number)
-      if (form === undefined) throw new Malformed(`a block chain has no ${what} ${number}`)
+      if (form === undefined) throw new Malformed(`unknown blockchain ${what} type ${number}`)
       return form.read(input)
     },
   }
 }
 
-/** The messages by which all block chains exchange blocks and payments. */
+/** Encodings of the messages that all blockchains use to exchange blocks and payments. */
 export function exchangeForms<Block>(blocks: BlockCodec<Block>): Forms<ExchangeMessage<Block>> {
   return {
     blocks: {
@@ -103,7 +103,7 @@ export function exchangeForms<Block>(blocks: BlockCodec<Block>): Forms<ExchangeM
   }
 }
 
-/** The records of every block chain. */
+/** Encodings of the journal records that all blockchains use. */
 export function blockForms<Block>(blocks: BlockCodec<Block>): Forms<BlockRecord<Block>> {
   return {
     block: {

@@ -15,40 +15,40 @@ import type { ExchangeMessage } from './exchange-messages.ts'
 import { writePayment } from './payment.ts'
 
 export interface ChainNodeState<Block, Derived> extends ChainState<Block, Derived> {
-  /** The blocks that were reported as decided, from height 1 on. They stay here if the chain leaves them. */
+  /** The decided blocks, starting at height 1. They remain here even if a reorganization reverts them. */
   readonly decided: BlockId[]
 }
 
-/** The records that the journal of every block chain has. */
+/** The journal records that all blockchains use. */
 export type BlockRecord<Block> = PlacedBlock<Block> | DecidedBlock
 
-/** A block has found its place in the tree. */
+/** Records that a block was connected to the tree. */
 export interface PlacedBlock<Block> {
   readonly type: 'block'
   readonly block: Block
 }
-/** The block at the next height is decided. */
+/** Records the block that was decided at the next height. */
 export interface DecidedBlock {
   readonly type: 'decided'
   readonly id: BlockId
 }
 
-/** The context of what all nodes of block chains do alike, whichever protocol chooses their head. */
+/** The context for the code that all blockchain nodes share, regardless of their fork choice rule. */
 export interface ChainNode<Block extends ChainBlock, Derived> {
   readonly state: ChainNodeState<Block, Derived>
   readonly env: Environment<ExchangeMessage<Block>, DecidedBlock> & Decides & Reorganizes & Pick<Signs, 'verify'>
   readonly chain: Chain<Block, Derived>
-  /** All to which this node is connected; it may be among them. */
+  /** This node's peers. The list may include the node itself. */
   readonly nodes: readonly NodeId[]
 }
 
-/** Tells the host that the chain has other blocks above this height. */
+/** Tells the host that the blocks above height `kept` have changed. */
 export function reportAdopted<Block extends ChainBlock, Derived>(node: ChainNode<Block, Derived>, kept: number): void {
   const commands = node.state.applied.slice(kept).map(({ id }, i) => commandOf(node, id, kept + 1 + i))
   node.env.adopt(kept, commands)
 }
 
-/** Decides the blocks of the chain up to this height. A height is decided once, even if the chain leaves its block. */
+/** Decides the chain's blocks up to this height. Each height is decided once, even if its block is later reverted. */
 export function decideUpTo<Block extends ChainBlock, Derived>(node: ChainNode<Block, Derived>, height: number): void {
   const { state, env, chain } = node
   while (state.decided.length < height) {
@@ -64,11 +64,11 @@ export function reportDecided<Block extends ChainBlock, Derived>(
   node: ChainNode<Block, Derived>,
   height: number,
 ): void {
-  const id = present(node.state.decided[height - 1], 'a block is decided before that is reported')
+  const id = present(node.state.decided[height - 1], 'a block is decided before it is reported')
   node.env.decide(height, 0, commandOf(node, id, height))
 }
 
-/** How many decided blocks the chain has left, because a reorganization went deeper than what was decided. */
+/** The number of decided blocks that deep reorganizations have reverted. */
 export function brokenDecisions({
   decided,
   applied,
@@ -76,7 +76,7 @@ export function brokenDecisions({
   return decided.filter((id, i) => applied[i]?.id !== id).length
 }
 
-/** A block as the state machine of a host sees it: its payments. */
+/** Converts a block's payments to a command for the host's state machine. */
 function commandOf<Block extends ChainBlock, Derived>(
   { chain }: ChainNode<Block, Derived>,
   id: BlockId,

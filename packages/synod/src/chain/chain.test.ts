@@ -4,8 +4,8 @@ import { Chain, initialChain, type ChainBlock, type ChainState } from './chain.t
 import { moneyIn } from './ledger.ts'
 import type { Payment } from './payment.ts'
 
-// Goal: whatever the order in which blocks come and heads are chosen, the ledger is that of the present chain, as if it
-// had never seen another, and the pool fits it. Method: hand-made forks, and random trees with payments that conflict.
+// Goal: in whatever order blocks arrive and heads are chosen, the ledger depends only on the current chain, and the
+// pool is consistent with it. Method: scripted forks, and random trees with conflicting payments.
 
 type Block = ChainBlock
 
@@ -14,7 +14,7 @@ const rules = {
   maturity: 1,
   orphansMax: 4,
   poolMax: 100,
-  derive: (block: Block) => (block.producer === 'liar' ? undefined : {}),
+  derive: (block: Block) => (block.producer === 'byzantine' ? undefined : {}),
 }
 const genesis: Block = { id: 'g', parent: '', producer: undefined, payments: [] }
 
@@ -22,7 +22,7 @@ function chainOf(state: ChainState<Block, object>): Chain<Block, object> {
   return new Chain(() => state, rules)
 }
 
-function begun(): { state: ChainState<Block, object>; chain: Chain<Block, object> } {
+function newChain(): { state: ChainState<Block, object>; chain: Chain<Block, object> } {
   const state = initialChain(genesis, {}, { alice: 10, bob: 10 })
   return { state, chain: chainOf(state) }
 }
@@ -36,8 +36,8 @@ function block(id: string, parent: string, payments: readonly Payment[] = [], pr
 }
 
 describe('a reorganization', () => {
-  test('pitfall M11: takes back the tip first, and returns payments to the pool', () => {
-    const { state, chain } = begun()
+  test('pitfall M11: undoes the tip first, and returns payments to the pool', () => {
+    const { state, chain } = newChain()
     const [toCarol, onward, other] = [pays('alice', 'carol', 4), pays('carol', 'dave', 3), pays('bob', 'dave', 1)]
     chain.pool.take(other)
     for (const one of [block('1', 'g', [toCarol]), block('2', '1', [onward]), block('1a', 'g'), block('2a', '1a')])
@@ -49,13 +49,13 @@ describe('a reorganization', () => {
       redone: [{ id: '1a' }, { id: '2a' }],
       refused: [],
     })
-    // M11: in the old order, since the second spends what the first brings
+    // M11: the original order is kept, because the second payment spends money from the first.
     expect(state.pool.payments).toEqual([toCarol, onward, other])
     expect(chain.ledger.account('carol')).toEqual({ balance: 0, sequence: 0 })
   })
 
-  test('pitfall M14: leaves one of two payments that spend the same money', () => {
-    const { state, chain } = begun()
+  test('pitfall M14: keeps only one of two payments that spend the same money', () => {
+    const { state, chain } = newChain()
     const [toBob, toCarol] = [pays('alice', 'bob', 10), pays('alice', 'carol', 10)]
     for (const one of [block('1', 'g', [toBob]), block('1a', 'g', [toCarol])]) chain.tree.add(one)
     chain.moveTo('1')
@@ -65,10 +65,10 @@ describe('a reorganization', () => {
     expect(chain.ledger.account('bob').balance).toBe(10)
   })
 
-  test('pitfall M10: an invalid block half way leaves everything as it was', () => {
-    const { state, chain } = begun()
-    const waits = pays('bob', 'dave', 1)
-    chain.pool.take(waits)
+  test('pitfall M10: changes nothing if the new branch contains an invalid block', () => {
+    const { state, chain } = newChain()
+    const pending = pays('bob', 'dave', 1)
+    chain.pool.take(pending)
     const branch = [
       block('1a', 'g'),
       block('2a', '1a', [pays('alice', 'bob', 11)]),
@@ -80,14 +80,14 @@ describe('a reorganization', () => {
     const before = structuredClone({ ...state, tree: undefined })
     expect(chain.moveTo('4a')).toBe(undefined)
     expect({ ...state, tree: undefined }).toEqual(before)
-    // M18: the block taints its descendants, and those that come later
+    // M18: the block's descendants are invalid too, including those that arrive later.
     chain.tree.add(block('5a', '4a'))
     expect(Object.keys(state.tree.invalid).toSorted()).toEqual(['2a', '3a', '4a', '5a'])
     expect(Object.keys(state.tree.entries).toSorted()).toEqual(['1', '1a', '2', 'g'])
   })
 
-  test('pitfall M12: what has expired meanwhile leaves the pool', () => {
-    const { state, chain } = begun()
+  test('pitfall M12: drops expired payments from the pool', () => {
+    const { state, chain } = newChain()
     const late = pays('alice', 'bob', 1, 1, 1)
     for (const one of [block('1', 'g', [late]), block('1a', 'g'), block('2a', '1a')]) chain.tree.add(one)
     chain.moveTo('1')
@@ -97,8 +97,8 @@ describe('a reorganization', () => {
 })
 
 describe('the tree', () => {
-  test('pitfall M18: keeps a bounded number of orphans, and places them once their parent comes', () => {
-    const { state, chain } = begun()
+  test('pitfall M18: keeps a bounded number of orphans, and connects them when their parent arrives', () => {
+    const { state, chain } = newChain()
     for (const id of ['6', '5', '4', '3', '2']) expect(chain.tree.add(block(id, String(Number(id) - 1)))).toEqual([])
     expect(state.tree.orphans.map(({ id }) => id)).toEqual(['5', '4', '3', '2'])
     const placed = chain.tree.add(block('1', 'g'))
@@ -109,15 +109,15 @@ describe('the tree', () => {
     expect(chain.tree.add(block('1', 'g'))).toEqual([])
   })
 
-  test('knows an invalid block, and counts none after it', () => {
-    const { chain } = begun()
-    expect(chain.tree.add(block('1', 'g', [], 'liar'))).toEqual([])
+  test('remembers an invalid block, and rejects its descendants', () => {
+    const { chain } = newChain()
+    expect(chain.tree.add(block('1', 'g', [], 'byzantine'))).toEqual([])
     expect(chain.tree.add(block('2', '1'))).toEqual([])
     expect([chain.tree.has('1'), chain.tree.has('2')]).toEqual([true, true])
   })
 
-  test('forgets all that does not descend from a final block', () => {
-    const { state, chain } = begun()
+  test('prunes blocks that do not descend from a final block', () => {
+    const { state, chain } = newChain()
     for (const one of [block('1', 'g'), block('1a', 'g'), block('2a', '1a'), block('2', '1'), block('3', '1')])
       chain.tree.add(one)
     chain.tree.prune('1')
@@ -148,7 +148,7 @@ test('random trees: undoing restores the state exactly, money is conserved, a bl
   let included = 0
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
-      const { state, chain } = begun()
+      const { state, chain } = newChain()
       const ids = ['g']
       for (const [i, { parent, head, fromPool, payments }] of steps.entries()) {
         for (const one of payments) chain.pool.take(one)
@@ -163,7 +163,7 @@ test('random trees: undoing restores the state exactly, money is conserved, a bl
         const moved = chain.tree.get(target) !== undefined ? chain.moveTo(target) : undefined
         if ((moved?.undone.length ?? 0) > 0) reorganizations++
         expect(moneyIn(state.ledger)).toBe(20 + rules.reward * state.ledger.height)
-        const fresh = begun()
+        const fresh = newChain()
         for (const { id } of state.applied) {
           const known = chain.tree.get(id)?.block
           if (known !== undefined) fresh.chain.tree.add(known)

@@ -11,12 +11,12 @@ import { initialLedger, Ledger, type LedgerBlock, type LedgerRules, type LedgerS
 import type { Payment } from './payment.ts'
 import { emptyPool, Pool, type PoolState } from './pool.ts'
 
-/** What every block has. Protocols add what gives its producer the right to it. */
+/** The fields common to all blocks. Each protocol adds proof that the producer was entitled to create the block. */
 export interface ChainBlock extends TreeBlock, LedgerBlock {
   readonly payments: readonly Payment[]
 }
 
-/** A block that the ledger contains, and how to take it back. */
+/** A block that has been applied to the ledger, with its undo data. */
 export interface AppliedBlock {
   readonly id: BlockId
   readonly undo: Undo
@@ -31,19 +31,19 @@ export interface ChainState<Block, Derived> {
 }
 
 export interface ChainRules<Block, Derived> extends LedgerRules, BlockTreeRules<Block, Derived> {
-  /** How many payments may wait for a block. */
+  /** The maximum number of pending payments. */
   readonly poolMax: number
 }
 
-/** What a change of the head has done. */
+/** The result of changing the head. */
 export interface Reorganization<Block> {
-  /** The height up to which the chain is the same as before. */
+  /** The height of the common ancestor of the old and new heads. */
   readonly kept: number
-  /** Blocks that were taken back, tip first. */
+  /** The blocks that were undone, newest first. */
   readonly undone: readonly Block[]
-  /** Blocks that are in the chain now, base first. */
+  /** The blocks that were applied, oldest first. */
   readonly redone: readonly Block[]
-  /** Payments that were taken back, or waited, and that the pool does not take any more. */
+  /** Reverted or pending payments that the pool no longer accepts. */
   readonly refused: readonly Payment[]
 }
 
@@ -56,7 +56,7 @@ export function initialChain<Block extends TreeBlock, Derived>(
   return { tree, ledger: initialLedger(genesis.id, balances), pool: emptyPool(), applied: [] }
 }
 
-/** The block tree, the ledger at the tree's present head, and the payments that wait. A protocol says which head to take. */
+/** The block tree, the ledger at the current head, and the pending payments. The protocol chooses the head. */
 export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainState<Block, Derived>> {
   readonly tree: BlockTree<Block, Derived>
   readonly ledger: Ledger
@@ -74,15 +74,14 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
     return this.state.applied.at(-1)?.id ?? this.state.ledger.chain
   }
 
-  /** The block of the chain at this height. */
+  /** The ID of the main chain's block at this height. */
   at(height: number): BlockId | undefined {
     return height === 0 ? this.state.ledger.chain : this.state.applied[height - 1]?.id
   }
 
   /**
-   * Makes a block the head: takes back the chain's blocks from the tip down to the common ancestor, then applies the
-   * other branch from its base up. If the ledger refuses a block of that branch, the block is invalid, the old head is
-   * in force again, and the result is undefined.
+   * Makes a block the head: undoes blocks from the tip down to the common ancestor, then applies the new branch. If the
+   * ledger rejects one of its blocks, marks that block invalid, restores the old head, and returns undefined.
    */
   moveTo(head: BlockId): Reorganization<Block> | undefined {
     const { applied } = this.state
@@ -100,12 +99,12 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
     if (refused !== undefined) {
       this.tree.invalidate(refused.id)
       while (applied.length > kept) this.undoTip()
-      for (const block of undone.toReversed()) assert(this.apply(block), 'a block that was applied is applied again')
+      for (const block of undone.toReversed()) assert(this.apply(block), 'a previously applied block can be reapplied')
       return undefined
     }
-    // Only now: a payment that the new branch contains must not come back.
-    const takenBack = undone.toReversed().flatMap(({ payments }) => payments)
-    return { kept, undone, redone: branch, refused: this.pool.renew(takenBack) }
+    // Rebuild the pool last, so that payments in the new branch do not return to it.
+    const reverted = undone.toReversed().flatMap(({ payments }) => payments)
+    return { kept, undone, redone: branch, refused: this.pool.renew(reverted) }
   }
 
   private apply(block: Block): boolean {
@@ -116,7 +115,7 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
   }
 
   private undoTip(): Block {
-    const { id, undo } = present(this.state.applied.pop(), 'the chain has a block to take back')
+    const { id, undo } = present(this.state.applied.pop(), 'the chain has a block to undo')
     this.ledger.undo(undo)
     return present(this.tree.get(id), 'the tree has all blocks of the chain').block
   }

@@ -1,65 +1,65 @@
 import { readWords, sha256Compress, sha256Start, sha256Words } from '../core/index.ts'
 
-/** How long a header is that proof of work is about, in Bitcoin's layout. */
+/** The size of a block header in Bitcoin's layout. */
 export const headerBytes = 80
 
 /**
- * SHA-256 of the SHA-256 of bytes, which Bitcoin uses for all its hashes. An instance hashes any number of headers
- * without allocating.
+ * SHA-256 applied twice, as in Bitcoin's block and transaction hashes. An instance hashes any number of headers without
+ * allocating.
  */
 export class DoubleSha256 {
-  /** The last hash, as the eight words that SHA-256 ends with. `hashText` writes them as Bitcoin does. */
+  /** The latest hash, as SHA-256's eight output words. `hashText` formats it as Bitcoin does. */
   readonly hash: Int32Array = new Int32Array(8)
   private readonly block: Int32Array = new Int32Array(64)
-  /** What SHA-256 knows after the first 64 bytes of the last header, and the other 16 bytes. */
-  private readonly middle: Int32Array = new Int32Array(8)
+  /** The SHA-256 state after the first 64 bytes of the latest header. `rest` holds the remaining 16 bytes. */
+  private readonly midstate: Int32Array = new Int32Array(8)
   private readonly rest: Int32Array = new Int32Array(4)
 
-  /** Hashes the header of 80 bytes at `from`. */
+  /** Hashes the 80-byte header at offset `from`. */
   header(bytes: Uint8Array, from = 0): void {
     readWords(this.block, bytes, from, 16)
-    sha256Compress(this.middle, sha256Start, this.block)
+    sha256Compress(this.midstate, sha256Start, this.block)
     readWords(this.rest, bytes, from + 64, 4)
     this.finishHeader()
   }
 
-  /** Hashes the last header again, with another nonce. A miner so saves a third of the work. */
+  /** Rehashes the latest header with a new nonce. Reusing the midstate saves a third of the work. */
   nonce(nonce: number): void {
     this.rest[3] = reversedBytes(nonce)
     this.finishHeader()
   }
 
-  /** Hashes two hashes, one after the other: an inner node of Bitcoin's Merkle trees. */
+  /** Hashes the concatenation of two hashes, which gives an inner node of a Bitcoin Merkle tree. */
   pair(left: Int32Array, right: Int32Array): void {
-    const { block, middle } = this
+    const { block, midstate } = this
     block.set(left)
     block.set(right, 8)
-    sha256Compress(middle, sha256Start, block)
+    sha256Compress(midstate, sha256Start, block)
     this.pad(0, 512)
-    sha256Compress(this.hash, middle, block)
-    this.again()
+    sha256Compress(this.hash, midstate, block)
+    this.secondPass()
   }
 
   /** Hashes bytes of any length. */
   bytes(bytes: Uint8Array): void {
     this.hash.set(sha256Words(bytes))
-    this.again()
+    this.secondPass()
   }
 
   private finishHeader(): void {
     copyWords(this.block, this.rest, 4)
     this.pad(4, 640)
-    sha256Compress(this.hash, this.middle, this.block)
-    this.again()
+    sha256Compress(this.hash, this.midstate, this.block)
+    this.secondPass()
   }
 
-  private again(): void {
+  private secondPass(): void {
     copyWords(this.block, this.hash, 8)
     this.pad(8, 256)
     sha256Compress(this.hash, sha256Start, this.block)
   }
 
-  /** The end of a message, from the word `from` on: a one bit, zeros, and its length in bits. */
+  /** Writes SHA-256 padding, starting at word `from`: a one bit, zeros, and the message length in bits. */
   private pad(from: number, bits: number): void {
     const { block } = this
     block[from] = 0x8000_0000
@@ -78,21 +78,21 @@ export function hashText(hash: Int32Array): string {
   return text
 }
 
-/** Of each byte. Several times as fast as `toString` for each word. */
+/** The hexadecimal digits of each byte. A lookup is several times faster than calling `toString` on each word. */
 const digits = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
 
 function digitsOf(word: number): string {
   return digits[word & 0xff] ?? ''
 }
 
-/** The words of a hash that is written so. */
+/** The inverse of `hashText`. */
 export function hashOfText(text: string): Int32Array {
   return Int32Array.from({ length: 8 }, (_, i) =>
     reversedBytes(Number.parseInt(text.slice(56 - 8 * i, 64 - 8 * i), 16)),
   )
 }
 
-/** Whether a hash, read as a number, is at most another one. With a target in the second place: whether it is proof of work. */
+/** Compares two hashes as numbers. If `limit` is a target, this is the proof-of-work check. */
 export function isAtMost(hash: Int32Array, limit: Int32Array): boolean {
   for (let i = 7; i >= 0; i--) {
     const [own, other] = [reversedBytes(hash[i] ?? 0) >>> 0, reversedBytes(limit[i] ?? 0) >>> 0]

@@ -4,8 +4,8 @@ import { readId, writeId } from './chain-codec.ts'
 import { isMadeByProducer, type Seal } from './signed-block.ts'
 
 /**
- * Two blocks that one producer has signed for one slot. No honest producer does, not even after a crash. Ethereum calls
- * the evidence a proposer slashing. Every node can check it without the blocks.
+ * Evidence that a producer signed two blocks for one slot, which an honest producer never does, even after a crash.
+ * Ethereum calls this a proposer slashing. It can be verified without the blocks.
  */
 export interface Equivocation {
   readonly producer: NodeId
@@ -13,7 +13,7 @@ export interface Equivocation {
   readonly blocks: readonly [Seal, Seal]
 }
 
-/** The record of a journal: a producer was caught. */
+/** A journal record with evidence that a producer equivocated. */
 export interface Caught {
   readonly type: 'caught'
   readonly equivocation: Equivocation
@@ -28,7 +28,7 @@ export function isEquivocation(
   return one.id !== other.id && blocks.every((seal) => isMadeByProducer(chain, { ...seal, producer, slot }, verifier))
 }
 
-/** Producer's length, slot, and two ids with their signatures' lengths. */
+/** The minimum encoded size: the producer's length prefix, the slot, two IDs and two signature length prefixes. */
 export const leastEquivocationBytes = 84
 
 export function writeEquivocation({ producer, slot, blocks }: Equivocation, out: Writer): void {

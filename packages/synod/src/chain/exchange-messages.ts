@@ -1,24 +1,26 @@
 import type { BlockId } from './block-tree.ts'
 import type { Payment } from './payment.ts'
 
-/** The messages by which nodes exchange blocks and payments. None promises anything: a block proves itself. */
+/**
+ * The messages that carry blocks and payments. Blocks are self-validating, so peers rely on no promise by the sender.
+ */
 export type ExchangeMessage<Block> = Blocks<Block> | Ask | Head | Pay | Recorded
 
-/** New blocks, or those that were asked for, each after its parent. */
+/** Announces new blocks or responds to `Ask`. Parents precede their children. */
 export interface Blocks<Block> {
   readonly type: 'blocks'
   readonly blocks: readonly Block[]
-  /** The block that the receiver should know when it has all of them. If it does not, it asks for the rest. */
+  /** The block that the receiver is catching up to. If it is still missing afterwards, the receiver requests more. */
   readonly wanted: BlockId
 }
-/** Asks for a block and its ancestors, as far as the sender does not have them. */
+/** Requests a block and any of its ancestors that the sender lacks. */
 export interface Ask {
   readonly type: 'ask'
   readonly wanted: BlockId
-  /** Some blocks of the sender's chain, newest first, and ever further apart. */
+  /** A block locator: IDs from the sender's chain, newest first, at exponentially growing distances. */
   readonly known: readonly BlockId[]
 }
-/** The sender's head, repeated now and then, since messages are lost. */
+/** Announces the sender's head. It is repeated periodically, because messages may be lost. */
 export interface Head {
   readonly type: 'head'
   readonly id: BlockId
@@ -28,8 +30,8 @@ export interface Pay {
   readonly payment: Payment
 }
 /**
- * From a node to itself: its decision at this height is on its disk. Only then is the decision reported. Otherwise the
- * node could lose the record, follow a reorganization, and decide another block at the same height.
+ * A node sends this to itself to learn when its decision at this height is durable, and only then reports the decision.
+ * Otherwise it could lose the record, follow a reorganization, and decide a different block at the same height.
  */
 export interface Recorded {
   readonly type: 'recorded'

@@ -2,8 +2,8 @@ import { expect, test, vi } from 'vitest'
 import { Chain, initialChain, type ChainBlock } from './chain.ts'
 import { onExchange, type Exchanges } from './exchange.ts'
 
-// Goal: a node that asks gets the blocks that it needs next, and the answer costs the same however long the chain is.
-// Method: a chain and a branch beside it, questions by hand, and a count of the blocks that are looked up.
+// Goal: a request returns the blocks that the requester needs next, at a cost independent of the chain's length.
+// Method: scripted requests against a chain with a side branch, counting block lookups.
 
 type Block = ChainBlock
 
@@ -14,8 +14,8 @@ function block(id: string, parent: string): Block {
   return { id, parent, producer: undefined, payments: [] }
 }
 
-/** The chain is 0, 1, 2 and so on; beside it, b1 to b3 follow the block 1990. */
-function answering(): { chain: Chain<Block, object>; ask: (wanted: string, known: string[]) => string[] } {
+/** The main chain is 0, 1, 2 and so on. A side branch, b1 to b3, forks from block 1990. */
+function responder(): { chain: Chain<Block, object>; ask: (wanted: string, known: string[]) => string[] } {
   const state = initialChain(block('0', ''), {}, {})
   const chain = new Chain<Block, object>(() => state, rules)
   for (let i = 1; i <= length; i++) chain.tree.add(block(`${i}`, `${i - 1}`))
@@ -42,8 +42,8 @@ function range(from: number, to: number): string[] {
   return Array.from({ length: to - from + 1 }, (_, i) => `${from + i}`)
 }
 
-test('an answer begins after the newest block that both have', () => {
-  const { ask } = answering()
+test('a response starts after the newest common block', () => {
+  const { ask } = responder()
   expect(ask('2000', ['0'])).toEqual(range(1, 100))
   expect(ask('2000', ['950', '949', '0'])).toEqual(range(951, 1050))
   expect(ask('1999', ['1996', '0'])).toEqual(['1997', '1998', '1999'])
@@ -54,8 +54,8 @@ test('an answer begins after the newest block that both have', () => {
   expect(ask('unknown', ['0'])).toEqual([])
 })
 
-test('an answer does not walk through the whole chain', () => {
-  const { chain, ask } = answering()
+test('responding does not traverse the whole chain', () => {
+  const { chain, ask } = responder()
   const lookUps = vi.spyOn(chain.tree, 'get')
   expect(ask('2000', ['0'])).toHaveLength(100)
   expect(lookUps.mock.calls.length).toBeLessThan(200)

@@ -5,15 +5,15 @@ import type { Chain, ChainBlock } from './chain.ts'
 import type { Ask, Blocks, ExchangeMessage } from './exchange-messages.ts'
 import { isSound, type Payment } from './payment.ts'
 
-/** What a protocol adds to the exchange. */
+/** The callbacks that a protocol provides for block exchange. */
 export interface Exchanges<Block extends ChainBlock, Derived> extends ChainNode<Block, Derived> {
-  /** Puts a block into the tree, and follows the selection rule. true: it, or one that waited for it, has its place now. */
+  /** Adds a block to the tree and applies the fork choice rule. Returns true if any block was connected. */
   take(block: Block): boolean
-  /** Blocks that came have changed the head. */
+  /** Called after new blocks have changed the head. */
   headChanged?(): void
 }
 
-/** How many blocks one message carries at most; fewer if they contain many payments. */
+/** Limits for one message. A single block is sent even if it exceeds `paymentsMax`. */
 const blocksMax = 100
 const paymentsMax = 2000
 
@@ -49,7 +49,7 @@ interface Teller<Message> {
   sendAhead(to: NodeId, message: Message): void
 }
 
-/** Takes new blocks, and tells the others if the chain has grown by them. `from`: undefined if this node made them. */
+/** Adds blocks, and announces the head if it changed. `from` is undefined if this node produced them. */
 export function onBlocks<Block extends ChainBlock, Derived>(
   node: Exchanges<Block, Derived>,
   { blocks, wanted }: Blocks<Block>,
@@ -57,18 +57,18 @@ export function onBlocks<Block extends ChainBlock, Derived>(
 ): void {
   const { chain } = node
   const head = chain.head
-  const news = blocks.filter((block) => node.take(block))
+  const connected = blocks.filter((block) => node.take(block))
   if (chain.head !== head) {
     const { block } = present(chain.tree.get(chain.head), 'the head is in the tree')
     tellOthers(node, { type: 'blocks', blocks: [block], wanted: block.id }, from)
     node.headChanged?.()
   }
   const isNew = blocks.length === 1 && blocks[0]?.id === wanted
-  // An answer that brings nothing new is followed by no other question: it would never end.
-  if (from !== undefined && (isNew || news.length > 0)) ask(node, wanted, from)
+  // Request more only if the response made progress. Otherwise the exchange would loop forever.
+  if (from !== undefined && (isNew || connected.length > 0)) ask(node, wanted, from)
 }
 
-/** Asks for a block that has no place in the tree, and for those between it and the own chain. */
+/** Requests a block that is not in the tree, and its missing ancestors. */
 function ask<Block extends ChainBlock, Derived>(
   { env, chain }: ChainNode<Block, Derived>,
   wanted: BlockId,
@@ -83,35 +83,35 @@ function ask<Block extends ChainBlock, Derived>(
 
 function onAsk<Block extends ChainBlock, Derived>(
   { env, chain }: ChainNode<Block, Derived>,
-  question: Ask,
+  request: Ask,
   from: NodeId,
 ): void {
-  const missing = firstMissing(chain, question)
+  const missing = firstMissing(chain, request)
   let payments = 0
   const tooMany = missing.findIndex((block, i) => {
     payments += block.payments.length
     return i === blocksMax || (i > 0 && payments > paymentsMax)
   })
   const blocks = missing.slice(0, tooMany < 0 ? undefined : tooMany)
-  if (blocks.length > 0) env.sendAhead(from, { type: 'blocks', blocks, wanted: question.wanted })
+  if (blocks.length > 0) env.sendAhead(from, { type: 'blocks', blocks, wanted: request.wanted })
 }
 
 /**
- * The blocks that the asker needs next, oldest first. A new node asks once for each hundred blocks, so an answer must not
- * cost a walk through the whole chain: only a branch beside the chain is walked.
+ * The blocks that the requester needs next, oldest first. A new node sends one request per hundred blocks, so this must
+ * not traverse the whole chain. It walks backward only along a side branch.
  */
 function firstMissing<Block extends ChainBlock, Derived>(
   chain: Chain<Block, Derived>,
   { wanted, known }: Ask,
 ): readonly Block[] {
   const shared = new Set(known)
-  const beside: Block[] = []
+  const sideBranch: Block[] = []
   let fork = 0
   for (const { block, height } of chain.tree.ancestry(wanted)) {
-    if (shared.has(block.id)) return beside.toReversed()
+    if (shared.has(block.id)) return sideBranch.toReversed()
     fork = height
     if (chain.at(height) === block.id) break
-    beside.push(block)
+    sideBranch.push(block)
   }
   let height = 0
   for (const id of shared) {
@@ -123,17 +123,17 @@ function firstMissing<Block extends ChainBlock, Derived>(
     const id = present(chain.at(++height), 'the chain has a block at each height')
     missing.push(present(chain.tree.get(id), 'the tree has all blocks of the chain').block)
   }
-  return [...missing, ...beside.toReversed()]
+  return [...missing, ...sideBranch.toReversed()]
 }
 
-/** Puts a payment into the pool, and tells the others. false: it is known or invalid, or the pool does not take it now. */
+/** Adds a payment to the pool and relays it. Returns false if it is a duplicate, invalid, or rejected by the pool. */
 export function onPayment<Block extends ChainBlock, Derived>(
   node: ChainNode<Block, Derived>,
   payment: Payment,
   from?: NodeId,
 ): boolean {
   const { chain, env } = node
-  // Most payments arrive from several nodes, and a signature takes time.
+  // Most payments arrive from several peers, so drop duplicates before the expensive signature check.
   if (payment.sequence <= chain.pool.account(payment.from).sequence) return false
   if (!isSound(payment, env) || chain.pool.take(payment) !== undefined) return false
   tellOthers(node, { type: 'pay', payment }, from)

@@ -2,9 +2,9 @@ import { decideUpTo, reportAdopted, type ChainNode, type ChainNodeState } from '
 import type { BlockId, TreeEntry } from './block-tree.ts'
 import type { ChainBlock } from './chain.ts'
 
-/** The state of a node whose blocks become final: every later chain begins with them. */
+/** The state of a node in a chain with finality, where every later chain extends the finalized blocks. */
 export interface FinalChainState<Block, Derived> extends ChainNodeState<Block, Derived> {
-  /** The blocks that came after the last final one, each after its parent. */
+  /** The blocks that are not finalized yet, parents first. */
   open: BlockId[]
 }
 
@@ -12,7 +12,7 @@ export interface FinalChainNode<Block extends ChainBlock, Derived> extends Chain
   readonly state: FinalChainState<Block, Derived>
 }
 
-/** The descendants of this block, each after its parent. */
+/** The descendants of this block, parents first. */
 export function above<Block extends ChainBlock, Derived>(
   { state, chain }: FinalChainNode<Block, Derived>,
   root: BlockId,
@@ -26,7 +26,7 @@ export function above<Block extends ChainBlock, Derived>(
   })
 }
 
-/** Makes the block that `choose` names the head. If the ledger refuses a block of its branch, it is asked again. */
+/** Moves the head to the block that `choose` returns. Chooses again if the ledger rejects a block on that branch. */
 export function followBest<Block extends ChainBlock, Derived>(
   node: FinalChainNode<Block, Derived>,
   choose: () => BlockId | undefined,
@@ -38,7 +38,7 @@ export function followBest<Block extends ChainBlock, Derived>(
   }
 }
 
-/** Decides the blocks up to this one of the chain, and forgets the branches that contradict it. */
+/** Decides the main chain's blocks up to `final`, and prunes conflicting branches. */
 export function finalize<Block extends ChainBlock, Derived>(
   node: FinalChainNode<Block, Derived>,
   final: BlockId,

@@ -1,5 +1,5 @@
 /**
- * What the blockchain protocols share: block tree, ledger and payment pool.
+ * Code shared by the blockchain protocols: the block tree, ledger and payment pool.
  *
  * @module
  */

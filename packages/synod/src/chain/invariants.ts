@@ -4,29 +4,29 @@ import type { ChainNodeState } from './chain-node.ts'
 import type { ChainBlock, ChainState } from './chain.ts'
 import { initialLedger, Ledger, moneyIn, type LedgerRules, type LedgerState } from './ledger.ts'
 
-/** One node of a block chain as its invariants see it. */
+/** The view of a blockchain node that invariants check. */
 export interface WatchedChain<State> {
   readonly id: NodeId
   readonly state: State
 }
 
-/** Calls `look` whenever a node has another head than at its event before. */
+/** Calls `check` whenever a node's head has changed since its previous event. */
 export function atEachHead<State extends Pick<ChainState<unknown, unknown>, 'applied'>>(
-  look: (state: State) => string | undefined,
+  check: (state: State) => string | undefined,
 ): ReturnType<Invariant<WatchedChain<State>>['watch']> {
   const seen = new Map<NodeId, BlockId | undefined>()
   return ({ id, state }) => {
     const head = state.applied.at(-1)?.id
     if (head === seen.get(id)) return undefined
     seen.set(id, head)
-    const broken = look(state)
-    return broken === undefined ? undefined : `${id} ${broken}`
+    const violation = check(state)
+    return violation === undefined ? undefined : `${id} ${violation}`
   }
 }
 
 /**
- * The ledger is what its blocks make of the first balances, whatever other branches the node has followed; and no money
- * comes from anywhere but rewards.
+ * The ledger equals the result of applying the current chain to the genesis balances, regardless of earlier
+ * reorganizations. Only block rewards create money.
  */
 export function ledgerFollowsTheChain<Block extends ChainBlock>(
   options: LedgerRules & { readonly genesis: { readonly balances: Readonly<Record<NodeId, number>> } },
@@ -34,7 +34,7 @@ export function ledgerFollowsTheChain<Block extends ChainBlock>(
   return {
     name: 'the ledger is that of the chain',
     watch: () => {
-      /** What the ledger should be after each block. */
+      /** The expected ledger after each block. */
       const ledgers = new Map<BlockId, LedgerState>()
       return atEachHead(({ applied, tree, ledger }) => {
         const from = applied.findLastIndex(({ id }) => ledgers.has(id)) + 1
@@ -44,42 +44,42 @@ export function ledgerFollowsTheChain<Block extends ChainBlock>(
           const next = { ...expected, accounts: { ...expected.accounts } }
           const refusal = block === undefined ? 'missing' : new Ledger(() => next, options).apply(block)
           if (typeof refusal === 'string') return `has a chain with an invalid block: ${refusal}`
-          if (moneyIn(next) !== moneyIn(expected) + options.reward) return 'has a block that makes or loses money'
+          if (moneyIn(next) !== moneyIn(expected) + options.reward) return 'has a block that creates or destroys money'
           ledgers.set(id, next)
           expected = next
         }
         const differs = Object.keys({ ...expected.accounts, ...ledger.accounts }).filter(
           (id) => JSON.stringify(expected.accounts[id]) !== JSON.stringify(ledger.accounts[id]),
         )
-        if (differs.length > 0) return `has other accounts than its blocks give: ${differs.join(', ')}`
+        if (differs.length > 0) return `has accounts that do not match its blocks: ${differs.join(', ')}`
         const money = moneyIn(expected)
-        return moneyIn(ledger) === money ? undefined : `has ${moneyIn(ledger)} in its ledger, and not ${money}`
+        return moneyIn(ledger) === money ? undefined : `has ${moneyIn(ledger)} in its ledger instead of ${money}`
       })
     },
   }
 }
 
-/** What was final once stays in the chain. */
+/** A finalized block is never reverted. */
 export const finalityLasts: Invariant<WatchedChain<Pick<ChainNodeState<unknown, unknown>, 'applied' | 'decided'>>> = {
   name: 'what is final stays in the chain',
   watch:
     () =>
     ({ id, state: { applied, decided } }) => {
-      // A node that has just started reads its chain first.
+      // A node that has just restarted has not applied its chain yet.
       const last = applied.length === 0 ? undefined : decided.at(-1)
       if (last === undefined || applied[decided.length - 1]?.id === last) return undefined
-      return `${id} has left block ${decided.length}, which was final`
+      return `${id} has reverted finalized block ${decided.length}`
     },
 }
 
-/** Calls `look` when a node calls another block final than a node before it did at the same height. */
+/** Calls `check` when a node finalizes a block that differs from the first one finalized at that height. */
 export function atEachConflict<State extends Pick<ChainNodeState<unknown, unknown>, 'decided'>>(
-  look: (conflict: string, nodes: readonly WatchedChain<State>[]) => string | undefined,
+  check: (conflict: string, nodes: readonly WatchedChain<State>[]) => string | undefined,
 ): ReturnType<Invariant<WatchedChain<State>>['watch']> {
   const first = new Map<number, { readonly id: NodeId; readonly block: BlockId }>()
   const seen = new Map<NodeId, number>()
   return ({ id, state: { decided } }, nodes) => {
-    // A node that starts again may have lost its last decisions, and must come to the same ones.
+    // A restarted node may have lost its latest decisions, and must reach the same ones again.
     const known = Math.min(seen.get(id) ?? 0, decided.length)
     seen.set(id, decided.length)
     for (let height = known + 1; height <= decided.length; height++) {
@@ -88,8 +88,8 @@ export function atEachConflict<State extends Pick<ChainNodeState<unknown, unknow
       if (before === undefined) first.set(height, { id, block })
       if (before === undefined || before.block === block) continue
       const both = before.id === id ? `${id} has had` : `${before.id} and ${id} have`
-      const broken = look(`${both} different final blocks at height ${height}`, nodes)
-      if (broken !== undefined) return broken
+      const violation = check(`${both} different final blocks at height ${height}`, nodes)
+      if (violation !== undefined) return violation
     }
     return undefined
   }
@@ -101,9 +101,9 @@ export const oneFinalBlock: Invariant<WatchedChain<Pick<ChainNodeState<unknown, 
   watch: () => atEachConflict((conflict) => conflict),
 }
 
-/** A producer that keeps to the rules can never be punished, whatever its machine has lost. */
+/** An honest producer can never be slashed, even if it loses unsynced writes in a crash. */
 export function honestAreSafe<State>(
-  liars: readonly NodeId[],
+  byzantine: readonly NodeId[],
   provenGuilty: (state: State) => readonly NodeId[],
 ): Invariant<WatchedChain<State>> {
   return {
@@ -111,8 +111,8 @@ export function honestAreSafe<State>(
     watch:
       () =>
       ({ id, state }) => {
-        const honest = provenGuilty(state).find((producer) => !liars.includes(producer))
-        return honest === undefined ? undefined : `${id} has a proof against ${honest}`
+        const honest = provenGuilty(state).find((producer) => !byzantine.includes(producer))
+        return honest === undefined ? undefined : `${id} has slashing evidence against ${honest}`
       },
   }
 }

@@ -3,7 +3,7 @@ import { chainGrowth, confirmationsBelow, doubleSpendProbability, selfishRevenue
 
 // Goal: the formulas give the published values. Method: tables that were computed for this project from the papers.
 
-test('pitfall M19: a double spend has the exact probability, not that of the approximation in §11 of "Bitcoin"', () => {
+test('pitfall M19: the double-spend probability is exact, unlike the approximation in §11 of the Bitcoin paper', () => {
   const inAdvance: [number, number, number][] = [
     [0.1, 1, 0.2],
     [0.1, 6, 0.0005914],
@@ -14,12 +14,12 @@ test('pitfall M19: a double spend has the exact probability, not that of the app
   for (const [q, z, exact] of inAdvance)
     expect(doubleSpendProbability(q, z, 'one-block-in-advance')).toBeCloseTo(exact, 7)
   expect(doubleSpendProbability(0.3, 6, 'get-ahead')).toBeCloseTo(0.0891, 4)
-  // With no confirmation the attacker must only win the race for one block more.
+  // With no confirmations, the attacker only has to get one block ahead.
   expect(doubleSpendProbability(0.3, 0, 'get-ahead')).toBeCloseTo(3 / 7, 12)
   expect(doubleSpendProbability(0.5, 100, 'get-ahead')).toBe(1)
 })
 
-test('the confirmations for less than one double spend in a thousand', () => {
+test('computes the confirmations needed for a double-spend risk below 0.1%', () => {
   const shares = [0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45]
   expect(shares.map((q) => confirmationsBelow(0.001, q, 'one-block-in-advance'))).toEqual([
     6, 9, 13, 20, 32, 58, 133, 539,
@@ -28,13 +28,13 @@ test('the confirmations for less than one double spend in a thousand', () => {
   expect(confirmationsBelow(0.001, 0.5, 'get-ahead')).toBe(undefined)
 })
 
-test('the revenue of a selfish miner', () => {
+test("computes a selfish miner's revenue", () => {
   expect(selfishRevenue(0.3, 0)).toBeCloseTo(0.273126, 6)
   expect(selfishRevenue(0.25, 0.5)).toBeCloseTo(0.25, 12)
   expect(selfishRevenue(0.45, 1)).toBeCloseTo(0.709423, 6)
 })
 
-test('growth, and what an attacker may have', () => {
+test('computes chain growth and the tolerable attacker share', () => {
   expect(chainGrowth(0.5)).toBeCloseTo(2 / 3, 12)
   expect(tolerableShare(0)).toBe(0.5)
   expect(tolerableShare(0.1)).toBeCloseTo(0.488, 3)

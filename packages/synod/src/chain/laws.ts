@@ -14,9 +14,9 @@ export type DoubleSpend = 'get-ahead' | 'one-block-in-advance'
  */
 export function doubleSpendProbability(share: number, confirmations: number, attack: DoubleSpend): number {
   const [q, p, z] = [share, 1 - share, confirmations]
-  assert(q >= 0 && z >= 0, 'a share and a number of confirmations are not negative')
+  assert(q >= 0 && z >= 0, 'the share and the number of confirmations must not be negative')
   if (q >= p) return 1
-  // The attacker has found k blocks when the merchant has seen z: C(k + z − 1, k) pᶻ qᵏ.
+  // The probability that the attacker has k blocks when the merchant has seen z is C(k + z − 1, k) pᶻ qᵏ.
   const needed = attack === 'get-ahead' ? z + 1 : z
   let found = 1
   for (let i = 0; i < z; i++) found *= p
@@ -30,7 +30,7 @@ export function doubleSpendProbability(share: number, confirmations: number, att
 
 /** The number of confirmations that brings the probability of a double spend below `risk`, or undefined if none. */
 export function confirmationsBelow(risk: number, share: number, attack: DoubleSpend): number | undefined {
-  assert(risk > 0, 'no number of confirmations excludes a double spend')
+  assert(risk > 0, 'the risk must be positive, because a double spend is always possible')
   if (share >= 0.5) return undefined
   let [tooFew, enough] = [-1, 1]
   while (doubleSpendProbability(share, enough, attack) >= risk) [tooFew, enough] = [enough, enough * 2]

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { initialLedger, Ledger, moneyIn, type LedgerBlock, type LedgerState } from './ledger.ts'
 import type { PaymentOrder } from './payment.ts'
 
-// Goal: the ledger refuses what must be refused, and takes back blocks exactly. Method: two accounts, a few blocks.
+// Goal: the ledger rejects invalid payments, and undoes blocks exactly. Method: two accounts and a few blocks.
 
 function ledgerOf(state: LedgerState, maturity = 2): Ledger {
   return new Ledger(() => state, { reward: 5, maturity })
@@ -16,7 +16,7 @@ function block(...payments: PaymentOrder[]): LedgerBlock {
   return { producer: 'miner', payments }
 }
 
-test('pitfall M13: a reward can be spent once it is mature, and no money comes from elsewhere', () => {
+test('pitfall M13: a reward can be spent once it is mature, and only rewards create money', () => {
   const state = initialLedger('x', { alice: 10 })
   const ledger = ledgerOf(state)
   for (let height = 1; height <= 3; height++) {
@@ -30,7 +30,7 @@ test('pitfall M13: a reward can be spent once it is mature, and no money comes f
   expect(moneyIn(state)).toBe(30)
 })
 
-test('pitfall M14: of two payments with one number, a block can contain one', () => {
+test('pitfall M14: a sequence number can be used only once', () => {
   const state = initialLedger('x', { alice: 10 })
   const ledger = ledgerOf(state)
   const before = structuredClone(state)
@@ -40,7 +40,7 @@ test('pitfall M14: of two payments with one number, a block can contain one', ()
   expect(ledger.apply(block(pays('alice', 'bob', 1)))).toBe('wrong-sequence')
 })
 
-test('pitfall M15: an account that a block has created is gone when the block is taken back', () => {
+test('pitfall M15: undoing a block removes the accounts that it created', () => {
   const state = initialLedger('x', { alice: 10 })
   const before = structuredClone(state)
   const undo = ledgerOf(state, 0).apply(
@@ -58,7 +58,7 @@ test('pitfall M15: an account that a block has created is gone when the block is
   expect(Object.keys(state.accounts)).toEqual(['alice'])
 })
 
-test('pitfall M16: a payment is for one chain, and expires', () => {
+test('pitfall M16: a payment is valid on one chain only, and expires', () => {
   const state = initialLedger('x', { alice: 10 })
   const ledger = ledgerOf(state)
   expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { chain: 'y' })))).toBe('other-chain')

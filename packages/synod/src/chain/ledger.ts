@@ -81,7 +81,7 @@ export class Ledger extends Subprotocol<LedgerState> {
     return this.state.height
   }
 
-  /** The id of the first block. */
+  /** The ID of the genesis block. */
   get chain(): string {
     return this.state.chain
   }
@@ -136,14 +136,14 @@ export class Ledger extends Subprotocol<LedgerState> {
   /** Undoes the last block. */
   undo({ accounts, matured, rewarded }: Undo): void {
     const { state } = this
-    assert(state.height > 0, 'only applied blocks are taken back')
+    assert(state.height > 0, 'only applied blocks are undone')
     this.restore(accounts)
     const rewards = [...matured, ...state.rewards]
     state.rewards = rewarded ? rewards.slice(0, -1) : rewards
     state.height--
   }
 
-  /** An account that did not exist must not exist afterwards. */
+  /** Restores the accounts' previous states, and deletes those that did not exist. */
   private restore(accounts: Iterable<readonly [NodeId, Account | undefined]>): void {
     for (const [id, account] of accounts) {
       if (account === undefined) delete this.state.accounts[id]
@@ -152,7 +152,7 @@ export class Ledger extends Subprotocol<LedgerState> {
   }
 }
 
-/** The payer and the receiver after a payment; equal if the account pays itself. */
+/** The payer's and recipient's accounts after a payment. If an account pays itself, `to` is its final state. */
 export interface Transfer {
   readonly from: Account
   readonly to: Account

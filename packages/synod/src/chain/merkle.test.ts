@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import { merkleRoot } from './merkle.ts'
 
-// Goal: roots are those of RFC 6962, and no two lists share one. Method: published roots, and the two lists that do
-// share a root in Bitcoin's trees.
+// Goal: roots follow RFC 6962, and different lists have different roots. Method: published test vectors, and the lists
+// that collide in Bitcoin's trees.
 
 const leaves = ['', '00', '10', '2021'].map((hex) =>
   Uint8Array.from(hex.match(/../g) ?? [], (byte) => parseInt(byte, 16)),
 )
 
-test('the roots of up to four leaves', () => {
+test('matches the published roots for up to four leaves', () => {
   expect([0, 1, 2, 3, 4].map((count) => merkleRoot(leaves.slice(0, count)).slice(0, 16))).toEqual([
     'e3b0c44298fc1c14',
     '6e340b9cffb37a98',
@@ -25,7 +25,7 @@ test('pitfall M8: a repeated last leaf changes the root', () => {
 
 const leaf = new Uint8Array()
 
-test('pitfall M9: an inner node, given as a leaf, has another root', () => {
+test('pitfall M9: an inner node passed as a leaf gives a different root', () => {
   const [a = leaf, b = leaf] = leaves
   const digest = (bytes: Uint8Array): number[] =>
     merkleRoot([bytes])

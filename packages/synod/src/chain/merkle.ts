@@ -2,9 +2,9 @@ import { joinBytes, sha256, type Digest } from '../core/index.ts'
 import { digestBytes } from './bytes.ts'
 
 /**
- * The root of a Merkle tree over these leaves, as in RFC 6962 §2.1. Leaves and inner nodes are hashed with different
- * first bytes, so that no inner node passes for a leaf; and no leaf is repeated to make a pair, so that two lists never
- * share a root. Bitcoin's trees have neither.
+ * Computes a Merkle root as in RFC 6962 §2.1. Leaves and inner nodes are hashed with different prefixes, so an inner
+ * node cannot be mistaken for a leaf. An unpaired leaf is not duplicated, so different lists have different roots.
+ * Bitcoin's trees lack both protections.
  */
 export function merkleRoot(leaves: readonly Uint8Array[]): Digest {
   const [only] = leaves

@@ -3,14 +3,14 @@ import { Reader, Writer } from '../core/index.ts'
 import { VirtualSignatures } from '../simulator/index.ts'
 import { isSound, paymentId, readPayment, signPayment, writePayment, type PaymentOrder } from './payment.ts'
 
-// Goal: a payment is what its payer has signed, and nothing else. Method: one good payment, and changes to it.
+// Goal: a payment is valid only exactly as its payer signed it. Method: modifications of one valid payment.
 
 const signatures = new VirtualSignatures()
 const verifier = signatures.port('')
 const order: PaymentOrder = { chain: 'x', from: 'alice', to: 'bob', amount: 4, sequence: 1, expiry: 9 }
 const payment = signPayment(order, signatures.port('alice'))
 
-test('pitfall M22: one payment has one id, however its signature is written', () => {
+test('pitfall M22: a payment ID does not depend on the signature', () => {
   expect(paymentId({ ...payment, signature: new Uint8Array(64) } as PaymentOrder)).toBe(paymentId(order))
   const out = new Writer()
   writePayment(payment, out)
@@ -34,11 +34,11 @@ test('the signature covers every field', () => {
   expect(isSound(signPayment(another, signatures.port('bob')), verifier)).toBe(false)
 })
 
-test('an order that makes no sense is refused, though it is signed', () => {
+test('a malformed order is rejected even if it is signed', () => {
   for (const change of [{ amount: 0 }, { amount: 0.5 }, { sequence: 0 }, { to: '' }, { to: 'constructor' }]) {
     const signed = { ...order, ...change }
     const amount = Math.ceil(signed.amount)
-    // What cannot be written cannot be signed either: the signature is that of the nearest whole amount.
+    // A fractional amount cannot be encoded, so sign the amount rounded up.
     const { signature } = signPayment({ ...signed, amount }, signatures.port('alice'))
     expect(isSound({ ...signed, signature }, verifier), JSON.stringify(change)).toBe(false)
   }

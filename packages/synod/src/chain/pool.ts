@@ -3,9 +3,9 @@ import type { Account, Ledger, PaymentRefusal } from './ledger.ts'
 import type { Payment } from './payment.ts'
 
 export interface PoolState {
-  /** In an order in which the next block can contain them. */
+  /** The pending payments, in an order that is valid for the next block. */
   payments: Payment[]
-  /** The accounts that these payments change, as they are after them. */
+  /** The affected accounts, with the pending payments applied. */
   accounts: Record<NodeId, Account>
 }
 
@@ -13,7 +13,7 @@ export function emptyPool(): PoolState {
   return { payments: [], accounts: {} }
 }
 
-/** The payments that wait for a block. Together they are valid after the ledger's last block, and so are the first few. */
+/** The pool of pending payments (mempool). Every prefix of the list is valid on top of the ledger's last block. */
 export class Pool extends Subprotocol<PoolState> {
   private readonly ledger: Ledger
   private readonly max: number
@@ -24,12 +24,12 @@ export class Pool extends Subprotocol<PoolState> {
     this.max = max
   }
 
-  /** The account as it will be when all waiting payments are in blocks. */
+  /** Returns the account with all pending payments applied. */
   account(id: NodeId): Account {
     return this.state.accounts[id] ?? this.ledger.account(id)
   }
 
-  /** Takes a payment whose signature was verified. undefined: it waits for a block from now on. */
+  /** Adds a payment whose signature has been verified. Returns the reason if it is rejected. */
   take(payment: Payment): PaymentRefusal | 'full' | undefined {
     const { state, ledger } = this
     if (state.payments.length >= this.max) return 'full'
@@ -42,13 +42,13 @@ export class Pool extends Subprotocol<PoolState> {
   }
 
   /**
-   * The ledger has changed. Payments that were taken back come first, in their old order, since later ones may spend
-   * what they brought. Returns those that the pool does not take any more. One that has not expired may be valid again
-   * later, if its payer gets money and makes no other payment with its number.
+   * Rebuilds the pool after the ledger has changed. Reverted payments go first, in their original order, because later
+   * payments may depend on them. Returns the payments that are no longer accepted. Until it expires, such a payment can
+   * become valid again if its payer receives money and does not reuse the sequence number.
    */
-  renew(takenBack: readonly Payment[]): readonly Payment[] {
+  renew(reverted: readonly Payment[]): readonly Payment[] {
     const { state } = this
-    const candidates = [...takenBack, ...state.payments]
+    const candidates = [...reverted, ...state.payments]
     Object.assign(state, emptyPool())
     return candidates.filter((payment) => this.take(payment) !== undefined)
   }

@@ -6,8 +6,8 @@ import type { Account } from './ledger.ts'
 import { signPayment, type Payment } from './payment.ts'
 import { paymentOperation, ReplicatedLedger, type LedgerContext } from './replicated-ledger.ts'
 
-// Goal: over a log the order alone refuses the second of two payments that spend the same money, at every member, also
-// after a snapshot. Method: Raft in a simulated world; two members take the two payments in the same instant.
+// Goal: in a replicated log, ordering alone makes every member reject a double spend, and snapshots preserve the
+// accounts. Method: a simulated Raft cluster in which two members receive conflicting payments at the same time.
 
 const signatures = new VirtualSignatures()
 const nodes = ['a', 'b', 'c']
@@ -20,17 +20,17 @@ function ledger(): ReplicatedLedger {
   return new ReplicatedLedger('x', { alice: 10 }, signatures.port(''))
 }
 
-/** Notes the answer under this name. */
-function asks(answers: Record<string, unknown>, name: string): LedgerContext {
+/** Returns a context that records its result under `name`. */
+function recording(results: Record<string, unknown>, name: string): LedgerContext {
   return {
-    paid: () => (answers[name] = 'paid'),
-    refused: (reason) => (answers[name] = reason),
-    readable: (account) => (answers[name] = account('alice')),
-    failed: (error) => (answers[name] = error),
+    paid: () => (results[name] = 'paid'),
+    refused: (reason) => (results[name] = reason),
+    readable: (account) => (results[name] = account('alice')),
+    failed: (error) => (results[name] = error),
   }
 }
 
-test('of two payments at two members of a Raft cluster one is made', () => {
+test('only one of two conflicting payments submitted to different Raft members is applied', () => {
   const machines = new Map<NodeId, ReplicatedLedger>()
   const world = new RaftWorld<LedgerContext>({
     seed: 1,
@@ -43,46 +43,46 @@ test('of two payments at two members of a Raft cluster one is made', () => {
   })
   for (const id of nodes) world.start(id)
   world.run(10_000, () => world.leader() !== undefined)
-  const answers: Record<string, unknown> = {}
-  world.member('a')?.submit(paymentOperation(pays('alice', 'bob', 10)), asks(answers, 'bob'))
-  world.member('b')?.submit(paymentOperation(pays('alice', 'carol', 10)), asks(answers, 'carol'))
-  world.run(10_000, () => Object.keys(answers).length === 2)
-  expect(new Set(Object.values(answers))).toEqual(new Set(['paid', 'wrong-sequence']))
+  const results: Record<string, unknown> = {}
+  world.member('a')?.submit(paymentOperation(pays('alice', 'bob', 10)), recording(results, 'bob'))
+  world.member('b')?.submit(paymentOperation(pays('alice', 'carol', 10)), recording(results, 'carol'))
+  world.run(10_000, () => Object.keys(results).length === 2)
+  expect(new Set(Object.values(results))).toEqual(new Set(['paid', 'wrong-sequence']))
   const balances = (): string[] => nodes.map((id) => JSON.stringify(accountsOf(machines.get(id) ?? ledger())))
   expect(world.run(10_000, () => new Set(balances()).size === 1)).toBe(true)
-  const [paid] = Object.entries(answers).find(([, answer]) => answer === 'paid') ?? []
+  const [paid] = Object.entries(results).find(([, result]) => result === 'paid') ?? []
   expect(accountsOf(machines.get('a') ?? ledger())).toMatchObject({ alice: 0, [paid ?? '']: 10 })
 })
 
 function accountsOf(machine: ReplicatedLedger): Record<string, number> {
   let account: ((id: NodeId) => Account) | undefined
-  machine.read({ ...asks({}, ''), readable: (found) => (account = found) })
+  machine.read({ ...recording({}, ''), readable: (found) => (account = found) })
   return Object.fromEntries(['alice', 'bob', 'carol'].map((id) => [id, account?.(id).balance ?? -1]))
 }
 
-test('a snapshot has all accounts, and bytes that are none change nothing', () => {
+test('a snapshot restores all accounts, and a malformed snapshot changes nothing', () => {
   const machine = ledger()
-  const answers: Record<string, unknown> = {}
+  const results: Record<string, unknown> = {}
   const operations = [pays('alice', 'bob', 4), pays('alice', 'bob', 4, 2, 'bob'), pays('bob', 'carol', 1)]
   machine.apply(
     1,
     commandOf(...operations.map(paymentOperation), Uint8Array.of(1)),
-    ['one', 'forged', 'two', 'bytes'].map((name) => asks(answers, name)),
+    ['one', 'forged', 'two', 'bytes'].map((name) => recording(results, name)),
   )
-  expect(answers).toEqual({ one: 'paid', forged: 'malformed', two: 'paid', bytes: 'malformed' })
+  expect(results).toEqual({ one: 'paid', forged: 'malformed', two: 'paid', bytes: 'malformed' })
   const copy = ledger()
   const sink = copy.install()
   const source = machine.snapshot()
   for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece)
   sink.finish()
   expect(accountsOf(copy)).toEqual({ alice: 6, bob: 3, carol: 1 })
-  const cut = copy.install()
-  cut.write(Uint8Array.of(1, 0, 0, 0, 9))
-  expect(() => cut.finish()).toThrow('bytes expected')
+  const truncated = copy.install()
+  truncated.write(Uint8Array.of(1, 0, 0, 0, 9))
+  expect(() => truncated.finish()).toThrow('bytes expected')
   expect(accountsOf(copy)).toEqual({ alice: 6, bob: 3, carol: 1 })
 })
 
-/** Each operation with its length before it, as a member packs them. */
+/** Concatenates length-prefixed operations, as a member does. */
 function commandOf(...operations: readonly Uint8Array[]): Uint8Array {
   return joinBytes(operations.flatMap((bytes) => [Uint8Array.of(bytes.length, 0, 0, 0), bytes]))
 }

@@ -26,7 +26,7 @@ export interface LedgerContext {
 }
 
 const snapshotVersion = 1
-const accountsInPiece = 2000
+const accountsPerChunk = 2000
 
 /**
  * The blockchain ledger as a state machine for a replicated log. Each command is a block whose payments are accepted or
@@ -84,7 +84,7 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
           out.u32(accounts.length)
         }
         const from = next ?? 0
-        next = from + accountsInPiece
+        next = from + accountsPerChunk
         for (const [id, { balance, sequence }] of accounts.slice(from, next)) {
           out.text(id)
           out.u53(balance)
@@ -97,11 +97,11 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
   }
 
   install(): SnapshotSink {
-    const pieces: Uint8Array[] = []
+    const chunks: Uint8Array[] = []
     return {
-      write: (bytes) => void pieces.push(bytes.slice()),
+      write: (bytes) => void chunks.push(bytes.slice()),
       finish: () => {
-        this.state = readSnapshot(joinBytes(pieces))
+        this.state = readSnapshot(joinBytes(chunks))
       },
     }
   }
@@ -146,7 +146,7 @@ function readSnapshot(bytes: Uint8Array): LedgerState {
   const input = new Reader(bytes)
   const version = input.u32()
   if (version !== snapshotVersion)
-    throw new Malformed(`a ledger's snapshot of version ${version}; this release reads ${snapshotVersion}`)
+    throw new Malformed(`unsupported ledger snapshot version ${version}; this release reads version ${snapshotVersion}`)
   const state = initialLedger(input.text(), {})
   state.height = input.u53()
   for (let left = input.u32(); left > 0; left--)

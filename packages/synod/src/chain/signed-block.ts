@@ -4,15 +4,15 @@ import type { ChainBlock } from './chain.ts'
 import { readId, writeId, type BlockCodec } from './chain-codec.ts'
 import { readPayment, writePayment } from './payment.ts'
 
-/** What a producer signs, in a chain whose time is divided into slots. Protocols add fields of their own. */
+/** The content that a producer signs in a slot-based chain. Protocols add their own fields. */
 export interface SlotContent extends Omit<ChainBlock, 'id'> {
-  /** It gets the reward. */
+  /** The node that produced the block and receives its reward. */
   readonly producer: NodeId
-  /** The producer makes one block in each of its slots. */
+  /** The block's time slot. A producer creates at most one block per slot. */
   readonly slot: number
 }
 
-/** What tells a block from all others: the hash of its content, and the signature of its producer. */
+/** A block's content hash and its producer's signature. */
 export interface Seal {
   readonly id: BlockId
   readonly signature: Uint8Array
@@ -20,21 +20,21 @@ export interface Seal {
 
 export interface SignedBlock extends SlotContent, Seal {}
 
-/** How a protocol writes the fields that it adds. */
+/** The encoding of a protocol's additional block fields. */
 export interface FieldsCodec<Fields> {
   readonly write: (fields: Fields, out: Writer) => void
   readonly read: (input: Reader) => Fields
-  /** No fields are shorter. */
+  /** The minimum encoded size of the fields. */
   readonly leastBytes: number
 }
 
-/** How a protocol makes, writes and reads its blocks. */
+/** Hashes, signs, encodes and decodes a protocol's blocks. */
 export interface SignedBlocks<Fields> extends BlockCodec<SignedBlock & Fields> {
   readonly idOf: (content: SlotContent & Fields) => BlockId
   readonly sign: (chain: BlockId, content: SlotContent & Fields, signer: Pick<Signs, 'sign'>) => SignedBlock & Fields
 }
 
-/** Parent, producer's length, slot, number of payments, and signature's length. */
+/** The size of the parent ID, the slot, the payment count, and the length prefixes of the producer and signature. */
 const leastBytes = 52
 
 export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<Fields> {
@@ -61,7 +61,7 @@ export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<
       writeContent(block, out)
       out.bytes(block.signature)
     },
-    // The id is computed, not read, so no block can claim that of another one.
+    // Recompute the ID, so that a block cannot claim another block's ID.
     read: (input) => {
       const common = { parent: readId(input), producer: input.text(), slot: input.u53() }
       const content = { ...common, payments: readList(input, 40, readPayment), ...fields.read(input) }
@@ -70,7 +70,7 @@ export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<
   }
 }
 
-/** Whether the producer has made this block for this slot. Whether the slot is the producer's is for the protocol to say. */
+/** Verifies the producer's signature. The protocol must also check that the slot belongs to this producer. */
 export function isMadeByProducer(
   chain: BlockId,
   { producer, slot, id, signature }: Omit<SignedBlock, 'parent' | 'payments'>,
@@ -79,7 +79,7 @@ export function isMadeByProducer(
   return verifier.verify(producer, statementOf(chain, slot, id), signature)
 }
 
-/** It names chain and slot, so that two of them prove that a producer has made two blocks for one slot. */
+/** The signed bytes. They include the chain and slot, so two signatures are enough to prove equivocation. */
 function statementOf(chain: BlockId, slot: number, id: BlockId): Uint8Array {
   const out = new Writer(128)
   out.text('synod block')

@@ -5,9 +5,9 @@ import type { Caught, Equivocation } from './equivocation.ts'
 import type { FinalChainNode, FinalChainState } from './final-chain.ts'
 import type { SignedBlock } from './signed-block.ts'
 
-/** The state of a node whose blocks are signed for slots, and become final. */
+/** The state of a node in a slot-based chain with signed blocks and finality. */
 export interface SignedChainState<Block, Derived> extends FinalChainState<Block, Derived> {
-  /** What this node has found against each producer: one is enough. */
+  /** The first evidence of equivocation that this node found against each producer. */
   readonly equivocations: Record<NodeId, Equivocation>
 }
 
@@ -17,8 +17,8 @@ export interface SignedChainNode<Block extends SignedBlock, Derived> extends Fin
 }
 
 /**
- * Puts a block into the tree whose signature was verified, and looks whether its producer has made another one for the
- * slot. false: the block has no place yet, or is invalid; it may be evidence all the same.
+ * Adds a block whose signature has been verified, and checks its producer for equivocation. Returns false if the block
+ * is an orphan or invalid. Such a block can still be evidence.
  */
 export function placeBlock<Block extends SignedBlock, Derived>(
   node: SignedChainNode<Block, Derived>,
@@ -34,7 +34,7 @@ export function placeBlock<Block extends SignedBlock, Derived>(
   return placed.length > 0
 }
 
-/** Keeps the evidence that this block makes with another one, in the chain or on an open branch. */
+/** Records evidence if the main chain or an unfinalized branch has another block by this producer for the slot. */
 function lookForEquivocation<Block extends SignedBlock, Derived>(
   node: SignedChainNode<Block, Derived>,
   block: Block,
@@ -51,7 +51,7 @@ function lookForEquivocation<Block extends SignedBlock, Derived>(
   env.persist({ type: 'caught', equivocation })
 }
 
-/** The last block of the chain up to this slot. Each block has a later slot than its parent. */
+/** Finds the main chain's last block at or before this slot, by binary search: slots increase with height. */
 function blockIn<Block extends SignedBlock, Derived>(
   { state, chain }: SignedChainNode<Block, Derived>,
   slot: number,
@@ -60,7 +60,7 @@ function blockIn<Block extends SignedBlock, Derived>(
   while (low < high) {
     const middle = Math.ceil((low + high) / 2)
     const id = present(chain.at(middle), 'the chain has a block at each height')
-    if (present(chain.tree.get(id), 'the tree has the chain').block.slot <= slot) low = middle
+    if (present(chain.tree.get(id), 'the tree has all blocks of the chain').block.slot <= slot) low = middle
     else high = middle - 1
   }
   return present(chain.at(low), 'the chain has a block at each height')

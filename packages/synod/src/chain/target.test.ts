@@ -2,8 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { bitsOf, nextTarget, targetOf, workOf } from './target.ts'
 
-// Goal: targets and work are Bitcoin's, to the last digit. Method: numbers that its network has agreed on, and the edges
-// of the compact form.
+// Goal: targets and work match Bitcoin's exactly. Method: values from mainnet, and edge cases of the compact encoding.
 
 const limit = 0xffffn << 208n
 
@@ -16,20 +15,20 @@ describe('pitfall M3: the compact form of a target', () => {
     { bits: 0x02123400, target: 0x1234n },
     { bits: 0x03123456, target: 0x123456n },
     { bits: 0x05009234, target: 0x92340000n },
-  ])('$bits states a target, and is its form', ({ bits, target }) => {
+  ])('$bits decodes to its target and encodes back', ({ bits, target }) => {
     expect(targetOf(bits)).toBe(target)
     expect(bitsOf(target)).toBe(bits)
   })
 
   test.each([
     { name: 'zero', bits: 0 },
-    { name: 'a zero with a length', bits: 0x20000000 },
-    { name: 'digits that are all cut off', bits: 0x01003456 },
+    { name: 'a zero mantissa with a nonzero exponent', bits: 0x20000000 },
+    { name: 'a mantissa that is shifted out entirely', bits: 0x01003456 },
     { name: 'a negative number', bits: 0x04923456 },
     { name: 'more than 256 bits', bits: 0x23000001 },
-    { name: 'more than 256 bits by its first digit', bits: 0x21010000 },
-    { name: 'the greatest number', bits: 0xffffffff },
-  ])('$name is no target', ({ bits }) => expect(targetOf(bits)).toBeUndefined())
+    { name: 'a mantissa that overflows 256 bits', bits: 0x21010000 },
+    { name: 'the largest encoding', bits: 0xffffffff },
+  ])('$name is not a valid target', ({ bits }) => expect(targetOf(bits)).toBeUndefined())
 
   test('keeps at least 16 bits of every target, rounded down', () => {
     fc.assert(
@@ -42,7 +41,7 @@ describe('pitfall M3: the compact form of a target', () => {
   })
 })
 
-test('pitfall M1: work is exact, beyond what a double holds', () => {
+test('pitfall M1: work is exact beyond double precision', () => {
   expect(workOf(limit)).toBe(4_295_032_833n)
   expect(workOf(0x404cbn << 192n)).toBe(70_040_908_352_512n)
   expect(workOf(0x7fffffn << 232n)).toBe(2n)
@@ -50,7 +49,7 @@ test('pitfall M1: work is exact, beyond what a double holds', () => {
 })
 
 describe('pitfall M4: the next target', () => {
-  // Bitcoin's periods that end with these blocks: the time stamps of their first and last block, and what followed.
+  // Mainnet difficulty periods that end at these heights, with their first and last timestamps and the next target.
   test.each([
     { height: 32_255, bits: 0x1d00ffff, first: 1_261_130_161, last: 1_262_152_739, next: 0x1d00d86a },
     { height: 2015, bits: 0x1d00ffff, first: 1_231_006_505, last: 1_233_061_996, next: 0x1d00ffff },
@@ -61,7 +60,7 @@ describe('pitfall M4: the next target', () => {
     expect(bitsOf(nextTarget({ target, elapsed: last - first, timespan: 1_209_600, limit }))).toBe(next)
   })
 
-  test('stays a target when time runs backwards', () => {
+  test('stays positive when the elapsed time is negative', () => {
     expect(nextTarget({ target: 400n, elapsed: -1000, timespan: 100, limit: 1000n })).toBe(100n)
   })
 })

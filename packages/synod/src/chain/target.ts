@@ -1,57 +1,56 @@
 /**
- * How hard proof of work is. A block's hash, read as a number of 256 bits, must not exceed the block's _target_: the
+ * The proof-of-work threshold. A block's hash, read as a 256-bit number, must not exceed the block's _target_. The
  * smaller the target, the more hashes a miner has to try.
  */
 export type Target = bigint
 
 /**
- * The target that a header states in Bitcoin's compact form, or undefined if it states none: `bits` has a length in
- * bytes (8 bits), a sign (1 bit) and the first digits (23 bits). Zero, negative numbers and those of more than 256 bits
- * are no targets.
+ * Decodes a target from Bitcoin's compact form: a length in bytes (8 bits), a sign (1 bit) and a mantissa (23 bits).
+ * Returns undefined if the value is zero, negative or longer than 256 bits.
  */
 export function targetOf(bits: number): Target | undefined {
   const length = bits >>> 24
-  const digits = BigInt(bits & 0x7f_ffff)
-  const target = length <= 3 ? digits >> BigInt(8 * (3 - length)) : digits << BigInt(8 * (length - 3))
+  const mantissa = BigInt(bits & 0x7f_ffff)
+  const target = length <= 3 ? mantissa >> BigInt(8 * (3 - length)) : mantissa << BigInt(8 * (length - 3))
   const negative = (bits & 0x80_0000) !== 0
   return target === 0n || negative || target >> 256n !== 0n ? undefined : target
 }
 
-/** The compact form of a target, which keeps its first 16 to 23 bits. */
+/** Encodes a target in compact form, which keeps its 16 to 23 most significant bits. */
 export function bitsOf(target: Target): number {
   let length = Math.ceil(target.toString(16).length / 2)
-  let digits = Number(length <= 3 ? target << BigInt(8 * (3 - length)) : target >> BigInt(8 * (length - 3)))
-  // the highest of the 24 bits is the sign
-  if (digits >= 0x80_0000) {
-    digits >>>= 8
+  let mantissa = Number(length <= 3 ? target << BigInt(8 * (3 - length)) : target >> BigInt(8 * (length - 3)))
+  // The highest of the 24 bits is the sign.
+  if (mantissa >= 0x80_0000) {
+    mantissa >>>= 8
     length++
   }
-  return length * 0x100_0000 + digits
+  return length * 0x100_0000 + mantissa
 }
 
-/** How many hashes a miner tries on average until one is at most `target`. A chain's work is the sum over its blocks. */
+/** The expected number of hashes needed to meet `target`. A chain's work is the sum over its blocks. */
 export function workOf(target: Target): bigint {
   return (1n << 256n) / (target + 1n)
 }
 
-/** What the next target follows from. */
+/** The inputs to a difficulty adjustment. */
 export interface Period {
-  /** The target of the period that ends. */
+  /** The target of the period that is ending. */
   readonly target: Target
-  /** How long its blocks took, by their own time stamps. */
+  /** The period's duration, according to its blocks' timestamps. */
   readonly elapsed: number
-  /** How long they should have taken, in the same unit. */
+  /** The intended duration, in the same unit. */
   readonly timespan: number
   /** The highest target that the chain allows. */
   readonly limit: Target
 }
 
 /**
- * The target of the next period: in proportion to the time that the last one took, but at most four times as high or
- * as low. The limit applies last; a limited target that were then clamped could exceed it.
+ * Computes the next period's target. It changes in proportion to the last period's duration, by at most a factor of
+ * four. The limit is applied last, so the result never exceeds it.
  */
 export function nextTarget({ target, elapsed, timespan, limit }: Period): Target {
-  const counted = Math.min(Math.max(elapsed, Math.floor(timespan / 4)), timespan * 4)
-  const next = (target * BigInt(counted)) / BigInt(timespan)
+  const clamped = Math.min(Math.max(elapsed, Math.floor(timespan / 4)), timespan * 4)
+  const next = (target * BigInt(clamped)) / BigInt(timespan)
   return next > limit ? limit : next
 }

@@ -164,11 +164,11 @@ describe('says what is wrong:', () => {
     { args: [file('later', third)], code: 1, says: /add --network if it is not mainnet/ },
     { args: [file('empty', '')], code: 2, says: /empty is empty/ },
     { args: [file('packed', Buffer.from('1f8b0800', 'hex'))], code: 2, says: /packed is compressed: unpack it first/ },
-    { args: [file('other', Buffer.from([1, 2, 3]))], code: 2, says: /other: 3 bytes are neither headers of 80 bytes/ },
+    { args: [file('other', Buffer.from([1, 2, 3]))], code: 2, says: /other: 3 bytes are neither 80-byte headers/ },
     {
       args: [file('cut', Buffer.concat([first, second, third.subarray(0, 60)]))],
       code: 2,
-      says: /cut: the last header is cut off after 60 of 80 bytes/,
+      says: /cut: the last header is truncated after 60 of 80 bytes/,
     },
     { args: [headers, '--network', 'litecoin'], code: 2, says: /Allowed choices are mainnet/ },
   ])('$args', async ({ args, code, says }) => {

@@ -6,9 +6,9 @@ import { bitsOf, nextTarget, targetOf, workOf } from '../target.ts'
 import { ChainReader, headerBytes, headerHash, mainnet, networks, openQuestions } from './index.ts'
 import { readHeader, readProof, writeHeader } from './index.ts'
 
-// Goal: what others computed from Bitcoin's real chain comes out here, to the last digit. Method: btcd's first 255 blocks
-// and a fork of its tests, bcoin's proof for block 300025, and bitcoinj's checkpoints: a header for each of 436 periods,
-// with the work of the whole chain up to it.
+// Goal: results on Bitcoin's real chain match those of other implementations exactly. Method: btcd's first 255 blocks
+// and test fork, bcoin's proof for block 300025, and bitcoinj's checkpoints, which give a header and the cumulative
+// work for each of 436 difficulty periods.
 
 const folder = join(inject('published')['bitcoin'] ?? '', 'bitcoin')
 
@@ -37,14 +37,14 @@ function tips(...files: string[]): string[] {
   })
 }
 
-test('the networks begin with their blocks', () => {
+test('each network has the published genesis hash', () => {
   const known = facts.genesis.map(({ network, hash }) => [network.replace(/^main$/, 'mainnet'), hash])
   const own = networks.map(({ name, genesis }) => [name, headerHash(writeHeader(genesis))])
   expect(own).toEqual(expect.arrayContaining(known))
 })
 
 describe('targets', () => {
-  test.each(facts.compactBits)('$bits has its target and work', ({ bits, target, work }) => {
+  test.each(facts.compactBits)('$bits gives the published target and work', ({ bits, target, work }) => {
     expect(targetOf(Number(bits))).toBe(BigInt(target))
     expect(workOf(BigInt(target))).toBe(BigInt(work))
   })
@@ -61,7 +61,7 @@ describe('blocks', () => {
     expect(tips('blocks-1-255.dat')).toEqual([facts.blocks1to255.last])
   })
 
-  test('the first 11 headers are valid, in hexadecimal digits', () => {
+  test('the first 11 headers, read from hexadecimal, are valid', () => {
     const reader = new ChainReader({ now })
     const digits = read('btcd', 'blockheaders-mainnet-1-11.txt').toString().replaceAll(/\s/g, '')
     reader.read(Buffer.from(digits, 'hex'), 'headers')
@@ -76,7 +76,7 @@ describe('blocks', () => {
   })
 })
 
-test('the proof for block 300025 has its transactions, and leaves the depth open', () => {
+test('the proof for block 300025 proves its transactions, but not the depth of the tree', () => {
   const { block, transactions, matched } = facts.merkleBlock300025
   const proof = readProof(read('bcoin', 'merkle300025.raw'))
   expect(headerHash(proof.header)).toBe(block)
@@ -87,7 +87,7 @@ test('the proof for block 300025 has its transactions, and leaves the depth open
 test('the work of the chain is exact at each of 436 checkpoints', () => {
   const [, , count, ...lines] = read('bitcoinj', 'org.bitcoin.production.checkpoints.txt').toString().trim().split('\n')
   expect([Number(count), lines.length]).toEqual([436, 436])
-  // the genesis block's period has 2016 blocks before the first checkpoint
+  // The 2016 blocks before the first checkpoint all have the genesis block's target.
   let before = { height: 0, work: workOf(targetOf(mainnet.genesis.bits) ?? 0n), each: 0n }
   before.each = before.work
   for (const line of lines) {

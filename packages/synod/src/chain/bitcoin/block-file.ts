@@ -7,16 +7,16 @@ import { headerHash, readHeader } from './header.ts'
 import { networks } from './networks.ts'
 import type { Network } from './networks.ts'
 
-/** What stands at one place of a file: a header, with or without its block. */
+/** One entry in a file: a header, with or without its block. */
 export interface FileEntry {
   readonly offset: number
   readonly header: Uint8Array
   readonly block: Block | undefined
 }
 
-/** A file of headers or blocks, and how to read it. */
+/** An opened file of headers or blocks. */
 export interface BlockFile {
-  /** By the mark before each block, if there are marks. */
+  /** The network, if the file has magic bytes that identify it. */
   readonly network: Network | undefined
   /** The height of the first header, if the file begins with empty slots for earlier ones, as Electrum's does. */
   readonly height: number | undefined
@@ -28,21 +28,21 @@ export interface BlockFile {
 export const keyBytes = 8
 
 /**
- * Recognizes what a file has: headers of 80 bytes, one after the other; blocks, likewise; or blocks with the mark of their
- * network and their length before each, as Bitcoin Core's `blk*.dat` have. Throws `Malformed` for anything else.
+ * Detects a file's format: consecutive 80-byte headers, consecutive blocks, or blocks framed by magic bytes and a
+ * length, as in Bitcoin Core's `blk*.dat`. Throws `Malformed` for anything else.
  */
 export function openBlockFile(bytes: Uint8Array): BlockFile {
   const network = networkAt(bytes, 0)
-  if (network !== undefined) return { network, height: undefined, entries: markedBlocks(bytes, network) }
+  if (network !== undefined) return { network, height: undefined, entries: framedBlocks(bytes, network) }
   // Bitcoin Core and Electrum both reserve space before they write anything.
   if (bytes.length > 0 && isEmpty(bytes, 0, bytes.length)) return { network, height: undefined, entries: [] }
   if (isBlock(bytes)) return { network, height: undefined, entries: blocks(bytes) }
   const rest = bytes.length % headerBytes
   if (rest > 0 && areHeaders(bytes))
-    throw new Malformed(`the last header is cut off after ${rest} of ${headerBytes} bytes`)
+    throw new Malformed(`the last header is truncated after ${rest} of ${headerBytes} bytes`)
   if (bytes.length === 0 || rest > 0) {
     throw new Malformed(
-      `${bytes.length} bytes are neither headers of 80 bytes, nor blocks. If Bitcoin Core 28 or newer wrote the file, ` +
+      `${bytes.length} bytes are neither 80-byte headers nor blocks. If Bitcoin Core 28 or newer wrote the file, ` +
         'it is obfuscated with the key in xor.dat, a file in the same folder',
     )
   }
@@ -53,7 +53,7 @@ export function openBlockFile(bytes: Uint8Array): BlockFile {
 
 /** Undoes the obfuscation of Bitcoin Core's block files, in place. Reserved space is not obfuscated, and stays zero. */
 export function deobfuscate(bytes: Uint8Array, key: Uint8Array): void {
-  if (key.length !== keyBytes) throw new Malformed(`a key of ${key.length} bytes: expected ${keyBytes}`)
+  if (key.length !== keyBytes) throw new Malformed(`the obfuscation key has ${key.length} bytes: expected ${keyBytes}`)
   for (let i = 0; i < bytes.length; i++) bytes[i] = (bytes[i] ?? 0) ^ (key[i & 7] ?? 0)
   if (networkAt(bytes, 0) === undefined) return
   // Only the bytes between blocks are restored: an obfuscated byte of a block may be zero too.
@@ -79,17 +79,17 @@ function* blocks(bytes: Uint8Array): Generator<FileEntry> {
   }
 }
 
-function* markedBlocks(bytes: Uint8Array, network: Network): Generator<FileEntry> {
+function* framedBlocks(bytes: Uint8Array, network: Network): Generator<FileEntry> {
   for (let at = 0; at < bytes.length;) {
-    // Bitcoin Core reserves space in advance
+    // Skip space that Bitcoin Core has preallocated.
     if (bytes[at] === 0) {
       while (bytes[at] === 0) at++
       continue
     }
-    if (networkAt(bytes, at) !== network) throw new Malformed(`expected a block of ${network.name} at offset ${at}`)
+    if (networkAt(bytes, at) !== network) throw new Malformed(`expected a ${network.name} block at offset ${at}`)
     const length = new BlockReader(bytes, at + 4).u32()
     const offset = at + 8
-    if (length > bytes.length - offset) throw new Malformed(`the block at offset ${at} is cut off`)
+    if (length > bytes.length - offset) throw new Malformed(`the block at offset ${at} is truncated`)
     const input = new BlockReader(bytes, offset, offset + length)
     const block = readBlock(input)
     if (input.left > 0) throw new Malformed(`${input.left} bytes follow the block at offset ${at}`)
@@ -105,7 +105,7 @@ function networkAt(bytes: Uint8Array, at: number): Network | undefined {
   return networks.find(({ magic }) => (magic & 0xff) === low && magic === new BlockReader(bytes, at).u32())
 }
 
-/** Whether the file begins with a block. Other bytes hardly ever have the Merkle root that their header says. */
+/** Whether the file begins with a block. Other data is very unlikely to have a matching Merkle root. */
 function isBlock(bytes: Uint8Array): boolean {
   try {
     checkBlock(readBlock(new BlockReader(bytes)))
@@ -115,7 +115,7 @@ function isBlock(bytes: Uint8Array): boolean {
   }
 }
 
-/** Whether the second header names the first one. */
+/** Whether the second header links to the first. */
 function areHeaders(bytes: Uint8Array): boolean {
   if (bytes.length < 2 * headerBytes) return false
   return readHeader(bytes, headerBytes).previous === headerHash(bytes.subarray(0, headerBytes))

@@ -1,6 +1,6 @@
 import { Malformed } from '../../core/index.ts'
 
-/** Reads what Bitcoin writes: numbers with their lowest byte first, lists after their length. */
+/** Reads Bitcoin's serialization format: little-endian integers and length-prefixed lists. */
 export class BlockReader {
   readonly bytes: Uint8Array
   at: number
@@ -16,9 +16,10 @@ export class BlockReader {
     return this.end - this.at
   }
 
-  /** The next bytes, as a view. */
+  /** Returns the next `count` bytes, without copying them. */
   take(count: number): Uint8Array {
-    if (count > this.left) throw new Malformed(`${count} bytes expected at offset ${this.at}, ${this.left} are left`)
+    if (count > this.left)
+      throw new Malformed(`${count} bytes expected at offset ${this.at}, but only ${this.left} remain`)
     this.at += count
     return this.bytes.subarray(this.at - count, this.at)
   }
@@ -33,16 +34,18 @@ export class BlockReader {
   }
 
   /**
-   * The length of a list whose elements take at least `least` bytes each, in one to nine bytes. It is at most what the
-   * rest can hold.
+   * Reads a list's length in CompactSize encoding. Throws `Malformed` if the remaining input is too short for that many
+   * elements of at least `least` bytes each.
    */
   count(least: number): number {
     const { at } = this
     const first = this.u8()
-    if (first === 0xff) throw new Malformed(`a list of 2^32 elements or more at offset ${at}`)
+    if (first === 0xff) throw new Malformed(`the list at offset ${at} claims 2^32 or more elements`)
     const count = first < 0xfd ? first : first === 0xfd ? this.u8() | (this.u8() << 8) : this.u32()
     if (count * least > this.left)
-      throw new Malformed(`a list of ${count} elements at offset ${at}, and ${this.left} bytes are left`)
+      throw new Malformed(
+        `a list of ${count} elements at offset ${at} does not fit in the remaining ${this.left} bytes`,
+      )
     return count
   }
 }

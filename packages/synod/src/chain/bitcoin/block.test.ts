@@ -9,8 +9,8 @@ import { merkleRoot } from './merkle-tree.ts'
 import { mainnet } from './networks.ts'
 import { parseTransaction } from './transaction.ts'
 
-// Goal: a block is accepted with exactly the transactions that were mined, in every form in which they are sent.
-// Method: transactions of Bitcoin's, and blocks that are put together here.
+// Goal: a block is accepted only with exactly the transactions that were mined, in any serialization. Method: Bitcoin's
+// first transaction, and synthetic blocks.
 
 const coinbase = sampleCoinbase([1, 7])
 const a = sampleTransaction(1)
@@ -20,7 +20,7 @@ function idOf(bytes: Uint8Array): string {
   return parseTransaction(bytes).id
 }
 
-/** A block whose header was made for the transactions `mined`. */
+/** Builds a block whose header commits to the transactions in `mined`. */
 function block(transactions: readonly Uint8Array[], mined = transactions): Uint8Array {
   const { root } = merkleRoot(mined.map(idOf))
   return blockBytes(writeHeader({ ...mainnet.genesis, merkleRoot: root }), transactions)
@@ -40,7 +40,7 @@ function refusal(bytes: Uint8Array): BlockProblem | undefined {
   return problemOf(() => checkBlock(readBlock(new BlockReader(bytes))))
 }
 
-test("Bitcoin's first transaction has its id, which is the genesis block's Merkle root", () => {
+test("the ID of Bitcoin's first transaction is the genesis block's Merkle root", () => {
   const text = 'The Times 03/Jan/2009 Chancellor on brink of second bailout for banks'
   const script = [4, 0xff, 0xff, 0, 0x1d, 1, 4, text.length, ...new TextEncoder().encode(text)]
   const key =
@@ -59,7 +59,7 @@ describe('a transaction', () => {
     expect(parseTransaction(witnesses)).toEqual(parseTransaction(a))
   })
 
-  test('is malformed if it ends early or late, or announces more than there is', () => {
+  test('is malformed if it is truncated, has trailing bytes, or has an oversized count', () => {
     for (let length = 0; length < a.length; length++)
       expect(() => parseTransaction(a.subarray(0, length)), `${length} bytes`).toThrow(Malformed)
     expect(() => parseTransaction(Uint8Array.from([...a, 0]))).toThrow('1 bytes follow the transaction')
@@ -70,14 +70,14 @@ describe('a transaction', () => {
 })
 
 describe('a block', () => {
-  test('is accepted with its transactions, and refused with others', () => {
+  test('is accepted only with the transactions that were mined', () => {
     expect(refusal(block([coinbase, a, b]))).toBeUndefined()
     expect(refusal(block([coinbase, b, a], [coinbase, a, b]))).toBe('wrong-merkle-root')
     expect(refusal(block([a, b]))).toBe('no-coinbase')
     expect(refusal(block([coinbase, coinbase]))).toBe('no-coinbase')
   })
 
-  test('pitfall M8: with a repeated transaction is refused, though its root is right', () => {
+  test('pitfall M8: is rejected if it repeats a transaction, even though its root matches', () => {
     const [repeated, mined] = [
       [coinbase, a, b, b],
       [coinbase, a, b],
@@ -90,13 +90,13 @@ describe('a block', () => {
     { height: 227_931, script: [3, 0x5b, 0x7a, 3] },
     { height: 8_388_608, script: [4, 0, 0, 0x80, 0] },
     { height: 227_930, script: [] },
-  ])('of height $height begins its coinbase with $script', ({ height, script }) => {
+  ])('at height $height is accepted with the coinbase prefix $script', ({ height, script }) => {
     expect(problemOf(() => checkHeight(Uint8Array.from(script), height, mainnet))).toBeUndefined()
     const other = problemOf(() => checkHeight(Uint8Array.from(script), height + 1, mainnet))
     expect(other).toBe('wrong-height')
   })
 
-  test('of a test network tells small heights in one byte', () => {
+  test('on a test network encodes heights up to 16 in one byte', () => {
     const network = { ...mainnet, versionHeights: [1, 1, 1] } as const
     expect(problemOf(() => checkHeight(Uint8Array.of(0x60), 16, network))).toBeUndefined()
     expect(problemOf(() => checkHeight(Uint8Array.of(1, 17), 17, network))).toBeUndefined()

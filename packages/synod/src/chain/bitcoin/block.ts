@@ -42,7 +42,7 @@ export function checkBlock({ header, transactions }: Block): void {
   const { root, repeats } = merkleRoot(transactions.map(({ id }) => id))
   const expected = readHeader(header).merkleRoot
   if (root !== expected) {
-    const message = `its transactions have the Merkle root ${root}, and its header says ${expected}`
+    const message = `its transactions have the Merkle root ${root}, but its header has ${expected}`
     throw new InvalidBlock(message, { code: 'wrong-merkle-root' })
   }
   if (repeats)

@@ -8,8 +8,8 @@ import { merkleRoot } from './merkle-tree.ts'
 import { mainnet, networks } from './networks.ts'
 import { parseTransaction } from './transaction.ts'
 
-// Goal: every form in which headers and blocks are stored is recognized, and damage is reported with its place. Method:
-// eight blocks, mined here for the regression test network.
+// Goal: every supported file format is detected, and corruption is reported with its location. Method: eight blocks
+// mined for regtest.
 
 const regtest = networks.find(({ name }) => name === 'regtest') ?? mainnet
 const now = 2_000_000_000
@@ -29,7 +29,7 @@ function joined(...parts: readonly (Uint8Array | readonly number[])[]): Uint8Arr
 }
 
 /** A block as Bitcoin Core stores it. */
-function marked(block: Uint8Array): Uint8Array {
+function framed(block: Uint8Array): Uint8Array {
   return joined([0xfa, 0xbf, 0xb5, 0xda, block.length & 0xff, block.length >> 8, 0, 0], block)
 }
 
@@ -39,14 +39,14 @@ function read(...files: readonly Uint8Array[]): ChainReader {
   return reader
 }
 
-const stored = joined(...blocks.map(marked))
+const stored = joined(...blocks.map(framed))
 
 describe('a file is recognized', () => {
   test.each([
     { form: 'headers', file: joined(...headers) },
     { form: 'blocks', file: joined(...blocks) },
-    { form: 'blocks with marks', file: stored },
-    { form: 'blocks with marks, and space that is reserved', file: joined(stored, new Uint8Array(1000)) },
+    { form: 'framed blocks', file: stored },
+    { form: 'framed blocks and preallocated space', file: joined(stored, new Uint8Array(1000)) },
   ])('with $form', ({ form, file }) => {
     const reader = read(file)
     const { tree, hasBlocks, waitingBlocks } = reader
@@ -56,7 +56,7 @@ describe('a file is recognized', () => {
     expect(reader.blockOf(payment)?.height).toBe(hasBlocks ? 4 : undefined)
   })
 
-  test('with empty places for earlier headers, which tell the height of the others', () => {
+  test('with empty header slots, which determine the heights', () => {
     const later = joined(new Uint8Array(80), ...headers.slice(0, 3), new Uint8Array(80 * 2), ...headers.slice(5))
     const reader = new ChainReader({ now, network: regtest })
     reader.read(later, 'headers')
@@ -67,7 +67,7 @@ describe('a file is recognized', () => {
     ])
   })
 
-  test('with empty slots at its end, and with nothing but reserved space', () => {
+  test('with trailing empty slots, or with only preallocated space', () => {
     expect(read(joined(...headers, new Uint8Array(160))).tree?.best.height).toBe(8)
     expect(read(stored, new Uint8Array(1024)).tree?.best.height).toBe(8)
   })
@@ -75,7 +75,7 @@ describe('a file is recognized', () => {
   test('with reserved space that is not obfuscated, even if obfuscated blocks begin with zeros', () => {
     const key = Uint8Array.of(0xfa, 0xbf, 0xb5, 1, 0xfa, 0xfa, 0xfa, 0xfa)
     for (const length of [0, 3, 5, 64]) {
-      const file = joined(...blocks.flatMap((block) => [marked(block), new Uint8Array(length)]))
+      const file = joined(...blocks.flatMap((block) => [framed(block), new Uint8Array(length)]))
       let start = 0
       for (const { length: size } of blocks) {
         for (let at = start; at < start + 8 + size; at++) file[at] = (file[at] ?? 0) ^ (key[at % 8] ?? 0)
@@ -86,26 +86,26 @@ describe('a file is recognized', () => {
     }
   })
 
-  test('once it is no longer obfuscated', () => {
+  test('after deobfuscation', () => {
     const key = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)
     const file = stored.slice()
     deobfuscate(file, key)
-    expect(() => read(file)).toThrow(/neither headers .* xor\.dat/)
+    expect(() => read(file)).toThrow(/neither 80-byte headers .* xor\.dat/)
     deobfuscate(file, key)
     expect(read(file).tree?.best.height).toBe(8)
   })
 })
 
-test('a file of another network than the one that is asked for is refused', () => {
+test('a file from the wrong network is rejected', () => {
   for (const file of [stored, joined(...headers)])
     expect(() => new ChainReader({ now, network: mainnet }).read(file, 'file')).toThrow(
-      'blocks of regtest, not of mainnet',
+      'contains regtest blocks, but the network is mainnet',
     )
 })
 
-describe('blocks may come', () => {
+describe('blocks may arrive', () => {
   test('in any order, and twice', () => {
-    const order = [0, 7, 3, 2, 5, 1, 6, 4, 2].map((i) => marked(blocks[i] ?? stored))
+    const order = [0, 7, 3, 2, 5, 1, 6, 4, 2].map((i) => framed(blocks[i] ?? stored))
     const reader = read(joined(...order.slice(0, 4)), joined(...order.slice(4)))
     expect([reader.tree?.best.height, reader.waitingBlocks]).toEqual([8, 0])
     expect(reader.blockOf(payment)?.height).toBe(4)
@@ -116,7 +116,7 @@ describe('blocks may come', () => {
     { order: [4, 0, 7, 3, 2, 5, 1, 6], from: 0 },
     { order: [5, 7, 3, 3, 2, 6, 4], from: 3 },
   ])('before their ancestors, in one file or many: $order', ({ order, from }) => {
-    const files = order.map((i) => marked(blocks[i] ?? stored))
+    const files = order.map((i) => framed(blocks[i] ?? stored))
     for (const parts of [files, [joined(...files)]]) {
       const reader = new ChainReader({ now, transactions: [payment], height: (order[0] ?? 0) + 1 })
       for (const part of parts) reader.read(part, 'file')
@@ -126,53 +126,53 @@ describe('blocks may come', () => {
   })
 
   test('before the headers that link them', () => {
-    const reader = read(marked(blocks[3] ?? stored), joined(...headers))
+    const reader = read(framed(blocks[3] ?? stored), joined(...headers))
     expect([reader.blockOf(payment)?.height, reader.segments.length]).toEqual([4, 1])
   })
 
-  test('without their parents, and are then left out', () => {
-    const reader = read(joined(...blocks.filter((_, i) => i !== 3).map(marked)))
+  test('without their parents, and are then excluded from the main segment', () => {
+    const reader = read(joined(...blocks.filter((_, i) => i !== 3).map(framed)))
     expect([reader.tree?.best.height, reader.waitingBlocks]).toEqual([3, 4])
     expect(reader.blockOf(payment)).toBeUndefined()
   })
 })
 
-describe('damage is reported with its place', () => {
+describe('corruption is reported with its location', () => {
   const changed = stored.slice()
   changed[changed.length - 20] = 0x77
 
   test.each([
-    { what: 'an empty file', file: new Uint8Array(), says: 'file 1: 0 bytes are neither' },
+    { what: 'an empty file', file: new Uint8Array(), message: 'file 1: 0 bytes are neither' },
     {
       what: 'a missing header',
       file: joined(...headers.filter((_, i) => i !== 2)),
-      says: 'file 1: block 3, at offset 160',
+      message: 'file 1: block 3, at offset 160',
     },
     {
       what: 'a missing header before a gap',
       file: joined(...headers.slice(0, 1), ...headers.slice(2, 4), new Uint8Array(80), ...headers.slice(5)),
-      says: 'file 1: block 2, at offset 80',
+      message: 'file 1: block 2, at offset 80',
     },
     {
-      what: 'a block that is cut off',
+      what: 'a truncated block',
       file: stored.subarray(0, -1),
-      says: /^file 1: the block at offset \d+ is cut off/,
+      message: /^file 1: the block at offset \d+ is truncated/,
     },
     {
       what: 'bytes between blocks',
       file: joined(stored, [1, 2, 3, 4, 5]),
-      says: /^file 1: expected a block of regtest/,
+      message: /^file 1: expected a regtest block/,
     },
     {
       what: 'a changed transaction',
       file: changed,
-      says: /^file 1: block 8, at offset \d+: its transactions have the/,
+      message: /^file 1: block 8, at offset \d+: its transactions have the/,
     },
-  ])('$what', ({ file, says }) => {
-    expect(() => read(file)).toThrow(says)
+  ])('$what', ({ file, message }) => {
+    expect(() => read(file)).toThrow(message)
   })
 
-  test('a block that tells another height', () => {
+  test('a coinbase with the wrong height', () => {
     const tree = new HeaderTree({ network: regtest, now })
     const coinbase = sampleCoinbase([0x52])
     const header = mineAfter(tree, tree.best, { merkleRoot: parseTransaction(coinbase).id })

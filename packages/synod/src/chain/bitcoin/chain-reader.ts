@@ -38,17 +38,17 @@ interface WaitingBlock {
   readonly header: Uint8Array
   /** The first bytes of the coinbase script. */
   readonly coinbase: Uint8Array
-  readonly place: Place
+  readonly position: FilePosition
 }
 
-interface Place {
+interface FilePosition {
   readonly name: string
   readonly count: number
   readonly offset: number
 }
 
 /** The networks, by genesis block hash. */
-const geneses = new Map(networks.map((network) => [headerHash(writeHeader(network.genesis)), network]))
+const networksByGenesis = new Map(networks.map((network) => [headerHash(writeHeader(network.genesis)), network]))
 
 /**
  * Reads files of Bitcoin headers or blocks, and validates their contents. Throws `InvalidHeader` or `InvalidBlock` for
@@ -121,7 +121,7 @@ export class ChainReader {
     for (const [parent, children] of this.waiting) {
       if (blocks.has(parent)) continue
       const rivals = children.map((root) => {
-        const tree = this.newTree(root.header, parent === start?.parent ? start.height : undefined, root.place)
+        const tree = this.newTree(root.header, parent === start?.parent ? start.height : undefined, root.position)
         this.link(tree, root)
         return tree
       })
@@ -163,24 +163,24 @@ export class ChainReader {
   private expect(seen: Network | undefined): void {
     this.network ??= seen
     if (seen !== undefined && seen !== this.network)
-      throw new Malformed(`it has blocks of ${seen.name}, not of ${this.network?.name}`)
+      throw new Malformed(`it contains ${seen.name} blocks, but the network is ${this.network?.name}`)
   }
 
   private addEntries({ height: firstHeight, entries }: BlockFile, name: string): void {
     let count = 0
     let last: { readonly offset: number; readonly tree: HeaderTree; readonly height: number } | undefined
     for (const { offset, header, block } of entries) {
-      const place = { name, count: ++count, offset }
+      const position = { name, count: ++count, offset }
       if (block !== undefined) {
-        this.addBlock(block, place)
+        this.addBlock(block, position)
         continue
       }
-      let tree = last?.tree ?? this.treeFor(header, firstHeight, place, firstHeight !== undefined)
+      let tree = last?.tree ?? this.treeFor(header, firstHeight, position, firstHeight !== undefined)
       if (last !== undefined && offset > last.offset + headerBytes) {
         const height = last.tree.heightsKnown ? last.height + (offset - last.offset) / headerBytes : undefined
-        tree = this.treeFor(header, height, place, true)
+        tree = this.treeFor(header, height, position, true)
       }
-      last = { offset, tree, height: placed(place, () => tree.add(header)).height }
+      last = { offset, tree, height: withPosition(position, () => tree.add(header)).height }
     }
     if (last === undefined) return
     this.hasHeaders = true
@@ -191,7 +191,12 @@ export class ChainReader {
   }
 
   /** The segment for a header at the start of a file or after empty slots. `height` is derived from its slot. */
-  private treeFor(header: Uint8Array, height: number | undefined, place: Place, isAfterGap: boolean): HeaderTree {
+  private treeFor(
+    header: Uint8Array,
+    height: number | undefined,
+    position: FilePosition,
+    isAfterGap: boolean,
+  ): HeaderTree {
     const [hash, { previous }] = [headerHash(header), readHeader(header)]
     const given = this.first === undefined ? this.options.height : undefined
     if (given !== undefined && height !== undefined && given !== height)
@@ -199,7 +204,7 @@ export class ChainReader {
     const current = this.anchor(hash, previous)
     if (current !== undefined && (!isAfterGap || (current.find(previous) ?? current.find(hash)) !== undefined))
       return current
-    const tree = this.newTree(header, height ?? given, place)
+    const tree = this.newTree(header, height ?? given, position)
     this.anchored.push(tree)
     return tree
   }
@@ -207,28 +212,31 @@ export class ChainReader {
   /** Returns the growing anchored segment. The genesis block or one of its children starts the first one. */
   private anchor(hash: string, previous: string): HeaderTree | undefined {
     this.first ??= hash
-    const network = geneses.get(hash) ?? geneses.get(previous)
+    const network = networksByGenesis.get(hash) ?? networksByGenesis.get(previous)
     this.expect(network)
     if (network !== undefined && this.anchored.length === 0)
       this.anchored.push(new HeaderTree({ network, now: this.options.now }))
     return this.anchored.at(-1)
   }
 
-  private newTree(header: Uint8Array, height: number | undefined, place: Place): HeaderTree {
+  private newTree(header: Uint8Array, height: number | undefined, position: FilePosition): HeaderTree {
     const start = height === undefined ? { header } : { header, height }
-    return placed(place, () => new HeaderTree({ network: this.network ?? mainnet, now: this.options.now, start }))
+    return withPosition(
+      position,
+      () => new HeaderTree({ network: this.network ?? mainnet, now: this.options.now, start }),
+    )
   }
 
   /** Runs the checks that need no other block, and keeps what later checks need. */
-  private addBlock(block: Block, place: Place): void {
-    placed(place, () => checkBlock(block))
+  private addBlock(block: Block, position: FilePosition): void {
+    withPosition(position, () => checkBlock(block))
     this.hasBlocks = true
     // Copy the bytes: a subarray would keep the whole file in memory.
     const header = Uint8Array.from(block.header)
     const coinbase = Uint8Array.from(block.transactions[0]?.coinbase?.subarray(0, 8) ?? [])
     const hash = headerHash(header)
     for (const { id } of block.transactions) if (this.wanted.has(id)) addTo(this.found, id, hash)
-    this.addOrWait({ hash, previous: readHeader(header).previous, header, coinbase, place })
+    this.addOrWait({ hash, previous: readHeader(header).previous, header, coinbase, position })
   }
 
   private addOrWait(block: WaitingBlock): void {
@@ -241,9 +249,9 @@ export class ChainReader {
   /** Adds a block and its waiting descendants to a tree, and returns their hashes. */
   private link(tree: HeaderTree, first: WaitingBlock): string[] {
     const ready = [first]
-    for (const { hash, header, coinbase, place } of ready) {
-      const { height } = placed(place, () => tree.add(header))
-      if (tree.heightsKnown) placed(place, () => checkHeight(coinbase, height, tree.network))
+    for (const { hash, header, coinbase, position } of ready) {
+      const { height } = withPosition(position, () => tree.add(header))
+      if (tree.heightsKnown) withPosition(position, () => checkHeight(coinbase, height, tree.network))
       ready.push(...(this.waiting.get(hash) ?? []))
     }
     return ready.map(({ hash }) => hash)
@@ -262,14 +270,16 @@ export class ChainReader {
       height--
     }
     if (height > 0) return { parent, height }
-    throw new Malformed(`${first.place.name}: its first block has too many ancestors for height ${this.options.height}`)
+    throw new Malformed(
+      `${first.position.name}: its first block has too many ancestors for height ${this.options.height}`,
+    )
   }
 }
 
 /** Whether the tree has the block or its parent. Adding it builds the tree's index; `find` would scan the chain. */
-function isLinked(tree: HeaderTree, { header, place }: WaitingBlock): boolean {
+function isLinked(tree: HeaderTree, { header, position }: WaitingBlock): boolean {
   try {
-    placed(place, () => tree.add(header))
+    withPosition(position, () => tree.add(header))
     return true
   } catch (error) {
     if (error instanceof InvalidHeader && error.detail.code === 'unknown-parent') return false
@@ -289,7 +299,7 @@ function addTo<T>(lists: Map<string, T[]>, name: string, one: T): void {
 }
 
 /** Runs a check, and adds the header's or block's location to any error message. */
-function placed<T>({ name, count, offset }: Place, check: () => T): T {
+function withPosition<T>({ name, count, offset }: FilePosition, check: () => T): T {
   try {
     return check()
   } catch (error) {

@@ -10,8 +10,8 @@ import type { Network } from './networks.ts'
 import { requiredBits } from './rules.ts'
 import type { AcceptedHeader } from './rules.ts'
 
-// Goal: exactly the headers that Bitcoin's rules allow are accepted, on every branch. Method: facts of the real networks,
-// and chains that are mined here, with mainnet's rules and a target that every second hash meets.
+// Goal: on every branch, exactly the headers that Bitcoin's rules allow are accepted. Method: the real genesis blocks,
+// and chains mined with mainnet's rules and a target that half of all hashes meet.
 
 const now = 2_000_000_000
 const easy = easilyMined({ ...mainnet, versionHeights: [100, 200, 300] })
@@ -48,7 +48,7 @@ describe('the networks', () => {
     { name: 'testnet4', hash: '00000000da84f2bafbbc53dee25a72ae507ff4914b867c565be350b0da8bf043' },
     { name: 'signet', hash: '00000008819873e925422c1ff0f99f7cc9bbb232af63a077a480a3633bee1ef6' },
     { name: 'regtest', hash: '0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206' },
-  ])('$name begins with its own block', ({ name, hash }) => {
+  ])('$name has the expected genesis block', ({ name, hash }) => {
     const network = networks.find((one) => one.name === name) ?? mainnet
     const header = writeHeader(network.genesis)
     expect(headerHash(header)).toBe(hash)
@@ -63,8 +63,8 @@ describe('the networks', () => {
   })
 })
 
-describe('a header is refused', () => {
-  test('without its parent, and taken once that is there', () => {
+describe('a header is rejected', () => {
+  test('until its parent has been added', () => {
     const tree = treeOf()
     const other = treeOf()
     const first = mineAfter(other, other.best)
@@ -80,13 +80,13 @@ describe('a header is refused', () => {
     const header = mineAfter(tree, tree.best)
     for (let nonce = 0; nonce < 64; nonce++) {
       header[76] = nonce
-      // the first digit of the hash decides
+      // With this target, only the hash's most significant byte matters.
       const isWork = Number.parseInt(headerHash(header).slice(0, 2), 16) < 0x80
       expect(problemOf(() => treeOf().add(header))?.code).toBe(isWork ? undefined : 'no-proof-of-work')
     }
   })
 
-  test('with another target than it needs', () => {
+  test('with the wrong target', () => {
     const tree = treeOf()
     expect(refusal(tree, { bits: 0x207ffffe })).toBe('wrong-target')
     expect(refusal(treeOf(networks.at(-1)), { bits: 0x207ffffe })).toBe('wrong-target')
@@ -97,20 +97,20 @@ describe('a header is refused', () => {
     const tree = treeOf()
     expect(refusal(tree, { time: tree.start.time })).toBe('too-early')
     extend(tree, 11, 1)
-    // times that go up and down: only their order counts
+    // The timestamps are out of order, so the median is not the middle block's.
     for (const after of [50, 10, 90, 20, 80, 30, 70, 40, 60, 55, 65])
       tree.add(mineAfter(tree, tree.best, { time: tree.start.time + 100 + after }))
     expect(refusal(tree, { time: tree.start.time + 155 })).toBe('too-early')
     expect(refusal(tree, { time: tree.start.time + 156 })).toBeUndefined()
   })
 
-  test('pitfall M7: more than two hours in the future, by the clock of the caller', () => {
+  test("pitfall M7: if it is more than two hours ahead of the caller's clock", () => {
     const tree = treeOf()
     expect(refusal(tree, { time: now + 7201 })).toBe('in-the-future')
     expect(refusal(tree, { time: now + 7200 })).toBeUndefined()
   })
 
-  test('with a version from before a change of the rules', () => {
+  test('with a version that a soft fork has retired', () => {
     const tree = treeOf()
     extend(tree, 98)
     expect(refusal(tree, { version: 1 })).toBeUndefined()
@@ -121,7 +121,7 @@ describe('a header is refused', () => {
 })
 
 describe('pitfall M2: the best chain', () => {
-  test('has the most work; the first one wins a tie, whatever comes then', () => {
+  test('has the most work, and the first one seen wins a tie', () => {
     const tree = treeOf()
     const common = extend(tree, 2)
     const first = extend(tree, 2)
@@ -134,7 +134,7 @@ describe('pitfall M2: the best chain', () => {
     expect([common, second, first].map((one) => tree.isOnBestChain(one))).toEqual([true, true, false])
   })
 
-  test('is not changed by headers that are there already', () => {
+  test('is not changed by duplicate headers', () => {
     const tree = treeOf()
     const headers: Uint8Array[] = []
     for (let i = 0; i < 3; i++) {
@@ -149,19 +149,19 @@ describe('pitfall M2: the best chain', () => {
   })
 })
 
-describe('a new period', () => {
-  test('pitfall M5: has the target that follows from 2015 intervals of the last one', () => {
+describe('a new difficulty period', () => {
+  test('pitfall M5: derives its target from the 2015 intervals of the previous period', () => {
     const tree = treeOf()
     extend(tree, 2015, 300)
-    // 2015 · 300 s of 2016 · 600 s: a target of 0x7fffff · 2015 / 4032
+    // The period took 2015 · 300 s instead of 2016 · 600 s, so the target is 0x7fffff · 2015 / 4032.
     expect(requiredBits(easy, tree.best, tree.best.time + 300)).toBe(0x203ff7de)
     expect(refusal(tree, { bits: 0x207fffff })).toBe('wrong-target')
     const { work } = tree.best
-    // twice as many hashes each
+    // Each block now takes twice as many hashes.
     expect(extend(tree, 1).work - work).toBe(4n)
   })
 
-  test('pitfall M6: follows from the blocks of its own branch', () => {
+  test('pitfall M6: derives its target from the blocks of its own branch', () => {
     const tree = treeOf()
     const common = extend(tree, 2000)
     extend(tree, 20)
@@ -186,7 +186,7 @@ describe('a new period', () => {
     const network = { ...easy, bip94: true }
     const whole = treeOf(network)
     const headers = Array.from({ length: 2017 }, (_, i) => {
-      // Block 2017 begins no period, but comes 2016 blocks after the first header.
+      // Block 2017 does not start a period, although it is 2016 blocks after the first header.
       const header = mineAfter(whole, whole.best, { time: whole.best.time + (i === 2016 ? -601 : 600) })
       whole.add(header)
       return header
@@ -199,7 +199,7 @@ describe('a new period', () => {
     }
   })
 
-  test('on testnets a block after a pause is easy, and the next one is not', () => {
+  test('on testnets, only a block after a 20-minute gap has minimum difficulty', () => {
     const network = { ...easy, easyAfterPause: true }
     const tree = treeOf(network)
     extend(tree, 2016, 300)
@@ -209,7 +209,7 @@ describe('a new period', () => {
     expect(extend(tree, 1, 1200).bits).toBe(usual)
     extend(tree, 2012, 300)
     expect(extend(tree, 1, 1201).bits).toBe(network.limit)
-    // testnet3 goes on from the easy block, testnet4 from the first one of the period
+    // testnet3 retargets from the minimum-difficulty block, and testnet4 from the period's first block.
     expect(requiredBits(network, tree.best, tree.best.time + 1)).toBeGreaterThan(
       requiredBits({ ...network, bip94: true }, tree.best, tree.best.time + 1) ?? 0,
     )
@@ -224,16 +224,19 @@ describe('a tree that begins with a later header', () => {
     return header
   })
 
-  test.each([{ height: 1990 }, { height: undefined }])('takes valid ones with the height $height', ({ height }) => {
-    const [header = new Uint8Array(), ...rest] = headers.slice(1989)
-    const start = height === undefined ? { header } : { header, height }
-    const tree = new HeaderTree({ network: easy, now, start })
-    for (const one of rest) tree.add(one)
-    expect(tree.best).toMatchObject({ height: (height ?? 0) + 50, bits: whole.best.bits })
-    expect([tree.fromGenesis, tree.heightsKnown]).toEqual([false, height !== undefined])
-  })
+  test.each([{ height: 1990 }, { height: undefined }])(
+    'accepts valid headers when the start height is $height',
+    ({ height }) => {
+      const [header = new Uint8Array(), ...rest] = headers.slice(1989)
+      const start = height === undefined ? { header } : { header, height }
+      const tree = new HeaderTree({ network: easy, now, start })
+      for (const one of rest) tree.add(one)
+      expect(tree.best).toMatchObject({ height: (height ?? 0) + 50, bits: whole.best.bits })
+      expect([tree.fromGenesis, tree.heightsKnown]).toEqual([false, height !== undefined])
+    },
+  )
 
-  test('checks targets as far as it has the blocks that decide', () => {
+  test('checks targets whenever it has the blocks that determine them', () => {
     const [header = new Uint8Array()] = headers
     const tree = new HeaderTree({ network: easy, now, start: { header, height: 1 } })
     expect(refusal(tree, { bits: 0x207ffffe })).toBe('wrong-target')

@@ -161,19 +161,21 @@ export class HeaderTree {
     const height = parent.height + 1
     const expected = heightsKnown ? requiredBits(network, parent, time) : undefined
     if (expected !== undefined && bits !== expected) {
-      const message = `its target is ${hex(bits)}, and this block needs ${hex(expected)}`
+      const message = `its target is ${hex(bits)}, but ${hex(expected)} is required`
       throw new InvalidHeader(message, { code: 'wrong-target', expected })
     }
     if (!isAfterMedian(time, parent, fromGenesis))
       throw new InvalidHeader('it is not later than the median of the 11 blocks before it', { code: 'too-early' })
     if (network.bip94 && heightsKnown && height % periodBlocks === 0 && time < parent.time - timewarpMax)
-      throw new InvalidHeader('it begins a period, more than ten minutes before its parent', { code: 'too-early' })
+      throw new InvalidHeader('it starts a difficulty period more than ten minutes before its parent', {
+        code: 'too-early',
+      })
     if (time > this.now + futureMax)
       throw new InvalidHeader('it is more than two hours in the future', { code: 'in-the-future' })
     if (version >= newestVersion || !heightsKnown) return
     const least = 1 + network.versionHeights.filter((from) => height >= from).length
     if (version < least)
-      throw new InvalidHeader(`its version is ${version}, and at least ${least} is needed`, { code: 'old-version' })
+      throw new InvalidHeader(`its version is ${version}, but at least ${least} is required`, { code: 'old-version' })
   }
 
   /** Checks the hash that was just computed. */

@@ -8,8 +8,8 @@ import { openQuestions, readProof } from './merkle-proof.ts'
 import { merkleRoot } from './merkle-tree.ts'
 import { mainnet } from './networks.ts'
 
-// Goal: a proof shows what it says, and says what it does not show. Method: a prover that is honest, or that lies about
-// the depth of the tree.
+// Goal: proofs are verified, and their remaining ambiguities are reported. Method: an honest prover, and one that
+// misrepresents the depth of the tree.
 
 function idOf(text: string): string {
   return doubleHash(new TextEncoder().encode(text))
@@ -29,15 +29,15 @@ function headerOf(ids: readonly string[]): Uint8Array {
 const ids = ['coinbase', 'a', 'b', 'c', 'd'].map(idOf)
 const [coinbase = '', a = '', b = '', c = ''] = ids
 
-test('any transactions of any block are proven, and only those', () => {
+test('a proof proves exactly the selected transactions, for any block and selection', () => {
   const blocks = fc
     .integer({ min: 1, max: 40 })
-    .chain((length) => fc.record({ length: fc.constant(length), places: fc.uniqueArray(fc.nat(length - 1)) }))
+    .chain((length) => fc.record({ length: fc.constant(length), indexes: fc.uniqueArray(fc.nat(length - 1)) }))
   fc.assert(
-    fc.property(blocks, ({ length, places }) => {
+    fc.property(blocks, ({ length, indexes }) => {
       const all = Array.from({ length }, (_, i) => idOf(`${i}`))
-      const { proven, transactions } = readProof(proofBytes(headerOf(all), all, places))
-      const expected = places.toSorted((x, y) => x - y).map((index) => ({ id: all[index], index }))
+      const { proven, transactions } = readProof(proofBytes(headerOf(all), all, indexes))
+      const expected = indexes.toSorted((x, y) => x - y).map((index) => ({ id: all[index], index }))
       expect({ proven, transactions }).toEqual({ proven: expected, transactions: length })
     }),
     { numRuns: 15 },
@@ -47,7 +47,7 @@ test('any transactions of any block are proven, and only those', () => {
 describe('a proof is malformed', () => {
   const proof = proofBytes(headerOf(ids), ids, [0, 3])
 
-  test('with any other byte in its hashes, and when it is cut off', () => {
+  test('if a hash is modified or the proof is truncated', () => {
     for (let at = 85; at < proof.length - 2; at += 7) {
       const changed = proof.slice()
       changed[at] = (changed[at] ?? 0) ^ 1
@@ -57,13 +57,18 @@ describe('a proof is malformed', () => {
   })
 
   test.each([
-    { what: 'no transactions', at: 80, bytes: [0, 0, 0, 0], says: 'a block of 0 transactions' },
-    { what: 'more than fit into a block', at: 80, bytes: [0x1b, 0x41, 0, 0], says: 'a block of 16667 transactions' },
-    { what: 'fewer transactions than hashes', at: 80, bytes: [1, 0, 0, 0], says: 'more hashes or flags' },
-  ])('with $what', ({ at, bytes, says }) => {
+    { what: 'no transactions', at: 80, bytes: [0, 0, 0, 0], message: 'a block of 0 transactions' },
+    {
+      what: 'more transactions than fit in a block',
+      at: 80,
+      bytes: [0x1b, 0x41, 0, 0],
+      message: 'a block of 16667 transactions',
+    },
+    { what: 'fewer transactions than hashes', at: 80, bytes: [1, 0, 0, 0], message: 'more hashes or flags' },
+  ])('with $what', ({ at, bytes, message }) => {
     const changed = proof.slice()
     changed.set(bytes, at)
-    expect(() => readProof(changed)).toThrow(says)
+    expect(() => readProof(changed)).toThrow(message)
   })
 
   test('with more flags than its tree has nodes', () => {
@@ -72,7 +77,7 @@ describe('a proof is malformed', () => {
     expect(() => readProof(longer)).toThrow('more hashes or flags')
   })
 
-  test('pitfall M8: if it repeats a node, as the last one of an odd row', () => {
+  test('pitfall M8: if it duplicates the last node of an odd row', () => {
     const three = [coinbase, a, b]
     const repeated = proofBytes(headerOf(three), [...three, b], [2, 3])
     expect(() => readProof(repeated)).toThrow('the proof repeats a node')
@@ -80,8 +85,8 @@ describe('a proof is malformed', () => {
   })
 })
 
-describe('pitfall M9: what a proof leaves open', () => {
-  test('nothing, with the bytes of the transaction and the coinbase in the same proof', () => {
+describe('pitfall M9: ambiguities in a proof', () => {
+  test('there are none if the transaction is given and the proof includes the coinbase', () => {
     const proof = readProof(proofBytes(headerOf(ids), ids, [0, 3]))
     expect(openQuestions(proof, { id: c, size: 250 })).toEqual([])
     expect(openQuestions(proof, undefined)).toEqual(['inner-node'])
@@ -89,28 +94,28 @@ describe('pitfall M9: what a proof leaves open', () => {
     expect(openQuestions(alone, { id: c, size: 250 })).toEqual(['depth'])
   })
 
-  test('whether an id is that of two nodes: the prover hides the lowest row', () => {
+  test('an ID may be an inner node if the prover hides the bottom row', () => {
     const nodes = [merkleRoot([coinbase, a]).root, merkleRoot([b, c]).root]
     const proof = readProof(proofBytes(headerOf([coinbase, a, b, c]), nodes, [0, 1]))
     expect(proof.proven.map(({ id }) => id)).toEqual(nodes)
-    // its "bytes" are the two ids below it
+    // The supposed transaction consists of the two IDs below the node.
     const bytes = Uint8Array.from([...hashBytes(b), ...hashBytes(c)])
     expect(doubleHash(bytes)).toBe(nodes[1])
     expect(openQuestions(proof, { id: nodes[1] ?? '', size: bytes.length })).toEqual(['inner-node'])
   })
 
-  test('whether a transaction of 64 bytes passes for two nodes, with one below it that is in no block', () => {
-    const never = idOf('a payment that was never made')
-    const carrier = Uint8Array.from([...hashBytes(idOf('anything')), ...hashBytes(never)])
+  test('a 64-byte transaction may pose as an inner node above a transaction that was never mined', () => {
+    const unmined = idOf('a payment that was never made')
+    const carrier = Uint8Array.from([...hashBytes(idOf('anything')), ...hashBytes(unmined)])
     const mined = headerOf([coinbase, doubleHash(carrier)])
-    // the prover says that there are four leaves, of which the first two stay hidden
+    // The prover claims that there are four leaves, and does not reveal the first two.
     const forged = Uint8Array.from([...mined, 4, 0, 0, 0, 3, ...hashBytes(coinbase), ...carrier, 1, 0b10101])
     const proof = readProof(forged)
-    expect(proof.proven).toEqual([{ id: never, index: 3 }])
-    expect(openQuestions(proof, { id: never, size: 250 })).toEqual(['depth'])
+    expect(proof.proven).toEqual([{ id: unmined, index: 3 }])
+    expect(openQuestions(proof, { id: unmined, size: 250 })).toEqual(['depth'])
   })
 
-  test('the same with a coinbase of 64 bytes, whose first half passes for the first id', () => {
+  test('the first half of a 64-byte coinbase may pose as the coinbase ID', () => {
     const left = `${'0'.repeat(54)}0100000001`
     const first = Uint8Array.from([...hashBytes(left), ...hashBytes(c)])
     const proof = readProof(proofBytes(headerOf([doubleHash(first)]), [left, c], [0, 1]))

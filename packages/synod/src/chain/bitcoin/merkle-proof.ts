@@ -46,7 +46,7 @@ export function readProof(bytes: Uint8Array): MerkleProof {
   const walk = new ProofWalk(transactions, hashes, flags)
   const root = hashText(walk.root())
   const expected = readHeader(header).merkleRoot
-  if (root !== expected) throw new Malformed(`the proof leads to the root ${root}, and its header has ${expected}`)
+  if (root !== expected) throw new Malformed(`the proof leads to the root ${root}, but its header has ${expected}`)
   return { header, transactions, proven: walk.proven }
 }
 

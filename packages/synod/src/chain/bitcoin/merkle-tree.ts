@@ -1,16 +1,16 @@
 import { DoubleSha256, hashOfText, hashText } from '../double-sha256.ts'
 
-/** The root of a Merkle tree, and whether other leaves have the same one. */
+/** A Merkle root, and whether the tree contains duplicated nodes. */
 export interface MerkleRoot {
   readonly root: string
   /**
-   * Whether two neighbors are equal. Bitcoin hashes the last node of an odd row with itself, so that a, b, c and a, b, c,
-   * c have one root (CVE-2012-2459). No valid block repeats a transaction: this list is not the one that was mined.
+   * Whether two siblings are equal. Bitcoin hashes the last node of an odd row with itself, so [a, b, c] and [a, b, c,
+   * c] have the same root (CVE-2012-2459). A valid block never repeats a transaction, so such a list must be rejected.
    */
   readonly repeats: boolean
 }
 
-/** The root that a block's header has for these transactions, of which there is at least one. */
+/** Computes the Merkle root of a nonempty list of transaction IDs. */
 export function merkleRoot(ids: readonly string[]): MerkleRoot {
   const hasher = new DoubleSha256()
   let row = ids.map(hashOfText)

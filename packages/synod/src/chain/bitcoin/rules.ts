@@ -40,7 +40,7 @@ export function requiredBits(network: Network, parent: AcceptedHeader, time: num
   )
 }
 
-/** The target of the last block that did not come after a pause, or of the first one of the period. */
+/** The target of the last block that was not at minimum difficulty, or else of the period's first block. */
 function usualBits(network: Network, last: AcceptedHeader): number | undefined {
   let at = last
   while (at.bits === network.limit && at.height % periodBlocks !== 0) {

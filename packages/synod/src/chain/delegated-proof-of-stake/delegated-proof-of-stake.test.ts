@@ -16,12 +16,12 @@ function names(count: number): string[] {
 }
 
 describe('irreversibility', () => {
-  // Law: a block is proposed after ⌊2k/3⌋ turns, and irreversible after as many again.
+  // A block is proposed after ⌊2k/3⌋ turns, and irreversible after another ⌊2k/3⌋.
   test.each([
     [3, 2],
     [4, 2],
     [21, 14],
-  ])('%d producers in turns: %d turns, and as many again', (count, lag) => {
+  ])('with %d producers, each of the two stages takes %d turns', (count, lag) => {
     const producers = names(count)
     let agreement: Agreement = firstAgreement
     for (let height = 1; height <= 5 * count; height++) {
@@ -33,7 +33,7 @@ describe('irreversibility', () => {
     }
   })
 
-  test('pitfall N21: three producers need all three', () => {
+  test('pitfall N21: with three producers, all three must confirm', () => {
     expect([1, 3, 4, 21].map(producersNeeded)).toEqual([1, 3, 3, 15])
   })
 
@@ -46,7 +46,7 @@ describe('irreversibility', () => {
   })
 })
 
-test('the longest branch above the last irreversible block, and the first seen of two', () => {
+test('the longest branch above the last irreversible block wins, and the first one seen wins a tie', () => {
   const blocks = [
     { id: 'a', parent: 'g', height: 1, arrival: 1 },
     { id: 'b', parent: 'g', height: 1, arrival: 2 },
@@ -60,14 +60,14 @@ test('the longest branch above the last irreversible block, and the first seen o
   expect(longestAboveIrreversible(blocks, 'e')).toBe('e')
 })
 
-// Seeds that were found among some thousands: honest producers alone, and no fault but delay.
-const exhibits: readonly [string, SplitFlaws, number][] = [
-  ['one stage, and ranges confirmed again', { oneStage: true, confirmsAgain: true }, 12],
+// These seeds were found by searching several thousand. All producers are honest, and the only fault is message delay.
+const counterexamples: readonly [string, SplitFlaws, number][] = [
+  ['one stage, with repeated confirmations', { oneStage: true, confirmsAgain: true }, 12],
   ['one stage', { oneStage: true }, 303],
-  ['two stages, but ranges confirmed again', { confirmsAgain: true }, 1322],
+  ['two stages, with repeated confirmations', { confirmsAgain: true }, 1322],
 ]
 
-test.each(exhibits)('pitfall N19: %s: two branches become irreversible', (_, flaws, seed) => {
+test.each(counterexamples)('pitfall N19: %s: two branches become irreversible', (_, flaws, seed) => {
   expect(producersSplit(flaws, seeded(seed))).toBe(true)
   expect(producersSplit({}, seeded(seed))).toBe(false)
 })

@@ -1,38 +1,42 @@
 import type { NodeId } from '../../core/index.ts'
 
-/** What the rules read of a block. Heights count the blocks of its branch. */
+/** The block fields that the irreversibility rules use. */
 export interface ProducedBlock {
   readonly producer: NodeId
   /**
-   * The block confirms those of its branch from this height on, itself included. A producer confirms no height twice, not
-   * even on another branch; so this may lie above the block, which then confirms nothing.
+   * The block confirms its branch from this height up to and including itself. A producer never confirms a height
+   * twice, even on another branch, so this may exceed the block's height. The block then confirms nothing.
    */
   readonly confirmsFrom: number
 }
 
-/** How far the producers of a branch agree, as its last block shows it. */
+/** The confirmation state of a branch, as of its last block. */
 export interface Agreement {
   readonly height: number
-  /** Confirmed by ⌊2k/3⌋ + 1 of the k producers. Each of them may be the only one that knows. */
+  /** The greatest height confirmed by ⌊2k/3⌋ + 1 of the k producers. Other producers may not know this yet. */
   readonly proposed: number
-  /** More than two thirds of the producers have shown that they know it to be proposed. No other branch can get there. */
+  /**
+   * The greatest height that more than two thirds of the producers have shown they know to be proposed. No conflicting
+   * block can become irreversible.
+   */
   readonly irreversible: number
   /** The producers that confirmed each block after the proposed one, oldest first. */
   readonly confirmations: readonly (readonly NodeId[])[]
-  /** The height of each producer's last block in this branch, and what was proposed by then. */
+  /** The height of each producer's last block in this branch, and the proposed height as of that block. */
   readonly last: Readonly<Record<NodeId, { readonly height: number; readonly proposed: number }>>
 }
 
 export const firstAgreement: Agreement = { height: 0, proposed: 0, irreversible: 0, confirmations: [], last: {} }
 
-/** More than two thirds: all three of three producers. */
+/** The quorum size: strictly more than two thirds, so three out of three producers. */
 export function producersNeeded(producers: number): number {
   return Math.floor((2 * producers) / 3) + 1
 }
 
 /**
- * The agreement after the next block, in two stages (EOSIO/eos#2718). undefined: the block is invalid, since its producer
- * confirms a height again. `upTo`: nothing above this height is proposed, since it is for other producers to confirm.
+ * Applies the next block to the two-stage confirmation state (EOSIO/eos#2718). Returns undefined if the block is
+ * invalid because its producer confirms a height twice. Blocks above `upTo` do not become proposed, because the next
+ * schedule's producers must confirm them.
  */
 export function agreementAfter(
   before: Agreement,
@@ -46,7 +50,7 @@ export function agreementAfter(
   const confirmations = [...before.confirmations, []].map((by, i) =>
     before.proposed + 1 + i >= confirmsFrom ? by.concat(producer) : by,
   )
-  // A block that enough producers have confirmed stands for its ancestors, some of which they may have no right to confirm.
+  // A quorum for a block also covers its ancestors, even those that some producers were not allowed to confirm.
   const confirmed = confirmations.findLastIndex((by) => by.length >= needed)
   const newest = Math.min(confirmed, upTo - before.proposed - 1)
   const proposed = before.proposed + newest + 1
@@ -57,8 +61,8 @@ export function agreementAfter(
 }
 
 /**
- * From which height on a producer may confirm with its next block, if its last one was this high, on whichever branch.
- * Otherwise two branches could both count it.
+ * The lowest height that a producer may confirm, given the greatest height at which it has produced on any branch.
+ * Confirming a lower one could count toward two conflicting branches.
  */
 export function confirmableFrom(lastProduced: number): number {
   return lastProduced + 1

@@ -1,20 +1,20 @@
 import type { BlockId } from '../block-tree.ts'
 
-/** What the rule needs to know of a block. */
+/** The block fields that the fork choice rule uses. */
 export interface TurnBlock {
   readonly id: BlockId
   readonly parent: BlockId
   readonly height: number
-  /** How many blocks came before it. */
+  /** The number of blocks that arrived before this one. */
   readonly arrival: number
   /** The height up to which its branch proves blocks irreversible. Default: 0. */
   readonly irreversible?: number
 }
 
 /**
- * The head by the rule of delegated proof of stake. Among the branches that contain the last irreversible block, the one
- * that proves the highest block irreversible wins, then the longest, then the first seen. Other nodes may already have
- * decided that block, and will never follow a longer branch without it. `blocks`: each after its parent.
+ * The fork choice rule of delegated proof of stake. Among the branches that contain the last irreversible block, the
+ * one with the highest irreversible block wins: other nodes may already have decided that block, and will never follow
+ * a branch without it. Ties go to the longest branch, and then to the first seen. `blocks` must list parents first.
  */
 export function longestAboveIrreversible(blocks: readonly TurnBlock[], irreversible: BlockId): BlockId {
   const above = new Set([irreversible])

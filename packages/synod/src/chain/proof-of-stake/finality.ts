@@ -1,13 +1,13 @@
 import type { BlockId } from '../block-tree.ts'
 import { isSame, type Checkpoint } from './fork-choice.ts'
 
-/** A vote says: from this justified checkpoint the chain goes on to that one. */
+/** A Casper FFG link from a justified source checkpoint to a later target checkpoint. */
 export interface Link {
   readonly source: Checkpoint
   readonly target: Checkpoint
 }
 
-/** All votes for one link, and the stake of their validators. */
+/** A link with the total stake that voted for it. */
 export interface SupportedLink extends Link {
   readonly stake: number
 }
@@ -17,19 +17,18 @@ export interface Finality {
   readonly finalized: readonly Checkpoint[]
 }
 
-/** Whether this stake is a supermajority: at least two thirds, not more than two thirds as with Tendermint. */
+/** Whether this stake is at least two thirds of the total. Unlike in Tendermint, exactly two thirds is enough. */
 export function isSupermajority(stake: number, total: number): boolean {
   return 3 * stake >= 2 * total
 }
 
 /**
- * What the votes justify and finalize (Buterin and Griffith 2017, §2). A supermajority link from a justified checkpoint to
- * a descendant justifies the descendant. It finalizes its source if the target is the very next checkpoint: then no
- * honest supermajority has justified anything beside it. A checkpoint whose child was justified from elsewhere is not
- * final.
+ * Computes the justified and finalized checkpoints (Buterin and Griffith 2017, §2). A supermajority link from a
+ * justified checkpoint to a descendant justifies the descendant. It also finalizes its source if the target is in the
+ * next epoch. A checkpoint is not finalized merely because its child was justified from another source.
  *
- * Votes may come an epoch late, and then link to the next checkpoint but one. That finalizes the source too if the one
- * between them is justified (Buterin and others 2020, definition 4.9, for k = 2).
+ * Votes that are included an epoch late lead to links that span two epochs. Such a link finalizes its source if the
+ * checkpoint in between is justified (Buterin and others 2020, definition 4.9, for k = 2).
  */
 export function finalityOf(
   first: Checkpoint,
@@ -40,7 +39,7 @@ export function finalityOf(
   return finalityAfter({ justified: [first], finalized: [first] }, links, total, isAncestor)
 }
 
-/** The same for votes that came after others: what was justified stays so, however the stakes have changed since. */
+/** Like `finalityOf`, but continues from an earlier result. Checkpoints stay justified even if the stakes change. */
 export function finalityAfter(
   before: Finality,
   links: readonly SupportedLink[],
@@ -54,7 +53,7 @@ export function finalityAfter(
   const strong = links.filter(({ source, target, stake }) => {
     return isSupermajority(stake, total) && source.epoch < target.epoch && isAncestor(source.root, target.root)
   })
-  // A source is justified by a link that ends earlier.
+  // Process links in order of target epoch, so that each source is justified before it is needed.
   for (const { source, target } of strong.toSorted((a, b) => a.target.epoch - b.target.epoch)) {
     if (!justified.some((one) => isSame(one, source))) continue
     if (!justified.some((one) => isSame(one, target))) justified.push(target)

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
 import { heaviestHead, laterVote, type Checkpoint, type LatestVote, type VotedBlock } from './fork-choice.ts'
 
-// Goal: the head is the one that Lighthouse's tests expect, after each of their steps. Method: their 49 heads, as data.
+// Goal: the head matches Lighthouse's fork choice tests after each step. Method: their 49 expected heads, as data.
 
 const folder = join(inject('published')['fork-choice'] ?? '', 'fork-choice')
 
@@ -23,7 +23,7 @@ interface Operation {
   readonly expectedHead: number
 }
 
-/** Numbers stand for hashes of 32 bytes. */
+/** The test data uses numbers in place of 32-byte hashes. */
 function idOf(root: number): string {
   return root.toString(16).padStart(64, '0')
 }

@@ -1,21 +1,21 @@
 import type { BlockId } from '../block-tree.ts'
 import type { NodeId } from '../../core/index.ts'
 
-/** The first block of an epoch, as a branch sees it. Validators vote for checkpoints alone. */
+/** An epoch and its boundary block on some branch. Finality votes refer only to checkpoints. */
 export interface Checkpoint {
   readonly epoch: number
   readonly root: BlockId
 }
 
-/** What the rule needs to know of a block. */
+/** The block fields that the fork choice rule uses. */
 export interface VotedBlock {
   readonly id: BlockId
   readonly parent: BlockId
-  /** The latest finalized checkpoint, by the votes in this block and its ancestors. */
+  /** The latest finalized checkpoint, according to the votes in this block and its ancestors. */
   readonly finalized: Checkpoint
   /**
-   * The latest justified checkpoint, by the same votes. Without it, a branch may lead to votes that contradict those
-   * that have justified another one.
+   * The latest justified checkpoint, according to the same votes. If it is omitted, the chosen branch may lead to votes
+   * that conflict with those that justified another branch.
    */
   readonly justified?: Checkpoint
 }
@@ -28,23 +28,23 @@ export interface LatestVote {
 }
 
 export interface ForkChoice {
-  /** Each after its parent. */
+  /** The candidate blocks, parents first. */
   readonly blocks: readonly VotedBlock[]
-  /** Where the walk begins. */
+  /** The checkpoint at which the search starts. */
   readonly justified: Checkpoint
   readonly finalized: Checkpoint
   readonly votes: Readonly<Record<NodeId, LatestVote>>
-  /** A validator without stake counts nothing; so does one that was caught voting twice. */
+  /** The weight of each validator's vote. It is zero or absent for a validator that has equivocated. */
   readonly stakes: Readonly<Record<NodeId, number>>
-  /** The first block of the present slot, if it came in time, and how much that adds to its weight until the slot ends. */
+  /** The proposer boost: extra weight for the current slot's first timely block, until the slot ends. */
   readonly boost?: { readonly root: BlockId; readonly weight: number }
 }
 
 /**
- * The head by LMD-GHOST, filtered by FFG (Buterin and others, "Combining GHOST and Casper", 2020, §4): from the justified
- * checkpoint on, always the child whose subtree has most stake behind it. Branches that contradict the finalized
- * checkpoint, or do not know the justified one, are left out first, however heavy they are. Of two equally heavy
- * children the larger id wins.
+ * Chooses the head with LMD-GHOST, filtered by FFG (Buterin and others, "Combining GHOST and Casper", 2020, §4).
+ * Starting at the justified checkpoint, it repeatedly takes the child whose subtree has the most stake. Branches that
+ * conflict with the finalized checkpoint, or have a different justified one, are excluded regardless of weight. The
+ * larger ID wins a tie.
  */
 export function heaviestHead(choice: ForkChoice): BlockId {
   const tree = numbered(choice)
@@ -69,12 +69,12 @@ export function heaviestHead(choice: ForkChoice): BlockId {
 const none = -1
 
 /**
- * The blocks by numbers, each after its parent. A tree without finality grows for weeks, and a look-up by id costs the
- * more the larger it is; so each id is looked up once.
+ * The block tree with integer indexes, parents first. Without finality, the tree can grow for weeks and lookups by ID
+ * become slow, so traversals use the indexes.
  */
 interface NumberedTree {
   readonly ids: readonly BlockId[]
-  /** By the number of the child. */
+  /** The index of each block's parent. */
   readonly parents: readonly number[]
   readonly numbers: ReadonlyMap<BlockId, number>
 }
@@ -88,7 +88,7 @@ function numbered({ blocks }: ForkChoice): NumberedTree {
     parents.push(parent)
     return ids.push(id) - 1
   }
-  // The parent of the first block may be no part of the choice.
+  // The first block's parent may not be in `blocks`.
   for (const { id, parent } of blocks) add(id, numbers.get(parent) ?? add(parent, none))
   return { ids, parents, numbers }
 }
@@ -105,7 +105,7 @@ function subtreeWeights({ parents, numbers }: NumberedTree, { votes, stakes, boo
   return weights
 }
 
-/** 1 for the blocks that lead to a leaf, or are one, that agrees with the finalized checkpoint and the justified one. */
+/** Marks with 1 each block that is consistent with the finalized and justified checkpoints, and its ancestors. */
 function eligibleBlocks({ parents, numbers }: NumberedTree, choice: ForkChoice): Uint8Array {
   const { blocks, finalized, justified } = choice
   const descends = new Uint8Array(parents.length)
@@ -115,7 +115,7 @@ function eligibleBlocks({ parents, numbers }: NumberedTree, choice: ForkChoice):
   const eligible = new Uint8Array(parents.length)
   for (const { id, finalized: own, justified: ownJustified = justified } of blocks) {
     const block = numbers.get(id) ?? none
-    // The branch may know less: the votes that have finalized its checkpoint may be in blocks of another one.
+    // The branch's own finalized epoch may lag, because the finalizing votes may be in another branch.
     const agrees = finalized.epoch === 0 || (descends[block] === 1 && own.epoch <= finalized.epoch)
     if (agrees && isSame(ownJustified, justified)) eligible[block] = 1
   }
@@ -128,7 +128,7 @@ export function isSame(one: Checkpoint, other: Checkpoint): boolean {
   return one.epoch === other.epoch && one.root === other.root
 }
 
-/** A validator's vote moves only to a later epoch: an equal one keeps the first, so that a repetition changes nothing. */
+/** Returns a validator's latest vote. Only a vote for a later epoch replaces the known one. */
 export function laterVote(known: LatestVote | undefined, vote: LatestVote): LatestVote {
   return known === undefined || vote.targetEpoch > known.targetEpoch ? vote : known
 }

@@ -1,10 +1,10 @@
-/** How many epochs may pass without finality before the absent validators begin to lose stake. */
+/** The number of epochs without finality after which inactive validators start to lose stake. */
 export const leakAfter = 4
 
 /**
- * What is left of the stake of a validator that was absent in an epoch, `epochs` epochs after the last finalized one. The
- * loss grows with each epoch, so that the others become two thirds again, and finality returns. `quotient`: the
- * larger, the slower; Ethereum has 2²⁴.
+ * The inactivity leak: returns the remaining stake of a validator that did not vote in an epoch, `epochs` epochs after
+ * the last finalized one. The penalty grows each epoch, until the active validators hold two thirds and finality
+ * resumes. A larger `quotient` gives a slower leak. Ethereum uses 2²⁴.
  */
 export function leakedStake(stake: number, epochs: number, quotient: number): number {
   return epochs <= leakAfter ? stake : stake * (1 - (epochs - leakAfter) / quotient)

@@ -6,8 +6,8 @@ import { leakAfter, leakedStake } from './leak.ts'
 import { judgeVote } from './signing-guard.ts'
 import { evidenceAgainst, offenceOf, type Span } from './slashing.ts'
 
-// Goal: the rules of proof of stake, one by one. Method: trees and votes of a few blocks; the published cases are in
-// *.reference.test.ts.
+// Goal: each proof-of-stake rule works in isolation. Method: small block trees and sets of votes. The published test
+// cases are in *.reference.test.ts.
 
 const genesis: Checkpoint = { epoch: 0, root: 'g' }
 
@@ -24,7 +24,7 @@ describe('the fork choice', () => {
     votes: { x: { root: 'b', targetEpoch: 1 }, y: { root: 'a', targetEpoch: 1 } },
   }
 
-  test('follows most stake, not most validators or most blocks', () => {
+  test('weighs branches by stake, not by the number of validators or blocks', () => {
     expect(heaviestHead(choice)).toBe('b')
     const votes = { x: { root: 'b', targetEpoch: 1 }, y: { root: 'c', targetEpoch: 1 } }
     expect(heaviestHead({ ...choice, votes })).toBe('d')
@@ -36,28 +36,28 @@ describe('the fork choice', () => {
     expect(laterVote(first, { root: 'd', targetEpoch: 3 }).root).toBe('d')
   })
 
-  test('pitfall N9: the first block of a slot has a boost, which another block in its place has not', () => {
+  test('pitfall N9: the proposer boost adds weight to the boosted block', () => {
     const stakes = { x: 2, y: 2 }
     const votes = { x: { root: 'b', targetEpoch: 1 }, y: { root: 'd', targetEpoch: 1 } }
     expect(heaviestHead({ ...choice, stakes, votes })).toBe('d')
     expect(heaviestHead({ ...choice, stakes, votes, boost: { root: 'b', weight: 1 } })).toBe('b')
   })
 
-  test('pitfall N10: of two equally heavy branches the one with the larger id wins', () => {
+  test('pitfall N10: the larger ID breaks a tie between branches', () => {
     expect(heaviestHead({ ...choice, stakes: {} })).toBe('d')
     expect(
       heaviestHead({ ...choice, stakes: {}, blocks: blocks.toReversed().toSorted((a) => (a.parent === 'g' ? -1 : 1)) }),
     ).toBe('d')
   })
 
-  test('pitfall N11: a branch that contradicts what is final never wins, however heavy', () => {
+  test('pitfall N11: a branch that conflicts with the finalized checkpoint never wins', () => {
     const finalized = { epoch: 1, root: 'c' }
     const know = blocks.map(({ id, parent }) => ({ id, parent, finalized }))
     expect(heaviestHead({ ...choice, blocks: know, finalized })).toBe('d')
   })
 
-  // Such a branch was left out with all that followed, so that no block found a place in the chain any more.
-  test('pitfall N11: a branch may win although the votes for a final checkpoint are in another one', () => {
+  // Excluding such a branch would also exclude its descendants, and the chain would stop growing.
+  test('pitfall N11: a branch may win even if the finalizing votes are in another branch', () => {
     const finalized = { epoch: 1, root: 'a' }
     const more = ['a x', 'a y'].map((text): VotedBlock => {
       const [parent = '', id = ''] = text.split(' ')
@@ -80,7 +80,7 @@ describe('finality', () => {
     return { justified: justified.map(({ root }) => root), finalized: finalized.map(({ root }) => root) }
   }
 
-  test('two thirds justify a checkpoint, and finalize it when the next one follows from it', () => {
+  test('a supermajority link justifies its target, and finalizes its source if their epochs are consecutive', () => {
     expect(names(link(genesis, one))).toEqual({ justified: ['g', 'g1'], finalized: ['g'] })
     expect(names(link(one, two), link(genesis, one))).toEqual({ justified: ['g', 'g1', 'g12'], finalized: ['g', 'g1'] })
     expect(names(link(genesis, one, 1.9))).toEqual({ justified: ['g'], finalized: ['g'] })
@@ -91,7 +91,7 @@ describe('finality', () => {
     expect(names(link(genesis, other), link(other, two)).justified).toEqual(['g', 'g3'])
   })
 
-  test('pitfall N6: a checkpoint whose child was justified from elsewhere is not final', () => {
+  test('pitfall N6: a checkpoint is not finalized if its child was justified from another source', () => {
     expect(names(link(genesis, one), link(genesis, two))).toEqual({ justified: ['g', 'g1', 'g12'], finalized: ['g'] })
     const later = { epoch: 3, root: 'g123' }
     expect(names(link(genesis, one), link(one, later))).toEqual({ justified: ['g', 'g1', 'g123'], finalized: ['g'] })
@@ -103,7 +103,7 @@ describe('finality', () => {
     expect(names(...late).finalized).toEqual(['g', 'g1'])
   })
 
-  test('pitfall N18: if one of two final branches has skipped epochs, surrounding votes give it away', () => {
+  test('pitfall N18: finalizing a conflicting branch by skipping epochs requires a surround vote', () => {
     const [b3, b4] = [
       { epoch: 3, root: 'gb' },
       { epoch: 4, root: 'gb4' },
@@ -122,7 +122,7 @@ describe('finality', () => {
 describe('slashing', () => {
   const span = (source: number, target: number, root = ''): Span => ({ source, target, root })
 
-  test('pitfall N1: two different votes for one epoch are an offence, and a repeated vote is none', () => {
+  test('pitfall N1: two different votes for one epoch are slashable, but a repeated vote is not', () => {
     expect(offenceOf(span(0, 1, 'a'), span(0, 1, 'b'))).toBe('double-vote')
     expect(offenceOf(span(0, 1, 'a'), span(0, 1, 'a'))).toBe(undefined)
     const vote = { ...span(0, 1, 'a'), validators: ['x', 'y'] }
@@ -132,7 +132,7 @@ describe('slashing', () => {
     expect(evidenceAgainst({ ...vote, root: 'b', validators: ['z'] }, [vote])).toEqual([])
   })
 
-  test('pitfall N2: a vote that begins or ends with another one does not surround it', () => {
+  test('pitfall N2: a surround vote must strictly enclose the other vote', () => {
     expect(offenceOf(span(0, 3), span(1, 2))).toBe('surround')
     expect(offenceOf(span(0, 3), span(0, 2))).toBe(undefined)
     expect(judgeVote(span(0, 3), [span(1, 2)])).toBe('surrounds-previous')
@@ -152,7 +152,7 @@ describe('the leader of a slot', () => {
     const inAnotherOrder = { d: 0, c: 5, b: 2, a: 1 }
     for (let slot = 0; slot < 20; slot++)
       expect(leaderOf('seed', slot, inAnotherOrder)).toBe(leaderOf('seed', slot, stakes))
-    // 250, 500 and 1250 are expected; the deviations are below four standard ones.
+    // The expected counts are 250, 500 and 1250. The tolerance is four standard deviations.
     expect(Object.keys(led).toSorted()).toEqual(['a', 'b', 'c'])
     expect(Math.abs((led['a'] ?? 0) - 250)).toBeLessThan(60)
     expect(Math.abs((led['c'] ?? 0) - 1250)).toBeLessThan(87)
@@ -160,7 +160,7 @@ describe('the leader of a slot', () => {
 })
 
 describe('the inactivity leak', () => {
-  /** After how many epochs of leaking those present are two thirds. */
+  /** The number of leak epochs until the active validators hold two thirds of the stake. */
   const epochs = (absentPart: number, quotient: number): number => {
     let absent = absentPart
     for (let epoch = 1; ; epoch++) {
@@ -169,7 +169,7 @@ describe('the inactivity leak', () => {
     }
   }
 
-  // Law: √(2 · quotient · ln(1/r)) epochs until the absent stake has shrunk to the part r.
+  // The inactive stake shrinks to a fraction r of its size in √(2 · quotient · ln(1/r)) epochs.
   test.each([
     [0.5, 100, 12],
     [0.5, 1000, 37],
@@ -179,9 +179,9 @@ describe('the inactivity leak', () => {
     expect(Math.abs(epochs(absent, quotient) - expected)).toBeLessThanOrEqual(1)
   })
 
-  test('pitfall N15: begins after four epochs, and lets two halves that do not hear each other finalize apart', () => {
+  test('pitfall N15: starts after four epochs, and lets both sides of a partition finalize separately', () => {
     expect([1, 2, 3, 4].map((epochs) => leakedStake(32, epochs, 100))).toEqual([32, 32, 32, 32])
-    // Each half takes the other one for absent. No validator casts two votes, so none can be slashed.
+    // Each side considers the other inactive. No validator votes twice, so none can be slashed.
     const [one, other] = [epochs(0.5, 1000), epochs(0.5, 1000)]
     expect([one, other].every((needed) => needed < 40)).toBe(true)
   })

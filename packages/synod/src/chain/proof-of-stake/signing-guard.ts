@@ -1,6 +1,6 @@
 import { offenceOf, type Span } from './slashing.ts'
 
-/** What the guard says to a vote. `same`: this very vote was signed before, and may be sent again. */
+/** The result of the slashing protection check. `same` means that this vote was already signed, and may be resent. */
 export type Verdict =
   | 'ok'
   | 'same'
@@ -10,8 +10,9 @@ export type Verdict =
   | 'surrounded-by-previous'
 
 /**
- * Whether a validator may sign a vote after these. It must ask before each vote, and must have the answer on its disk
- * before the vote leaves: otherwise a restart, a restored disk or a second instance costs its stake.
+ * Slashing protection: checks whether a validator may sign a vote, given those it has already signed. The validator
+ * must check every vote, and persist it before sending it. An incomplete history, as after restoring a backup or
+ * starting a second instance, can get it slashed.
  */
 export function judgeVote(vote: Span, signed: readonly Span[]): Verdict {
   if (vote.source > vote.target) return 'source-exceeds-target'

@@ -4,7 +4,7 @@ import { expect, inject, test } from 'vitest'
 import { judgeVote } from './signing-guard.ts'
 import { evidenceAgainst, type CastVote, type Span } from './slashing.ts'
 
-// Goal: evidence is found, and votes are refused, as Lighthouse's tests expect. Method: its 12 and 22 cases, as data.
+// Goal: slashing detection and protection match Lighthouse's tests. Method: its 12 and 22 cases, as data.
 
 const folder = join(inject('published')['slashing'] ?? '', 'slashing')
 
@@ -53,7 +53,7 @@ test.each(read('signing-guard.json') as GuardCase[])('$name', ({ votes, validato
     const own = signed.get(validator) ?? []
     signed.set(validator, own)
     const vote = { source, target, root: String(data) }
-    // Which validators a machine signs for is known before its guard is asked.
+    // Checking that the validator is registered is the caller's job.
     const isRegistered = validators?.includes(validator) ?? true
     const verdict = isRegistered ? judgeVote(vote, own) : 'unregistered'
     expect(verdict.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())).toBe(expected)

@@ -1,7 +1,7 @@
 import type { BlockId } from '../block-tree.ts'
 import type { NodeId } from '../../core/index.ts'
 
-/** What slashing reads of a vote: from one epoch to another, and the block that it names. */
+/** The vote fields that the slashing conditions use: the source epoch, the target epoch and the block. */
 export interface Span {
   readonly source: number
   readonly target: number
@@ -14,9 +14,9 @@ export interface CastVote extends Span {
 }
 
 /**
- * How two votes of one validator break the rules (Buterin and Griffith, "Casper the Friendly Finality Gadget", 2017, §2):
- * `double-vote`: two different votes for one epoch. `surround`: one spans the other. undefined: they do not, so an honest
- * validator may have cast both.
+ * The slashing condition that two votes by one validator violate (Buterin and Griffith, "Casper the Friendly Finality
+ * Gadget", 2017, §2). A `double-vote` is two different votes for the same target epoch. In a `surround`, one vote's
+ * span strictly contains the other's.
  */
 export type Offence = 'double-vote' | 'surround'
 
@@ -25,7 +25,7 @@ export function offenceOf(one: Span, other: Span): Offence | undefined {
   return surrounds(one, other) || surrounds(other, one) ? 'surround' : undefined
 }
 
-/** Strictly at both ends: votes that begin or end together may both be honest. */
+/** Both comparisons are strict: votes that share a source or a target do not surround each other. */
 function surrounds(outer: Span, inner: Span): boolean {
   return outer.source < inner.source && inner.target < outer.target
 }
@@ -34,15 +34,15 @@ function isSame(one: Span, other: Span): boolean {
   return one.source === other.source && one.root === other.root
 }
 
-/** Two votes that every node can check, and the validators that signed both. */
+/** Two conflicting votes, and the validators that signed both. */
 export interface Evidence {
   readonly offence: Offence
-  /** The surrounding vote first; for a double vote the one that came first. */
+  /** The surrounding vote comes first. For a double vote, the earlier one does. */
   readonly votes: readonly [CastVote, CastVote]
   readonly validators: readonly NodeId[]
 }
 
-/** The evidence that a new vote makes with those before it. */
+/** Returns the slashing evidence that a new vote forms with earlier votes. */
 export function evidenceAgainst(vote: CastVote, earlier: readonly CastVote[]): Evidence[] {
   return earlier.flatMap((before) => {
     const offence = offenceOf(vote, before)

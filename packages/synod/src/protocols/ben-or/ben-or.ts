@@ -11,7 +11,7 @@ import type { Protocol } from '../../core/index.ts'
 import type { Bit, Choice, Decided, Durable, Exchange, Message, Missing, Vote } from './messages.ts'
 import { exchanges } from './messages.ts'
 import { commonCoin, thresholdsOf, type BenOrOptions, type Thresholds } from './options.ts'
-import { fold, heardOf, initialState, votesOf, type BenOrState } from './state.ts'
+import { fold, receivedVotes, initialState, votesOf, type BenOrState } from './state.ts'
 
 /** The effects that `BenOr` needs from its host: messages, timers, storage and the `decide` callback. */
 export type BenOrEnvironment = Environment<Message, Durable> & Decides
@@ -45,14 +45,14 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   start(): void {
     const { decided, round } = this.state
     if (decided !== undefined) this.env.decide(1, decided.round, commandOf(decided.value))
-    else if (round > 0) this.askAgain()
+    else if (round > 0) this.requestVotes()
   }
 
   /** Sets this node's input for round 1. Only the first call has an effect. */
   propose(value: Bit): void {
     if (this.state.round > 0 || this.state.decided !== undefined) return
     this.vote('report', 1, value)
-    this.goOn()
+    this.advance()
   }
 
   receive(message: Message, from: NodeId): void {
@@ -70,17 +70,17 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
 
   /** Requests this round's votes again, in case a message was lost. */
   timeout(): void {
-    if (this.state.decided === undefined) this.askAgain()
+    if (this.state.decided === undefined) this.requestVotes()
   }
 
   /** Stores votes for later rounds too. Each node has one vote per exchange and round. */
   private onVote({ type, round, value }: Vote, from: NodeId): void {
     const { state } = this
     if (state.decided !== undefined || round < state.round || round > state.round + roundsKeptAhead) return
-    const votes = heardOf(state, round)[type]
+    const votes = receivedVotes(state, round)[type]
     if (from in votes) return
     votes[from] = value
-    this.goOn()
+    this.advance()
   }
 
   /** With crash faults, one report is enough. With Byzantine faults, f + 1 must agree, so that one is honest. */
@@ -93,11 +93,11 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     // Use the latest reported round. It is at least the honest node's round, so any property that holds from that round
     // on still holds.
     if (same.length >= needed) this.decide(Math.max(...same.map(({ round }) => round)), message.value)
-    else this.goOn()
+    else this.advance()
   }
 
   /** Advances as long as there are enough votes. Votes for later rounds may have arrived early. */
-  private goOn(): void {
+  private advance(): void {
     const { state, thresholds } = this
     while (state.round > 0 && state.decided === undefined) {
       const votes = votesOf(state, state.waitsFor)
@@ -136,7 +136,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   /** The vote is made durable before it is sent. The node receives its own vote like any other. */
   private vote(type: Exchange, round: number, value: Choice): void {
     const { state, env } = this
-    assert(state.said[round - 1]?.[type] === undefined, 'one vote a round and exchange')
+    assert(state.said[round - 1]?.[type] === undefined, 'one vote per round and exchange')
     const vote: Vote = { type, round, value }
     fold(state, vote)
     env.persist(vote)
@@ -157,7 +157,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     env.decide(1, round, commandOf(value))
   }
 
-  private askAgain(): void {
+  private requestVotes(): void {
     const { state, env, options } = this
     for (const id of this.nodes) env.sendAhead(id, { type: 'missing', round: state.round })
     env.setTimer('repeat', options.repeat, 2 * options.repeat)

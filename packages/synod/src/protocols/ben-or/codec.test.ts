@@ -3,7 +3,7 @@ import { Malformed, Reader, Writer } from '../../core/index.ts'
 import { benOrCodec } from './codec.ts'
 import type { Durable, Message } from './messages.ts'
 
-// Goal: what is written is read again, and bytes that are nothing of ours are `Malformed`.
+// Goal: messages and records survive a round trip, and invalid bytes throw `Malformed`.
 const records: Durable[] = [
   { type: 'report', round: 1, value: 0 },
   { type: 'proposal', round: 2 ** 40, value: '?' },
@@ -19,12 +19,12 @@ function bytesOf(message: Message): Uint8Array {
   return out.control.slice(0, out.length)
 }
 
-test('messages and records come back as they were', () => {
+test('messages and records survive a round trip', () => {
   for (const message of messages) expect(benOrCodec.readMessage(new Reader(bytesOf(message)))).toEqual(message)
   for (const record of records) expect(benOrCodec.readRecord(new Reader(bytesOf(record)))).toEqual(record)
 })
 
-test('other bytes are malformed', () => {
+test('invalid bytes throw Malformed', () => {
   const read = (bytes: Uint8Array): unknown => benOrCodec.readMessage(new Reader(bytes))
   const changed = (message: Message, at: number, byte: number): Uint8Array => {
     const bytes = bytesOf(message)

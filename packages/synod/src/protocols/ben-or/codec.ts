@@ -3,7 +3,7 @@ import type { Bit, Choice, Decided, Durable, Message, Vote } from './messages.ts
 
 // Messages and records share these tags. They are part of the format, so they are never reused.
 const types = { report: 1, proposal: 2, confirmation: 3, decided: 4, missing: 5 } as const
-const nothing = 2
+const noValue = 2
 
 /** Encodes and decodes the messages and journal records of `BenOr`. */
 export const benOrCodec: Codec<Message, Durable> = {
@@ -13,7 +13,7 @@ export const benOrCodec: Codec<Message, Durable> = {
   record: write,
   readRecord(input) {
     const record = read(input)
-    if (record.type === 'missing') throw new Malformed('Ben-Or keeps no record of a question')
+    if (record.type === 'missing') throw new Malformed('a Ben-Or "missing" message is not a valid journal record')
     return record
   },
   urgency: () => 'urgent',
@@ -23,7 +23,7 @@ export const benOrCodec: Codec<Message, Durable> = {
 function write(message: Message, out: Writer): void {
   out.u8(types[message.type])
   out.u53(message.round)
-  if (message.type !== 'missing') out.u8(message.value === '?' ? nothing : message.value)
+  if (message.type !== 'missing') out.u8(message.value === '?' ? noValue : message.value)
 }
 
 function read(input: Reader): Message {
@@ -42,7 +42,7 @@ function read(input: Reader): Message {
     case types.missing:
       return { type: 'missing', round }
     default:
-      throw new Malformed(`Ben-Or has no message ${number}`)
+      throw new Malformed(`unknown Ben-Or message type ${number}`)
   }
 }
 
@@ -51,7 +51,7 @@ function vote(type: Vote['type'], round: number, value: Choice): Vote {
 }
 
 function choice(value: number): Choice {
-  return value === nothing ? '?' : bit(value)
+  return value === noValue ? '?' : bit(value)
 }
 
 function bit(value: number): Bit {

@@ -1,5 +1,5 @@
 /**
- * Ben-Or's randomised consensus on a bit: no timing is assumed for progress, and it ends with probability 1.
+ * Ben-Or's randomized binary consensus. It makes no timing assumptions, and terminates with probability 1.
  *
  * @module
  */

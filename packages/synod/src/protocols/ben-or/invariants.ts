@@ -2,21 +2,21 @@ import type { Invariant, NodeId } from '../../core/index.ts'
 import { exchanges, type Bit, type Choice } from './messages.ts'
 import type { BenOrState, Votes } from './state.ts'
 
-/** One participant as the invariants see it. */
+/** The view of a node that invariants check. */
 export interface BenOrNode {
   readonly id: NodeId
   readonly state: BenOrState
-  /** The state that a loss of power would leave. */
+  /** The state that would survive a power failure. */
   readonly durable: BenOrState
-  /** How often the participant was started. Volatile parts of the state may go back when this rises. */
+  /** The number of times that the node has started. Volatile state may be lost when this increases. */
   readonly incarnation: number
 }
 
 /**
- * In one round, all participants propose the same value, and confirm the same: two different ones would need two
- * majorities of reports, which have a member in common.
+ * At most one value is proposed or confirmed in a round. Two values would need two majorities of reports, and
+ * majorities intersect.
  */
-const oneProposalARound: Invariant<BenOrNode> = {
+const oneProposalPerRound: Invariant<BenOrNode> = {
   name: 'one value is proposed a round',
   watch: () => (_, nodes) => {
     const rounds = Math.max(0, ...nodes.map(({ state }) => state.said.length))
@@ -48,7 +48,7 @@ const decisionsLock: Invariant<BenOrNode> = {
       for (const { id: other, state } of nodes) {
         const later = state.said.findIndex(({ report }, i) => i >= round && report !== undefined && report !== value)
         if (later >= 0)
-          return `${id} decided ${value} in round ${round}, and ${other} reports ${String(state.said[later]?.report)} in round ${later + 1}`
+          return `${id} decided ${value} in round ${round}, but ${other} reports ${String(state.said[later]?.report)} in round ${later + 1}`
       }
       return undefined
     }
@@ -75,8 +75,8 @@ const votesAreKept: Invariant<BenOrNode> = {
 }
 
 /**
- * Each counted participant has a vote in that exchange on its disk. (A lying one may have sent another vote than it
- * wrote.)
+ * Every counted vote has a durable vote by its sender in that exchange. The values are not compared, because a
+ * Byzantine node may send a different vote than it stored.
  */
 const durableVotes: Invariant<BenOrNode> = {
   name: 'durable before sent',
@@ -86,7 +86,7 @@ const durableVotes: Invariant<BenOrNode> = {
         for (const id of Object.keys(heard[exchange])) {
           const disk = nodes.find((one) => one.id === id)?.durable
           if (disk !== undefined && disk.said[heard.round - 1]?.[exchange] === undefined)
-            return `${node.id} counts the ${exchange} of ${id} in round ${heard.round}, which is not durable`
+            return `${node.id} counts the ${exchange} from ${id} in round ${heard.round}, which is not durable`
         }
       }
     }
@@ -96,7 +96,7 @@ const durableVotes: Invariant<BenOrNode> = {
 
 /** The properties that must hold after every event. */
 export const benOrInvariants: readonly Invariant<BenOrNode>[] = [
-  oneProposalARound,
+  oneProposalPerRound,
   decisionsLock,
   votesAreKept,
   durableVotes,

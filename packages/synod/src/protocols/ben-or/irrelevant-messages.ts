@@ -3,8 +3,8 @@ import type { Message } from './messages.ts'
 import type { BenOrState } from './state.ts'
 
 /**
- * Whether a message can no longer matter to a participant, in this state or any later one: its handler would never do
- * anything. The explorer leaves out such messages, and checks that claim.
+ * Whether the receiver would ignore this message in its current state and in every later one. The model checker drops
+ * such messages, and verifies that they have no effect.
  */
 export function isIrrelevant(message: Message, from: NodeId, state: BenOrState): boolean {
   switch (message.type) {
@@ -17,7 +17,7 @@ export function isIrrelevant(message: Message, from: NodeId, state: BenOrState):
     }
     case 'decided':
       return state.decided !== undefined || from in state.deciders
-    // A question always gets an answer.
+    // A request may always trigger a response.
     case 'missing':
       return false
   }

@@ -53,7 +53,7 @@ export function thresholdsOf({ faults, f, coin }: BenOrOptions, n: number): Thre
     return { enough: n - f, majority: Math.floor(n / 2) + 1, decide: f + 1, adopt: 1 }
   }
   assert(n > 5 * f, 'Byzantine faults: n > 5f')
-  assert(coin.type === 'local', 'Byzantine faults: a coin of their own')
+  assert(coin.type === 'local', 'Byzantine faults require a local coin')
   const majority = Math.floor((n + f) / 2) + 1
   return { enough: n - f, majority, decide: majority, adopt: f + 1 }
 }

@@ -38,7 +38,7 @@ export function fold(state: BenOrState, record: Durable): void {
 }
 
 /** Returns the mutable table of votes received for a round. */
-export function heardOf(state: BenOrState, round: number): Heard {
+export function receivedVotes(state: BenOrState, round: number): Heard {
   const known = state.heard.find((heard) => heard.round === round)
   if (known !== undefined) return known
   const fresh: Heard = { round, report: {}, proposal: {}, confirmation: {} }

@@ -6,12 +6,14 @@ export const sameOrders: FinalProperty<SignedState> = {
   name: 'all loyal generals have seen the same orders',
   broken: (finished) => {
     const [first] = finished
-    const other = finished.find(({ state }) => first !== undefined && inWords(state) !== inWords(first.state))
+    const other = finished.find(
+      ({ state }) => first !== undefined && describeOrders(state) !== describeOrders(first.state),
+    )
     if (first === undefined || other === undefined) return undefined
-    return `${first.id} has seen ${inWords(first.state)}, and ${other.id} ${inWords(other.state)}`
+    return `${first.id} has seen ${describeOrders(first.state)}, but ${other.id} has seen ${describeOrders(other.state)}`
   },
 }
 
-function inWords({ orders }: SignedState): string {
+function describeOrders({ orders }: SignedState): string {
   return orders.length === 0 ? 'no order' : orders.toSorted().join(' and ')
 }

@@ -1,34 +1,37 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { choose, seeded } from '../../core/index.ts'
-import { LockStepRun, messagesOf, type Letter } from '../../../test/fixtures/lock-step/lock-step-run.ts'
+import { LockStepRun, messagesOf, type Envelope } from '../../../test/fixtures/lock-step/lock-step-run.ts'
 import type { OralMessage } from './messages.ts'
 import { orders } from './options.ts'
 import { OralMessages } from './oral-messages.ts'
 import { SignedMessages } from './signed-messages.ts'
 
-// Goal: OM(2) is correct with two traitors among seven generals, which are too many to explore, and pitfalls J8 and
-// J11: the messages that each call counts, and their number. Method: traitors always send the same order, or random
-// ones; messages are counted.
+// Goal: OM(2) is correct with two traitors among seven generals, which is too large for the model checker. Pitfalls J8
+// and J11: each recursive call counts the right messages, and their total matches the formula. Method: traitors send a
+// fixed or random order, and messages are counted.
 
 const generals = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
 
-function decisions(traitors: readonly string[], lie: (letter: Letter<OralMessage>) => string): Set<string | undefined> {
+function decisions(
+  traitors: readonly string[],
+  falseOrder: (envelope: Envelope<OralMessage>) => string,
+): Set<string | undefined> {
   const options = { commander: 'a', traitors: 2, orders }
   const run = new LockStepRun(generals, 'attack', (env) => new OralMessages(env, generals, options), traitors)
   // Traitors send an order on each path, as loyal generals do, but not the one that they have received.
   const loyal = new LockStepRun(generals, 'attack', (env) => new OralMessages(env, generals, options))
   while (!run.isOver) {
-    const lies = loyal
-      .say()
+    const forged = loyal
+      .send()
       .filter(({ from }) => traitors.includes(from))
-      .map((letter): Letter<OralMessage> => {
-        const { from, to, message } = letter
-        return { from, to, message: { path: message.path, order: lie(letter) } }
+      .map((envelope): Envelope<OralMessage> => {
+        const { from, to, message } = envelope
+        return { from, to, message: { path: message.path, order: falseOrder(envelope) } }
       })
-    const said = run.say()
-    run.hear([...said, ...lies])
-    loyal.hear(said)
+    const sent = run.send()
+    run.deliver([...sent, ...forged])
+    loyal.deliver(sent)
   }
   return new Set(run.decisions().values())
 }
@@ -37,7 +40,7 @@ test('two traitors of seven do not outvote a loyal commander', () => {
   expect(decisions(['f', 'g'], () => 'retreat')).toEqual(new Set(['attack']))
 })
 
-test('nor do they tear the others apart, whatever chance has them say', () => {
+test('two traitors that send random orders cannot make loyal generals disagree', () => {
   const stream = seeded(1)
   for (let run = 0; run < 100; run++) {
     const traitors = run % 2 === 0 ? ['a', 'g'] : ['f', 'g']
@@ -55,33 +58,33 @@ interface Counted {
 const closedForms = new URL('../../../testdata/closed-forms/values.json', import.meta.url)
 const { oralMessages } = JSON.parse(readFileSync(closedForms, 'utf8')) as { readonly oralMessages: readonly Counted[] }
 
-test.each(oralMessages)('OM($m) of $n generals takes $messages messages', ({ n, m, messages }) => {
+test.each(oralMessages)('OM($m) with $n generals sends $messages messages', ({ n, m, messages }) => {
   const sent = messagesOf(n, 'attack', (env, nodes) => {
     return new OralMessages(env, nodes, { commander: 'n0', traitors: m, orders })
   })
   expect(sent).toBe(messages)
 })
 
-test.each([4, 5, 7, 10])('SM(m) of %i generals takes (n − 1)² messages', (n) => {
+test.each([4, 5, 7, 10])('SM(m) with %i generals sends (n − 1)² messages', (n) => {
   const sent = messagesOf(n, 'attack', (env, nodes) => {
     return new SignedMessages(env, nodes, { commander: 'n0', traitors: 2, orders, instance: 'counted' })
   })
   expect(sent).toBe((n - 1) ** 2)
 })
 
-test('the bound on messages of one general is what a loyal one sends', () => {
+test('mostMessages equals the number of messages that a loyal general sends', () => {
   const options = { commander: 'a', traitors: 2, orders }
   const run = new LockStepRun(generals, 'attack', (env) => new OralMessages(env, generals, options))
   const own = new OralMessages({ self: 'c' }, generals, options)
   for (let round = 1; !run.isOver; round++) {
-    const letters = run.say()
+    const envelopes = run.send()
     const from = round === 1 ? 'a' : 'b'
-    expect(letters.filter((one) => one.from === from && one.to === 'c')).toHaveLength(own.mostMessages(round))
-    run.hear(letters)
+    expect(envelopes.filter((one) => one.from === from && one.to === 'c')).toHaveLength(own.mostMessages(round))
+    run.deliver(envelopes)
   }
 })
 
-test('too few generals are refused', () => {
+test('a configuration with too few generals is rejected', () => {
   const oral = (): unknown => new OralMessages({ self: 'a' }, ['a', 'b', 'c'], { commander: 'a', traitors: 1, orders })
   expect(oral).toThrow('oral messages: n > 3m')
 })

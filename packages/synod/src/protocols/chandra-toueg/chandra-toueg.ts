@@ -18,7 +18,7 @@ import { initialChandraTouegState, type ChandraTouegState, type Estimate } from 
 /** The effects that `ChandraToueg` needs from its host. */
 export type ChandraTouegEnvironment = Environment<Message, Durable> & Decides
 
-type Of<Type extends Message['type']> = Extract<Message, { type: Type }>
+type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>
 
 /**
  * Consensus with a ◊S failure detector, for n > 2f (Chandra and Toueg 1996, figure 6). The coordinator rotates each
@@ -104,14 +104,14 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
       case 'ack':
       case 'nack':
       case 'round':
-        return this.receiveOfRound(message, from)
+        return this.onRoundMessage(message, from)
     }
   }
 
   timeout(timer: TimerName): void {
-    const ofDetector = subprotocolTimer('detector', timer)
-    if (ofDetector === undefined) return this.retransmit()
-    this.detector.timeout(ofDetector)
+    const detectorTimer = subprotocolTimer('detector', timer)
+    if (detectorTimer === undefined) return this.retransmit()
+    this.detector.timeout(detectorTimer)
     this.checkCoordinator()
   }
 
@@ -151,7 +151,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   }
 
   /** A message from a later round moves the node to that round, as if it had suspected the coordinators in between. */
-  private receiveOfRound(
+  private onRoundMessage(
     message: Exclude<Message, { type: 'detector' | 'broadcast' | 'decision' }>,
     from: NodeId,
   ): void {
@@ -174,14 +174,14 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
         return this.onProposal(message, from)
       case 'ack':
       case 'nack':
-        return this.onAnswer(message, from)
+        return this.onResponse(message, from)
       case 'round':
         if (again && !isNew && !state.acknowledged) this.sendEstimate(false)
     }
   }
 
   /** Phase 2: picks the estimate with the highest timestamp among a majority, even if another is more common. */
-  private onEstimate({ estimate, timestamp, again, round }: Of<'estimate'>, from: NodeId): void {
+  private onEstimate({ estimate, timestamp, again, round }: MessageOf<'estimate'>, from: NodeId): void {
     const { state } = this
     if (state.proposal !== undefined) {
       if (again) this.env.send(from, { type: 'proposal', round, value: state.proposal, again: false })
@@ -197,7 +197,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   }
 
   /** Phase 3: adopts the value durably before acknowledging it. */
-  private onProposal({ round, value }: Of<'proposal'>, from: NodeId): void {
+  private onProposal({ round, value }: MessageOf<'proposal'>, from: NodeId): void {
     const { state } = this
     if (!state.acknowledged) {
       Object.assign(state, { estimate: value, timestamp: round, acknowledged: true })
@@ -216,7 +216,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   }
 
   /** Phase 4: the coordinator waits for responses from a majority, including itself, and decides if all are acks. */
-  private onAnswer({ type }: Of<'ack' | 'nack'>, from: NodeId): void {
+  private onResponse({ type }: MessageOf<'ack' | 'nack'>, from: NodeId): void {
     const { state } = this
     if (state.proposal === undefined) return
     state.answers = { ...state.answers, [from]: type === 'ack' }
@@ -257,12 +257,14 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     env.setTimer('again', this.options.againMin, this.options.againMax)
   }
 
-  private missing(those: Readonly<Record<NodeId, unknown>>): readonly NodeId[] {
-    return this.nodes.filter((id) => id !== this.env.self && !(id in those))
+  private missing(received: Readonly<Record<NodeId, unknown>>): readonly NodeId[] {
+    return this.nodes.filter((id) => id !== this.env.self && !(id in received))
   }
 }
 
-/** Estimates with the same timestamp have one value, or are first proposals. */
+/**
+ * The estimate with the highest timestamp. Ties have the same value, except at timestamp 0, where any value is safe.
+ */
 function newest(estimates: readonly Estimate[]): Command | undefined {
   let chosen: Estimate = { estimate: undefined, timestamp: 0 }
   for (const one of estimates) {

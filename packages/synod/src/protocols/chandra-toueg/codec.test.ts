@@ -4,21 +4,22 @@ import { Malformed, Reader, Writer } from '../../core/index.ts'
 import { chandraTouegCodec, strongCodec } from './codec.ts'
 import type { Durable, Message, StrongMessage } from './messages.ts'
 
-// Goal: what is written is read again, and bytes that are none of ours are refused. Method: any messages, any bytes.
+// Goal: messages and records survive a round trip, and invalid bytes throw `Malformed`. Method: generated messages and
+// random bytes.
 
 const type = <const T extends string>(...names: T[]): fc.Arbitrary<T> => fc.constantFrom(...names)
 const number = fc.maxSafeNat()
 const node = fc.stringMatching(/^[a-z]{1,3}$/)
 const value = fc.record({ origin: node, sequence: number, checksum: fc.nat(), bytes: fc.uint8Array({ maxLength: 9 }) })
 const estimate = { estimate: fc.option(value, { nil: undefined }), timestamp: number }
-const ofRound = { round: number, again: fc.boolean() }
+const roundFields = { round: number, again: fc.boolean() }
 const stamp = { incarnation: number, sequence: number }
 const detector = fc.record({ type: type('detector'), message: fc.record({ type: type('heartbeat', 'ask'), ...stamp }) })
 
 const message: fc.Arbitrary<Message> = fc.oneof(
-  fc.record({ type: type('estimate'), ...estimate, ...ofRound }),
-  fc.record({ type: type('proposal'), value, ...ofRound }),
-  fc.record({ type: type('ack', 'nack', 'round'), ...ofRound }),
+  fc.record({ type: type('estimate'), ...estimate, ...roundFields }),
+  fc.record({ type: type('proposal'), value, ...roundFields }),
+  fc.record({ type: type('ack', 'nack', 'round'), ...roundFields }),
   fc.record({ type: type('decision'), value }),
   fc.record({ type: type('broadcast'), message: fc.record({ origin: node, sequence: number, value }) }),
   detector,
@@ -29,9 +30,12 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: type('decided'), value }),
 )
 const values = fc.dictionary(node, value, { maxKeys: 4, noNullPrototype: true })
-const strong: fc.Arbitrary<StrongMessage> = fc.oneof(fc.record({ type: type('values'), values, ...ofRound }), detector)
+const strong: fc.Arbitrary<StrongMessage> = fc.oneof(
+  fc.record({ type: type('values'), values, ...roundFields }),
+  detector,
+)
 
-function again<Thing>(write: (out: Writer) => void, read: (input: Reader) => Thing): Thing {
+function roundTrip<T>(write: (out: Writer) => void, read: (input: Reader) => T): T {
   const out = new Writer()
   write(out)
   const payload = new Uint8Array(out.payloadLength)
@@ -46,33 +50,33 @@ function again<Thing>(write: (out: Writer) => void, read: (input: Reader) => Thi
   return found
 }
 
-test('any message, and any record', () => {
+test('messages and records survive a round trip', () => {
   fc.assert(
-    fc.property(message, record, strong, (said, written, saidOfS) => {
+    fc.property(message, record, strong, (sent, written, strongSent) => {
       const codec = chandraTouegCodec
       expect(
-        again(
-          (out) => codec.message(said, out),
+        roundTrip(
+          (out) => codec.message(sent, out),
           (input) => codec.readMessage(input),
         ),
-      ).toEqual(said)
+      ).toEqual(sent)
       expect(
-        again(
+        roundTrip(
           (out) => codec.record(written, out),
           (input) => codec.readRecord(input),
         ),
       ).toEqual(written)
       expect(
-        again(
-          (out) => strongCodec.message(saidOfS, out),
+        roundTrip(
+          (out) => strongCodec.message(strongSent, out),
           (input) => strongCodec.readMessage(input),
         ),
-      ).toEqual(saidOfS)
+      ).toEqual(strongSent)
     }),
   )
 })
 
-test('any other bytes are malformed, or a message', () => {
+test('decoding arbitrary bytes throws only Malformed', () => {
   const readers: ((input: Reader) => unknown)[] = [
     (input) => chandraTouegCodec.readMessage(input),
     (input) => chandraTouegCodec.readRecord(input),

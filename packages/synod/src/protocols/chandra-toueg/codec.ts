@@ -43,9 +43,9 @@ export const strongCodec: Codec<StrongMessage, never> = {
   protocol: 'chandra-toueg-strong',
   message: writeStrongMessage,
   readMessage: readStrongMessage,
-  record: () => assert(false, 'the algorithm over S writes nothing'),
+  record: () => assert(false, 'StrongConsensus writes no journal records'),
   readRecord: () => {
-    throw new Malformed('a record of an algorithm that writes none')
+    throw new Malformed('unexpected journal record: StrongConsensus writes none')
   },
   urgency: () => 'urgent',
   attachment: () => undefined,
@@ -91,20 +91,20 @@ function readMessage(input: Reader): Message {
     case messages.detector:
       return { type: 'detector', message: readDetectorMessage(input) }
   }
-  const ofRound = { round: input.u53(), again: input.flag() }
+  const roundFields = { round: input.u53(), again: input.flag() }
   switch (type) {
     case messages.estimate:
-      return { type: 'estimate', ...ofRound, estimate: readOptional(input, readCommand), timestamp: input.u53() }
+      return { type: 'estimate', ...roundFields, estimate: readOptional(input, readCommand), timestamp: input.u53() }
     case messages.proposal:
-      return { type: 'proposal', ...ofRound, value: input.command() }
+      return { type: 'proposal', ...roundFields, value: input.command() }
     case messages.ack:
-      return { type: 'ack', ...ofRound }
+      return { type: 'ack', ...roundFields }
     case messages.nack:
-      return { type: 'nack', ...ofRound }
+      return { type: 'nack', ...roundFields }
     case messages.round:
-      return { type: 'round', ...ofRound }
+      return { type: 'round', ...roundFields }
     default:
-      throw new Malformed(`a message of type ${type}`)
+      throw new Malformed(`unknown Chandra-Toueg message type ${type}`)
   }
 }
 
@@ -132,7 +132,7 @@ function readRecord(input: Reader): Durable {
     case records.stand:
       return { type: 'stand', round: input.u53(), estimate: readOptional(input, readCommand), timestamp: input.u53() }
     default:
-      throw new Malformed(`a record of type ${type}`)
+      throw new Malformed(`unknown Chandra-Toueg record type ${type}`)
   }
 }
 
@@ -151,8 +151,8 @@ function writeStrongMessage(message: StrongMessage, out: Writer): void {
 function readStrongMessage(input: Reader): StrongMessage {
   const type = input.u8()
   if (type === messages.detector) return { type: 'detector', message: readDetectorMessage(input) }
-  if (type !== messages.values) throw new Malformed(`a message of type ${type}`)
-  const ofRound = { round: input.u53(), again: input.flag() }
+  if (type !== messages.values) throw new Malformed(`unknown Chandra-Toueg message type ${type}`)
+  const roundFields = { round: input.u53(), again: input.flag() }
   const entries = readList(input, 1, () => [input.text(), input.command()] as const)
-  return { type: 'values', ...ofRound, values: Object.fromEntries(entries) satisfies Values }
+  return { type: 'values', ...roundFields, values: Object.fromEntries(entries) satisfies Values }
 }

@@ -1,5 +1,5 @@
 /**
- * Consensus with unreliable failure detectors: over ◊S, for n > 2f, and over S, for any f < n.
+ * Consensus with unreliable failure detectors: using ◊S for n > 2f, and using S for any f < n.
  *
  * @module
  */

@@ -2,7 +2,7 @@ import { majority, type Command, type Invariant, type NodeId } from '../../core/
 import type { Round } from './messages.ts'
 import type { ChandraTouegState } from './state.ts'
 
-/** One participant as the invariants see it. */
+/** The view of a node that invariants check. */
 export interface ChandraTouegNode {
   readonly id: NodeId
   readonly incarnation: number
@@ -11,7 +11,7 @@ export interface ChandraTouegNode {
 }
 
 /** A coordinator proposes one value in its round. */
-const oneProposalARound: Invariant<ChandraTouegNode> = {
+const oneProposalPerRound: Invariant<ChandraTouegNode> = {
   name: 'one proposal a round',
   watch: () => {
     const proposals = new Map<Round, string>()
@@ -32,16 +32,16 @@ function lockedValue(members: number): Invariant<ChandraTouegNode> {
   return {
     name: 'locked value',
     watch: () => {
-      const takers = new Map<Round, Set<NodeId>>()
+      const adoptersByRound = new Map<Round, Set<NodeId>>()
       const proposals = new Map<Round, string>()
       let locked: { readonly round: Round; readonly value: string } | undefined
       return ({ id, state, durable: { timestamp, estimate } }) => {
         if (state.proposal !== undefined) proposals.set(state.round, nameOf(state.proposal))
         if (timestamp > 0 && estimate !== undefined) {
-          const those = takers.get(timestamp) ?? new Set<NodeId>()
-          takers.set(timestamp, those.add(id))
+          const adopters = adoptersByRound.get(timestamp) ?? new Set<NodeId>()
+          adoptersByRound.set(timestamp, adopters.add(id))
           const isFirst = locked === undefined || timestamp < locked.round
-          if (isFirst && those.size >= majority(members)) locked = { round: timestamp, value: nameOf(estimate) }
+          if (isFirst && adopters.size >= majority(members)) locked = { round: timestamp, value: nameOf(estimate) }
         }
         for (const [round, proposed] of proposals) {
           if (locked !== undefined && round > locked.round && proposed !== locked.value)
@@ -53,23 +53,25 @@ function lockedValue(members: number): Invariant<ChandraTouegNode> {
   }
 }
 
-/** What a coordinator counts is on the sender's disk: the round of an estimate, the timestamp of an ack. */
-const countsWhatIsDurable: Invariant<ChandraTouegNode> = {
+/**
+ * A coordinator counts an estimate only after the sender's round is durable, and an ack only after its timestamp is.
+ */
+const durableBeforeCounted: Invariant<ChandraTouegNode> = {
   name: 'counts what is durable',
   watch:
     () =>
     ({ id, state }, nodes) => {
       for (const { id: other, durable } of nodes) {
         if (other in state.estimates && durable.round < state.round)
-          return `${id} counts the estimate of ${other} in round ${state.round}, which is not durable`
+          return `${id} counts ${other}'s estimate in round ${state.round}, which is not durable`
         if (state.answers[other] === true && durable.timestamp < state.round)
-          return `${id} counts the ack of ${other} in round ${state.round}, which is not durable`
+          return `${id} counts ${other}'s ack in round ${state.round}, which is not durable`
       }
       return undefined
     },
 }
 
-/** Rounds and timestamps never go back, not even over a restart, and no timestamp is later than the round. */
+/** Durable rounds and timestamps never decrease, even across a restart, and a timestamp never exceeds the round. */
 const monotonicity: Invariant<ChandraTouegNode> = {
   name: 'monotonicity',
   watch: () => {
@@ -87,9 +89,9 @@ const monotonicity: Invariant<ChandraTouegNode> = {
   },
 }
 
-/** The invariants of a world with so many participants. */
+/** The invariants for a group of `members` nodes. */
 export function chandraTouegInvariants(members: number): readonly Invariant<ChandraTouegNode>[] {
-  return [oneProposalARound, countsWhatIsDurable, lockedValue(members), monotonicity]
+  return [oneProposalPerRound, durableBeforeCounted, lockedValue(members), monotonicity]
 }
 
 function nameOf({ origin, sequence, checksum }: Command): string {

@@ -3,9 +3,9 @@ import type { Message } from './messages.ts'
 import type { ChandraTouegState } from './state.ts'
 
 /**
- * Whether a message can no longer matter to a participant, in this state or any later one. Such messages are: those of
- * a round that it has left, if they ask for no answer; any such message after the decision; a broadcast that it has
- * relayed. The explorer leaves them out, and checks that claim.
+ * Whether the receiver would ignore this message in its current state and in every later one. That applies to messages
+ * for a past round or after the decision, unless they request a response, and to broadcasts that it has already
+ * relayed. The model checker drops such messages, and verifies that they have no effect.
  */
 export function isIrrelevant(message: Message, _from: NodeId, state: ChandraTouegState): boolean {
   switch (message.type) {

@@ -8,7 +8,7 @@ import type { Detection, DetectorMessage, FailureDetector } from '../failure-det
 export type DetectorMaker = (
   env: SubprotocolEnvironment<DetectorMessage>,
   nodes: readonly NodeId[],
-  place: () => Detection,
+  currentState: () => Detection,
 ) => FailureDetector
 
 /** Options for `ChandraToueg` and `StrongConsensus`. */

@@ -3,14 +3,14 @@ import type { NodeId } from '../../core/index.ts'
 import { initialBroadcastState, ReliableBroadcast, type BroadcastMessage } from './reliable-broadcast.ts'
 import { valueOf } from '../../../test/fixtures/chandra-toueg/chandra-toueg-script.ts'
 
-// Goal: pitfall L10: a process relays a message before it delivers it. Method: the order of one process's actions; and
-// a sender that crashes after its first message.
+// Goal: pitfall L10: a process relays a message before delivering it. Method: record the order of one process's
+// actions, and let a sender crash after its first message.
 
-/** What it does, in order. */
-function process(self: NodeId, done: string[], out: [NodeId, BroadcastMessage][] = []): ReliableBroadcast {
+/** Creates a process that logs its actions, in order, to `actions`. */
+function process(self: NodeId, actions: string[], out: [NodeId, BroadcastMessage][] = []): ReliableBroadcast {
   const state = { ...initialBroadcastState }
   const send = (to: NodeId, message: BroadcastMessage): void => {
-    done.push(`to ${to}`)
+    actions.push(`to ${to}`)
     out.push([to, message])
   }
   const nothing = (): void => undefined
@@ -18,7 +18,7 @@ function process(self: NodeId, done: string[], out: [NodeId, BroadcastMessage][]
   return new ReliableBroadcast(
     env,
     ['a', 'b', 'c'],
-    ({ origin }) => done.push(`delivers ${origin}`),
+    ({ origin }) => actions.push(`delivers ${origin}`),
     () => state,
   )
 }
@@ -26,26 +26,26 @@ function process(self: NodeId, done: string[], out: [NodeId, BroadcastMessage][]
 const message = { origin: 'a', sequence: 1, value: valueOf('red') }
 
 test('relays, and only then delivers', () => {
-  const done: string[] = []
-  process('b', done).receive(message)
-  expect(done).toEqual(['to a', 'to c', 'delivers red'])
+  const actions: string[] = []
+  process('b', actions).receive(message)
+  expect(actions).toEqual(['to a', 'to c', 'delivers red'])
 })
 
 test('delivers once', () => {
-  const done: string[] = []
-  const b = process('b', done)
+  const actions: string[] = []
+  const b = process('b', actions)
   b.receive(message)
   b.receive(message)
   b.receive({ ...message, sequence: 2 })
-  expect(done.filter((what) => what.startsWith('delivers'))).toHaveLength(2)
+  expect(actions.filter((what) => what.startsWith('delivers'))).toHaveLength(2)
 })
 
-test('what one delivers all deliver, though the sender crashed in the middle', () => {
+test('if one process delivers a message, all do, even if the sender crashed during the broadcast', () => {
   const out: [NodeId, BroadcastMessage][] = []
   process('a', []).broadcast(valueOf('red'))
-  const [done, doneOfC]: [string[], string[]] = [[], []]
-  process('b', done, out).receive(message)
-  const c = process('c', doneOfC)
+  const [actions, actionsOfC]: [string[], string[]] = [[], []]
+  process('b', actions, out).receive(message)
+  const c = process('c', actionsOfC)
   for (const [to, relayed] of out) if (to === 'c') c.receive(relayed)
-  expect(doneOfC).toContain('delivers red')
+  expect(actionsOfC).toContain('delivers red')
 })

@@ -1,6 +1,6 @@
 import { Subprotocol, type Command, type NodeId, type SubprotocolEnvironment } from '../../core/index.ts'
 
-/** A value on its way, identified by its original sender and a sequence. */
+/** A broadcast value, identified by its original sender and a sequence number. */
 export interface BroadcastMessage {
   readonly origin: NodeId
   readonly sequence: number
@@ -8,18 +8,18 @@ export interface BroadcastMessage {
 }
 
 export interface BroadcastState {
-  /** How many messages this process has sent, in all its incarnations. */
+  /** The number of broadcasts that this process has started. */
   readonly sent: number
-  /** `origin:sequence`, sorted. */
+  /** The sorted IDs of the delivered messages, in the form `origin:sequence`. */
   readonly delivered: readonly string[]
 }
 
 export const initialBroadcastState: BroadcastState = { sent: 0, delivered: [] }
 
 /**
- * Reliable broadcast by relaying (Chandra and Toueg 1996, figure 2): a process that receives a message for the first
- * time sends it to all others, and only then delivers it. So if one process that stays up delivers it, all that stay up
- * do, even if the sender crashed while it was sending. n(n − 1) messages.
+ * Reliable broadcast by relaying (Chandra and Toueg 1996, figure 2). A process that receives a message for the first
+ * time sends it to all others before delivering it. If one correct process delivers it, all correct processes do, even
+ * if the sender crashed while sending. A broadcast takes n(n − 1) messages.
  */
 export class ReliableBroadcast extends Subprotocol<BroadcastState> {
   private readonly env: SubprotocolEnvironment<BroadcastMessage>
@@ -30,9 +30,9 @@ export class ReliableBroadcast extends Subprotocol<BroadcastState> {
     env: SubprotocolEnvironment<BroadcastMessage>,
     nodes: readonly NodeId[],
     deliver: (value: Command, origin: NodeId) => void,
-    place: () => BroadcastState,
+    currentState: () => BroadcastState,
   ) {
-    super(place)
+    super(currentState)
     this.env = env
     this.others = nodes.filter((id) => id !== env.self)
     this.deliver = deliver

@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { playChandraTouegScript, ScriptWorld } from '../../../test/fixtures/chandra-toueg/chandra-toueg-script.ts'
 import { testScripts } from '../../../test/fixtures/scripts/test-scripts.ts'
 
-// Pitfalls L7, L8, L9, L11 and L12. Each script names its source.
+// Pitfalls L7, L8, L9, L11 and L12. Each script says which one it covers.
 testScripts(new URL('testdata/', import.meta.url), playChandraTouegScript)
 
-describe('a good run of n processes', () => {
+describe('a fault-free run with n processes', () => {
   test.each([2, 3, 4, 5, 7])('over ◊S costs 3(n − 1) + n(n − 1) messages: n = %d', (n) => {
     expect(sentBy('processes', n)).toBe(3 * (n - 1) + n * (n - 1))
   })
@@ -22,7 +22,7 @@ function sentBy(kind: 'processes' | 'strong', n: number): number {
   return world.sent
 }
 
-test('over ◊S r mod n comes to everybody: with all but one suspected, everybody coordinates a round (L11)', () => {
+test('with ◊S, a process that suspects all others skips to the round that it coordinates (L11)', () => {
   const world = new ScriptWorld('processes', ['a', 'b', 'c'])
   for (const id of world.ids) {
     world.run('suspect', [id, ...world.ids.filter((other) => other !== id)])

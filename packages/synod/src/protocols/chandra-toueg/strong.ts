@@ -62,21 +62,21 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     if (this.state.round > 0) return false
     this.state.known = { [this.env.self]: command }
     this.sendValues(1, this.state.known)
-    this.goOn()
+    this.advance()
     return true
   }
 
   receive(message: StrongMessage, from: NodeId): void {
     if (message.type === 'detector') this.detector.receive(message.message, from)
     else this.onValues(message, from)
-    this.goOn()
+    this.advance()
   }
 
   timeout(timer: TimerName): void {
-    const ofDetector = subprotocolTimer('detector', timer)
-    if (ofDetector === undefined) return this.retransmit()
-    this.detector.timeout(ofDetector)
-    this.goOn()
+    const detectorTimer = subprotocolTimer('detector', timer)
+    if (detectorTimer === undefined) return this.retransmit()
+    this.detector.timeout(detectorTimer)
+    this.advance()
   }
 
   private onValues({ round, values, again }: Extract<StrongMessage, { type: 'values' }>, from: NodeId): void {
@@ -104,7 +104,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
   }
 
   /** "Wait until for each q: received from q, or q is suspected." */
-  private goOn(): void {
+  private advance(): void {
     while (this.state.round > 0 && this.state.decided === undefined && this.waitsFor().length === 0) this.endRound()
   }
 
@@ -117,13 +117,13 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     const { state, nodes } = this
     const heard = Object.values(state.heard[state.round] ?? {})
     if (state.round === nodes.length) return this.decide(heard)
-    const learnt: Record<NodeId, Command> = {}
+    const learned: Record<NodeId, Command> = {}
     for (const id of nodes) {
       const value = heard.find((values) => values[id] !== undefined)?.[id]
-      if (value !== undefined && state.known[id] === undefined) learnt[id] = value
+      if (value !== undefined && state.known[id] === undefined) learned[id] = value
     }
-    state.known = { ...state.known, ...learnt }
-    this.sendValues(state.round + 1, state.round + 1 === nodes.length ? state.known : learnt)
+    state.known = { ...state.known, ...learned }
+    this.sendValues(state.round + 1, state.round + 1 === nodes.length ? state.known : learned)
   }
 
   /** Phase 3: discards any value that some node does not know. */
@@ -131,7 +131,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     const { state } = this
     const first = this.nodes.find((id) => heard.every((values) => values[id] !== undefined))
     const value = first === undefined ? undefined : state.known[first]
-    assert(value !== undefined, 'weak accuracy: what a process that is never suspected knows is known by all')
+    assert(value !== undefined, 'weak accuracy: all processes know the values of a process that is never suspected')
     state.decided = value
     this.env.clearTimer('again')
     this.env.decide(1, state.round, value)

@@ -12,20 +12,20 @@ import {
 import { readList, writeList } from '../../core/index.ts'
 import { leastChoiceBytes, readChoice, writeChoice, type Choice } from './choice.ts'
 
-/** What a block contains beside payments. */
+/** The block fields specific to this protocol. */
 interface Fields extends Pick<ProducedBlock, 'confirmsFrom'> {
-  /** New choices of holders. */
+  /** Stakeholder votes that the branch does not contain yet. */
   readonly choices: readonly Choice[]
-  /** Each bars a producer that has made two blocks for one slot. */
+  /** Evidence of equivocation, which bars the producer. */
   readonly equivocations: readonly Equivocation[]
 }
 
-/** What a producer signs. */
+/** The content that a producer signs. */
 export interface BlockContent extends SlotContent, Fields {}
 
 export interface Block extends SignedBlock, Fields {}
 
-/** How these blocks are signed, written and read. */
+/** Signs, encodes and decodes delegated proof-of-stake blocks. */
 export const delegatedProofOfStakeBlocks: SignedBlocks<Fields> = signedBlocks<Fields>({
   write: ({ confirmsFrom, choices, equivocations }, out) => {
     out.u53(confirmsFrom)
@@ -37,6 +37,6 @@ export const delegatedProofOfStakeBlocks: SignedBlocks<Fields> = signedBlocks<Fi
     choices: readList(input, leastChoiceBytes, readChoice),
     equivocations: readList(input, leastEquivocationBytes, readEquivocation),
   }),
-  // The confirmed range, and two counts.
+  // `confirmsFrom` and two list lengths.
   leastBytes: 16,
 })

@@ -7,7 +7,7 @@ import type { Choice } from './choice.ts'
 import { defaultDelegatedProofOfStakeOptions } from './options.ts'
 import { genesisOf } from './state.ts'
 
-// Goal: turns, elections and the change of producers follow from the blocks of a branch. Method: a chain without signatures,
+// Goal: turns, elections and schedule changes are determined by a branch's blocks. Method: a chain of unsigned blocks
 // in which every producer takes its turn.
 
 const genesis = { time: 0, balances: {}, stakes: { x: 3, y: 2, z: 2 }, schedule: ['a', 'b', 'c', 'd'] }
@@ -28,15 +28,15 @@ function choice(holder: string, producers: string, sequence = 1): Choice {
   return { holder, producers: producers.split(' '), sequence, signature: new Uint8Array() }
 }
 
-test('pitfall N22: a missed turn is over with its time, and moves no other', () => {
-  const one = present(after(root), 'it is the turn of b')
+test('pitfall N22: a missed turn is skipped without shifting later turns', () => {
+  const one = present(after(root), "it is b's turn")
   expect(one.block.producer).toBe('b')
   expect(after(one, { slot: 3 })?.block.producer).toBe('d')
   expect(after(one, { slot: 3, producer: 'c' })).toBe(undefined)
   expect(after(one, { slot: 1, producer: 'b' })).toBe(undefined)
 })
 
-test('pitfall N22: elected producers begin once the block that says so is irreversible', () => {
+test('pitfall N22: a new schedule starts once the block that proposes it is irreversible', () => {
   const choices = [choice('x', 'b c d e'), choice('y', 'a b c e')]
   let entry = present(after(root, { choices }), 'it contains two choices')
   expect(entry.next).toEqual({ height: 1, schedule: ['b', 'c', 'e', 'd'] })
@@ -55,14 +55,14 @@ test('the old producers make nothing irreversible after the block that replaces 
   expect(entry.confirmations.flat()).toEqual([])
 })
 
-test('a choice counts once, and only of a holder', () => {
+test('a vote counts only once, and only from a stakeholder', () => {
   expect(after(root, { choices: [choice('x', 'a'), choice('x', 'b')] })).toBe(undefined)
   expect(after(root, { choices: [choice('x', 'a'), choice('x', 'b', 2)] })?.next?.schedule).toEqual(['b'])
   expect(after(root, { choices: [choice('a', 'a')] })).toBe(undefined)
   expect(after(root, { choices: [choice('x', 'a b c d e')] })).toBe(undefined)
 })
 
-test('pitfall N4: a producer that was caught is barred once, and elected no more', () => {
+test('pitfall N4: an equivocating producer is barred once, and cannot be elected again', () => {
   const caught = (producer: string): Equivocation => ({ producer, slot: 1, blocks: [first, first] })
   expect(after(root, { equivocations: [caught('a'), caught('a')] })).toBe(undefined)
   const one = present(after(root, { equivocations: [caught('a')] }), 'it contains a proof')
@@ -70,6 +70,6 @@ test('pitfall N4: a producer that was caught is barred once, and elected no more
   expect(after(one, { equivocations: [caught('a')] })).toBe(undefined)
   const choices = [choice('x', 'a b c')]
   expect(after(root, { equivocations: [caught('a')], choices })?.next?.schedule).toEqual(['b', 'c'])
-  // Without any producer the chain would end.
+  // With no producers, the chain would halt.
   expect(after(root, { equivocations: ['a', 'b', 'c', 'd'].map(caught) })?.next).toBe(undefined)
 })

@@ -4,14 +4,14 @@ import type { Block } from './block.ts'
 import { isPossible, type Choice } from './choice.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
-/** What the blocks of a branch say about its producers. It depends on these blocks alone. */
+/** The producer schedule and election state of a branch, derived from its blocks alone. */
 export interface Branch extends Agreement {
   /** The producers in the order of their turns. */
   readonly schedule: readonly NodeId[]
   /** The next schedule, and the height of the block that proposes it. It begins once that block is irreversible. */
   readonly next: { readonly height: number; readonly schedule: readonly NodeId[] } | undefined
   readonly choices: Readonly<Record<NodeId, Choice>>
-  /** Producers that were caught with two blocks for one slot. No choice elects them any more. */
+  /** Producers that signed two blocks for one slot. They can no longer be elected. */
   readonly barred: readonly NodeId[]
 }
 
@@ -19,12 +19,12 @@ export function firstBranch({ genesis: { schedule } }: DelegatedProofOfStakeOpti
   return { ...firstAgreement, schedule, next: undefined, choices: {}, barred: [] }
 }
 
-/** Turns follow the clock, so a producer that is away costs its own turns, and moves no other's. */
+/** Turns follow the clock, so an offline producer misses its own turns without shifting the others. */
 export function producerOf(slot: number, { schedule }: Pick<Branch, 'schedule'>): NodeId | undefined {
   return schedule[slot % schedule.length]
 }
 
-/** The branch with one more block; undefined: the block breaks a rule. Signatures are verified elsewhere. */
+/** Extends the branch by one block, or returns undefined if it is invalid. Signatures are verified elsewhere. */
 export function branchAfter(
   parent: TreeEntry<Block, Branch>,
   block: Block,
@@ -32,7 +32,7 @@ export function branchAfter(
 ): Branch | undefined {
   const { schedule, next } = parent
   if (block.slot <= parent.block.slot || producerOf(block.slot, parent) !== block.producer) return undefined
-  // The old producers make nothing irreversible after the block that replaces them: the new ones could contradict it.
+  // The old producers must not finalize past the block that replaces them, or the new ones could finalize a conflict.
   const agreement = agreementAfter(parent, block, schedule, next?.height)
   const choices = choicesAfter(parent.choices, block.choices, options)
   const barred = barredAfter(parent.barred, block.equivocations)
@@ -43,14 +43,14 @@ export function branchAfter(
   return { ...agreement, schedule, next: next ?? proposal(agreement.height, schedule, chosen, options), ...chosen }
 }
 
-/** undefined: one of these producers is barred already. */
+/** Adds the equivocators to the barred producers. Returns undefined if one is already barred. */
 function barredAfter(before: readonly NodeId[], equivocations: readonly Equivocation[]): readonly NodeId[] | undefined {
   if (equivocations.length === 0) return before
   const after = new Set([...before, ...equivocations.map(({ producer }) => producer)])
   return after.size === before.length + equivocations.length ? [...after] : undefined
 }
 
-/** The holders' choices after a block; undefined: the block contains one that is no holder's next one. */
+/** Applies a block's stakeholder votes. Returns undefined if a vote is invalid or out of sequence. */
 function choicesAfter(
   before: Branch['choices'],
   made: readonly Choice[],
@@ -67,7 +67,7 @@ function choicesAfter(
   return after
 }
 
-/** The next schedule if the holders have elected other producers than the present ones, or if one of these is barred. */
+/** Proposes a new schedule if the election result differs from the current one, or a current producer is barred. */
 function proposal(
   height: number,
   schedule: readonly NodeId[],
@@ -76,12 +76,12 @@ function proposal(
 ): Branch['next'] {
   const elected = electedBy(chosen, options)
   const wanted = elected.length > 0 ? elected : schedule.filter((id) => !chosen.barred.includes(id))
-  // Without any producer left, the chain would end.
+  // With no producers, the chain would halt.
   const isNew = wanted.length > 0 && wanted.toSorted().join(' ') !== schedule.toSorted().join(' ')
   return isNew ? { height, schedule: wanted } : undefined
 }
 
-/** The producers with most stake behind them; of two with the same stake, the one whose name comes first. */
+/** The producers with the most stake voting for them. Ties are broken by name. */
 export function electedBy(
   { choices, barred }: Pick<Branch, 'choices' | 'barred'>,
   { genesis, producers }: DelegatedProofOfStakeOptions,
@@ -94,7 +94,7 @@ export function electedBy(
   return ranked.slice(0, producers).map(([id]) => id)
 }
 
-/** What producers that stay have confirmed still counts: they confirm no height twice. */
+/** Keeps the confirmations of producers that remain in the schedule, because they cannot confirm a height again. */
 function handedOver(agreement: Agreement, schedule: readonly NodeId[]): Agreement {
   const confirmations = agreement.confirmations.map((by) => by.filter((id) => schedule.includes(id)))
   return { ...agreement, confirmations }

@@ -5,7 +5,7 @@ import { delegatedProofOfStakeBlocks } from './block.ts'
 import { delegatedProofOfStakeCodec } from './codec.ts'
 import type { Durable, Message } from './messages.ts'
 
-// Goal: what is written is read again, and bytes that are nothing of ours are `Malformed`.
+// Goal: messages and records survive a round trip, and invalid bytes throw `Malformed`.
 const id = fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) => Buffer.from(bytes).toString('hex'))
 const text = fc.string({ maxLength: 8 })
 const signature = fc.uint8Array({ maxLength: 64 })
@@ -40,20 +40,20 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constant('caught' as const), equivocation }),
 )
 
-test('messages and records come back as they were', () => {
+test('messages and records survive a round trip', () => {
   fc.assert(
-    fc.property(message, record, (said, written) => {
+    fc.property(message, record, (sent, written) => {
       const [one, other] = [new Writer(), new Writer()]
-      delegatedProofOfStakeCodec.message(said, one)
+      delegatedProofOfStakeCodec.message(sent, one)
       delegatedProofOfStakeCodec.record(written, other)
-      expect(delegatedProofOfStakeCodec.readMessage(new Reader(one.control.slice(0, one.length)))).toEqual(said)
+      expect(delegatedProofOfStakeCodec.readMessage(new Reader(one.control.slice(0, one.length)))).toEqual(sent)
       expect(delegatedProofOfStakeCodec.readRecord(new Reader(other.control.slice(0, other.length)))).toEqual(written)
     }),
     { numRuns: 20 },
   )
 })
 
-test('a type without a number is malformed', () => {
+test('an unknown type code is malformed', () => {
   for (const number of [0, 5, 200])
     expect(() => delegatedProofOfStakeCodec.readRecord(new Reader(Uint8Array.of(number)))).toThrow(Malformed)
 })

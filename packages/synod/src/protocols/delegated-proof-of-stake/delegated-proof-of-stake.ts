@@ -84,8 +84,9 @@ export class DelegatedProofOfStake
   }
 
   /**
-   * The block may have been sent although the power failed before it was stored as a block of the tree. Unlike those
-   * blocks, it was recorded before it was validated. If it is invalid, it only counts as signed, as before the restart.
+   * Restores a block that this node produced. It may have been sent just before a power failure lost its `block`
+   * record. The `produced` record is written before validation, so an invalid block only counts as signed, as it did
+   * before the restart.
    */
   private restoreProduced(block: Block): void {
     this.remember(block)
@@ -93,7 +94,7 @@ export class DelegatedProofOfStake
     if (parent !== undefined && branchAfter(parent, block, this.options) !== undefined) this.restoreBlock(block)
   }
 
-  /** The parent is in the tree, so the height is known. */
+  /** Records that this node signed the block. Its parent must be in the tree. */
   private remember(block: Block): void {
     const { state, chain } = this
     const { height } = present(chain.tree.get(block.parent), 'a producer builds on a block that it knows')
@@ -157,7 +158,7 @@ export class DelegatedProofOfStake
     this.onTurn()
   }
 
-  /** A turn begins, or the clock has gone back. */
+  /** Runs at the start of each turn, or earlier if the clock was set back. */
   private onTurn(): void {
     const { env, options, chain } = this
     const begun = options.genesis.time * 1000
@@ -184,7 +185,7 @@ export class DelegatedProofOfStake
     const block = delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, env)
     this.remember(block)
     env.persist({ type: 'produced', block })
-    // The block reaches this node, and from there its peers, only once it is on disk.
+    // Send the block to ourselves, so that it is broadcast only after its record is durable.
     env.send(env.self, { type: 'blocks', blocks: [block], wanted: block.id })
   }
 

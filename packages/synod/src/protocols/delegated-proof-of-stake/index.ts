@@ -1,6 +1,6 @@
 /**
- * A block chain with delegated proof of stake, as EOS has it: the holders of stake elect producers, which make blocks in
- * fixed turns. A block is irreversible once more than two thirds of them have shown that they know it to be confirmed.
+ * A delegated proof-of-stake blockchain in the style of EOS. Stakeholders elect producers, which create blocks in a
+ * fixed rotation. A block is irreversible once more than two thirds of them have shown that they know it is confirmed.
  *
  * @module
  */

@@ -9,14 +9,14 @@ import type { Invariant, NodeId } from '../../core/index.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 import type { DelegatedProofOfStakeState } from './state.ts'
 
-/** One node as its invariants see it. */
+/** The view of a node that invariants check. */
 export type DelegatedProofOfStakeNode = WatchedChain<DelegatedProofOfStakeState>
 
-/** The properties that must hold after every event. `liars`: producers that do not keep to the rules. */
+/** The properties that must hold after every event. `byzantine` lists the faulty producers. */
 export function delegatedProofOfStakeInvariants(
   options: DelegatedProofOfStakeOptions,
-  liars: readonly NodeId[] = [],
+  byzantine: readonly NodeId[] = [],
 ): readonly Invariant<DelegatedProofOfStakeNode>[] {
   const provenGuilty = ({ equivocations }: DelegatedProofOfStakeState): readonly NodeId[] => Object.keys(equivocations)
-  return [oneFinalBlock, finalityLasts, honestAreSafe(liars, provenGuilty), ledgerFollowsTheChain(options)]
+  return [oneFinalBlock, finalityLasts, honestAreSafe(byzantine, provenGuilty), ledgerFollowsTheChain(options)]
 }

@@ -29,7 +29,7 @@ export interface DolevStrongState {
   readonly relay: readonly SignedValue[]
 }
 
-const most = 2
+const extractedMax = 2
 
 /**
  * Authenticated Byzantine broadcast (Dolev and Strong 1983). It tolerates any number f of faulty nodes, and takes f + 1
@@ -45,7 +45,7 @@ export class DolevStrong implements Synchronous<DolevStrongState, Message> {
   /** `nodes` lists all nodes, including this one. */
   constructor(env: SigningEnvironment, nodes: readonly NodeId[], { instance, sender, faults }: DolevStrongOptions) {
     assert(Number.isSafeInteger(faults) && faults >= 0 && faults < nodes.length, 'Dolev-Strong: 0 ≤ f < n')
-    assert(nodes.includes(sender), 'the sender is one of the nodes')
+    assert(nodes.includes(sender), 'the sender must be one of the nodes')
     this.rounds = faults + 1
     this.env = env
     this.nodes = nodes
@@ -75,7 +75,7 @@ export class DolevStrong implements Synchronous<DolevStrongState, Message> {
     const extracted = [...state.extracted]
     const relay: SignedValue[] = []
     for (const { message } of incoming) {
-      if (extracted.length === most || extracted.includes(message.value)) continue
+      if (extracted.length === extractedMax || extracted.includes(message.value)) continue
       if (message.signatures.length < round || !isSound(this.env, this.nodes, this.scope, message)) continue
       extracted.push(message.value)
       if (round < this.rounds) relay.push(message)
@@ -89,6 +89,6 @@ export class DolevStrong implements Synchronous<DolevStrongState, Message> {
   }
 
   mostMessages(): number {
-    return most
+    return extractedMax
   }
 }

@@ -6,12 +6,12 @@ export const sameExtracted: FinalProperty<DolevStrongState> = {
   name: 'all honest nodes have extracted the same value, or two each',
   broken: (finished) => {
     const [first] = finished
-    const other = finished.find(({ state }) => inWords(state) !== (first && inWords(first.state)))
+    const other = finished.find(({ state }) => describeExtracted(state) !== (first && describeExtracted(first.state)))
     if (first === undefined || other === undefined) return undefined
-    return `${first.id} has extracted ${inWords(first.state)}, and ${other.id} ${inWords(other.state)}`
+    return `${first.id} has extracted ${describeExtracted(first.state)}, but ${other.id} has extracted ${describeExtracted(other.state)}`
   },
 }
 
-function inWords({ extracted }: DolevStrongState): string {
+function describeExtracted({ extracted }: DolevStrongState): string {
   return extracted.length === 2 ? 'two values' : (extracted[0] ?? 'nothing')
 }

@@ -5,8 +5,8 @@ import { AccrualDetector, initialAccrualState, type AccrualOptions } from './acc
 import { arrived, noArrivals, phi, phiExponential, phiNormal, type Arrivals } from './phi.ts'
 import { ManualWorld, heartbeat } from '../../../test/fixtures/failure-detectors/manual-world.ts'
 
-// Goal: pitfalls L3, L4, L5: φ has the value of its closed form however late a heartbeat is, and is defined from the
-// beginning. Method: the published values; and one detector whose clock the test moves.
+// Goal: pitfalls L3, L4 and L5: φ matches its closed form however late a heartbeat is, and is defined before the first
+// heartbeat. Method: reference values, and one detector with a manual clock.
 
 const { phiNormal: published } = JSON.parse(
   readFileSync(join(import.meta.dirname, '../../../testdata/closed-forms/values.json'), 'utf8'),
@@ -23,18 +23,21 @@ const options: AccrualOptions = {
   threshold: 8,
 }
 
-function clockwork(times: number, every: number): Arrivals {
+function regularArrivals(times: number, every: number): Arrivals {
   let arrivals = noArrivals(0, options)
   for (let i = 1; i <= times; i++) arrivals = arrived(arrivals, i * every, false, options)
   return arrivals
 }
 
 describe('φ', () => {
-  test.each(published)('of a normal distribution, $z deviations after the mean', ({ z, phi: wanted }) => {
-    expect(phiNormal(z)).toBeCloseTo(wanted, 6)
-  })
+  test.each(published)(
+    'matches the normal distribution at $z standard deviations above the mean',
+    ({ z, phi: expected }) => {
+      expect(phiNormal(z)).toBeCloseTo(expected, 6)
+    },
+  )
 
-  test('reaches 1, 8 and 12 where it should', () => {
+  test('reaches each threshold at the expected deviation', () => {
     for (const [threshold, z] of [
       [1, 1.28155],
       [2, 2.32635],
@@ -47,7 +50,7 @@ describe('φ', () => {
     expect(phiExponential(18.42068)).toBeCloseTo(8, 5)
   })
 
-  test('goes on where the distribution is 1 to the last bit (L3)', () => {
+  test('stays finite and accurate where the CDF rounds to 1 (L3)', () => {
     expect(phiNormal(9)).toBeCloseTo(18.9475, 3)
     expect(phiNormal(40)).toBeCloseTo(349.437, 3)
     expect(phiNormal(1e6)).toBeLessThan(Infinity)
@@ -55,27 +58,27 @@ describe('φ', () => {
     expect(phiNormal(-40)).toBeCloseTo(0, 12)
   })
 
-  test('of heartbeats that come like clockwork keeps a deviation (L3)', () => {
-    const arrivals = clockwork(30, 100)
+  test('uses the minimum deviation for perfectly regular heartbeats (L3)', () => {
+    const arrivals = regularArrivals(30, 100)
     expect(arrivals).toMatchObject({ mean: 100, deviation: options.deviationMin })
     expect(phi(arrivals, arrivals.last + 105, 'normal')).toBeCloseTo(phiNormal(1), 12)
   })
 
-  test('of large times has a variance that is not negative (L3)', () => {
+  test('has no negative variance with large timestamps (L3)', () => {
     let arrivals = noArrivals(1e15, options)
     for (const at of [1e15 + 1e8, 1e15 + 2e8, 1e15 + 3e8]) arrivals = arrived(arrivals, at, false, options)
     expect(arrivals.deviation).toBeGreaterThan(0)
   })
 
-  test('is there before anything was heard, and after one heartbeat (L4)', () => {
-    for (const arrivals of [noArrivals(0, options), clockwork(1, 100)]) {
+  test('is defined before the first heartbeat, and after only one (L4)', () => {
+    for (const arrivals of [noArrivals(0, options), regularArrivals(1, 100)]) {
       expect(arrivals.deviation).toBeGreaterThan(10)
       expect(phi(arrivals, arrivals.last + 1000, 'normal')).toBeGreaterThan(8)
     }
   })
 
-  test('forgets what is older than its samples', () => {
-    let arrivals = clockwork(5, 1000)
+  test('ignores intervals outside the sample window', () => {
+    let arrivals = regularArrivals(5, 1000)
     for (let i = 1; i <= options.samples; i++) arrivals = arrived(arrivals, 5000 + i * 100, false, options)
     expect(arrivals.intervals).toHaveLength(options.samples)
     expect(arrivals.mean).toBe(100)
@@ -91,8 +94,8 @@ describe('the accrual detector', () => {
     return { world, detector }
   }
 
-  /** Looks as often as it should until then. */
-  function lookUntil({ world, detector }: ReturnType<typeof started>, until: number): void {
+  /** Advances the clock to `until`, firing the polling timer on schedule. */
+  function pollUntil({ world, detector }: ReturnType<typeof started>, until: number): void {
     while (world.time < until) {
       world.time += options.lookEvery
       world.fire(detector, 'look')
@@ -101,31 +104,31 @@ describe('the accrual detector', () => {
 
   test('suspects once φ has reached its threshold', () => {
     const a = started()
-    lookUntil(a, 200)
+    pollUntil(a, 200)
     expect(a.detector.suspected).toEqual([])
     a.detector.receive(heartbeat(1), 'b')
-    lookUntil(a, 260)
+    pollUntil(a, 260)
     expect(a.detector.phi('c')).toBeGreaterThan(options.threshold)
     expect(a.detector.suspected).toEqual(['c'])
   })
 
-  test('takes what it has itself missed for no other’s silence (L5)', () => {
+  test('does not count its own pause as silence from other processes (L5)', () => {
     const a = started()
     a.world.time = 100_000
     a.world.fire(a.detector, 'look')
     expect(a.detector.suspected).toEqual([])
   })
 
-  test('has learnt from a mistake', () => {
+  test('waits longer after a false suspicion', () => {
     const a = started()
-    lookUntil(a, 400)
+    pollUntil(a, 400)
     expect(a.detector.suspected).toEqual(['b', 'c'])
     a.detector.receive(heartbeat(1), 'b')
-    lookUntil(a, 800)
+    pollUntil(a, 800)
     expect(a.detector.suspected).toEqual(['c'])
   })
 
-  test('does not take the time in which a process was down for an interval (L6)', () => {
+  test("does not count a peer's downtime as a heartbeat interval (L6)", () => {
     const a = started()
     a.detector.receive(heartbeat(1, 1), 'b')
     a.world.time = 100_000

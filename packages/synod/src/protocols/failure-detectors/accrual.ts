@@ -42,7 +42,7 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
     name: '◊P',
     completeness: 'strong',
     accuracy: 'eventual strong',
-    assumes: 'from some moment on, what is between two heartbeats stays within what the last ones make likely',
+    assumes: 'heartbeat intervals eventually stay within the range that recent intervals predict',
   }
   private readonly clock: Clocked
   private readonly options: AccrualOptions
@@ -51,9 +51,9 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
     env: SubprotocolEnvironment<DetectorMessage> & Clocked,
     nodes: readonly NodeId[],
     options: AccrualOptions,
-    place: () => AccrualState,
+    currentState: () => AccrualState,
   ) {
-    super(env, nodes, options, place)
+    super(env, nodes, options, currentState)
     this.clock = env
     this.options = options
   }
@@ -65,7 +65,7 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
       arrivals: Object.fromEntries(this.others.map((id) => [id, noArrivals(now, this.options)])),
     })
     this.sendHeartbeats()
-    this.lookLater(now)
+    this.scheduleCheck(now)
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
@@ -80,10 +80,10 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
   timeout(timer: TimerName): void {
     if (timer === 'beat') return this.sendHeartbeats()
     const now = this.clock.now()
-    this.excuse(now - this.state.nextLook)
+    this.discountPause(now - this.state.nextLook)
     for (const id of this.others)
       if (this.phi(id) >= this.options.threshold) this.become({ suspected: including(this.state.suspected, id) })
-    this.lookLater(now)
+    this.scheduleCheck(now)
   }
 
   /** Returns the suspicion level φ for a process. A silence this long has probability 10^−φ if it is alive. */
@@ -93,7 +93,7 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
   }
 
   /** This process received nothing while it was paused, so that time does not count as the others' silence. */
-  private excuse(late: Milliseconds): void {
+  private discountPause(late: Milliseconds): void {
     if (late < this.options.lookEvery) return
     for (const id of this.others) {
       const arrivals = this.state.arrivals[id]
@@ -105,7 +105,7 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
     Object.assign(this.state, { arrivals: { ...this.state.arrivals, [id]: arrivals } })
   }
 
-  private lookLater(now: Milliseconds): void {
+  private scheduleCheck(now: Milliseconds): void {
     const { lookEvery } = this.options
     Object.assign(this.state, { nextLook: now + lookEvery })
     this.env.setTimer('look', lookEvery, lookEvery)

@@ -4,7 +4,8 @@ import { Malformed, Reader, Writer } from '../../core/index.ts'
 import { detectorCodec } from './codec.ts'
 import type { DetectorMessage } from './messages.ts'
 
-// Goal: what is written is read again, and bytes that are none of ours are refused. Method: any messages, any bytes.
+// Goal: messages and records survive a round trip, and invalid bytes throw `Malformed`. Method: generated messages and
+// random bytes.
 
 const stamp = { incarnation: fc.maxSafeNat(), sequence: fc.maxSafeNat() }
 const message: fc.Arbitrary<DetectorMessage> = fc.oneof(
@@ -22,11 +23,11 @@ function written(write: (out: Writer) => void): Uint8Array {
   return out.control.slice(0, out.length)
 }
 
-test('any message, and any life', () => {
+test('messages and records survive a round trip', () => {
   fc.assert(
-    fc.property(message, fc.maxSafeNat(), (said, incarnation) => {
-      const input = new Reader(written((out) => detectorCodec.message(said, out)))
-      expect(detectorCodec.readMessage(input)).toEqual(said)
+    fc.property(message, fc.maxSafeNat(), (sent, incarnation) => {
+      const input = new Reader(written((out) => detectorCodec.message(sent, out)))
+      expect(detectorCodec.readMessage(input)).toEqual(sent)
       input.done()
       const record = { type: 'life' as const, incarnation }
       expect(detectorCodec.readRecord(new Reader(written((out) => detectorCodec.record(record, out))))).toEqual(record)
@@ -34,7 +35,7 @@ test('any message, and any life', () => {
   )
 })
 
-test('any other bytes are malformed, or a message', () => {
+test('decoding arbitrary bytes throws only Malformed', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       for (const what of ['readMessage', 'readRecord'] as const) {

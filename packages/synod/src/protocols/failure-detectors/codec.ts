@@ -3,7 +3,7 @@ import type { DetectorMessage, Life, Stamp } from './messages.ts'
 
 // These tags are part of the format, so they are never reused.
 const messages = { heartbeat: 1, ask: 2, alive: 3, suspicions: 4 } as const
-const life = 1
+const incarnationRecord = 1
 
 /** Encodes and decodes failure detector messages. Protocols that embed a detector use it too. */
 export const detectorCodec: Codec<DetectorMessage, Life> = {
@@ -11,12 +11,12 @@ export const detectorCodec: Codec<DetectorMessage, Life> = {
   message: writeDetectorMessage,
   readMessage: readDetectorMessage,
   record: ({ incarnation }, out) => {
-    out.u8(life)
+    out.u8(incarnationRecord)
     out.u53(incarnation)
   },
   readRecord: (input) => {
     const type = input.u8()
-    if (type !== life) throw new Malformed(`a record of type ${type}`)
+    if (type !== incarnationRecord) throw new Malformed(`unknown failure detector record type ${type}`)
     return { type: 'life', incarnation: input.u53() }
   },
   urgency: () => 'urgent',
@@ -43,6 +43,6 @@ export function readDetectorMessage(input: Reader): DetectorMessage {
     case messages.suspicions:
       return { type: 'suspicions', suspected: input.nodes(), ...stamp }
     default:
-      throw new Malformed(`a message of type ${type}`)
+      throw new Malformed(`unknown failure detector message type ${type}`)
   }
 }

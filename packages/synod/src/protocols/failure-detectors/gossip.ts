@@ -34,7 +34,7 @@ export class GossipDetector extends Subprotocol<DetectorState> implements Failur
     name: '◊S',
     completeness: 'strong',
     accuracy: 'eventual weak',
-    assumes: 'a detector of ◊W below it, and links that do not lose everything',
+    assumes: 'an underlying ◊W detector, and fair-lossy links',
   }
   private readonly env: SubprotocolEnvironment<DetectorMessage>
   private readonly others: readonly NodeId[]
@@ -47,9 +47,9 @@ export class GossipDetector extends Subprotocol<DetectorState> implements Failur
     nodes: readonly NodeId[],
     inner: FailureDetector,
     options: GossipOptions,
-    place: () => DetectorState,
+    currentState: () => DetectorState,
   ) {
-    super(place)
+    super(currentState)
     this.env = env
     this.others = nodes.filter((id) => id !== env.self)
     this.inner = inner
@@ -85,10 +85,10 @@ export class GossipDetector extends Subprotocol<DetectorState> implements Failur
   }
 
   /** "output := (output ∪ suspects) − {q}": a process that sends anything is alive. */
-  private mergeSuspicions(suspected: readonly NodeId[], teller: NodeId): void {
+  private mergeSuspicions(suspected: readonly NodeId[], sender: NodeId): void {
     let output = this.state.suspected
     for (const id of suspected) if (id !== this.env.self) output = including(output, id)
-    Object.assign(this.state, { suspected: without(output, teller) })
+    Object.assign(this.state, { suspected: without(output, sender) })
   }
 
   private gossip(): void {

@@ -18,9 +18,9 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
     env: SubprotocolEnvironment<DetectorMessage>,
     nodes: readonly NodeId[],
     interval: HeartbeatInterval,
-    place: () => State,
+    currentState: () => State,
   ) {
-    super(place)
+    super(currentState)
     this.env = env
     this.others = nodes.filter((id) => id !== env.self)
     this.interval = interval

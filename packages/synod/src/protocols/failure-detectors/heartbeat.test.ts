@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { HeartbeatDetector, initialHeartbeatState, type HeartbeatState } from './heartbeat.ts'
 import { ManualWorld, heartbeat } from '../../../test/fixtures/failure-detectors/manual-world.ts'
 
-// Goal: pitfalls L1, L5, L6: the detector of figure 10 learns from each mistake, does not take its own stall for a
-// silence of others, and distinguishes the incarnations of a process. Method: one detector that the test drives.
+// Goal: pitfalls L1, L5 and L6: the detector of figure 10 increases its timeout after each false suspicion, does not
+// suspect others because of its own pause, and distinguishes incarnations. Method: one manually driven detector.
 
 const options = { intervalMin: 50, intervalMax: 100, timeout: 200, growth: 70, grace: 10 }
 
@@ -20,8 +20,8 @@ function silent({ world, detector }: ReturnType<typeof started>, id: string): vo
   world.fire(detector, `doubt ${id}`)
 }
 
-describe('◊P by heartbeats', () => {
-  test('says that it is alive, to all others, again and again', () => {
+describe('◊P with heartbeats', () => {
+  test('sends periodic heartbeats to all other processes', () => {
     const { world, detector } = started()
     world.fire(detector, 'beat')
     expect(world.sent.map(({ to, message }) => `${to} ${message.type} ${message.sequence}`)).toEqual([
@@ -38,7 +38,7 @@ describe('◊P by heartbeats', () => {
     expect(a.detector.suspected).toEqual(['b'])
   })
 
-  test('waits longer after each mistake, not after the first only (L1)', () => {
+  test('increases the timeout after every false suspicion (L1)', () => {
     const a = started()
     for (const [i, timeout] of [270, 340, 410].entries()) {
       silent(a, 'b')
@@ -49,16 +49,16 @@ describe('◊P by heartbeats', () => {
     expect(a.world.timers.get('silence c')).toBe(options.timeout)
   })
 
-  test('hears what has arrived before it suspects: its own stall is no other process’s silence (L5)', () => {
+  test('processes pending heartbeats after its own pause, before suspecting anyone (L5)', () => {
     const { world, detector } = started()
-    // Everything is due when the machine goes on: the timers first, then the messages that arrived meanwhile.
+    // When the process resumes, its timers fire before it reads the messages that arrived during the pause.
     for (const id of ['b', 'c']) world.fire(detector, `silence ${id}`)
     for (const id of ['b', 'c']) detector.receive(heartbeat(1), id)
     expect(detector.suspected).toEqual([])
     expect([...world.timers.keys()]).not.toContain('doubt b')
   })
 
-  test('trusts a process that comes back in another life, for that was no mistake (L6)', () => {
+  test('trusts a restarted process again without increasing its timeout (L6)', () => {
     const a = started()
     a.detector.receive(heartbeat(5, 1), 'b')
     silent(a, 'b')
@@ -67,7 +67,7 @@ describe('◊P by heartbeats', () => {
     expect(a.world.timers.get('silence b')).toBe(options.timeout)
   })
 
-  test('is not deceived by a late heartbeat of an earlier life, nor by one that was overtaken (L6)', () => {
+  test('ignores reordered heartbeats and those from an earlier incarnation (L6)', () => {
     const a = started()
     a.detector.receive(heartbeat(3, 2), 'b')
     silent(a, 'b')

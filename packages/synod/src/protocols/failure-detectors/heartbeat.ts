@@ -40,7 +40,7 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
     name: '◊P',
     completeness: 'strong',
     accuracy: 'eventual strong',
-    assumes: 'from some unknown moment on, messages among correct processes take at most some unknown time',
+    assumes: 'partial synchrony: message delays between correct processes are eventually bounded, by an unknown limit',
   }
   private readonly options: HeartbeatOptions
 
@@ -48,9 +48,9 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
     env: SubprotocolEnvironment<DetectorMessage>,
     nodes: readonly NodeId[],
     options: HeartbeatOptions,
-    place: () => HeartbeatState,
+    currentState: () => HeartbeatState,
   ) {
-    super(env, nodes, options, place)
+    super(env, nodes, options, currentState)
     this.options = options
   }
 
@@ -58,34 +58,34 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
     this.begin(incarnation)
     Object.assign(this.state, { timeouts: Object.fromEntries(this.others.map((id) => [id, this.options.timeout])) })
     this.sendHeartbeats()
-    for (const id of this.others) this.await(id)
+    for (const id of this.others) this.armTimeout(id)
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
     const fresh = this.recordStamp(message, from)
     if (fresh === 'stale') return
     // A process that was down and has restarted was rightly suspected.
-    if (fresh === 'newer' && this.suspects(from)) this.learn(from)
+    if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
     this.become({ suspected: without(this.state.suspected, from) })
     this.env.clearTimer(`doubt ${from}`)
-    this.await(from)
+    this.armTimeout(from)
   }
 
   timeout(timer: TimerName): void {
     if (timer === 'beat') return this.sendHeartbeats()
-    const [what = '', ...rest] = timer.split(' ')
+    const [kind = '', ...rest] = timer.split(' ')
     const id = rest.join(' ')
-    if (what === 'silence') this.env.setTimer(`doubt ${id}`, this.options.grace, this.options.grace)
+    if (kind === 'silence') this.env.setTimer(`doubt ${id}`, this.options.grace, this.options.grace)
     else this.suspect(id)
   }
 
-  /** "q did not crash: the timeout was too short" (figure 10, line 12). */
-  private learn(id: NodeId): void {
+  /** The suspected process had not crashed, so its timeout was too short (figure 10, line 12). */
+  private increaseTimeout(id: NodeId): void {
     const { timeouts } = this.state
     Object.assign(this.state, { timeouts: { ...timeouts, [id]: (timeouts[id] ?? 0) + this.options.growth } })
   }
 
-  private await(id: NodeId): void {
+  private armTimeout(id: NodeId): void {
     const timeout = this.state.timeouts[id] ?? this.options.timeout
     this.env.setTimer(`silence ${id}`, timeout, timeout)
   }

@@ -1,6 +1,6 @@
 /**
- * Failure detectors, as parts of other protocols: each names the processes that it suspects, and which mistakes it may
- * make.
+ * Failure detectors for embedding in other protocols. Each reports the processes that it suspects, and states its
+ * completeness and accuracy.
  *
  * @module
  */

@@ -2,7 +2,7 @@ import type { Invariant, Milliseconds, NodeId, Watch } from '../../core/index.ts
 import type { DetectorState } from './detector.ts'
 import type { DetectorProcessState } from './detector-process.ts'
 
-/** One detector process as the invariants see it. */
+/** The view of a detector process that invariants check. */
 export interface DetectorNode {
   readonly id: NodeId
   readonly incarnation: number
@@ -14,7 +14,7 @@ function statesOf({ state: { detection } }: DetectorNode): readonly DetectorStat
   return [detection.output, detection.inner]
 }
 
-/** No process suspects itself, nor any other one twice. */
+/** The list of suspects is sorted, has no duplicates, and excludes the process itself. */
 const soundOutput: Invariant<DetectorNode> = {
   name: 'sound output',
   watch: () => (node) => {
@@ -27,8 +27,8 @@ const soundOutput: Invariant<DetectorNode> = {
   },
 }
 
-/** An incarnation is on disk before any message names it, so that no two are confused. */
-const durableLives: Invariant<DetectorNode> = {
+/** An incarnation number is durable before any message carries it, so it is never reused. */
+const durableIncarnations: Invariant<DetectorNode> = {
   name: 'durable lives',
   watch: () => (node, nodes) => {
     for (const { heard } of statesOf(node)) {
@@ -42,11 +42,11 @@ const durableLives: Invariant<DetectorNode> = {
   },
 }
 
-/** A late message of an earlier incarnation, or one that was overtaken, changes nothing. */
-const nothingStale: Invariant<DetectorNode> = {
+/** Reordered messages and those from an earlier incarnation are ignored. */
+const staleMessagesIgnored: Invariant<DetectorNode> = {
   name: 'nothing stale',
   watch: () =>
-    eachLife((node, before) => {
+    withinIncarnation((node, before) => {
       for (const [i, { heard }] of statesOf(node).entries()) {
         for (const [id, was] of Object.entries(before[i]?.heard ?? {})) {
           const is = heard[id]
@@ -61,21 +61,17 @@ const nothingStale: Invariant<DetectorNode> = {
     }),
 }
 
-/**
- * If a suspicion is withdrawn while the suspected process is in the same incarnation, it was a mistake, and the timeout
- * becomes longer.
- */
+/** Withdrawing a suspicion of a process that has not restarted increases its timeout. */
 const learnsFromMistakes: Invariant<DetectorNode> = {
   name: 'learns from mistakes',
   watch: () =>
-    eachLife((node, before) => {
+    withinIncarnation((node, before) => {
       for (const [i, state] of statesOf(node).entries()) {
         const was = before[i]
         if (was === undefined || !hasTimeouts(was) || !hasTimeouts(state)) continue
         for (const id of was.suspected) {
           const [then, now] = [was.heard[id], state.heard[id]]
-          // The process was heard again in an incarnation that was known before: otherwise it was no mistake, or
-          // another invariant checks it.
+          // Only a new message from an already known incarnation proves that the suspicion was false.
           if (state.suspected.includes(id) || then === undefined || now === undefined) continue
           if (now.incarnation !== then.incarnation || now.sequence === then.sequence) continue
           if ((state.timeouts[id] ?? 0) <= (was.timeouts[id] ?? 0))
@@ -88,8 +84,8 @@ const learnsFromMistakes: Invariant<DetectorNode> = {
 
 export const detectorInvariants: readonly Invariant<DetectorNode>[] = [
   soundOutput,
-  durableLives,
-  nothingStale,
+  durableIncarnations,
+  staleMessagesIgnored,
   learnsFromMistakes,
 ]
 
@@ -101,9 +97,9 @@ function hasTimeouts(state: DetectorState): state is WithTimeouts {
   return 'timeouts' in state
 }
 
-/** Calls `look` for each change within one incarnation, with the state before it. */
-function eachLife(
-  look: (node: DetectorNode, before: readonly DetectorState[]) => string | undefined,
+/** Calls `check` for each change within one incarnation, with the state before it. */
+function withinIncarnation(
+  check: (node: DetectorNode, before: readonly DetectorState[]) => string | undefined,
 ): Watch<DetectorNode> {
   const last = new Map<NodeId, { readonly incarnation: number; readonly states: readonly DetectorState[] }>()
   return (node) => {
@@ -112,6 +108,6 @@ function eachLife(
       incarnation: node.incarnation,
       states: statesOf(node).map((state) => Object.assign({}, state)),
     })
-    return before?.incarnation === node.incarnation ? look(node, before.states) : undefined
+    return before?.incarnation === node.incarnation ? check(node, before.states) : undefined
   }
 }

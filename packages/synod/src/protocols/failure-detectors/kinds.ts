@@ -47,27 +47,27 @@ export function initialDetection(kind: DetectorKind): Detection {
 }
 
 /**
- * Creates the failure detector that `options.kind` selects. `place` must return the `Detection` object, created by
+ * Creates the failure detector that `options.kind` selects. `currentState` must return the `Detection` object, created by
  * `initialDetection`, from the outer protocol's current state.
  */
 export function makeDetector(
   env: SubprotocolEnvironment<DetectorMessage> & Clocked,
   nodes: readonly NodeId[],
   options: DetectorOptions,
-  place: () => Detection,
+  currentState: () => Detection,
 ): FailureDetector {
   switch (options.kind) {
     case 'heartbeat':
-      return new HeartbeatDetector(env, nodes, options, () => place().output as HeartbeatState)
+      return new HeartbeatDetector(env, nodes, options, () => currentState().output as HeartbeatState)
     case 'accrual':
-      return new AccrualDetector(env, nodes, options, () => place().output as AccrualState)
+      return new AccrualDetector(env, nodes, options, () => currentState().output as AccrualState)
     case 'perfect':
-      return new PerfectDetector(env, nodes, options, () => place().output)
+      return new PerfectDetector(env, nodes, options, () => currentState().output)
     case 'ring':
-      return new RingDetector(env, nodes, options, () => place().output as RingState)
+      return new RingDetector(env, nodes, options, () => currentState().output as RingState)
     case 'gossip': {
-      const ring = new RingDetector(env, nodes, options, () => place().inner as RingState)
-      return new GossipDetector(env, nodes, ring, options, () => place().output)
+      const ring = new RingDetector(env, nodes, options, () => currentState().inner as RingState)
+      return new GossipDetector(env, nodes, ring, options, () => currentState().output)
     }
   }
 }

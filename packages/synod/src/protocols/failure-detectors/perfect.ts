@@ -22,7 +22,7 @@ export class PerfectDetector extends HeartbeatListener<DetectorState> implements
     name: 'P',
     completeness: 'strong',
     accuracy: 'strong',
-    assumes: 'a synchronous world: known bounds hold from the beginning, and a crashed process stays away',
+    assumes: 'a synchronous system: known bounds always hold, and crashed processes do not restart',
   }
   private readonly silenceMax: Milliseconds
 
@@ -30,20 +30,20 @@ export class PerfectDetector extends HeartbeatListener<DetectorState> implements
     env: SubprotocolEnvironment<DetectorMessage>,
     nodes: readonly NodeId[],
     options: PerfectOptions,
-    place: () => DetectorState,
+    currentState: () => DetectorState,
   ) {
-    super(env, nodes, options, place)
+    super(env, nodes, options, currentState)
     this.silenceMax = options.intervalMax + options.delayMax
   }
 
   start(incarnation: number): void {
     this.begin(incarnation)
     this.sendHeartbeats()
-    for (const id of this.others) this.await(id)
+    for (const id of this.others) this.armTimeout(id)
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
-    if (this.recordStamp(message, from) !== 'stale' && !this.suspects(from)) this.await(from)
+    if (this.recordStamp(message, from) !== 'stale' && !this.suspects(from)) this.armTimeout(from)
   }
 
   timeout(timer: TimerName): void {
@@ -51,7 +51,7 @@ export class PerfectDetector extends HeartbeatListener<DetectorState> implements
     else this.suspect(timer.slice('silence '.length))
   }
 
-  private await(id: NodeId): void {
+  private armTimeout(id: NodeId): void {
     this.env.setTimer(`silence ${id}`, this.silenceMax, this.silenceMax)
   }
 }

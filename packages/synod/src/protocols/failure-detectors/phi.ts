@@ -32,13 +32,13 @@ export interface ArrivalOptions {
  */
 export function noArrivals(now: Milliseconds, options: ArrivalOptions): Arrivals {
   const { expected } = options
-  return summed(now, [expected * 0.75, expected * 1.25], options)
+  return withStatistics(now, [expected * 0.75, expected * 1.25], options)
 }
 
 /** Records a heartbeat. If `isGap`, the process was down in between, so the interval is ignored. */
 export function arrived(arrivals: Arrivals, now: Milliseconds, isGap: boolean, options: ArrivalOptions): Arrivals {
   if (isGap) return { ...arrivals, last: now }
-  return summed(now, [...arrivals.intervals, Math.max(0, now - arrivals.last)].slice(-options.samples), options)
+  return withStatistics(now, [...arrivals.intervals, Math.max(0, now - arrivals.last)].slice(-options.samples), options)
 }
 
 /** Skips a period in which this process could not receive anything. */
@@ -47,7 +47,11 @@ export function later(arrivals: Arrivals, by: Milliseconds): Arrivals {
 }
 
 /** Sums squared differences, because E[x²] − E[x]² could round to less than zero. */
-function summed(last: Milliseconds, intervals: readonly Milliseconds[], { deviationMin }: ArrivalOptions): Arrivals {
+function withStatistics(
+  last: Milliseconds,
+  intervals: readonly Milliseconds[],
+  { deviationMin }: ArrivalOptions,
+): Arrivals {
   let sum = 0
   for (const interval of intervals) sum += interval
   const mean = sum / intervals.length

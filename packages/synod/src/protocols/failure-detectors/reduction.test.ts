@@ -6,18 +6,17 @@ import { initialRingState, RingDetector } from './ring.ts'
 import { PerfectDetector } from './perfect.ts'
 import { ManualWorld, heartbeat } from '../../../test/fixtures/failure-detectors/manual-world.ts'
 
-// Goal: the ring is a detector of ◊W, and figure 3 makes ◊S of it; pitfall L2: a process that sends any message is no
-// longer suspected, also by gossip, and no process comes to suspect itself. Method: one detector of each kind that the
-// test drives.
+// Goal: the ring is a ◊W detector, and figure 3 transforms it into ◊S. Pitfall L2: gossip from a process clears the
+// suspicion of it, and no process suspects itself. Method: one manually driven detector of each kind.
 
 const interval = { intervalMin: 50, intervalMax: 100 }
-const patience = { ...interval, timeout: 200, growth: 70, grace: 10 }
+const ringOptions = { ...interval, timeout: 200, growth: 70, grace: 10 }
 
-describe('◊W by a ring', () => {
+describe('◊W with a ring', () => {
   function started(): { world: ManualWorld; detector: RingDetector } {
     const world = new ManualWorld('b')
     const state = { ...initialRingState }
-    const detector = new RingDetector(world, ['a', 'b', 'c', 'd'], patience, () => state)
+    const detector = new RingDetector(world, ['a', 'b', 'c', 'd'], ringOptions, () => state)
     detector.start(1)
     return { world, detector }
   }
@@ -32,7 +31,7 @@ describe('◊W by a ring', () => {
     world.fire(detector, `doubt ${id}`)
   }
 
-  test('asks its successor only, and those beyond it once it suspects it', () => {
+  test('polls its successors only up to the first one that it trusts', () => {
     const b = started()
     expect(asked(b)).toBe('c')
     silent(b, 'c')
@@ -45,7 +44,7 @@ describe('◊W by a ring', () => {
     expect(b.detector.suspected).toEqual(['a', 'c', 'd'])
   })
 
-  test('waits longer after a mistake, and leaves those beyond it to others (L1)', () => {
+  test('after a false suspicion, increases the timeout and stops monitoring later successors (L1)', () => {
     const b = started()
     silent(b, 'c')
     silent(b, 'd')
@@ -55,7 +54,7 @@ describe('◊W by a ring', () => {
     expect(b.world.timers.get('silence c')).toBe(270)
   })
 
-  test('answers each process that asks', () => {
+  test('responds to a poll from any process', () => {
     const b = started()
     asked(b)
     b.detector.receive({ type: 'ask', sequence: 1, incarnation: 1 }, 'd')
@@ -63,7 +62,7 @@ describe('◊W by a ring', () => {
   })
 })
 
-describe('◊S of ◊W, by gossip', () => {
+describe('◊S from ◊W with gossip', () => {
   function started(own: readonly string[]): { world: ManualWorld; detector: GossipDetector } {
     const inner: FailureDetector = {
       start: () => undefined,
@@ -85,7 +84,7 @@ describe('◊S of ◊W, by gossip', () => {
     incarnation: 1,
   })
 
-  test('tells all others whom its own detector suspects, and believes it itself', () => {
+  test('broadcasts and adopts the suspicions of its inner detector', () => {
     const { world, detector } = started(['c'])
     expect(world.sent).toMatchObject([
       { to: 'b', message: { type: 'suspicions', suspected: ['c'] } },
@@ -94,20 +93,20 @@ describe('◊S of ◊W, by gossip', () => {
     expect(detector.suspected).toEqual(['c'])
   })
 
-  test('believes what it is told, but never that it has crashed itself (L2)', () => {
+  test('adopts the suspicions of other processes, but never suspects itself (L2)', () => {
     const { detector } = started([])
     detector.receive(suspicions(1, 'a', 'c'), 'b')
     expect(detector.suspected).toEqual(['c'])
   })
 
-  test('clears a process that speaks (L2)', () => {
+  test('stops suspecting the sender of a gossip message (L2)', () => {
     const { detector } = started([])
     detector.receive(suspicions(1, 'c'), 'b')
     detector.receive(suspicions(1, 'b'), 'c')
     expect(detector.suspected).toEqual(['b'])
   })
 
-  test('is not deceived by gossip that was overtaken (L6)', () => {
+  test('ignores reordered gossip (L6)', () => {
     const { detector } = started([])
     detector.receive(suspicions(2), 'b')
     detector.receive(suspicions(1, 'c'), 'b')
@@ -115,7 +114,7 @@ describe('◊S of ◊W, by gossip', () => {
   })
 })
 
-test('P never takes a suspicion back', () => {
+test('P never withdraws a suspicion', () => {
   const world = new ManualWorld('a')
   const state = { ...initialDetectorState }
   const detector = new PerfectDetector(world, ['a', 'b'], { ...interval, delayMax: 400 }, () => state)

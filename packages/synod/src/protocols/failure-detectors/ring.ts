@@ -41,7 +41,7 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     name: '◊W',
     completeness: 'weak',
     accuracy: 'eventual weak',
-    assumes: 'as ◊P by heartbeats; the accuracy is even strong, eventually',
+    assumes: 'partial synchrony, as for the heartbeat detector, which also gives eventual strong accuracy',
   }
   private readonly env: SubprotocolEnvironment<DetectorMessage>
   /** All other processes, beginning with the next one on the ring. */
@@ -52,9 +52,9 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     env: SubprotocolEnvironment<DetectorMessage>,
     nodes: readonly NodeId[],
     options: RingOptions,
-    place: () => RingState,
+    currentState: () => RingState,
   ) {
-    super(place)
+    super(currentState)
     const self = nodes.indexOf(env.self)
     this.env = env
     this.successors = [...nodes.slice(self + 1), ...nodes.slice(0, self)]
@@ -71,47 +71,47 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
 
   start(incarnation: number): void {
     const timeouts = Object.fromEntries(this.successors.map((id) => [id, this.options.timeout]))
-    this.become({ ...initialRingState, incarnation, timeouts })
+    this.update({ ...initialRingState, incarnation, timeouts })
     this.ask()
-    this.await()
+    this.armTimeout()
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
     if (message.type === 'ask') this.env.send(from, { type: 'alive', ...this.stamp() })
-    else this.heard(message, from)
+    else this.onAlive(message, from)
   }
 
   timeout(timer: TimerName): void {
     if (timer === 'ask') return this.ask()
-    const [what = '', ...rest] = timer.split(' ')
+    const [kind = '', ...rest] = timer.split(' ')
     const id = rest.join(' ')
-    if (what === 'silence') return this.env.setTimer(`doubt ${id}`, this.options.grace, this.options.grace)
-    this.become({ suspected: including(this.state.suspected, id) })
-    this.await()
+    if (kind === 'silence') return this.env.setTimer(`doubt ${id}`, this.options.grace, this.options.grace)
+    this.update({ suspected: including(this.state.suspected, id) })
+    this.armTimeout()
   }
 
-  private heard({ incarnation, sequence }: Stamp, from: NodeId): void {
+  private onAlive({ incarnation, sequence }: Stamp, from: NodeId): void {
     const stamp = { incarnation, sequence }
     const fresh = freshness(this.state, stamp, from)
     if (fresh === 'stale') return
-    this.become({ heard: { ...this.state.heard, [from]: stamp } })
-    if (fresh === 'newer' && this.suspects(from)) this.learn(from)
+    this.update({ heard: { ...this.state.heard, [from]: stamp } })
+    if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
     const isNearer = this.suspects(from)
     if (!isNearer && from !== this.target) return
-    // Processes beyond it are checked by others.
-    this.become({ suspected: without(this.state.suspected, from) })
+    // Later successors are monitored by other processes.
+    this.update({ suspected: without(this.state.suspected, from) })
     for (const id of this.successors.slice(this.successors.indexOf(from) + 1)) {
-      this.become({ suspected: without(this.state.suspected, id) })
+      this.update({ suspected: without(this.state.suspected, id) })
       this.env.clearTimer(`silence ${id}`)
       this.env.clearTimer(`doubt ${id}`)
     }
     this.env.clearTimer(`doubt ${from}`)
-    this.await()
+    this.armTimeout()
   }
 
-  private learn(id: NodeId): void {
+  private increaseTimeout(id: NodeId): void {
     const { timeouts } = this.state
-    this.become({ timeouts: { ...timeouts, [id]: (timeouts[id] ?? 0) + this.options.growth } })
+    this.update({ timeouts: { ...timeouts, [id]: (timeouts[id] ?? 0) + this.options.growth } })
   }
 
   /** The first trusted successor, or undefined if all are suspected. */
@@ -129,7 +129,7 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     this.env.setTimer('ask', intervalMin, intervalMax)
   }
 
-  private await(): void {
+  private armTimeout(): void {
     const { target } = this
     if (target === undefined) return
     const timeout = this.state.timeouts[target] ?? this.options.timeout
@@ -138,11 +138,11 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
 
   private stamp(): Stamp {
     const { incarnation, sequence } = this.state
-    this.become({ sequence: sequence + 1 })
+    this.update({ sequence: sequence + 1 })
     return { incarnation, sequence: sequence + 1 }
   }
 
-  private become(change: Partial<RingState>): void {
+  private update(change: Partial<RingState>): void {
     Object.assign(this.state, change)
   }
 }

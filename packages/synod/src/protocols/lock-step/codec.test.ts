@@ -4,7 +4,8 @@ import { oralMessagesCodec, signedMessagesCodec } from '../byzantine-generals/in
 import { dolevStrongCodec } from '../dolev-strong/index.ts'
 import type { Joined, LockStepMessage } from './messages.ts'
 
-// Goal: what is written is read again, and other bytes are `Malformed`. Method: a message of each kind, whole, cut short and changed.
+// Goal: messages and records survive a round trip, and invalid bytes throw `Malformed`. Method: one message of each
+// type, intact, truncated and modified.
 
 const signature = Uint8Array.of(1, 2, 3)
 const signed = { value: 'red', signatures: [{ signer: 'a', signature }] }
@@ -30,20 +31,20 @@ function expectCoded<Message>(codec: Codec<LockStepMessage<Message>, Joined>, me
       expect(() => codec.readMessage(new Reader(bytes.slice(0, length)))).toThrow(Malformed)
   }
   expect(() => codec.readMessage(new Reader(bytesOf(codec, { ...said, round: 0, message })))).toThrow('no round 0')
-  expect(() => codec.readMessage(new Reader(Uint8Array.of(9, 0, 0, 0, 0)))).toThrow('lock step has no message 9')
+  expect(() => codec.readMessage(new Reader(Uint8Array.of(9, 0, 0, 0, 0)))).toThrow('unknown lock-step message type 9')
 }
 
-test('messages', () => {
+test('messages survive a round trip, and invalid ones are rejected', () => {
   expectCoded(oralMessagesCodec, oral)
   expectCoded(signedMessagesCodec, signed)
   expectCoded(dolevStrongCodec, signed)
 })
 
-test('the record', () => {
+test('the journal record survives a round trip, and an unknown type is rejected', () => {
   const out = new Writer()
   dolevStrongCodec.record({ type: 'joined', instance: 'x' }, out)
   const bytes = out.control.slice(0, out.length)
   expect(dolevStrongCodec.readRecord(new Reader(bytes))).toEqual({ type: 'joined', instance: 'x' })
   bytes[0] = 2
-  expect(() => dolevStrongCodec.readRecord(new Reader(bytes))).toThrow('lock step has no record 2')
+  expect(() => dolevStrongCodec.readRecord(new Reader(bytes))).toThrow('unknown lock-step record type 2')
 })

@@ -30,7 +30,7 @@ export function lockStepCodec<Message>(algorithm: AlgorithmCodec<Message>): Code
       const type = input.u8()
       const instance = input.text()
       if (type === messages.begin) return { type: 'begin', instance }
-      if (type !== messages.said) throw new Malformed(`lock step has no message ${type}`)
+      if (type !== messages.said) throw new Malformed(`unknown lock-step message type ${type}`)
       const round = input.u32()
       if (round < 1) throw new Malformed('lock step has no round 0')
       return { type: 'said', instance, round, message: algorithm.read(input) }
@@ -41,7 +41,7 @@ export function lockStepCodec<Message>(algorithm: AlgorithmCodec<Message>): Code
     },
     readRecord(input) {
       const type = input.u8()
-      if (type !== records.joined) throw new Malformed(`lock step has no record ${type}`)
+      if (type !== records.joined) throw new Malformed(`unknown lock-step record type ${type}`)
       return { type: 'joined', instance: input.text() }
     },
     urgency: () => 'urgent',

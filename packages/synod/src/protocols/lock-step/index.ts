@@ -1,5 +1,5 @@
 /**
- * Synchronous algorithms, which assume a bound on every delay, and the module that runs them by timers.
+ * Runs synchronous algorithms, which assume bounded message delay, by implementing their rounds with timers.
  *
  * @module
  */

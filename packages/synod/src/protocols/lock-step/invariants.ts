@@ -2,11 +2,11 @@ import type { Invariant, NodeId } from '../../core/index.ts'
 import type { LockStepState } from './state.ts'
 import type { Value } from './synchronous.ts'
 
-/** One node, as an observer of the whole world sees it. */
+/** The view of a node that invariants check. */
 export interface LockStepNode<State, Message> {
   readonly id: NodeId
   readonly state: LockStepState<State, Message>
-  /** The state after a loss of power. */
+  /** The state that would survive a power failure. */
   readonly durable: LockStepState<State, Message>
 }
 
@@ -14,18 +14,18 @@ export interface LockStepNode<State, Message> {
 export interface Finished<State> {
   readonly id: NodeId
   readonly state: State
-  /** undefined: the default. */
+  /** The decided value, or undefined for the default. */
   readonly decision: Value | undefined
 }
 
-/** A property of all honest nodes after the last round, by its name in the paper. */
+/** A property that must hold across all honest nodes after the last round. */
 export interface FinalProperty<State> {
   readonly name: string
-  /** Describes the violation; undefined: there is none. */
+  /** Returns a description of the violation, or undefined if the property holds. */
   readonly broken: (finished: readonly Finished<State>[]) => string | undefined
 }
 
-/** Lamport, Shostak and Pease's interactive consistency (§1). `sender`: the node that proposes the value. */
+/** Lamport, Shostak and Pease's interactive consistency (§1). `sender` is the node that proposes the value. */
 export function interactiveConsistency(sender: NodeId): readonly FinalProperty<unknown>[] {
   return [
     {
@@ -33,7 +33,11 @@ export function interactiveConsistency(sender: NodeId): readonly FinalProperty<u
       broken: (finished) => {
         const [first, ...rest] = finished.filter(({ id }) => id !== sender)
         const other = rest.find(({ decision }) => decision !== first?.decision)
-        return first && other && `${first.id} decides ${inWords(first)}, and ${other.id} decides ${inWords(other)}`
+        return (
+          first &&
+          other &&
+          `${first.id} decides ${describeDecision(first)}, and ${other.id} decides ${describeDecision(other)}`
+        )
       },
     },
     {
@@ -41,19 +45,23 @@ export function interactiveConsistency(sender: NodeId): readonly FinalProperty<u
       broken: (finished) => {
         const first = finished.find(({ id }) => id === sender)
         const other = first && finished.find(({ decision }) => decision !== first.decision)
-        return first && other && `${first.id} proposes ${inWords(first)}, and ${other.id} decides ${inWords(other)}`
+        return (
+          first &&
+          other &&
+          `${first.id} proposes ${describeDecision(first)}, and ${other.id} decides ${describeDecision(other)}`
+        )
       },
     },
   ]
 }
 
-function inWords({ decision }: Finished<unknown>): string {
+function describeDecision({ decision }: Finished<unknown>): string {
   return decision ?? 'the default'
 }
 
 /**
- * Invariants of a run with timers. `rounds`: those of the algorithm. `isHonest`: nothing is checked about a traitor's
- * state.
+ * The invariants for a timer-driven run of an algorithm with `rounds` rounds. `properties` are checked only on nodes
+ * for which `isHonest` returns true.
  */
 export function lockStepInvariants<State, Message>(
   properties: readonly FinalProperty<State>[],
@@ -74,7 +82,7 @@ export function lockStepInvariants<State, Message>(
       name: 'no message outlives its round',
       watch: () => (node) => {
         const late = node.state.heard.find(({ round }) => round < node.state.round)
-        return late && `${node.id} is in round ${node.state.round}, and keeps a message of round ${late.round}`
+        return late && `${node.id} is in round ${node.state.round}, but still holds a message from round ${late.round}`
       },
     },
     {

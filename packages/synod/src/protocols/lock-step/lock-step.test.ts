@@ -5,17 +5,17 @@ import { LockStep } from './lock-step.ts'
 import type { Joined, LockStepMessage } from './messages.ts'
 import type { Incoming, Synchronous } from './synchronous.ts'
 
-// Goal: a node receives in a round exactly what was sent to it in that round, and pitfalls J6 and J11: a late message
-// is dropped, and a traitor cannot fill the memory. Method: an algorithm of two rounds that decides on everything it
-// has received, and a clock that the test moves.
+// Goal: in each round, a node receives exactly the messages sent to it in that round. Pitfalls J6 and J11: late
+// messages are dropped, and a traitor cannot exhaust memory. Method: a two-round algorithm that decides the list of
+// messages it received, and a manual clock.
 
 const [delayMax, length] = [50, 100]
 
 /**
- * Each node sends its name and the round, and decides on the received names, each with the round of its arrival: `b1@1
- * c1@1 b2@2`.
+ * Each node sends its name and the round number. It decides the list of received messages, each tagged with the round
+ * in which it arrived: `b1@1 c1@1 b2@2`.
  */
-class Roll implements Synchronous<readonly string[], string> {
+class RollCall implements Synchronous<readonly string[], string> {
   readonly rounds = 2
   private readonly self: string
   private readonly others: readonly string[]
@@ -56,7 +56,7 @@ class TimedWorld {
     this.world = new ManualWorld(
       ids,
       (env, nodes) =>
-        new LockStep({ ...env, now: () => this.now }, nodes, new Roll(env.self, nodes), {
+        new LockStep({ ...env, now: () => this.now }, nodes, new RollCall(env.self, nodes), {
           instance: 'roll',
           delayMax,
           driftMax: 0,
@@ -64,7 +64,7 @@ class TimedWorld {
     )
   }
 
-  /** All end their round at that time. */
+  /** Sets the clock, and ends the round on all running nodes. */
   endRound(at: number): void {
     this.now = at
     for (const id of this.world.ids) if (this.world.isUp(id)) this.world.fire(id, 'round')
@@ -75,7 +75,7 @@ class TimedWorld {
   }
 }
 
-test('one begins, all go through the rounds, and decide after the last one', () => {
+test('once one node starts, all run the rounds and decide after the last one', () => {
   const timed = new TimedWorld()
   timed.world.ask('a', (node) => expect(node.propose('')).toBe(true))
   timed.world.ask('a', (node) => expect(node.propose('')).toBe(false))
@@ -87,7 +87,7 @@ test('one begins, all go through the rounds, and decide after the last one', () 
   expect(timed.decided()).toEqual(['a: b1@1 c1@1 b2@2 c2@2', 'b: a1@1 c1@1 a2@2 c2@2', 'c: a1@1 b1@1 a2@2 b2@2'])
 })
 
-test('a node that only some have told of the instance tells the others', () => {
+test('a node relays the start of an instance to nodes that missed it', () => {
   const { world } = new TimedWorld()
   world.ask('a', (node) => node.propose(''))
   // a crashes while it sends: c receives nothing from it.
@@ -115,13 +115,13 @@ test('a late message is dropped', () => {
   timed.world.ask('a', (node) => node.propose(''))
   timed.world.deliverAll(({ message }) => message.type === 'begin')
   timed.endRound(length)
-  // the messages of the first round arrive first
+  // The first round's messages arrive only now, in the second round.
   timed.world.deliverAll()
   timed.endRound(2 * length)
   expect(timed.decided()).toEqual(['a: b2@2', 'b: a2@2'])
 })
 
-test('of one node there are as many messages a round as an honest node sends', () => {
+test('a node buffers no more messages per sender and round than an honest node sends', () => {
   const { world } = new TimedWorld()
   world.ask('a', (node) => node.propose(''))
   for (let round = 0; round < 100; round++)
@@ -131,13 +131,13 @@ test('of one node there are as many messages a round as an honest node sends', (
   expect(world.node('a').state.heard.map(({ round, from }) => `${round}${from}`)).toEqual(['1b', '2b', '1c'])
 })
 
-test('a message of another instance begins nothing', () => {
+test('a message for another instance is ignored', () => {
   const { world } = new TimedWorld()
   world.ask('a', (node) => node.receive({ type: 'begin', instance: 'other' }, 'b'))
   expect(world.node('a').state.round).toBe(0)
 })
 
-test('a node that was started again takes no part any more', () => {
+test('a restarted node no longer participates', () => {
   const timed = new TimedWorld()
   timed.world.ask('a', (node) => node.propose(''))
   timed.world.crash('a')
@@ -148,7 +148,7 @@ test('a node that was started again takes no part any more', () => {
   expect(timed.world.timers('a')).toEqual([])
 })
 
-test('a node whose own timer breaks the bound falls silent', () => {
+test('a node withdraws if its own timer exceeds the delay bound', () => {
   const timed = new TimedWorld()
   timed.world.ask('a', (node) => node.propose(''))
   timed.world.deliverAll()

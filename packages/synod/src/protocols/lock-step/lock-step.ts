@@ -74,7 +74,7 @@ export class LockStep<State, Message> implements Protocol<
   receive(message: LockStepMessage<Message>, from: NodeId): void {
     if (message.instance !== this.options.instance) return
     if (!this.state.joined) this.begin(undefined)
-    if (message.type === 'said') this.keep(message, from)
+    if (message.type === 'said') this.buffer(message, from)
   }
 
   /** Ends the current round. */
@@ -85,10 +85,10 @@ export class LockStep<State, Message> implements Protocol<
     // silent node.
     if (env.now() - this.endOf(round) > options.delayMax) return this.withdraw()
     const heard = state.heard.filter((one) => one.round === round)
-    state.place = algorithm.receive(present(state.place, 'a node in a round has a place in it'), round, heard)
+    state.place = algorithm.receive(present(state.place, 'a participating node has an algorithm state'), round, heard)
     state.heard = state.heard.filter((one) => one.round > round)
     state.round = round + 1
-    if (round < algorithm.rounds) return this.speak()
+    if (round < algorithm.rounds) return this.sendRound()
     state.decision = algorithm.decision(state.place)
     env.decide(1, round, state.decision === undefined ? undefined : commandOf(state.decision))
   }
@@ -99,20 +99,20 @@ export class LockStep<State, Message> implements Protocol<
     Object.assign(state, { joined: true, round: 1, began: env.now(), place: this.algorithm.initial(value) })
     env.persist({ type: 'joined', instance })
     for (const id of this.nodes) if (id !== env.self) env.send(id, { type: 'begin', instance })
-    this.speak()
+    this.sendRound()
   }
 
-  private speak(): void {
+  private sendRound(): void {
     const { state, env, algorithm, options } = this
     const { round } = state
-    const said = algorithm.send(present(state.place, 'a node in a round has a place in it'), round)
-    for (const { to, message } of said) env.send(to, { type: 'said', instance: options.instance, round, message })
+    const outgoing = algorithm.send(present(state.place, 'a participating node has an algorithm state'), round)
+    for (const { to, message } of outgoing) env.send(to, { type: 'said', instance: options.instance, round, message })
     const left = Math.max(0, this.endOf(round) - env.now())
     env.setTimer('round', left, left)
   }
 
   /** Keeps early messages until their round. Drops late ones: this node could not forward them in time. */
-  private keep({ round, message }: Said<Message>, from: NodeId): void {
+  private buffer({ round, message }: Said<Message>, from: NodeId): void {
     const { state, algorithm } = this
     if (state.round === 0 || round < state.round || round > algorithm.rounds) return
     const before = state.heard.filter((one) => one.round === round && one.from === from)

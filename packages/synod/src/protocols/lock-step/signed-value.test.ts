@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { VirtualSignatures } from '../../simulator/index.ts'
 import { countersigned, isSound, type Scope, type SignedValue } from './signed-value.ts'
 
-// Goal: pitfall J5: a signature counts for one value, in one instance, of one protocol, for one sender. Method: two nodes sign; then each
-// part of what they signed is exchanged.
+// Goal: pitfall J5: a signature is valid only for one value, instance, protocol and sender. Method: two nodes sign, and
+// each signed field is changed in turn.
 
 const signatures = new VirtualSignatures()
 const nodes = ['a', 'b', 'c']
@@ -14,23 +14,23 @@ function signed(by: readonly string[], where: Scope = scope, value = 'red'): Sig
   return by.reduce((before, self) => countersigned({ self, ...signatures.port(self) }, where, before), none)
 }
 
-function counts(one: SignedValue, where: Scope = scope): boolean {
+function isValid(one: SignedValue, where: Scope = scope): boolean {
   return isSound(signatures.port('c'), nodes, where, one)
 }
 
-test('signatures count for what they were made for', () => {
+test('signatures are valid only for their value and scope', () => {
   const both = signed(['a', 'b'])
-  expect(counts(both)).toBe(true)
-  expect(counts({ ...both, value: 'blue' })).toBe(false)
+  expect(isValid(both)).toBe(true)
+  expect(isValid({ ...both, value: 'blue' })).toBe(false)
   for (const other of [{ instance: 'two' }, { protocol: 'other' }, { sender: 'b' }])
-    expect(counts(signed(['a', 'b'], { ...scope, ...other }))).toBe(false)
+    expect(isValid(signed(['a', 'b'], { ...scope, ...other }))).toBe(false)
 })
 
-test('no text can pass for two others', () => {
+test('moving a character from one signed field to the next invalidates the signature', () => {
   const shifted = signed(['a'], { ...scope, protocol: 'tes', instance: 'tone' })
-  expect(counts(shifted)).toBe(false)
+  expect(isValid(shifted)).toBe(false)
 })
 
-test('the sender signs first, each node signs once, and strangers do not count', () => {
-  for (const by of [[], ['b'], ['b', 'a'], ['a', 'a'], ['a', 'x']]) expect(counts(signed(by)), by.join()).toBe(false)
+test('the sender must sign first, and duplicate or unknown signers are rejected', () => {
+  for (const by of [[], ['b'], ['b', 'a'], ['a', 'a'], ['a', 'x']]) expect(isValid(signed(by)), by.join()).toBe(false)
 })

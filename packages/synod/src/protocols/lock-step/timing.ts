@@ -25,8 +25,11 @@ export interface Timing {
  *     delay + (R − 1) · length / (1 − drift) + delay  ≤  R · length / (1 + drift)
  */
 export function roundLength({ delayMax, driftMax }: Timing, rounds: number): Milliseconds {
-  assert(delayMax > 0, 'lock step: a bound on delay above 0')
+  assert(delayMax > 0, 'lock step: delayMax must be positive')
   const slack = 1 - (2 * rounds - 1) * driftMax
-  assert(driftMax >= 0 && slack > 0, `lock step: over ${rounds} rounds such clocks drift apart by more than a round`)
+  assert(
+    driftMax >= 0 && slack > 0,
+    `lock step: for ${rounds} rounds, driftMax must be at least 0 and below 1/${2 * rounds - 1}`,
+  )
   return (2 * delayMax * (1 - driftMax * driftMax)) / slack
 }

@@ -3,8 +3,8 @@ import { isLower, type Accept, type Ballot, type Prepare } from './messages.ts'
 import { armRetry } from './proposer.ts'
 import { broadcast, remember, type Replica } from './replica.ts'
 
-// The acceptor is the memory of Paxos. After any crash it keeps two promises: it never takes part in a ballot lower
-// than one that it promised, and it never forgets what it accepted.
+// Paxos's safety rests on the acceptor's durable state. Even after a crash, an acceptor never takes part in a ballot
+// lower than one that it promised, and never forgets the last proposal that it accepted.
 
 /** Phase 1b. */
 export function onPrepare(paxos: Replica, { ballot }: Prepare, from: NodeId): void {

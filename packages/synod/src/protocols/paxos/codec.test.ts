@@ -4,7 +4,7 @@ import { crc32, Malformed, Reader, Writer } from '../../core/index.ts'
 import { paxosCodec } from './codec.ts'
 import type { Durable, Message } from './messages.ts'
 
-// Goal: what is written is read again, and bytes that are nothing of ours are `Malformed`.
+// Goal: messages and records survive a round trip, and invalid bytes throw `Malformed`.
 const value = fc
   .record({ origin: fc.string({ maxLength: 8 }), sequence: fc.maxSafeNat(), bytes: fc.uint8Array({ maxLength: 20 }) })
   .map(({ origin, sequence, bytes }) => ({ origin, sequence, bytes, checksum: crc32(bytes) }))
@@ -33,19 +33,19 @@ function bytesOf(out: Writer): [Uint8Array, Uint8Array] {
   return [out.control.slice(0, out.length), payload]
 }
 
-test('messages and records come back as they were', () => {
+test('messages and records survive a round trip', () => {
   fc.assert(
-    fc.property(message, record, (said, written) => {
+    fc.property(message, record, (sent, written) => {
       const [one, other] = [new Writer(), new Writer()]
-      paxosCodec.message(said, one)
+      paxosCodec.message(sent, one)
       paxosCodec.record(written, other)
-      expect(paxosCodec.readMessage(new Reader(...bytesOf(one), crc32))).toEqual(said)
+      expect(paxosCodec.readMessage(new Reader(...bytesOf(one), crc32))).toEqual(sent)
       expect(paxosCodec.readRecord(new Reader(...bytesOf(other), crc32))).toEqual(written)
     }),
   )
 })
 
-test('other bytes are malformed', () => {
+test('decoding arbitrary bytes throws only Malformed', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       const readers: ((input: Reader) => unknown)[] = [

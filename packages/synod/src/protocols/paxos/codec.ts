@@ -54,7 +54,7 @@ function readMessage(input: Reader): Message {
     case messages.chosen:
       return { type: 'chosen', ...readProposal(input) }
     default:
-      throw new Malformed(`Paxos has no message ${type}`)
+      throw new Malformed(`unknown Paxos message type ${type}`)
   }
 }
 
@@ -83,7 +83,7 @@ function readRecord(input: Reader): Durable {
     case records.chosen:
       return { type: 'chosen', ...readProposal(input) }
     default:
-      throw new Malformed(`Paxos has no record ${type}`)
+      throw new Malformed(`unknown Paxos record type ${type}`)
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Single-decree Paxos: of all proposed values one is chosen, and no participant ever learns another.
+ * Single-decree Paxos. One of the proposed values is chosen, and no node ever learns a different one.
  *
  * @module
  */

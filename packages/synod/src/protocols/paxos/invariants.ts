@@ -2,27 +2,27 @@ import type { Command, Invariant, NodeId } from '../../core/index.ts'
 import { isLower, isSame, type Ballot, type Proposal } from './messages.ts'
 import type { PaxosState } from './state.ts'
 
-/** One participant as the invariants see it. */
+/** The view of a node that invariants check. */
 export interface PaxosNode {
   readonly id: NodeId
   readonly state: PaxosState
-  /** The state that a loss of power would leave. */
+  /** The state that would survive a power failure. */
   readonly durable: PaxosState
-  /** How often the participant was started. Volatile parts of the state may go back when this rises. */
+  /** The number of times that the node has started. Volatile state may be lost when this increases. */
   readonly incarnation: number
 }
 
 /**
- * P2c: for the proposal under way there is a quorum such that either none of its acceptors has accepted a proposal with
- * a lower number, or the value is that of the highest-numbered one among all that they have accepted. The quorum is the
- * one that promised. Its acceptors' proposals are taken from what the invariant has seen, not from their messages.
+ * P2c: for each proposal, there is a quorum in which either no acceptor has accepted a lower-numbered proposal, or the
+ * highest-numbered such proposal has the same value. This checks the quorum that promised, against the acceptors'
+ * observed history as well as their reports.
  */
 const p2c: Invariant<PaxosNode> = {
   name: 'P2c',
   watch: () => {
     const accepted = new Acceptances()
     return (node, nodes) => {
-      for (const one of nodes) accepted.look(one)
+      for (const one of nodes) accepted.observe(one)
       const { attempt } = node.state
       if (attempt?.value === undefined) return undefined
       const { ballot, value, promises } = attempt
@@ -30,48 +30,51 @@ const p2c: Invariant<PaxosNode> = {
       const lower = Object.keys(promises).flatMap((id) => accepted.below(ballot, id))
       const highest = highestOf([...reports, ...lower])
       if (highest === undefined || isEqual(highest.value, value)) return undefined
-      return `${node.id} proposes ${inWords(value)} in ${named(ballot)}, though ${inWords(highest.value)} was accepted in ${named(highest.ballot)}`
+      return `${node.id} proposes ${describeValue(value)} in ${describeBallot(ballot)}, though ${describeValue(highest.value)} was accepted in ${describeBallot(highest.ballot)}`
     }
   },
 }
 
-/** A proposer issues one proposal in a ballot, and no other participant issues any in it. */
-const oneValueABallot: Invariant<PaxosNode> = {
+/** At most one value is proposed in each ballot. */
+const oneValuePerBallot: Invariant<PaxosNode> = {
   name: 'one value a ballot',
   watch: () => {
     const values = new Map<string, Command>()
     return (node, nodes) => {
       for (const proposal of nodes.flatMap(proposalsOf)) {
-        const before = values.get(named(proposal.ballot))
-        if (before === undefined) values.set(named(proposal.ballot), proposal.value)
+        const before = values.get(describeBallot(proposal.ballot))
+        if (before === undefined) values.set(describeBallot(proposal.ballot), proposal.value)
         else if (!isEqual(before, proposal.value))
-          return `in ${named(proposal.ballot)} there are ${inWords(before)} and ${inWords(proposal.value)}; ${node.id} was the last to act`
+          return `ballot ${describeBallot(proposal.ballot)} has two values, ${describeValue(before)} and ${describeValue(proposal.value)}, after an event on ${node.id}`
       }
       return undefined
     }
   },
 }
 
-/** A durable round, which others may know, is never begun again, whatever its proposer has forgotten. */
+/** A proposer never reuses a durable round, which other nodes may have seen, even after a restart. */
 const ballotsAreNew: Invariant<PaxosNode> = {
   name: 'ballots are new',
   watch: () => {
-    const last = new Map<NodeId, { readonly said: number; readonly begun: number; readonly incarnation: number }>()
+    const last = new Map<
+      NodeId,
+      { readonly lastDurable: number; readonly begun: number; readonly incarnation: number }
+    >()
     return ({ id, state: { attempt }, durable, incarnation }) => {
-      const before = last.get(id) ?? { said: 0, begun: 0, incarnation }
+      const before = last.get(id) ?? { lastDurable: 0, begun: 0, incarnation }
       const isRestarted = incarnation !== before.incarnation
       const begun = attempt?.ballot.round ?? (isRestarted ? 0 : before.begun)
-      const said = begun > 0 && durable.round >= begun ? Math.max(begun, before.said) : before.said
-      last.set(id, { said, begun, incarnation })
+      const lastDurable = begun > 0 && durable.round >= begun ? Math.max(begun, before.lastDurable) : before.lastDurable
+      last.set(id, { lastDurable, begun, incarnation })
       if (attempt === undefined) return undefined
-      if (attempt.ballot.id !== id) return `${id} uses the ballot ${named(attempt.ballot)}`
-      const least = isRestarted ? before.said + 1 : before.begun
-      return begun < least ? `${id} begins round ${begun} again, after round ${before.said}` : undefined
+      if (attempt.ballot.id !== id) return `${id} uses the ballot ${describeBallot(attempt.ballot)}`
+      const least = isRestarted ? before.lastDurable + 1 : before.begun
+      return begun < least ? `${id} begins round ${begun} again, after round ${before.lastDurable}` : undefined
     }
   },
 }
 
-/** What an acceptor has promised and accepted never goes back, also on its disk; it may lose everything else. */
+/** An acceptor's promised and accepted ballots never fall below their durable values, in memory or on disk. */
 const promisesAreKept: Invariant<PaxosNode> = {
   name: 'promises are kept',
   watch: () => {
@@ -81,22 +84,22 @@ const promisesAreKept: Invariant<PaxosNode> = {
       last.set(id, { promised: durable.promised, accepted: durable.accepted })
       for (const { promised, accepted } of [durable, state]) {
         if (accepted !== undefined && isLower(promised, accepted.ballot))
-          return `${id} has accepted ${named(accepted.ballot)}, but has promised only ${named(promised)}`
+          return `${id} has accepted ${describeBallot(accepted.ballot)}, but has promised only ${describeBallot(promised)}`
         if (before === undefined) continue
         if (isLower(promised, before.promised))
-          return `${id} promised ${named(before.promised)}, but now remembers only ${named(promised)}`
+          return `${id} promised ${describeBallot(before.promised)}, but now remembers only ${describeBallot(promised)}`
         if (
           before.accepted !== undefined &&
           (accepted === undefined || isLower(accepted.ballot, before.accepted.ballot))
         )
-          return `${id} accepted ${named(before.accepted.ballot)}, but has forgotten it`
+          return `${id} accepted ${describeBallot(before.accepted.ballot)}, but has forgotten it`
       }
       return undefined
     }
   },
 }
 
-/** Each acceptor that a proposer or a learner counts has what it is counted for on its disk. */
+/** Every promise or acceptance that a proposer or learner counts is durable on the acceptor. */
 const durableQuorum: Invariant<PaxosNode> = {
   name: 'durable before sent',
   watch: () => (node, nodes) => {
@@ -105,13 +108,13 @@ const durableQuorum: Invariant<PaxosNode> = {
     for (const id of Object.keys(attempt?.promises ?? {})) {
       const promised = disk(id)?.promised
       if (attempt !== undefined && promised !== undefined && isLower(promised, attempt.ballot))
-        return `${node.id} counts the promise of ${id} in ${named(attempt.ballot)}, which is not durable`
+        return `${node.id} counts ${id}'s promise in ${describeBallot(attempt.ballot)}, which is not durable`
     }
     for (const { ballot, from } of votes) {
       for (const id of from) {
         const state = disk(id)
         if (state !== undefined && (state.accepted === undefined || isLower(state.accepted.ballot, ballot)))
-          return `${node.id} counts the vote of ${id} in ${named(ballot)}, which is not durable`
+          return `${node.id} counts ${id}'s vote in ${describeBallot(ballot)}, which is not durable`
       }
     }
     return undefined
@@ -129,7 +132,7 @@ const oneValueIsChosen: Invariant<PaxosNode> = {
           if (chosen === undefined) continue
           first ??= { id, value: chosen.value }
           if (!isEqual(first.value, chosen.value))
-            return `${first.id} learns ${inWords(first.value)}, and ${id} learns ${inWords(chosen.value)}`
+            return `${first.id} learns ${describeValue(first.value)}, and ${id} learns ${describeValue(chosen.value)}`
         }
       }
       return undefined
@@ -141,17 +144,17 @@ const oneValueIsChosen: Invariant<PaxosNode> = {
 export const paxosInvariants: readonly Invariant<PaxosNode>[] = [
   oneValueIsChosen,
   p2c,
-  oneValueABallot,
+  oneValuePerBallot,
   promisesAreKept,
   ballotsAreNew,
   durableQuorum,
 ]
 
-/** All proposals that were ever durably accepted, and by which acceptors. Acceptors send messages about no others. */
+/** Each acceptor's history of durably accepted proposals. Only these can appear in its messages. */
 class Acceptances {
   private readonly seen = new Map<NodeId, Proposal[]>()
 
-  look({ id, durable: { accepted } }: PaxosNode): void {
+  observe({ id, durable: { accepted } }: PaxosNode): void {
     const known = this.seen.get(id) ?? []
     this.seen.set(id, known)
     if (accepted !== undefined && !known.some(({ ballot }) => isSame(ballot, accepted.ballot))) known.push(accepted)
@@ -180,10 +183,10 @@ function isEqual(a: Command, b: Command): boolean {
   return a.origin === b.origin && a.sequence === b.sequence && a.checksum === b.checksum
 }
 
-function named({ round, id }: Ballot): string {
+function describeBallot({ round, id }: Ballot): string {
   return `${round}.${id}`
 }
 
-function inWords({ origin, sequence, checksum }: Command): string {
+function describeValue({ origin, sequence, checksum }: Command): string {
   return origin === '' && sequence === 0 ? `the value with checksum ${checksum}` : `${origin}/${sequence}`
 }

@@ -3,8 +3,8 @@ import { isLower, isSame, type Accepted, type Ballot, type Message } from './mes
 import type { PaxosState, Votes } from './state.ts'
 
 /**
- * Whether a message can no longer matter to a participant, in this state or any later one: its handler would never do
- * anything. The explorer leaves out such messages, and checks that claim.
+ * Whether the receiver would ignore this message in its current state and in every later one. The model checker drops
+ * such messages, and verifies that they have no effect.
  */
 export function isIrrelevant(message: Message, from: NodeId, state: PaxosState): boolean {
   switch (message.type) {
@@ -16,7 +16,7 @@ export function isIrrelevant(message: Message, from: NodeId, state: PaxosState):
       return state.chosen !== undefined || state.votes.some((votes) => isReplaced(message, from, votes))
     case 'chosen':
       return state.chosen !== undefined
-    // A question always gets an answer.
+    // A request may always have an effect or get a response.
     case 'wish':
     case 'prepare':
     case 'accept':
@@ -24,18 +24,18 @@ export function isIrrelevant(message: Message, from: NodeId, state: PaxosState):
   }
 }
 
-/** A proposer that begins again uses a higher round: an older ballot never comes back. */
+/** Whether the proposer has abandoned this ballot. It retries only with higher rounds. */
 function isOver(ballot: Ballot, { attempt, round }: PaxosState): boolean {
   if (attempt !== undefined && isSame(ballot, attempt.ballot)) return false
   return ballot.round <= round
 }
 
-/** The acceptor's answer was counted before. */
+/** Whether this acceptor's promise has already been counted. */
 function isKnown(from: NodeId, { attempt }: PaxosState): boolean {
   return attempt !== undefined && from in attempt.promises
 }
 
-/** The acceptor has accepted in a ballot that is not lower. */
+/** Whether the learner already has this acceptor's vote for the same or a higher ballot. */
 function isReplaced({ ballot }: Accepted, acceptor: NodeId, votes: Votes): boolean {
   return votes.from.includes(acceptor) && !isLower(votes.ballot, ballot)
 }

@@ -5,8 +5,8 @@ import { armRetry } from './proposer.ts'
 import type { Votes } from './state.ts'
 
 /**
- * A value is chosen when a quorum has accepted it in one and the same ballot. Only the latest acceptance of each
- * acceptor is kept, so that memory is bounded. If the learner misses a choice by that, a ballot of its own finds it.
+ * A value is chosen when a quorum has accepted it in the same ballot. To bound memory, only each acceptor's latest
+ * acceptance is kept. If the learner misses the choice as a result, it finds the value by starting its own ballot.
  */
 export function onAccepted(paxos: Replica, { ballot, value }: Accepted, from: NodeId): void {
   const { state, quorums, options } = paxos
@@ -25,10 +25,10 @@ function without(acceptor: NodeId, { ballot, value, from }: Votes): Votes {
   return { ballot, value, from: from.filter((id) => id !== acceptor) }
 }
 
-/** Reports the chosen value once in each life of the process, so also after a restart. */
+/** Persists and reports the chosen value. `Paxos.start` reports it again after a restart. */
 export function learn(paxos: Replica, { ballot, value }: Proposal): void {
   const { state, env } = paxos
-  assert(state.chosen === undefined, 'what is chosen is learnt once')
+  assert(state.chosen === undefined, 'the chosen value is learned only once')
   remember(paxos, { type: 'chosen', ballot, value })
   state.wish = undefined
   state.attempt = undefined
@@ -37,7 +37,7 @@ export function learn(paxos: Replica, { ballot, value }: Proposal): void {
   env.decide(1, ballot.round, value)
 }
 
-/** A chosen value is a fact and promises nothing, so this need not wait for the disk. */
+/** The chosen value is already durable on a quorum, so this need not wait for our own disk. */
 function announceChosen({ env, nodes }: Replica, chosen: Proposal): void {
   for (const id of nodes) if (id !== env.self) env.sendAhead(id, { type: 'chosen', ...chosen })
 }

@@ -6,7 +6,7 @@ export interface Ballot {
   readonly id: NodeId
 }
 
-/** Lower than every ballot of a proposer. */
+/** A ballot lower than any that a proposer uses. */
 export const noBallot: Ballot = { round: 0, id: '' }
 
 export function isLower(a: Ballot, b: Ballot): boolean {

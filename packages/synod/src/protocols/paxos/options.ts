@@ -41,7 +41,10 @@ export const defaultPaxosOptions: PaxosOptions = { acceptedTo: 'everybody', pati
 /** Throws `AssertionFailed` if the quorums might not intersect, or need more acceptors than exist. */
 export function quorumsOf({ quorums }: PaxosOptions, acceptors: number): Quorums {
   const { prepare, accept } = quorums ?? { prepare: majority(acceptors), accept: majority(acceptors) }
-  assert(prepare + accept > acceptors, 'every quorum of phase 1 meets every quorum of phase 2')
-  assert(Math.max(prepare, accept) <= acceptors && Math.min(prepare, accept) > 0, 'there are enough acceptors')
+  assert(prepare + accept > acceptors, 'every phase 1 quorum must intersect every phase 2 quorum')
+  assert(
+    Math.max(prepare, accept) <= acceptors && Math.min(prepare, accept) > 0,
+    'quorum sizes must be between 1 and the number of acceptors',
+  )
   return { prepare, accept }
 }

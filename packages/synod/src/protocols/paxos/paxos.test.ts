@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { paxosWorld, value } from '../../../test/fixtures/paxos/paxos-script.ts'
 
-// Goal: what the README and the options promise beyond the pitfalls. Method: small worlds without time.
+// Goal: the documented behavior that the pitfall tests do not cover. Method: small, manually driven clusters.
 
-describe('messages of a decision without faults, those to oneself left out, are as the README counts them', () => {
+describe('a fault-free decision takes the documented number of messages between nodes', () => {
   test.each([3, 4, 5, 7])('%i participants', (n) => {
     const counted = (acceptedTo: 'everybody' | 'proposer'): number => {
       const world = paxosWorld('abcdefg'.slice(0, n), { acceptedTo })
@@ -21,16 +21,18 @@ describe('messages of a decision without faults, those to oneself left out, are 
   })
 })
 
-test('quorums that miss each other are refused, and others need not be majorities', () => {
-  expect(() => paxosWorld('abcd', { quorums: { prepare: 2, accept: 2 } })).toThrow('every quorum of phase 1 meets')
-  expect(() => paxosWorld('abc', { quorums: { prepare: 4, accept: 1 } })).toThrow('there are enough acceptors')
+test('quorums must intersect, but need not be majorities', () => {
+  expect(() => paxosWorld('abcd', { quorums: { prepare: 2, accept: 2 } })).toThrow(
+    'every phase 1 quorum must intersect',
+  )
+  expect(() => paxosWorld('abc', { quorums: { prepare: 4, accept: 1 } })).toThrow('quorum sizes must be between')
   const world = paxosWorld('abcd', { quorums: { prepare: 3, accept: 2 } })
   world.ask('a', (proposer) => proposer.propose(value('x')))
   world.deliverAll(({ to, message: { type } }) => to !== 'd' && (to !== 'c' || type === 'prepare'))
   expect(world.decided.map(({ id }) => id)).toEqual(['a', 'b'])
 })
 
-test('a ballot of somebody without a wish ends where nothing was accepted', () => {
+test('a proposer without a value abandons its ballot if no acceptor reports one', () => {
   const world = paxosWorld('abc')
   const accepted = { type: 'accepted', ballot: { round: 1, id: 'b' }, value: value('x') } as const
   world.ask('c', (learner) => learner.receive(accepted, 'b'))
@@ -41,7 +43,7 @@ test('a ballot of somebody without a wish ends where nothing was accepted', () =
   expect(world.timers('c')).toEqual([])
 })
 
-test('what was chosen is told again after a restart', () => {
+test('the chosen value is reported again after a restart', () => {
   const world = paxosWorld('a')
   world.ask('a', (proposer) => proposer.propose(value('x')))
   world.deliverAll()

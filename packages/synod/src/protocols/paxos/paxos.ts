@@ -3,7 +3,7 @@ import { onAccept, onPrepare } from './acceptor.ts'
 import { learn, onAccepted } from './learner.ts'
 import type { Durable, Message } from './messages.ts'
 import { quorumsOf, type PaxosOptions, type Quorums } from './options.ts'
-import { armRetry, onPromise, onRefused, onRetry, wishFor } from './proposer.ts'
+import { armRetry, onPromise, onRefused, onRetry, onPropose } from './proposer.ts'
 import type { PaxosEnvironment, Replica } from './replica.ts'
 import { fold, initialState, type PaxosState } from './state.ts'
 
@@ -35,7 +35,7 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
 
   /** Proposes a value. Exactly one value is decided, which may be another node's. */
   propose(value: Command): void {
-    wishFor(this, value)
+    onPropose(this, value)
   }
 
   timeout(): void {
@@ -43,10 +43,10 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
   }
 
   receive(message: Message, from: NodeId): void {
-    if (this.state.chosen !== undefined) return this.tell(message, from)
+    if (this.state.chosen !== undefined) return this.replyWithChosen(message, from)
     switch (message.type) {
       case 'wish':
-        return wishFor(this, message.value)
+        return onPropose(this, message.value)
       case 'prepare':
         return onPrepare(this, message, from)
       case 'promise':
@@ -63,7 +63,7 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
   }
 
   /** Once a value is chosen, responds to every request with it. */
-  private tell({ type }: Message, from: NodeId): void {
+  private replyWithChosen({ type }: Message, from: NodeId): void {
     const { chosen } = this.state
     if (chosen === undefined || (type !== 'wish' && type !== 'prepare' && type !== 'accept')) return
     this.env.sendAhead(from, { type: 'chosen', ...chosen })

@@ -3,8 +3,8 @@ import { isLower, isSame, type Promised, type Proposal, type Refused } from './m
 import { broadcast, remember, type Replica } from './replica.ts'
 import type { Attempt } from './state.ts'
 
-/** Takes a client's value; the first one counts. */
-export function wishFor(paxos: Replica, value: Command): void {
+/** Handles a request to propose a value. Only the first request has an effect. */
+export function onPropose(paxos: Replica, value: Command): void {
   const { state, env, options } = paxos
   if (state.wish !== undefined || state.chosen !== undefined) return
   state.wish = value
@@ -15,19 +15,19 @@ export function wishFor(paxos: Replica, value: Command): void {
 }
 
 /**
- * Arms a retry. A participant that has accepted a value needs to learn which one was chosen, and the messages about it
- * may be lost: after a while it begins a ballot of its own (§2.3).
+ * Arms the retry timer. The messages that announce the chosen value may be lost, so a node that has waited too long
+ * starts its own ballot to learn it (§2.3).
  */
 export function armRetry({ state, env, options }: Replica): void {
   if (state.attempt === undefined) env.setTimer('retry', options.patience, 2 * options.patience)
 }
 
-/** The ballot has failed, or it is time for one. */
+/** Starts a new ballot after a timeout or backoff. */
 export function onRetry(paxos: Replica): void {
   if (paxos.state.chosen === undefined) beginBallot(paxos)
 }
 
-/** Phase 1a, with a ballot above all that it knows. The round is durable before any message names it. */
+/** Phase 1a, with a ballot higher than any that this node knows. The round is durable before the prepare is sent. */
 function beginBallot(paxos: Replica): void {
   const { state, env, options } = paxos
   const round = Math.max(state.round, state.promised.round, state.heard) + 1
@@ -44,19 +44,22 @@ export function onPromise(paxos: Replica, { ballot, accepted }: Promised, from: 
   const { state, quorums } = paxos
   const { attempt } = state
   if (attempt === undefined || !isSame(ballot, attempt.ballot) || attempt.value !== undefined) return
-  assert(accepted === undefined || isLower(accepted.ballot, ballot), 'what is reported was accepted before')
+  assert(
+    accepted === undefined || isLower(accepted.ballot, ballot),
+    'a promise reports only a proposal from a lower ballot',
+  )
   attempt.promises[from] = accepted ?? null
   if (Object.keys(attempt.promises).length < quorums.prepare) return
   const value = valueFor(attempt) ?? state.wish
-  // The participant only wanted to learn the chosen value: none is chosen, and none that it knows of will be.
+  // This ballot was started only to learn the chosen value, and no lower ballot can have chosen one.
   if (value === undefined) return giveUp(paxos)
   attempt.value = value
   broadcast(paxos, { type: 'accept', ballot, value })
 }
 
 /**
- * P2c: the value of the highest-numbered proposal that any acceptor of the quorum has accepted; undefined: the proposer
- * may choose.
+ * P2c: returns the value of the highest-numbered proposal that the quorum reported, or undefined if the proposer is
+ * free to use its own.
  */
 function valueFor({ promises }: Attempt): Command | undefined {
   let highest: Proposal | undefined
@@ -67,10 +70,7 @@ function valueFor({ promises }: Attempt): Command | undefined {
   return highest?.value
 }
 
-/**
- * Another proposer was faster. This one waits a random time to let it finish, and longer after each refusal (§2.4:
- * progress).
- */
+/** A higher ballot has preempted ours. Randomized exponential backoff gives it time to finish (§2.4). */
 export function onRefused(paxos: Replica, { ballot, promised }: Refused): void {
   const { state, env, options } = paxos
   if (state.attempt === undefined || !isSame(ballot, state.attempt.ballot)) return

@@ -34,7 +34,7 @@ export interface Attempt {
 }
 
 export interface Votes extends Proposal {
-  /** Sorted. */
+  /** The acceptors that accepted this proposal, sorted. */
   readonly from: readonly NodeId[]
 }
 

@@ -11,22 +11,22 @@ import {
 import { readList, writeList } from '../../core/index.ts'
 import { leastVoteBytes, readVote, writeVote, type Proof, type Vote } from './vote.ts'
 
-/** What a block contains beside payments. */
+/** The block fields specific to this protocol. */
 interface Fields {
-  /** Votes that this branch did not contain yet. */
+  /** Votes that the branch does not contain yet. */
   readonly votes: readonly Vote[]
-  /** Votes that contradict each other. Each proof takes the whole stake of a validator. */
+  /** Pairs of conflicting votes. Each slashes a validator's whole stake. */
   readonly proofs: readonly Proof[]
-  /** Two blocks for one slot. That takes the whole stake too. */
+  /** Evidence of two blocks for one slot, which also slashes the whole stake. */
   readonly equivocations: readonly Equivocation[]
 }
 
-/** What the leader of a slot signs. */
+/** The content that a slot's leader signs. */
 export interface BlockContent extends SlotContent, Fields {}
 
 export interface Block extends SignedBlock, Fields {}
 
-/** How these blocks are signed, written and read. */
+/** Signs, encodes and decodes proof-of-stake blocks. */
 export const proofOfStakeBlocks: SignedBlocks<Fields> = signedBlocks<Fields>({
   write: ({ votes, proofs, equivocations }, out) => {
     writeList(votes, writeVote, out)
@@ -38,6 +38,6 @@ export const proofOfStakeBlocks: SignedBlocks<Fields> = signedBlocks<Fields>({
     proofs: readList(input, 2 * leastVoteBytes, (each): Proof => [readVote(each), readVote(each)]),
     equivocations: readList(input, leastEquivocationBytes, readEquivocation),
   }),
-  // Three counts.
+  // Three list lengths.
   leastBytes: 12,
 })

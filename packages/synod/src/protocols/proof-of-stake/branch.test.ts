@@ -7,8 +7,8 @@ import { defaultProofOfStakeOptions } from './options.ts'
 import { genesisOf } from './state.ts'
 import type { Vote } from './vote.ts'
 
-// Goal: what the blocks of a branch say about its validators. Method: a chain of a few blocks without signatures, whose
-// epochs have two slots.
+// Goal: a branch's blocks determine its votes, stakes and checkpoints. Method: a short chain of unsigned blocks, with
+// two slots per epoch.
 
 const stakes = { a: 3000, b: 3000, c: 3000 }
 const genesis = { time: 0, balances: {}, stakes }
@@ -29,7 +29,7 @@ function after(parent: TreeEntry<Block, Branch>, slot: number, content: Partial<
 
 const second = present(after(root, 2), 'the first block of epoch 1')
 
-test('a block may contain votes for its own checkpoints, one of each validator', () => {
+test('a block may contain one vote per validator, for the checkpoints of its own branch', () => {
   const [a, b] = [vote('a', '2'), vote('b', '2')]
   expect(after(second, 3, { votes: [a, b] })?.votes).toEqual([a, b])
   expect(after(second, 3, { votes: [a, a] })).toBe(undefined)
@@ -43,7 +43,7 @@ test('two thirds of the stake justify a checkpoint when its epoch ends', () => {
   expect(branchIn(2, third, '3', options).justified).toEqual([start, { epoch: 1, root: '2' }])
 })
 
-test('pitfall N4: a stake is taken once, however many proofs there are', () => {
+test('pitfall N4: a validator can be slashed only once', () => {
   const proof = [vote('b', '2'), vote('b', 'another')] as const
   expect(after(second, 3, { proofs: [proof] })?.stakes).toEqual({ ...stakes, b: 0 })
   expect(after(second, 3, { proofs: [proof, proof] })).toBe(undefined)
@@ -55,7 +55,7 @@ test('pitfall N4: a stake is taken once, however many proofs there are', () => {
   expect(after(third, 4, { producer: 'b' })).toBe(undefined)
 })
 
-test('pitfall N15: only absent validators lose stake, from the fifth epoch without finality on', () => {
+test('pitfall N15: only inactive validators lose stake, starting in the fifth epoch without finality', () => {
   expect(branchIn(5, second, '2', options).stakes).toEqual(stakes)
   const twelfth = present(after(second, 12), 'epoch 6')
   const next = present(after(twelfth, 13, { votes: [vote('a', '12', 6)] }), 'it contains a vote')
@@ -64,7 +64,7 @@ test('pitfall N15: only absent validators lose stake, from the fifth epoch witho
   expect(left['b']).toBe(left['c'])
 })
 
-test('a leak takes no more than its part, however small a stake is', () => {
+test('rounding does not increase the leak for small stakes', () => {
   const slow = { ...options, leakQuotient: 2 ** 24 }
   expect(branchIn(200, second, '2', slow).stakes).toEqual(stakes)
 })

@@ -13,14 +13,14 @@ import { epochOf } from './duties.ts'
 import type { ProofOfStakeOptions } from './options.ts'
 import { isOffence, type Vote } from './vote.ts'
 
-/** What the blocks of a branch say about its validators. It depends on these blocks alone. */
+/** The stakes, checkpoints and votes of a branch, derived from its blocks alone. */
 export interface Branch {
-  /** What is left of the stakes. They change between epochs, or when a validator is punished. */
+  /** The remaining stakes. They change at epoch boundaries, and when a validator is slashed. */
   readonly stakes: Readonly<Record<NodeId, number>>
-  /** The justified checkpoints from the finalized one on, oldest first. */
+  /** The justified checkpoints, starting with the finalized one. */
   readonly justified: readonly Checkpoint[]
   readonly finalized: Checkpoint
-  /** Of the last epoch and of this one: votes for both may still come into a block. */
+  /** The checkpoints of the previous and current epochs. Blocks may still include votes for both. */
   readonly checkpoints: readonly [Checkpoint, Checkpoint]
   /** The votes for these checkpoints that the branch contains. */
   readonly votes: readonly Vote[]
@@ -31,14 +31,14 @@ export function firstBranch(genesis: BlockId, { genesis: { stakes } }: ProofOfSt
   return { stakes, justified: [first], finalized: first, checkpoints: [first, first], votes: [] }
 }
 
-/** What the branch comes to if no block follows until this epoch. `last`: its last block. */
+/** Advances the branch through empty slots to this epoch. `last` is its last block. */
 export function branchIn(epoch: number, branch: Branch, last: BlockId, options: ProofOfStakeOptions): Branch {
   let result = branch
   while (result.checkpoints[1].epoch < epoch) result = nextEpoch(result, last, options)
   return result
 }
 
-/** The branch as the block of this slot finds it. */
+/** The branch's state at this block's slot, before the block's contents are applied. */
 export function branchFor(
   { id, slot }: Pick<Block, 'id' | 'slot'>,
   parent: TreeEntry<Block, Branch>,
@@ -46,7 +46,7 @@ export function branchFor(
 ): Branch {
   const epoch = epochOf(slot, options)
   const { stakes, justified, finalized, checkpoints, votes } = branchIn(epoch, parent, parent.block.id, options)
-  // The first block of an epoch is its checkpoint; if the first slot is empty, the last block before it.
+  // An epoch's checkpoint is the block in its first slot, or the latest earlier block if that slot is empty.
   const isFirst = slot % options.slotsPerEpoch === 0
   return {
     stakes,
@@ -57,7 +57,7 @@ export function branchFor(
   }
 }
 
-/** The branch with one more block; undefined: the block breaks a rule. Signatures are verified elsewhere. */
+/** Extends the branch by one block, or returns undefined if it is invalid. Signatures are verified elsewhere. */
 export function branchAfter(
   parent: TreeEntry<Block, Branch>,
   block: Block,
@@ -84,7 +84,10 @@ export function hasStake({ stakes }: Pick<Branch, 'stakes'>, validator: NodeId):
   return (stakes[validator] ?? 0) > 0
 }
 
-/** Whether the next block of the branch may contain the vote: it must go from a justified checkpoint to one of the last two. */
+/**
+ * Whether the branch's next block may include the vote. Its source must be justified, and its target must be one of the
+ * last two checkpoints.
+ */
 export function canContain(branch: Branch, vote: Vote): boolean {
   const { source, target, validator } = vote
   return (
@@ -97,13 +100,14 @@ export function canContain(branch: Branch, vote: Vote): boolean {
 }
 
 /**
- * An epoch ends: its votes are counted, and those for the epoch before that came late. If nothing has become final for
- * long, the validators that did not vote lose stake (the inactivity leak).
+ * Processes an epoch boundary: counts the epoch's votes and the late votes for the previous epoch. If finality has
+ * stalled, validators that did not vote lose stake (the inactivity leak).
  */
 function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStakeOptions): Branch {
   const [before, now] = branch.checkpoints
   const total = Object.values(branch.stakes).reduce((sum, stake) => sum + stake, 0)
-  // The branch contains votes between its own checkpoints only. Without any stake left, nothing can become final.
+  // The branch has votes only for its own checkpoints, so ancestry needs no check. The total is at least 1, so that
+  // nothing is finalized when no stake is left.
   const counted = finalityAfter(
     { justified: branch.justified, finalized: [branch.finalized] },
     linksOf(branch),
@@ -111,16 +115,16 @@ function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStake
     () => true,
   )
   const finalized = counted.finalized.at(-1) ?? branch.finalized
-  const present = new Set(
+  const active = new Set(
     branch.votes.filter(({ target }) => target.epoch === before.epoch).map((vote) => vote.validator),
   )
-  const left = ([id, stake]: readonly [NodeId, number]): readonly [NodeId, number] => {
-    if (present.has(id)) return [id, stake]
-    // What is lost is rounded down, as with Ethereum: otherwise a small stake would be gone after as many epochs.
+  const afterLeak = ([id, stake]: readonly [NodeId, number]): readonly [NodeId, number] => {
+    if (active.has(id)) return [id, stake]
+    // Round the penalty down, as Ethereum does. Otherwise even a tiny stake would lose a whole unit per epoch.
     return [id, Math.max(0, Math.ceil(leakedStake(stake, now.epoch - finalized.epoch, leakQuotient)))]
   }
   return {
-    stakes: Object.fromEntries(Object.entries(branch.stakes).map(left)),
+    stakes: Object.fromEntries(Object.entries(branch.stakes).map(afterLeak)),
     justified: counted.justified.filter(({ epoch }) => epoch >= finalized.epoch),
     finalized,
     checkpoints: [now, { epoch: now.epoch + 1, root: last }],

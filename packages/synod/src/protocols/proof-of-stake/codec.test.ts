@@ -6,7 +6,7 @@ import { proofOfStakeCodec } from './codec.ts'
 import type { Durable, Message } from './messages.ts'
 import type { Proof } from './vote.ts'
 
-// Goal: what is written is read again, and bytes that are nothing of ours are `Malformed`.
+// Goal: messages and records survive a round trip, and invalid bytes throw `Malformed`.
 const id = fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) => Buffer.from(bytes).toString('hex'))
 const text = fc.string({ maxLength: 8 })
 const signature = fc.uint8Array({ maxLength: 64 })
@@ -43,20 +43,20 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constant('trusted' as const), checkpoint }),
 )
 
-test('messages and records come back as they were', () => {
+test('messages and records survive a round trip', () => {
   fc.assert(
-    fc.property(message, record, (said, written) => {
+    fc.property(message, record, (sent, written) => {
       const [one, other] = [new Writer(), new Writer()]
-      proofOfStakeCodec.message(said, one)
+      proofOfStakeCodec.message(sent, one)
       proofOfStakeCodec.record(written, other)
-      expect(proofOfStakeCodec.readMessage(new Reader(one.control.slice(0, one.length)))).toEqual(said)
+      expect(proofOfStakeCodec.readMessage(new Reader(one.control.slice(0, one.length)))).toEqual(sent)
       expect(proofOfStakeCodec.readRecord(new Reader(other.control.slice(0, other.length)))).toEqual(written)
     }),
     { numRuns: 20 },
   )
 })
 
-test('other bytes are malformed', () => {
+test('decoding arbitrary bytes throws only Malformed', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       const readers: ((input: Reader) => unknown)[] = [

@@ -2,7 +2,7 @@ import { leaderOf, type BlockId } from '../../chain/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { ProofOfStakeOptions } from './options.ts'
 
-/** The slot at this time of day. No block is made in slot 0, which has the first block of all. */
+/** The slot at this wall-clock time. Slot 0 is reserved for the genesis block. */
 export function slotAt(date: Milliseconds, { genesis, blockInterval }: ProofOfStakeOptions): number {
   return Math.max(0, Math.floor((date - genesis.time * 1000) / blockInterval))
 }
@@ -16,19 +16,19 @@ export function epochOf(slot: number, { slotsPerEpoch }: ProofOfStakeOptions): n
 }
 
 /**
- * The validator that may make the block of this slot. The draw depends on nothing that happens on the chain. So no
- * validator can change it by leaving out votes, by a loss of stake or by trying many blocks.
+ * The validator that may propose this slot's block. The draw is independent of the chain's contents, so validators
+ * cannot bias it by omitting votes, losing stake or grinding through candidate blocks.
  */
 export function leaderAt(slot: number, chain: BlockId, { genesis }: ProofOfStakeOptions): NodeId | undefined {
   return leaderOf(chain, slot, genesis.stakes)
 }
 
-/** From which slot of an epoch on a validator votes. So the votes are spread over the epoch. */
+/** The first slot of an epoch in which this validator votes. The rotation spreads votes across the epoch. */
 export function votingSlot(
   validator: NodeId,
   epoch: number,
   { genesis, slotsPerEpoch }: ProofOfStakeOptions,
 ): number | undefined {
-  const place = Object.keys(genesis.stakes).toSorted().indexOf(validator)
-  return place < 0 ? undefined : epoch * slotsPerEpoch + ((place + epoch) % slotsPerEpoch)
+  const index = Object.keys(genesis.stakes).toSorted().indexOf(validator)
+  return index < 0 ? undefined : epoch * slotsPerEpoch + ((index + epoch) % slotsPerEpoch)
 }

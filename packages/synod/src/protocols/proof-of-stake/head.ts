@@ -14,28 +14,28 @@ import { branchIn, type Branch } from './branch.ts'
 import { epochOf } from './duties.ts'
 import type { Validator } from './validator.ts'
 
-/** Makes the heaviest branch the chain, and decides what is final in it. */
+/** Switches to the heaviest branch, and decides its finalized blocks. */
 export function follow(node: Validator): void {
   const { chain, state } = node
   followBest(node, () => {
-    const choice = choiceOf(node)
+    const choice = forkChoiceInput(node)
     return choice && heaviestHead(choice)
   })
-  const { finalized } = countedOf(node, present(chain.tree.get(chain.head), 'the head is in the tree'))
+  const { finalized } = withVotesCounted(node, present(chain.tree.get(chain.head), 'the head is in the tree'))
   if (finalized.epoch > state.finalized.epoch) state.finalized = finalized
   finalize(node, state.finalized.root)
 }
 
-/** What the selection rule reads; undefined: the block that the operator trusts has not come yet. */
-function choiceOf(node: Validator): ForkChoice | undefined {
+/** Collects the fork choice rule's input. Returns undefined if the trusted checkpoint's block has not arrived yet. */
+function forkChoiceInput(node: Validator): ForkChoice | undefined {
   const { state, chain, options } = node
   const root = chain.tree.get(state.finalized.root)
   if (root === undefined) return undefined
   const entries = [root, ...above(node, root.block.id)]
   const parents = new Set(entries.map(({ block }) => block.parent))
   const blocks = entries.map((entry): VotedBlock => {
-    // Votes count when their epoch ends, even if no block says so yet. Only the tips of branches can change by that.
-    const { finalized, justified } = parents.has(entry.block.id) ? entry : countedOf(node, entry)
+    // Votes take effect when their epoch ends, even if no later block exists yet. This affects only branch tips.
+    const { finalized, justified } = parents.has(entry.block.id) ? entry : withVotesCounted(node, entry)
     return { id: entry.block.id, parent: entry.block.parent, finalized, justified: justified.at(-1) ?? finalized }
   })
   const justified = latest(
@@ -60,8 +60,8 @@ function choiceOf(node: Validator): ForkChoice | undefined {
   }
 }
 
-/** The branch when its votes are counted, as far as their epochs are over. Two epochs after its last block all are. */
-function countedOf({ state, options }: Validator, entry: TreeEntry<Block, Branch>): Branch {
+/** Advances the branch through the epochs that have ended. Two epochs after its last block, all votes are counted. */
+function withVotesCounted({ state, options }: Validator, entry: TreeEntry<Block, Branch>): Branch {
   const last = entry.checkpoints[1].epoch + 2
   return branchIn(Math.min(epochOf(state.slot, options), last), entry, entry.block.id, options)
 }

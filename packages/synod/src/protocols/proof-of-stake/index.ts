@@ -1,6 +1,6 @@
 /**
- * A block chain with proof of stake, as Ethereum has it: validators vote for blocks with their stakes. What two thirds
- * have voted for is final, and votes that contradict each other cost the stake.
+ * A proof-of-stake blockchain in the style of Ethereum. Validators cast votes weighted by stake. Two thirds of the
+ * stake can finalize a block, and a validator that casts conflicting votes is slashed.
  *
  * @module
  */

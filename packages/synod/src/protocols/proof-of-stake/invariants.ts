@@ -10,13 +10,13 @@ import type { ProofOfStakeOptions } from './options.ts'
 import type { ProofOfStakeState } from './state.ts'
 import { isOffence, type Vote } from './vote.ts'
 
-/** One node as its invariants see it. */
+/** The view of a node that invariants check. */
 export type ProofOfStakeNode = WatchedChain<ProofOfStakeState>
 
 /**
- * Two nodes call different blocks of one height final only if a third of the stake has voted against the rules, and the
- * votes prove that (Buterin and Griffith, theorem 1). The theorem is about fixed stakes: the inactivity leak breaks it. So
- * does a stake that was taken in one branch alone, unless its validator counts as guilty too.
+ * Accountable safety (Buterin and Griffith, theorem 1): nodes finalize conflicting blocks only if a third of the stake
+ * has provably violated a slashing condition. The theorem assumes fixed stakes, so it does not hold after an inactivity
+ * leak. Equivocating proposers count as guilty too, because they may be slashed on one branch only.
  */
 function accountableSafety({ genesis }: ProofOfStakeOptions): Invariant<ProofOfStakeNode> {
   const total = Object.values(genesis.stakes).reduce((sum, stake) => sum + stake, 0)
@@ -24,7 +24,8 @@ function accountableSafety({ genesis }: ProofOfStakeOptions): Invariant<ProofOfS
     name: 'accountable safety',
     watch: () =>
       atEachConflict((conflict, nodes) => {
-        // First, because it is quick: once two halves have finalized apart, each later block is a conflict.
+        // Do the cheap check first: once two sides of a partition have finalized separately, every later block
+        // conflicts.
         if (nodes.some((node) => hasLeaked(node.state, genesis.stakes))) return undefined
         const guilty = new Set([
           ...guiltyOf(nodes.flatMap((node) => votesOf(node.state))),
@@ -41,7 +42,7 @@ function votesOf({ tree, votes }: ProofOfStakeState): readonly Vote[] {
   return [...Object.values(votes).flat(), ...Object.values(tree.entries).flatMap(({ block }) => block.votes)]
 }
 
-/** The validators that have cast two votes which contradict each other. */
+/** The validators that have cast two conflicting votes. */
 export function guiltyOf(votes: readonly Vote[]): ReadonlySet<NodeId> {
   const guilty = new Set<NodeId>()
   for (const [i, one] of votes.entries())
@@ -66,10 +67,15 @@ function provenGuilty({ proofs, equivocations }: ProofOfStakeState): readonly No
   return Object.keys({ ...proofs, ...equivocations })
 }
 
-/** The properties that must hold after every event. `liars`: validators that do not keep to the rules. */
+/** The properties that must hold after every event. `byzantine` lists the faulty validators. */
 export function proofOfStakeInvariants(
   options: ProofOfStakeOptions,
-  liars: readonly NodeId[] = [],
+  byzantine: readonly NodeId[] = [],
 ): readonly Invariant<ProofOfStakeNode>[] {
-  return [accountableSafety(options), finalityLasts, honestAreSafe(liars, provenGuilty), ledgerFollowsTheChain(options)]
+  return [
+    accountableSafety(options),
+    finalityLasts,
+    honestAreSafe(byzantine, provenGuilty),
+    ledgerFollowsTheChain(options),
+  ]
 }

@@ -5,7 +5,7 @@ import { leaderAt } from './duties.ts'
 import type { Validator } from './validator.ts'
 import type { Vote } from './vote.ts'
 
-/** Makes the block of the slot if it is this validator's turn, and if it has made none for it before a restart. */
+/** Produces the slot's block if this validator is its leader, unless it already did so before a restart. */
 export function produce(node: Validator): void {
   const { state, env, options, chain } = node
   const { slot } = state
@@ -16,7 +16,7 @@ export function produce(node: Validator): void {
   state.produced = slot
   env.persist({ type: 'produced', slot })
   const proofs = Object.values(state.proofs).filter(([{ validator }]) => hasStake(branch, validator))
-  // A stake is taken once, so one of two proofs is enough.
+  // A validator can be slashed only once, so include only one kind of evidence against it.
   const equivocations = Object.values(state.equivocations).filter(
     (one) => hasStake(branch, one.producer) && !(one.producer in state.proofs),
   )
@@ -24,7 +24,7 @@ export function produce(node: Validator): void {
   const evidence = { votes: votesFor(node, branch), proofs, equivocations }
   const content = { parent: chain.head, producer: env.self, slot, payments, ...evidence }
   const block = proofOfStakeBlocks.sign(state.ledger.chain, content, env)
-  // It reaches this node, and from here the others, once the slot is on the disk.
+  // Send the block to ourselves, so that it is broadcast only after the slot is durable.
   env.send(env.self, { type: 'blocks', blocks: [block], wanted: block.id })
 }
 

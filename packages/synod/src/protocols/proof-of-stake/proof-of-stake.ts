@@ -24,7 +24,7 @@ import { produce } from './producing.ts'
 import { initialState, type ProofOfStakeState } from './state.ts'
 import type { ProofOfStakeEnvironment, Validator } from './validator.ts'
 import { isSigned } from './vote.ts'
-import { forgetOldVotes, hear, isKnown, onVote, remember, vote } from './voting.ts'
+import { forgetOldVotes, acceptVote, isKnown, onVote, recordVote, vote } from './voting.ts'
 
 /** A slot has three parts: the leader's block, the votes, and time for both to arrive. */
 const parts = 3
@@ -73,13 +73,13 @@ export class ProofOfStake
         if (chain.tree.has(block.id)) return undefined
         chain.tree.restore(block, (parent) => present(branchAfter(parent, block, options), 'a stored block is valid'))
         state.open.push(block.id)
-        for (const one of block.votes) remember(this, one)
+        for (const one of block.votes) recordVote(this, one)
         return undefined
       }
       case 'decided':
         return void state.decided.push(record.id)
       case 'signed':
-        remember(this, record.vote)
+        recordVote(this, record.vote)
         return void state.signed.push(record.vote)
       case 'produced':
         state.produced = record.slot
@@ -140,7 +140,7 @@ export class ProofOfStake
     return this.chain.tree.has(this.state.finalized.root)
   }
 
-  /** A slot begins, or the clock has gone back. */
+  /** Runs at the start of each slot, or earlier if the clock was set back. */
   private onSlot(): void {
     const { state, env, options } = this
     const slot = slotAt(env.date(), options)
@@ -168,7 +168,7 @@ export class ProofOfStake
     if (!isDue || chain.tree.has(block.id)) return false
     const { chain: name } = state.ledger
     if (leaderAt(block.slot, name, options) !== block.producer || !isMadeByProducer(name, block, env)) return false
-    for (const one of block.votes) hear(this, one)
+    for (const one of block.votes) acceptVote(this, one)
     if (!placeBlock(this, block)) return false
     this.boost(block)
     follow(this)

@@ -10,7 +10,7 @@ import {
 } from '../../chain/index.ts'
 import { Writer, type NodeId, type Reader, type Signs } from '../../core/index.ts'
 
-/** The vote of a validator in an epoch. The source and the target count for finality, the head for the choice of branches. */
+/** A validator's vote (attestation) in an epoch. The source and target count for finality, the head for fork choice. */
 export interface Vote extends Link {
   readonly validator: NodeId
   /** The head that the validator saw. */
@@ -18,7 +18,7 @@ export interface Vote extends Link {
   readonly signature: Uint8Array
 }
 
-/** Two votes that no honest validator casts. Every node can check them. */
+/** Slashing evidence: two conflicting votes by one validator. */
 export type Proof = readonly [Vote, Vote]
 
 export function signVote(chain: BlockId, content: Omit<Vote, 'signature'>, signer: Pick<Signs, 'sign'>): Vote {
@@ -39,7 +39,7 @@ function statementOf(chain: BlockId, { source, target, head }: Omit<Vote, 'signa
   return out.control.subarray(0, out.length)
 }
 
-/** What slashing compares. Two votes are the same only if they agree in all that was signed. */
+/** The input to the slashing conditions. `root` covers all three blocks, so any difference makes votes distinct. */
 export function spanOf({ source, target, head }: Omit<Vote, 'signature' | 'validator'>): Span {
   return { source: source.epoch, target: target.epoch, root: `${source.root} ${target.root} ${head}` }
 }
@@ -53,7 +53,7 @@ export function isSameVote(one: Vote, other: Vote): boolean {
   return isSameLink && one.head === other.head && one.validator === other.validator
 }
 
-/** Validator's length, two checkpoints, head, and signature's length. */
+/** The minimum encoded size: two checkpoints, the head, and the length prefixes of the validator and signature. */
 export const leastVoteBytes = 120
 
 export function writeVote({ validator, source, target, head, signature }: Vote, out: Writer): void {

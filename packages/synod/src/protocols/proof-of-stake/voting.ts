@@ -5,12 +5,12 @@ import { epochOf, votingSlot } from './duties.ts'
 import type { Validator } from './validator.ts'
 import { isOffence, isSameVote, isSigned, signVote, spanOf, type Vote } from './vote.ts'
 
-/** Votes once an epoch, and repeats the vote in later slots, since messages are lost. */
+/** Votes once per epoch, and resends the vote in later slots in case it was lost. */
 export function vote(node: Validator): void {
   const { state, env, options, chain } = node
   const epoch = epochOf(state.slot, options)
   const last = state.signed.at(-1)
-  if (last?.target.epoch === epoch) return repeat(node, last)
+  if (last?.target.epoch === epoch) return resend(node, last)
   const entry = present(chain.tree.get(chain.head), 'the head is in the tree')
   const branch = branchIn(epoch, entry, chain.head, options)
   const [, target] = branch.checkpoints
@@ -19,36 +19,39 @@ export function vote(node: Validator): void {
   if (from === undefined || state.slot < from || target.epoch !== epoch || source.epoch >= epoch) return
   if (!hasStake(branch, env.self)) return
   const content = { validator: env.self, source, target, head: chain.head }
-  // The guard: a validator that contradicts itself loses its stake.
+  // Slashing protection: never sign a vote that conflicts with an earlier one.
   if (judgeVote(spanOf(content), state.signed.map(spanOf)) !== 'ok') return
   const signed = signVote(state.ledger.chain, content, env)
   state.signed.push(signed)
   env.persist({ type: 'signed', vote: signed })
-  // It reaches this node, and from here the others, once it is on the disk.
+  // Send the vote to ourselves, so that it is broadcast only after it is durable.
   env.send(env.self, { type: 'vote', vote: signed })
 }
 
-/** The vote may not be on the disk yet, so it must not leave ahead of its record. */
-function repeat({ env, nodes }: Validator, last: Vote): void {
+/** Uses `send` rather than `sendAhead`, because the vote may not be durable yet. */
+function resend({ env, nodes }: Validator, last: Vote): void {
   for (const id of nodes) if (id !== env.self) env.send(id, { type: 'vote', vote: last })
 }
 
-/** Takes a vote, and passes it on if it is new. */
+/** Handles a vote, and relays it if it is new. */
 export function onVote(node: Validator, one: Vote, from: NodeId): void {
-  if (hear(node, one)) tellOthers(node, { type: 'vote', vote: one }, from)
+  if (acceptVote(node, one)) tellOthers(node, { type: 'vote', vote: one }, from)
 }
 
-/** Takes a vote from a message or a block; false: it is known, or no vote. What costs least is checked first. */
-export function hear(node: Validator, one: Vote): boolean {
+/**
+ * Validates and records a vote from a message or block, running the cheapest checks first. Returns false if the vote is
+ * ignored.
+ */
+export function acceptVote(node: Validator, one: Vote): boolean {
   const { state, options, env } = node
   const age = epochOf(state.slot, options) - one.target.epoch
   const isValidator = (options.genesis.stakes[one.validator] ?? 0) > 0
   if (age < -1 || age > options.evidenceAge || !isValidator || one.validator in state.proofs) return false
   if (isKnown(node, one) || !isSigned(state.ledger.chain, one, env)) return false
-  return remember(node, one)
+  return recordVote(node, one)
 }
 
-/** Whether the node has verified this very vote. */
+/** Whether the node has already verified this vote with this signature. */
 export function isKnown({ state }: Pick<Validator, 'state'>, one: Vote): boolean {
   const known = state.votes[one.validator]?.findLast((other) => isSameVote(one, other))
   return (
@@ -58,8 +61,8 @@ export function isKnown({ state }: Pick<Validator, 'state'>, one: Vote): boolean
   )
 }
 
-/** Keeps a vote, and a proof if it contradicts an earlier one of its validator. false: the same vote was here before. */
-export function remember({ state }: Pick<Validator, 'state'>, one: Vote): boolean {
+/** Records a vote, and slashing evidence if it conflicts with an earlier one. Returns false for a duplicate. */
+export function recordVote({ state }: Pick<Validator, 'state'>, one: Vote): boolean {
   const { validator, head, target } = one
   const before = state.votes[validator] ?? []
   if (before.some((other) => isSameVote(one, other))) return false
@@ -70,7 +73,7 @@ export function remember({ state }: Pick<Validator, 'state'>, one: Vote): boolea
   return true
 }
 
-/** Forgets votes that are too old to be held against their validators. */
+/** Discards votes that are too old to serve as slashing evidence. */
 export function forgetOldVotes({ state, options }: Validator): void {
   const oldest = epochOf(state.slot, options) - options.evidenceAge
   for (const [validator, votes] of Object.entries(state.votes))

@@ -4,27 +4,27 @@ import { hasWork, type Block } from './block.ts'
 import type { Miner } from './miner.ts'
 import { mostWork, type Branch } from './most-work.ts'
 
-/** Whether the block, or one that waited for it, is in the tree now. */
+/** Adds a block, and follows the chain with the most work. Returns true if any block was connected to the tree. */
 export function take(miner: Miner, block: Block): boolean {
   const { chain, env, options } = miner
-  // A block of the future may become valid, so the tree must not hear of it yet.
+  // A block from the future may become valid later, so drop it without marking it invalid.
   if (!hasWork(block, options.genesis.bits) || block.time * 1000 > env.date() + options.aheadMax) return false
   const placed = chain.tree.add(block)
   for (const entry of placed) {
-    // The ledger has refused a block before it in the meantime.
+    // Skip the block if the ledger has just rejected one of its ancestors.
     if (chain.tree.get(entry.block.id) === undefined) continue
     env.persist({ type: 'block', block: entry.block })
     const change = follow(miner, entry)
     if (change === undefined) continue
     reportAdopted(miner, change.kept)
-    decideDeep(miner)
+    decideConfirmed(miner)
   }
   return placed.length > 0
 }
 
 /**
- * Makes a new block the head if its branch has more work than the chain. Uses the state alone, so that a restart comes
- * to the same chain from the same blocks.
+ * Makes a new block the head if its branch has more work than the current chain. This has no effects outside the state,
+ * so recovery uses it to rebuild the same chain from the journal.
  */
 export function follow(
   { chain }: Pick<Miner, 'chain'>,
@@ -35,6 +35,6 @@ export function follow(
 }
 
 /** Decides the blocks that are `confirmations` deep now. */
-export function decideDeep(miner: Miner): void {
+export function decideConfirmed(miner: Miner): void {
   decideUpTo(miner, miner.state.applied.length - miner.options.confirmations + 1)
 }

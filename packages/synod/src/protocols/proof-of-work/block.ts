@@ -12,19 +12,19 @@ import { digestOfWords } from '../../chain/bytes.ts'
 import { DoubleSha256 } from '../../chain/double-sha256.ts'
 import { encodeUtf8, readList, writeList, Writer, type Digest, type NodeId, type Reader } from '../../core/index.ts'
 
-/** What a miner puts into a block before it searches for a nonce. */
+/** A candidate block, before the miner has found a nonce. */
 export interface BlockContent extends Omit<ChainBlock, 'id'> {
   readonly parent: BlockId
-  /** Gets the reward. */
+  /** The miner, which receives the reward. */
   readonly producer: NodeId
-  /** In seconds since 1970. */
+  /** The timestamp, in seconds since the Unix epoch. */
   readonly time: number
   /** The target in its compact form. */
   readonly bits: number
 }
 
 export interface Block extends BlockContent {
-  /** The hash of the header. It depends on all that the block contains. */
+  /** The header's hash, which commits to the whole block. */
   readonly id: BlockId
   readonly nonce: number
 }
@@ -32,8 +32,8 @@ export interface Block extends BlockContent {
 const version = 1
 
 /**
- * The 80 bytes that are hashed, in Bitcoin's order. The last four are for the nonce. They name the payments by a digest,
- * so that a try costs the same however many there are.
+ * Builds the 80-byte header in Bitcoin's layout, with the last four bytes reserved for the nonce. It contains only the
+ * payments' Merkle root, so the cost of a hash does not depend on their number.
  */
 export function headerOf(content: BlockContent): Uint8Array {
   const out = new Writer(80)
@@ -46,7 +46,7 @@ export function headerOf(content: BlockContent): Uint8Array {
   return out.control
 }
 
-/** The producer is a leaf too: otherwise another miner could take the block over with its nonce. */
+/** The producer is a leaf too. Otherwise another miner could reuse the nonce and claim the reward. */
 function rootOf({ producer, payments }: BlockContent): Digest {
   const leaves = payments.map((payment) => {
     const out = new Writer(256)
@@ -56,7 +56,7 @@ function rootOf({ producer, payments }: BlockContent): Digest {
   return merkleRoot([encodeUtf8(producer), ...leaves])
 }
 
-/** SHA-256 of the SHA-256 of the header with this nonce. Read as a number, it must not exceed the target. */
+/** The double SHA-256 of the header with this nonce. Read as a number, it must not exceed the target. */
 export function hashOf(header: Uint8Array, nonce: number): Digest {
   const whole = header.slice()
   new DataView(whole.buffer).setUint32(76, nonce, true)
@@ -74,8 +74,8 @@ export function blockOf(content: BlockContent, nonce: number): Block {
 }
 
 /**
- * Whether the block has the proof of work that it states, and states at least as much as the chain's first target asks.
- * So no block is kept that was made without work. Whether the work is enough depends on its branch.
+ * Whether the block meets its stated target, and that target is no easier than the genesis target. This keeps blocks
+ * without work out of memory. Whether the target is correct for the block's branch is checked later.
  */
 export function hasWork({ id, bits }: Block, easiest: number): boolean {
   const [target, limit] = [targetOf(bits), targetOf(easiest)]
@@ -91,7 +91,7 @@ export function writeBlock({ parent, producer, payments, time, bits, nonce }: Bl
   writeList(payments, writePayment, out)
 }
 
-/** The id is computed, not read, so no block can claim that of another one. */
+/** Recomputes the ID, so that a block cannot claim another block's ID. */
 export function readBlock(input: Reader): Block {
   const parent = digestOfBytes(Array.from({ length: 32 }, () => input.u8()))
   const [producer, time, bits, nonce] = [input.text(), input.u32(), input.u32(), input.u32()]

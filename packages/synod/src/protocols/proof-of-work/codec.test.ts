@@ -5,7 +5,7 @@ import { blockOf } from './block.ts'
 import { proofOfWorkCodec } from './codec.ts'
 import type { Durable, Message } from './messages.ts'
 
-// Goal: what is written is read again, and bytes that are nothing of ours are `Malformed`.
+// Goal: messages and records survive a round trip, and invalid bytes throw `Malformed`.
 const u32 = fc.integer({ min: 0, max: 0xffff_ffff })
 const id = fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) => Buffer.from(bytes).toString('hex'))
 const text = fc.string({ maxLength: 8 })
@@ -40,20 +40,20 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constant('decided' as const), id }),
 )
 
-test('messages and records come back as they were', () => {
+test('messages and records survive a round trip', () => {
   fc.assert(
-    fc.property(message, record, (said, written) => {
+    fc.property(message, record, (sent, written) => {
       const [one, other] = [new Writer(), new Writer()]
-      proofOfWorkCodec.message(said, one)
+      proofOfWorkCodec.message(sent, one)
       proofOfWorkCodec.record(written, other)
-      expect(proofOfWorkCodec.readMessage(new Reader(one.control.slice(0, one.length)))).toEqual(said)
+      expect(proofOfWorkCodec.readMessage(new Reader(one.control.slice(0, one.length)))).toEqual(sent)
       expect(proofOfWorkCodec.readRecord(new Reader(other.control.slice(0, other.length)))).toEqual(written)
     }),
     { numRuns: 30 },
   )
 })
 
-test('other bytes are malformed', () => {
+test('decoding arbitrary bytes throws only Malformed', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       const readers: ((input: Reader) => unknown)[] = [

@@ -5,8 +5,8 @@ import { medianTime, nextBits } from './difficulty.ts'
 import type { Branch } from './most-work.ts'
 import type { DifficultyRules, Genesis } from './options.ts'
 
-// Goal: the target follows the miners' power, by the times of its own branch, and false times do not let it rise.
-// Method: blocks without proof of work, whose times are made up.
+// Goal: the target tracks the hash rate using its own branch's timestamps, and false timestamps cannot inflate it.
+// Method: blocks with chosen timestamps and no proof of work.
 
 type Entry = TreeEntry<Block, Branch>
 
@@ -32,7 +32,7 @@ class Branches {
     return this.state.entries['0'] as Entry
   }
 
-  /** A block at that time, with the target that the rules ask for. */
+  /** Adds a block with this timestamp and the required target. */
   after(parent: Entry, time: number, options = rules): Entry {
     const id = String(++this.made)
     const [entry] = this.tree.add(blockAt(id, parent.block.id, time, nextBits(parent, this.tree, options)))
@@ -50,22 +50,22 @@ function blockAt(id: string, parent: string, time: number, bits: number): Block 
   return { id, parent, time, bits, producer: '', payments: [], nonce: 0 }
 }
 
-/** How many times as high the target of one block is as that of the other. */
+/** The ratio of two blocks' targets. */
 function ratio(one: Entry, other: Entry): number {
   const [a = 0n, b = 1n] = [targetOf(one.block.bits), targetOf(other.block.bits)]
   return Number((a * 1000n) / b) / 1000
 }
 
-test('the target falls as far as the blocks come too fast, and only at the end of a period', () => {
+test('the target scales with the block interval, and changes only at the end of a period', () => {
   const branches = new Branches()
   const last = branches.chain(11, 300)
   expect(ratio(last, branches.first)).toBe(1)
-  // The first period has an interval less.
+  // The first period has one interval fewer.
   expect(ratio(branches.after(last, 4000), last)).toBeCloseTo(11 / 24, 2)
   expect(ratio(branches.chain(24, 300), last)).toBeCloseTo(11 / 48, 2)
 })
 
-test('pitfall M6: each branch is judged by its own times', () => {
+test('pitfall M6: each branch is retargeted from its own timestamps', () => {
   const branches = new Branches()
   const fork = branches.chain(6, 600)
   const [fast, slow] = [branches.chain(18, 300, fork), branches.chain(18, 1200, fork)]
@@ -73,26 +73,26 @@ test('pitfall M6: each branch is judged by its own times', () => {
   expect(ratio(branches.chain(12, 1200, slow), slow)).toBeCloseTo(2, 2)
 })
 
-test('pitfall M7: the next time is above the median of the last eleven, whatever a few of them claim', () => {
+test('pitfall M7: a minority of false timestamps does not control the median of the last eleven', () => {
   const branches = new Branches()
   let head = branches.chain(6, 600)
   for (let i = 0; i < 5; i++) head = branches.after(head, 1_000_000)
   expect(medianTime(head, branches.tree)).toBe(3600)
 })
 
-test('pitfall M5: miners with most of the work cannot let the target rise by false times', () => {
-  const risen = (timedFrom: DifficultyRules['timedFrom']): number => {
+test('pitfall M5: a majority of miners cannot raise the target with a timewarp attack', () => {
+  const targetGrowth = (timedFrom: DifficultyRules['timedFrom']): number => {
     const options = { ...rules, period: 24, timedFrom }
     const branches = new Branches(0x1d00_ffff)
     let head = branches.first
     for (let height = 1; height < 24 * 12; height++) {
-      const truth = 600 * height
+      const realTime = 600 * height
       // The last block of each period has its true time, and all others the earliest that is allowed.
-      const time = (height + 1) % options.period === 0 ? truth : medianTime(head, branches.tree) + 1
+      const time = (height + 1) % options.period === 0 ? realTime : medianTime(head, branches.tree) + 1
       head = branches.after(head, time, options)
     }
     return ratio(head, branches.first)
   }
-  expect(risen('first')).toBeGreaterThan(1000)
-  expect(risen('last-of-previous')).toBeLessThan(1.1)
+  expect(targetGrowth('first')).toBeGreaterThan(1000)
+  expect(targetGrowth('last-of-previous')).toBeLessThan(1.1)
 })

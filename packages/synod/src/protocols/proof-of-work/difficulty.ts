@@ -9,8 +9,8 @@ type Entry = TreeEntry<Block, Branch>
 const medianOf = 11
 
 /**
- * The target, in its compact form, of the block after this one. It follows from that block's own branch: a node must
- * not judge a foreign branch by the length or the times of its own.
+ * The compact target for a child of `parent`. It must be derived from that branch's heights and timestamps, not from
+ * the node's current chain.
  */
 export function nextBits(
   parent: Entry,
@@ -27,7 +27,7 @@ export function nextBits(
     target: present(targetOf(bits), 'a block in the tree has a target'),
     elapsed: time - first.block.time,
     timespan: Math.round((period * blockInterval) / 1000),
-    limit: present(targetOf(genesis.bits), 'the first block has a target'),
+    limit: present(targetOf(genesis.bits), 'the genesis block has a target'),
   })
   return bitsOf(next)
 }
@@ -40,8 +40,8 @@ function ancestorOf(entry: Entry, generations: number, tree: BlockTree<Block, Br
 }
 
 /**
- * The time that the next block must exceed: the median of the last eleven. So a few miners with false clocks cannot
- * hold the chain's time back.
+ * The median time past: the median of the last eleven timestamps, which the next block's must exceed. A few miners with
+ * wrong clocks cannot control it.
  */
 export function medianTime(parent: Entry, tree: BlockTree<Block, Branch>): number {
   const times: number[] = []

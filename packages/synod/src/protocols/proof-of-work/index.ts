@@ -1,6 +1,6 @@
 /**
- * A block chain with proof of work, as in Satoshi Nakamoto's "Bitcoin": the chain with the most work counts, and a
- * payment is the safer the deeper it lies.
+ * A proof-of-work blockchain, as in Satoshi Nakamoto's "Bitcoin". The chain with the most work wins, and a payment
+ * becomes safer with each confirmation.
  *
  * @module
  */

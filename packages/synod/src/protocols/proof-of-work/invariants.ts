@@ -4,7 +4,7 @@ import { mostWork } from './most-work.ts'
 import type { ProofOfWorkOptions } from './options.ts'
 import type { ProofOfWorkState } from './state.ts'
 
-/** One node as its invariants see it. */
+/** The view of a node that invariants check. */
 export type ProofOfWorkNode = WatchedChain<ProofOfWorkState>
 
 /** No valid branch that the node knows has more work than its chain. */

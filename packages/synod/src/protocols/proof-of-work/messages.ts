@@ -7,5 +7,5 @@ export type Blocks = BlocksOf<Block>
 /** A message between `ProofOfWork` nodes ("Bitcoin", §5). */
 export type Message = ExchangeMessage<Block>
 
-/** A journal record of `ProofOfWork`, which holds one block. */
+/** A journal record of `ProofOfWork`, which holds a block or a decision. */
 export type Durable = BlockRecord<Block>

@@ -5,8 +5,8 @@ import { medianTime, nextBits } from './difficulty.ts'
 import type { Miner } from './miner.ts'
 
 /**
- * Searches for a block after the present head, with the payments that wait. Begins anew whenever one of them changes:
- * that costs nothing, since a search never comes closer to its end.
+ * Starts mining on the current head with the pending payments, replacing any search in progress. Restarting loses
+ * nothing, because mining is memoryless.
  */
 export function mine({ state, env, options, chain }: Miner): void {
   const head = present(chain.tree.get(chain.head), 'the head is in the tree')
@@ -17,7 +17,7 @@ export function mine({ state, env, options, chain }: Miner): void {
   env.mine('mined', headerOf(state.candidate), present(targetOf(bits), 'the next block has a target'))
 }
 
-/** The search has found a nonce. */
+/** Builds the block after the search has found a nonce. */
 export function minedBlock({ state, env }: Miner): Block {
   const candidate = present(state.candidate, 'a search has a candidate')
   const target = present(targetOf(candidate.bits), 'the next block has a target')

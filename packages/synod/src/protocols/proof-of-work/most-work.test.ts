@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { mostWork } from './most-work.ts'
 
-test('pitfall M1: the branch with most work wins, not the one with most blocks', () => {
+test('pitfall M1: the branch with the most work wins, not the longest', () => {
   const [long, short] = [
     { arrival: 5, height: 5, work: 5n * 2n ** 60n },
     { arrival: 9, height: 2, work: 5n * 2n ** 60n + 1n },
@@ -9,7 +9,7 @@ test('pitfall M1: the branch with most work wins, not the one with most blocks',
   expect(mostWork(long, short)).toBe(short)
 })
 
-test('pitfall M2: of two branches with the same work the first seen wins, in whichever order they are compared', () => {
+test('pitfall M2: the first branch seen wins a tie, in either order of comparison', () => {
   const [first, second] = [
     { arrival: 1, work: 7n },
     { arrival: 2, work: 7n },

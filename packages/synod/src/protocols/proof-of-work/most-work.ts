@@ -1,12 +1,12 @@
-/** What the rule needs to know of a branch. */
+/** The branch data that the fork choice rule uses. */
 export interface Branch {
-  /** How many hashes its blocks took on average, all together. Too large for a number. */
+  /** The cumulative work: the expected number of hashes for all its blocks. It can exceed a safe integer. */
   readonly work: bigint
 }
 
 /**
- * The rule by which a node chooses its chain ("Bitcoin", §5, §11): most work, not most blocks. Of two branches with the
- * same work the one that was complete first wins, so that a node changes sides only for more work.
+ * The fork choice rule ("Bitcoin", §5, §11): the branch with the most work wins, not the longest. The first one
+ * received wins a tie, so a node switches only for strictly more work.
  */
 export function mostWork<B extends Branch & { readonly arrival: number }>(first: B, ...others: readonly B[]): B {
   return others.reduce((best, one) => (isBetter(one, best) ? one : best), first)

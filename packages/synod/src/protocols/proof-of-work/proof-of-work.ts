@@ -12,7 +12,7 @@ import {
 } from '../../chain/index.ts'
 import type { NodeId, Protocol, TimerName } from '../../core/index.ts'
 import { isNodeId } from '../../core/index.ts'
-import { decideDeep, follow, take } from './adoption.ts'
+import { decideConfirmed, follow, take } from './adoption.ts'
 import type { Block } from './block.ts'
 import { medianTime, nextBits } from './difficulty.ts'
 import type { Durable, Message } from './messages.ts'
@@ -67,7 +67,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   start(): void {
     if (this.state.applied.length > 0) reportAdopted(this, 0)
     for (let height = 1; height <= this.state.decided.length; height++) reportDecided(this, height)
-    decideDeep(this)
+    decideConfirmed(this)
     this.repeatHead()
     mine(this)
   }

@@ -1,32 +1,34 @@
 import { expect, test } from 'vitest'
 import { benOrWorld, type BenOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
 
-// Goal: a participant that has decided leaves no other one waiting. Method: p1 decides and sends no more votes, p3
-// crashes, and p2, which is in the next round by then, has only the decision of p1. Then that message gets lost, and p2
-// asks for it.
+// Goal: a node that has decided does not block the others. Method: p1 decides and stops voting, and p3 crashes. p2, now
+// in the next round, has only p1's decision to go on. In a second run, that message is lost and p2 requests it.
 
-function give(world: BenOrWorld, to: string, type: 'report' | 'proposal', ...from: string[]): void {
+function deliver(world: BenOrWorld, to: string, type: 'report' | 'proposal', ...from: string[]): void {
   for (const id of from)
     world.deliverAll((one) => one.to === to && one.from === id && one.message.type === type && one.message.round === 1)
 }
 
-test.each([false, true])('one has decided, f have crashed, and the rest decides (its word is lost: %s)', (isLost) => {
-  const world = benOrWorld(3, { f: 1 })
-  for (const [i, id] of world.ids.entries()) world.ask(id, (benOr) => benOr.propose(i === 1 ? 0 : 1))
-  for (const to of ['p1', 'p3']) give(world, to, 'report', 'p1', 'p3')
-  give(world, 'p2', 'report', 'p2', 'p1')
-  give(world, 'p2', 'proposal', 'p2', 'p1')
-  give(world, 'p1', 'proposal', 'p1', 'p3')
-  expect(world.decided).toMatchObject([{ id: 'p1', term: 1 }])
-  world.crash('p3')
-  for (const one of world.underWay.slice()) if (one.from === 'p3' || (isLost && one.from === 'p1')) world.lose(one)
-  world.deliverAll()
-  if (isLost) world.fire('p2', 'repeat')
-  world.deliverAll()
-  expect(world.decided.at(-1)).toMatchObject({ id: 'p2', term: 1 })
-})
+test.each([false, true])(
+  'the remaining node decides after one has decided and f have crashed (decision lost: %s)',
+  (isLost) => {
+    const world = benOrWorld(3, { f: 1 })
+    for (const [i, id] of world.ids.entries()) world.ask(id, (benOr) => benOr.propose(i === 1 ? 0 : 1))
+    for (const to of ['p1', 'p3']) deliver(world, to, 'report', 'p1', 'p3')
+    deliver(world, 'p2', 'report', 'p2', 'p1')
+    deliver(world, 'p2', 'proposal', 'p2', 'p1')
+    deliver(world, 'p1', 'proposal', 'p1', 'p3')
+    expect(world.decided).toMatchObject([{ id: 'p1', term: 1 }])
+    world.crash('p3')
+    for (const one of world.underWay.slice()) if (one.from === 'p3' || (isLost && one.from === 'p1')) world.lose(one)
+    world.deliverAll()
+    if (isLost) world.fire('p2', 'repeat')
+    world.deliverAll()
+    expect(world.decided.at(-1)).toMatchObject({ id: 'p2', term: 1 })
+  },
+)
 
-test('where liars may be, its word counts as its votes of all later rounds, and not of earlier ones', () => {
+test('with Byzantine faults, a decision message counts as a vote only in later rounds', () => {
   const world = benOrWorld(6, { f: 1, faults: 'byzantine' })
   const votes = (type: 'report' | 'proposal', round: number, value: 1 | 0 | '?', ...from: readonly string[]): void => {
     for (const id of from) world.ask('p1', (benOr) => benOr.receive({ type, round, value }, id))

@@ -5,40 +5,40 @@ import { BenOr } from '../ben-or.ts'
 import type { Durable, Message } from '../messages.ts'
 import { defaultBenOrOptions } from '../options.ts'
 
-// Goal: a coin is tossed only when the votes are in, once a round and participant, and only if it is needed.
-// Method: a world that writes down each toss.
+// Goal: each node tosses at most one coin per round, only after the votes have arrived, and only if it needs one.
+// Method: an environment that records each toss.
 
-function world(tosses: string[]): ManualWorld<BenOr, Message, Durable> {
-  const made = new ManualWorld<BenOr, Message, Durable>(
+function recordingWorld(tosses: string[]): ManualWorld<BenOr, Message, Durable> {
+  const world = new ManualWorld<BenOr, Message, Durable>(
     ['a', 'b', 'c'],
     (env, all) => new BenOr(env, all, { ...defaultBenOrOptions, f: 1 }),
     {
       coin: (id: NodeId) => {
-        tosses.push(`${id} in round ${made.node(id).state.round}`)
+        tosses.push(`${id} in round ${world.node(id).state.round}`)
         return 0
       },
     },
   )
-  return made
+  return world
 }
 
-test('not before enough proposals are there, and then once', () => {
+test('the coin is tossed once, after enough proposals have arrived', () => {
   const tosses: string[] = []
-  const made = world(tosses)
-  made.ask('a', (benOr) => benOr.propose(0))
-  made.ask('b', (benOr) => benOr.propose(1))
-  made.deliverAll(({ message }) => message.type === 'report')
-  made.deliverAll(({ from, message }) => from === 'a' && message.type === 'proposal')
+  const world = recordingWorld(tosses)
+  world.ask('a', (benOr) => benOr.propose(0))
+  world.ask('b', (benOr) => benOr.propose(1))
+  world.deliverAll(({ message }) => message.type === 'report')
+  world.deliverAll(({ from, message }) => from === 'a' && message.type === 'proposal')
   expect(tosses).toEqual([])
-  made.deliverAll(({ message }) => message.type === 'proposal' && message.round === 1)
+  world.deliverAll(({ message }) => message.type === 'proposal' && message.round === 1)
   expect(tosses).toEqual(['a in round 1', 'b in round 1'])
 })
 
-test('not where a value is decided', () => {
+test('no coin is tossed in a round that decides', () => {
   const tosses: string[] = []
-  const made = world(tosses)
-  for (const id of made.ids) made.ask(id, (benOr) => benOr.propose(1))
-  made.deliverAll()
-  expect(made.decided).toHaveLength(3)
+  const world = recordingWorld(tosses)
+  for (const id of world.ids) world.ask(id, (benOr) => benOr.propose(1))
+  world.deliverAll()
+  expect(world.decided).toHaveLength(3)
   expect(tosses).toEqual([])
 })

@@ -2,14 +2,14 @@ import { describe, expect, test } from 'vitest'
 import { keepApart, roundsWithConfirmation } from '../../../lab/ben-or/worst-scheduler.ts'
 import { mean } from '../../../lab/simulation/mean.ts'
 
-// Goal: with a common coin in Ben-Or's original algorithm, an adversary can keep it from ending for ever, though it
-// knows only what has happened so far; with one more exchange it ends in a constant number of rounds. Method: both
-// adversaries, as code.
+// Goal: with a common coin, an adversary that knows only the past can keep Ben-Or's original algorithm from
+// terminating. With a third exchange, it terminates in a constant expected number of rounds. Method: an adversarial
+// scheduler for each variant.
 
-test.each([1, 2, 3])('without confirmation two stay apart for 1,000 rounds (coins of seed %i)', (seed) => {
-  const told = keepApart(seed, 1000)
-  expect(told).toHaveLength(1000)
-  for (const { coin, next } of told) expect(next).toEqual({ p1: coin, p2: 1 - coin, p3: undefined })
+test.each([1, 2, 3])('without confirmation, two nodes disagree for 1,000 rounds (coin seed %i)', (seed) => {
+  const rounds = keepApart(seed, 1000)
+  expect(rounds).toHaveLength(1000)
+  for (const { coin, next } of rounds) expect(next).toEqual({ p1: coin, p2: 1 - coin, p3: undefined })
 })
 
 describe('with confirmation', () => {
@@ -17,7 +17,7 @@ describe('with confirmation', () => {
     [3, 1],
     [7, 3],
     [11, 5],
-  ])('of %i, %i of whom may crash, somebody decides in round 3 on average', (n, f) => {
+  ])('n = %i, f = %i: the first decision comes in round 3 on average', (n, f) => {
     const { average, margin } = mean(Array.from({ length: 300 }, (_, i) => roundsWithConfirmation(n, f, i + 1)))
     expect(Math.abs(average - 3)).toBeLessThan(margin)
     expect(margin).toBeLessThan(0.4)

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { benOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
 
-// Goal: each participant has one vote in each exchange of a round; votes of later rounds are kept, and a participant
-// that is behind gets those of earlier ones. Method: votes in the wrong order.
+// Goal: each node has one vote per exchange and round, early votes are buffered, and a lagging node can fetch the votes
+// that it missed. Method: duplicated, reordered and lost votes.
 
-test('a vote that comes again counts once, whatever it says then', () => {
+test('only the first vote from a node counts, even if a later one differs', () => {
   const world = benOrWorld(5, { f: 2 })
   world.ask('p1', (benOr) => benOr.propose(1))
   for (const value of [1, 1, 0] as const)
@@ -12,7 +12,7 @@ test('a vote that comes again counts once, whatever it says then', () => {
   expect(world.node('p1').state).toMatchObject({ waitsFor: 'report', heard: [{ report: { p2: 1 } }] })
 })
 
-test('votes of a later round are kept until then', () => {
+test('votes for a later round are buffered until that round', () => {
   const world = benOrWorld(3, { f: 1 })
   for (const round of [2, 1])
     for (const type of ['proposal', 'report'] as const)
@@ -24,7 +24,7 @@ test('votes of a later round are kept until then', () => {
   expect(world.decided).toMatchObject([{ id: 'p1', term: 2 }])
 })
 
-test('a process that is a round behind asks for what it has missed', () => {
+test('a node that is one round behind requests the votes that it missed', () => {
   const world = benOrWorld(3, { f: 1 })
   world.ask('p1', (benOr) => benOr.propose(0))
   world.ask('p2', (benOr) => benOr.propose(1))

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { mean } from '../../../lab/simulation/mean.ts'
 import { expectedRounds, roundsAgainstTheWorst } from '../../../lab/ben-or/worst-scheduler.ts'
 
-// Goal: against the worst scheduler, the number of rounds that end in coins is the one that the closed form gives.
-// Method: many runs with different seeds; the mean lies within the confidence interval of 99.9 %.
+// Goal: under the worst-case scheduler, the number of rounds that end in coin tosses matches the closed form. Method:
+// many seeded runs, whose 99.9% confidence interval must contain the expected value.
 
 test.each([
   { n: 3, f: 1, faults: 'crash', expected: 4, runs: 500 },
@@ -20,7 +20,7 @@ test.each([
   expect(Math.abs(average - expected)).toBeLessThan(margin)
 })
 
-test('the closed form is that of the published values', () => {
+test('the closed form matches the reference values', () => {
   const file = new URL('../../../../testdata/closed-forms/values.json', import.meta.url)
   const { benOrWorstScheduler } = JSON.parse(readFileSync(file, 'utf8')) as {
     benOrWorstScheduler: readonly { n: number; f: number; expectedRounds: number }[]

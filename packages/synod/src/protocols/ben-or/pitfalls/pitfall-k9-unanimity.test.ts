@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { choose, seeded } from '../../../core/index.ts'
 import { benOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
 
-// Goal: if all participants begin with one value, it is decided in round 1, under any scheduler, and with any lies.
-// Method: messages in a random order, some participants that crash, and one that lies.
+// Goal: if all honest nodes start with the same value, they decide in round 1 under any schedule and any tolerated
+// faults. Method: random delivery order, with two crashes or one Byzantine node.
 
 test.each(Array.from({ length: 20 }, (_, i) => i))('crash faults (order %i)', (seed) => {
   const value = seed % 2 === 0 ? 0 : 1
@@ -20,21 +20,21 @@ test.each(Array.from({ length: 20 }, (_, i) => i))('crash faults (order %i)', (s
   expect(world.decided.length).toBeGreaterThanOrEqual(3)
 })
 
-test.each(Array.from({ length: 20 }, (_, i) => i))('a liar (order %i)', (seed) => {
+test.each(Array.from({ length: 20 }, (_, i) => i))('one Byzantine node (order %i)', (seed) => {
   const world = benOrWorld(6, { f: 1, faults: 'byzantine' })
   const stream = seeded(seed)
-  const [liar = '', ...honest] = world.ids
+  const [byzantine = '', ...honest] = world.ids
   for (const id of honest) world.ask(id, (benOr) => benOr.propose(1))
   for (const type of ['report', 'proposal'] as const)
     for (const id of honest) {
       const value = choose(stream, 2) === 0 ? 0 : 1
-      world.ask(id, (benOr) => benOr.receive({ type, round: 1, value }, liar))
+      world.ask(id, (benOr) => benOr.receive({ type, round: 1, value }, byzantine))
     }
   for (let left = world.underWay.length; left > 0; left = world.underWay.length) {
     const one = world.underWay[choose(stream, left)]
     if (one !== undefined) world.deliver(one)
   }
-  const decided = world.decided.filter(({ id }) => id !== liar)
+  const decided = world.decided.filter(({ id }) => id !== byzantine)
   expect(decided).toHaveLength(5)
   for (const { term } of decided) expect(term).toBe(1)
 })

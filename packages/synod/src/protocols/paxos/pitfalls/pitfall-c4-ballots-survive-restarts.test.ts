@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import { paxosWorld, value } from '../../../../test/fixtures/paxos/paxos-script.ts'
 
-// Goal: no ballot is used twice, not even after a restart. Method: a proposer that loses its power after each of its
-// ballots, and whose own acceptor never receives them.
+// Goal: no ballot is used twice, even after a restart. Method: a proposer loses power after starting each ballot,
+// before its own acceptor receives the prepare.
 
-test('a round that others may have heard of is not begun again', () => {
+test('a restarted proposer does not reuse a round that others may have seen', () => {
   const world = paxosWorld('abc')
   const rounds: number[] = []
-  for (const wish of ['x', 'y', 'z']) {
-    world.ask('a', (proposer) => proposer.propose(value(wish)))
+  for (const text of ['x', 'y', 'z']) {
+    world.ask('a', (proposer) => proposer.propose(value(text)))
     for (const { message } of world.underWay.splice(0))
       if (message.type === 'prepare') rounds.push(message.ballot.round)
     world.crash('a')
@@ -17,7 +17,7 @@ test('a round that others may have heard of is not begun again', () => {
   expect(rounds).toEqual([1, 1, 1, 2, 2, 2, 3, 3, 3])
 })
 
-test('the round is durable before anybody hears of it', () => {
+test('the round is durable before any prepare is sent', () => {
   const world = paxosWorld('abc', {}, 'by hand')
   world.ask('a', (proposer) => proposer.propose(value('x')))
   expect(world.underWay).toEqual([])

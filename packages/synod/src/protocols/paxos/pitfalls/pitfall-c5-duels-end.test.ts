@@ -3,10 +3,10 @@ import { drawPlan, simulate } from '../../../simulator/index.ts'
 import { paxosWorld, value } from '../../../../test/fixtures/paxos/paxos-script.ts'
 import { paxosSubject } from '../../../lab/paxos/paxos-subject.ts'
 
-// Goal: proposers that compete come to an end. Method: the waits of a proposer after each refusal; then five that begin
-// at the same moment, without other faults; then the loss of the distinguished proposer.
+// Goal: dueling proposers eventually reach a decision. Method: check the backoff after each refusal, start five
+// proposers at once without other faults, and crash the distinguished proposer.
 
-test('a proposer that is refused waits for a random time, and for a longer one each time', () => {
+test('a refused proposer uses randomized exponential backoff', () => {
   const world = paxosWorld('abc', { backOff: 100 })
   world.ask('a', (proposer) => proposer.propose(value('x')))
   const waits: unknown[] = []
@@ -23,7 +23,7 @@ test('a proposer that is refused waits for a random time, and for a longer one e
   expect(waits).toEqual([200, 400, 800, 1600, 1600].map((max) => ({ min: 100, max })))
 })
 
-test.each([1, 2, 3, 4])('a duel of five ends (seed %i)', (seed) => {
+test.each([1, 2, 3, 4])('five dueling proposers reach a decision (seed %i)', (seed) => {
   const plan = drawPlan(paxosSubject, seed, { nodes: 5, without: 'all', duration: 400 })
   const operations = plan.nodes.map((node) => ({ at: 10, client: node, node, operation: { ask: `of ${node}` } }))
   const run = simulate(paxosSubject, { ...plan, settings: { paxos: {} }, operations, patience: 5000 })
@@ -31,7 +31,7 @@ test.each([1, 2, 3, 4])('a duel of five ends (seed %i)', (seed) => {
   expect(run.reached).toContain('two ballots at once')
 })
 
-test('the distinguished proposer proposes for all, and its loss is survived', () => {
+test('nodes forward values to the distinguished proposer, and take over if it crashes', () => {
   const world = paxosWorld('abc', { distinguished: 'a' })
   world.ask('b', (proposer) => proposer.propose(value('y')))
   world.ask('c', (proposer) => proposer.propose(value('z')))
