@@ -18,14 +18,26 @@ import {
   type Payment,
   type TreeEntry,
 } from '../../chain/index.ts'
-import { present, type NodeId, type Protocol, type TimerName } from '../../core/index.ts'
+import {
+  present,
+  type Dated,
+  type Decides,
+  type Environment,
+  type NodeId,
+  type Protocol,
+  type Reorganizes,
+  type Signs,
+  type TimerName,
+} from '../../core/index.ts'
 import { delegatedProofOfStakeBlocks, type Block } from './block.ts'
 import { branchAfter, producerOf, type Branch } from './branch.ts'
 import { isPossible, isSigned, signChoice, type Choice } from './choice.ts'
 import type { Durable, Message } from './messages.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
-import type { DelegatedProofOfStakeEnvironment } from './producer.ts'
 import { initialState, type DelegatedProofOfStakeState } from './state.ts'
+
+/** The effects that `DelegatedProofOfStake` needs from its host. It must sign with the key for the node's name. */
+export type DelegatedProofOfStakeEnvironment = Environment<Message, Durable> & Decides & Reorganizes & Dated & Signs
 
 /** A node of a delegated proof-of-stake blockchain. It produces blocks if the stakeholders elect its name. */
 export class DelegatedProofOfStake

@@ -1,26 +1,54 @@
 import {
   Chain,
+  decideUpTo,
   isSound,
   onBlocks,
   onExchange,
   onPayment,
   reportAdopted,
   reportDecided,
+  targetOf,
   tellOthers,
+  type ChainNode,
   type Exchanges,
   type Payment,
+  type Reorganization,
+  type TreeEntry,
 } from '../../chain/index.ts'
-import type { NodeId, Protocol, TimerName } from '../../core/index.ts'
-import { isNodeId } from '../../core/index.ts'
-import { decideConfirmed, follow, take } from './adoption.ts'
-import type { Block } from './block.ts'
+import {
+  isNodeId,
+  present,
+  type Dated,
+  type Decides,
+  type Environment,
+  type Mines,
+  type NodeId,
+  type Protocol,
+  type Reorganizes,
+  type Signs,
+  type TimerName,
+} from '../../core/index.ts'
+import { blockOf, hasWork, headerOf, type Block } from './block.ts'
 import { medianTime, nextBits } from './difficulty.ts'
 import type { Durable, Message } from './messages.ts'
-import type { Miner, ProofOfWorkEnvironment } from './miner.ts'
-import { mine, minedBlock } from './mining.ts'
-import type { Branch } from './most-work.ts'
+import { mostWork, type Branch } from './most-work.ts'
 import type { ProofOfWorkOptions } from './options.ts'
 import { branchAfter, initialState, type ProofOfWorkState } from './state.ts'
+
+/** The effects that `ProofOfWork` needs from its host. The miner verifies payments, but does not sign them. */
+export type ProofOfWorkEnvironment = Environment<Message, Durable> &
+  Decides &
+  Reorganizes &
+  Dated &
+  Mines &
+  Pick<Signs, 'verify'>
+
+/** The argument of every protocol rule: one node's state, environment and options. */
+interface Miner extends ChainNode<Block, Branch> {
+  readonly state: ProofOfWorkState
+  readonly env: ProofOfWorkEnvironment
+  readonly options: ProofOfWorkOptions
+}
 
 /** A node of a proof-of-work blockchain. It mines blocks, and follows the chain with the most work. */
 export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>, Miner, Exchanges<Block, Branch> {
@@ -104,4 +132,56 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   headChanged(): void {
     mine(this)
   }
+}
+
+/** Adds a block, and follows the chain with the most work. Returns true if any block was connected to the tree. */
+function take(miner: Miner, block: Block): boolean {
+  const { chain, env, options } = miner
+  // A block from the future may become valid later, so drop it without marking it invalid.
+  if (!hasWork(block, options.genesis.bits) || block.time * 1000 > env.date() + options.aheadMax) return false
+  const placed = chain.tree.add(block)
+  for (const entry of placed) {
+    // Skip the block if the ledger has just rejected one of its ancestors.
+    if (chain.tree.get(entry.block.id) === undefined) continue
+    env.persist({ type: 'block', block: entry.block })
+    const change = follow(miner, entry)
+    if (change === undefined) continue
+    reportAdopted(miner, change.kept)
+    decideConfirmed(miner)
+  }
+  return placed.length > 0
+}
+
+/**
+ * Makes a new block the head if its branch has more work than the current chain. This has no effects outside the state,
+ * so recovery uses it to rebuild the same chain from the journal.
+ */
+function follow({ chain }: Pick<Miner, 'chain'>, entry: TreeEntry<Block, Branch>): Reorganization<Block> | undefined {
+  const head = present(chain.tree.get(chain.head), 'the head is in the tree')
+  return mostWork(head, entry) === entry ? chain.moveTo(entry.block.id) : undefined
+}
+
+/** Decides the blocks that are `confirmations` deep now. */
+function decideConfirmed(miner: Miner): void {
+  decideUpTo(miner, miner.state.applied.length - miner.options.confirmations + 1)
+}
+
+/**
+ * Starts mining on the current head with the pending payments, replacing any search in progress. Restarting loses
+ * nothing, because mining is memoryless.
+ */
+function mine({ state, env, options, chain }: Miner): void {
+  const head = present(chain.tree.get(chain.head), 'the head is in the tree')
+  const time = Math.max(Math.floor(env.date() / 1000), medianTime(head, chain.tree) + 1)
+  const bits = nextBits(head, chain.tree, options)
+  const payments = state.pool.payments.slice(0, options.paymentsMax)
+  state.candidate = { parent: chain.head, producer: env.self, payments, time, bits }
+  env.mine('mined', headerOf(state.candidate), present(targetOf(bits), 'the next block has a target'))
+}
+
+/** Builds the block after the search has found a nonce. */
+function minedBlock({ state, env }: Miner): Block {
+  const candidate = present(state.candidate, 'a search has a candidate')
+  const target = present(targetOf(candidate.bits), 'the next block has a target')
+  return blockOf(candidate, env.minedNonce(headerOf(candidate), target))
 }
