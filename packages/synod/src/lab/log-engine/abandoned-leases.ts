@@ -3,19 +3,19 @@ import type { LessorMember } from '../../store/index.ts'
 
 /** How often a leader is probed. */
 export const probeInterval = 500
-/** The first probes in a row do not count: so much time may pass without a checkpoint, and be lost at a leader change. */
+/** The first probes of a streak do not count, because a leader change can lose the time since the last checkpoint. */
 const uncountedProbes = 3
 
 /** One member's probes. */
 interface Streak {
   term: number
-  /** How many were applied in a row, each before the next was due. */
+  /** The number of consecutive probes that were applied before the next one was due. */
   length: number
   isInFlight: boolean
 }
 
 interface Abandoned {
-  /** The newest term at that time. Its leader may have renewed the lease, so only later ones count. */
+  /** The newest term when the lease was abandoned. Its leader may have renewed the lease, so only later ones count. */
   readonly term: number
   readonly limit: Milliseconds
   counted: Milliseconds

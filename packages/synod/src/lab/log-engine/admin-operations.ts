@@ -20,7 +20,7 @@ export type EngineAdminOperation =
   | { readonly type: 'promote'; readonly of: readonly NodeId[] }
   /** Makes a voter a learner. */
   | { readonly type: 'demote'; readonly of: readonly NodeId[] }
-  /** Removes a member; the leader; a member that is down. */
+  /** Removes any member, the leader, or a member that is down. */
   | { readonly type: 'remove' | 'removeLeader' | 'removeDown'; readonly of: readonly NodeId[] }
   /**
    * Several changes at once: removes or demotes a number of these voters, promotes these learners, and adds these
@@ -66,102 +66,104 @@ const kinds: readonly Kind[] = [
 /** All names under which operations are counted. */
 export const adminOperationTypes: readonly Kind[] = [...new Set(kinds)]
 
-const newcomersMax = 12
+const addedNodesMax = 12
 const membersMax = 8
-const askedMax = 4
+const contactedMax = 4
 /** The typical time for which a change is still in progress, in milliseconds. */
-const soon = 50
+const changeDuration = 50
 const contact = '{"v":1}'
 
 export const engineAdministration: Administration = {
-  draw(stream, times, around) {
-    const drawing = new Drawing(stream, around)
-    return times.map((at) => drawing.errand(at))
+  draw(stream, times, context) {
+    const generator = new OperationGenerator(stream, context)
+    return times.map((at) => generator.adminOperation(at))
   },
   describe: (operation) => describeOperation(operation as EngineAdminOperation),
 }
 
-/** Draws one operation after the other. */
-class Drawing {
+/** Generates a sequence of admin operations. */
+class OperationGenerator {
   private readonly stream: RandomState
-  private readonly around: AdministrationContext
+  private readonly context: AdministrationContext
   /** All nodes that may exist by now. */
   private readonly known: NodeId[]
   private fresh = 0
   private replacedAt = -Infinity
 
-  constructor(stream: RandomState, around: AdministrationContext) {
+  constructor(stream: RandomState, context: AdministrationContext) {
     this.stream = stream
-    this.around = around
-    this.known = [...around.nodes]
+    this.context = context
+    this.known = [...context.nodes]
   }
 
-  errand(at: number): AdminOperation {
+  adminOperation(at: number): AdminOperation {
     const type = this.kind(at)
-    const nodes = this.inAnyOrder(this.known).slice(0, askedMax)
+    const nodes = this.shuffled(this.known).slice(0, contactedMax)
     const before = new Set(this.known)
     const operation = this.operation(type)
     const fresh = this.known.filter((id) => !before.has(id))
-    return { at, nodes, type, newcomers: fresh.map((id) => ({ id, after: this.switchedOn() })), operation }
+    return { at, nodes, type, newcomers: fresh.map((id) => ({ id, after: this.startDelay() })), operation }
   }
 
   /** If leadership is transferred just after a joint phase begins, the next leader must complete it. */
   private kind(at: number): Kind {
-    const isHandedOver = at - this.replacedAt < soon && random(this.stream) < 0.7
-    const type = isHandedOver ? 'transfer' : present(kinds[choose(this.stream, kinds.length)], 'there is a kind')
+    const isTransfer = at - this.replacedAt < changeDuration && random(this.stream) < 0.7
+    const type = isTransfer
+      ? 'transfer'
+      : present(kinds[choose(this.stream, kinds.length)], 'the list of operation kinds must not be empty')
     if (type === 'replace') this.replacedAt = at
     return type
   }
 
   /** The delay before a new machine starts: usually short, sometimes long, or null for never. */
-  private switchedOn(): number | null {
+  private startDelay(): number | null {
     const draw = random(this.stream)
-    const time = random(this.stream) * this.around.pace
+    const time = random(this.stream) * this.context.pace
     if (draw < 0.05) return null
     return Math.round(draw < 0.2 ? 5 * time : time)
   }
 
   private operation(type: Kind): EngineAdminOperation {
-    const { stream, known, around } = this
-    const mayGo = (): NodeId[] => this.inAnyOrder(known.filter((id) => !around.lasting.includes(id)))
+    const { stream, known, context } = this
+    const removable = (): NodeId[] => this.shuffled(known.filter((id) => !context.lasting.includes(id)))
     switch (type) {
       case 'addVoter':
       case 'addLearner':
-        return this.fresh >= newcomersMax ? { type: 'remove', of: mayGo() } : { type, id: this.newcomer() }
+        return this.fresh >= addedNodesMax ? { type: 'remove', of: removable() } : { type, id: this.newNodeId() }
       case 'promote':
-        return { type, of: this.inAnyOrder(known) }
+        return { type, of: this.shuffled(known) }
       case 'demote':
       case 'remove':
       case 'removeLeader':
       case 'removeDown':
-        return { type, of: mayGo() }
+        return { type, of: removable() }
       case 'replace': {
-        const [of, promoted, count] = [mayGo(), random(stream) < 0.6 ? [...known] : [], 1 + choose(stream, 3)]
-        const added = Array.from({ length: Math.min(choose(stream, count + 1), newcomersMax - this.fresh) }, () =>
-          this.newcomer(),
+        const [of, promoted, count] = [removable(), random(stream) < 0.6 ? [...known] : [], 1 + choose(stream, 3)]
+        const added = Array.from({ length: Math.min(choose(stream, count + 1), addedNodesMax - this.fresh) }, () =>
+          this.newNodeId(),
         )
         return { type, of, count, demoted: random(stream) < 0.3, promoted, added }
       }
       case 'update':
         return {
           type,
-          of: this.inAnyOrder(known),
+          of: this.shuffled(known),
           contact: JSON.stringify({ v: 1, peerUrls: [`http://m:${known.length}`] }),
         }
       case 'transfer':
-        return { type, of: random(stream) < 0.5 ? [] : this.inAnyOrder(known) }
+        return { type, of: random(stream) < 0.5 ? [] : this.shuffled(known) }
     }
   }
 
-  private inAnyOrder(ids: readonly NodeId[]): NodeId[] {
+  private shuffled(ids: readonly NodeId[]): NodeId[] {
     const left = [...ids]
     return ids.flatMap(() => left.splice(choose(this.stream, left.length), 1))
   }
 
-  /** An id that was never used. */
-  private newcomer(): NodeId {
+  /** Returns an unused node ID. */
+  private newNodeId(): NodeId {
     const id = `n${++this.fresh}`
-    if (this.known.includes(id)) return this.newcomer()
+    if (this.known.includes(id)) return this.newNodeId()
     this.known.push(id)
     return id
   }
@@ -174,58 +176,60 @@ export interface AdminContext {
   readonly isDown: (id: NodeId) => boolean
 }
 
-/** The changes that an operation results in; none if it makes sense for no candidate. */
+/** Returns the membership changes for an operation, or an empty list if no candidate is valid. */
 export function changesOf(
-  errand: Exclude<EngineAdminOperation, { type: 'transfer' }>,
+  adminOperation: Exclude<EngineAdminOperation, { type: 'transfer' }>,
   { membership, leader, isDown }: AdminContext,
 ): readonly MembershipChange[] {
   const { voters, learners } = membership
   const members = membersOf(membership)
   const firstOf = (ids: readonly NodeId[], is: (id: NodeId) => boolean): NodeId[] => ids.filter(is).slice(0, 1)
   const remove = (id: NodeId): MembershipChange => ({ type: 'remove', id })
-  switch (errand.type) {
+  switch (adminOperation.type) {
     case 'addVoter':
     case 'addLearner':
-      return members.length >= membersMax ? [] : [{ type: errand.type, id: errand.id, contact }]
+      return members.length >= membersMax ? [] : [{ type: adminOperation.type, id: adminOperation.id, contact }]
     case 'promote':
-      return firstOf(errand.of, (id) => learners.includes(id)).map((id) => ({ type: 'promote', id }))
+      return firstOf(adminOperation.of, (id) => learners.includes(id)).map((id) => ({ type: 'promote', id }))
     case 'demote':
-      return firstOf(errand.of, (id) => voters.includes(id)).map((id) => ({ type: 'demote', id }))
+      return firstOf(adminOperation.of, (id) => voters.includes(id)).map((id) => ({ type: 'demote', id }))
     case 'remove':
-      return firstOf(errand.of, (id) => members.includes(id)).map(remove)
+      return firstOf(adminOperation.of, (id) => members.includes(id)).map(remove)
     case 'removeLeader':
-      return errand.of.filter((id) => id === leader).map(remove)
+      return adminOperation.of.filter((id) => id === leader).map(remove)
     case 'removeDown':
-      return firstOf(errand.of, (id) => members.includes(id) && isDown(id)).map(remove)
+      return firstOf(adminOperation.of, (id) => members.includes(id) && isDown(id)).map(remove)
     case 'replace': {
-      const leaving = errand.of.filter((id) => voters.includes(id)).slice(0, Math.min(errand.count, voters.length - 1))
-      const promoted = errand.promoted.filter((id) => learners.includes(id))
+      const leaving = adminOperation.of
+        .filter((id) => voters.includes(id))
+        .slice(0, Math.min(adminOperation.count, voters.length - 1))
+      const promoted = adminOperation.promoted.filter((id) => learners.includes(id))
       return [
-        ...leaving.map((id): MembershipChange => ({ type: errand.demoted ? 'demote' : 'remove', id })),
+        ...leaving.map((id): MembershipChange => ({ type: adminOperation.demoted ? 'demote' : 'remove', id })),
         ...promoted.map((id): MembershipChange => ({ type: 'promote', id })),
-        ...errand.added.map((id): MembershipChange => ({ type: 'addVoter', id, contact })),
+        ...adminOperation.added.map((id): MembershipChange => ({ type: 'addVoter', id, contact })),
       ]
     }
     case 'update':
-      return firstOf(errand.of, (id) => members.includes(id)).map((id) => ({
+      return firstOf(adminOperation.of, (id) => members.includes(id)).map((id) => ({
         type: 'update',
         id,
-        contact: errand.contact,
+        contact: adminOperation.contact,
       }))
   }
 }
 
-function describeOperation(errand: EngineAdminOperation): string {
-  const of = 'of' in errand ? errand.of.join(', ') : ''
-  switch (errand.type) {
+function describeOperation(adminOperation: EngineAdminOperation): string {
+  const of = 'of' in adminOperation ? adminOperation.of.join(', ') : ''
+  switch (adminOperation.type) {
     case 'addVoter':
-      return `add ${errand.id} as a voter`
+      return `add ${adminOperation.id} as a voter`
     case 'addLearner':
-      return `add ${errand.id} as a learner`
+      return `add ${adminOperation.id} as a learner`
     case 'promote':
       return `promote a learner, the first of ${of}`
     case 'demote':
-      return `make a voter a learner, the first of ${of}`
+      return `demote a voter, the first of ${of}`
     case 'remove':
       return `remove a member, the first of ${of}`
     case 'removeLeader':
@@ -233,17 +237,20 @@ function describeOperation(errand: EngineAdminOperation): string {
     case 'removeDown':
       return `remove a member that is down, the first of ${of}`
     case 'replace': {
-      const promoted = errand.promoted.length === 0 ? '' : `; promote all learners of ${errand.promoted.join(', ')}`
-      const added = errand.added.length === 0 ? '' : `; add ${errand.added.join(', ')} as voters`
-      const leaving = errand.count === 1 ? 'a voter' : `${errand.count} voters`
-      const how = errand.demoted ? `make ${leaving} learners` : `remove ${leaving}`
-      return `at once: ${how}, the first of ${of}${promoted}${added}`
+      const promoted =
+        adminOperation.promoted.length === 0 ? '' : `; promote all learners of ${adminOperation.promoted.join(', ')}`
+      const added = adminOperation.added.length === 0 ? '' : `; add ${adminOperation.added.join(', ')} as voters`
+      const leaving = adminOperation.count === 1 ? 'a voter' : `${adminOperation.count} voters`
+      const how = adminOperation.demoted ? `demote ${leaving}` : `remove ${leaving}`
+      return `in one change: ${how}, the first of ${of}${promoted}${added}`
     }
     case 'update':
-      return `the contact of a member is ${errand.contact}, the first of ${of}`
+      return `set a member's metadata to ${adminOperation.contact}, the first of ${of}`
     case 'transfer':
-      return errand.of.length === 0 ? 'hand leadership over' : `hand leadership to another voter, the first of ${of}`
+      return adminOperation.of.length === 0
+        ? 'transfer leadership'
+        : `transfer leadership to another voter, the first of ${of}`
     default:
-      throw new TypeError(`no errand: ${JSON.stringify(errand satisfies never)}`)
+      throw new TypeError(`unknown admin operation: ${JSON.stringify(adminOperation satisfies never)}`)
   }
 }

@@ -17,8 +17,8 @@ function decidedBy(...states: RaftState[]): DecidedMembership {
   return decided
 }
 
-describe('what is decided', () => {
-  test('is the newest membership that anybody knew to be decided, whatever comes after it', () => {
+describe('the decided membership', () => {
+  test('is the newest one that any member knew to be committed', () => {
     const decided = decidedBy(
       state(7, at(1, 'abc'), at(5, 'abcd'), at(8, 'bcd')),
       state(4, at(1, 'abc'), at(5, 'abcd')),
@@ -26,32 +26,32 @@ describe('what is decided', () => {
     expect(decided.newest?.voters).toEqual(['a', 'b', 'c', 'd'])
   })
 
-  test('stays so when the members that knew it are started again, and a newcomer that knows none changes nothing', () => {
+  test('is not affected by restarts, or by a joining member with an empty membership', () => {
     const decided = decidedBy(state(5, at(5, 'ab')), state(0, at(0, 'abc')), state(9, at(0, '')))
     expect(decided.newest?.voters).toEqual(['a', 'b'])
   })
 })
 
-describe('a majority may be needed', () => {
-  test('of both halves of a joint membership', () => {
+describe('the required quorums include', () => {
+  test('both halves of a joint membership', () => {
     const joint = state(6, at(6, 'ade', { outgoing: ['a', 'b', 'c'], autoLeave: true }))
-    expect(decidedBy(joint).electoratesAhead([joint])).toEqual([
+    expect(decidedBy(joint).pendingVoterSets([joint])).toEqual([
       ['a', 'd', 'e'],
       ['a', 'b', 'c'],
     ])
   })
 
-  test('of what somebody has in its log behind what is decided, though not of what is over', () => {
+  test('uncommitted memberships in any log, but not superseded ones', () => {
     const [ahead, behind] = [state(5, at(5, 'abc'), at(9, 'abcd')), state(2, at(1, 'a'), at(3, 'ab'))]
-    expect(decidedBy(ahead, behind).electoratesAhead([ahead, behind])).toEqual([
+    expect(decidedBy(ahead, behind).pendingVoterSets([ahead, behind])).toEqual([
       ['a', 'b', 'c'],
       ['a', 'b', 'c', 'd'],
     ])
   })
 
-  test('of those that are on their way to be voters, and not of other learners', () => {
+  test('joining members, but not other learners', () => {
     const growing = state(5, at(5, 'ab', { learners: ['c', 'd', 'e'], joining: ['c', 'd'] }))
-    expect(decidedBy(growing).electoratesAhead([growing])).toEqual([
+    expect(decidedBy(growing).pendingVoterSets([growing])).toEqual([
       ['a', 'b'],
       ['a', 'b', 'd'],
       ['a', 'b', 'c'],
@@ -60,19 +60,19 @@ describe('a majority may be needed', () => {
   })
 })
 
-describe('a core', () => {
-  const electorates = [
+describe('the core', () => {
+  const voterSets = [
     ['a', 'b', 'c'],
     ['c', 'd', 'e'],
   ]
 
-  test('has a majority of every electorate, and no member that is not needed', () => {
-    expect(quorumOfAll(['x', 'a', 'd', 'c', 'e', 'b'], electorates)).toEqual(['a', 'c', 'd'])
-    expect(quorumOfAll(['a', 'b', 'c', 'd'], electorates)).toEqual(['b', 'c', 'd'])
+  test('is a minimal set with a majority of every voter set', () => {
+    expect(quorumOfAll(['x', 'a', 'd', 'c', 'e', 'b'], voterSets)).toEqual(['a', 'c', 'd'])
+    expect(quorumOfAll(['a', 'b', 'c', 'd'], voterSets)).toEqual(['b', 'c', 'd'])
   })
 
-  test('is there only if every electorate has a majority among those that are whole', () => {
-    expect(quorumOfAll(['a', 'b', 'd'], electorates)).toBeUndefined()
+  test('exists only if the candidates include a majority of every voter set', () => {
+    expect(quorumOfAll(['a', 'b', 'd'], voterSets)).toBeUndefined()
     expect(quorumOfAll(['a'], [])).toBeUndefined()
   })
 })

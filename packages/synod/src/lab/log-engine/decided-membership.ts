@@ -6,7 +6,7 @@ export interface KnownMemberships {
   readonly commitIndex: Index
 }
 
-/** The newest membership that any node ever knew to be decided: a node that was restarted may have to learn it again. */
+/** Tracks the newest membership that any node ever knew to be decided. A restarted node may have to relearn it. */
 export class DecidedMembership {
   private placed: KnownMemberships['memberships'][number] | undefined
 
@@ -32,36 +32,39 @@ export class DecidedMembership {
    * - those of later memberships in some node's log, which may still be decided;
    * - those that result as joining learners become voters, in any order.
    */
-  electoratesAhead(states: readonly KnownMemberships[]): (readonly NodeId[])[] {
+  pendingVoterSets(states: readonly KnownMemberships[]): (readonly NodeId[])[] {
     const { placed } = this
     if (placed === undefined) return []
     const ahead = states.flatMap(({ memberships }) => memberships.filter(({ index }) => index > placed.index))
-    const electorates = [placed, ...ahead].flatMap(({ membership }) => electoratesOf(membership))
-    return [...new Map(electorates.map((voters) => [voters.join(), voters])).values()]
+    const voterSets = [placed, ...ahead].flatMap(({ membership }) => voterSetsOf(membership))
+    return [...new Map(voterSets.map((voters) => [voters.join(), voters])).values()]
   }
 }
 
-function electoratesOf({ voters, outgoing, joining }: Membership): (readonly NodeId[])[] {
+function voterSetsOf({ voters, outgoing, joining }: Membership): (readonly NodeId[])[] {
   let grown: (readonly NodeId[])[] = [voters]
   for (const id of joining) grown = grown.flatMap((before) => [before, [...before, id].toSorted()])
   return outgoing.length === 0 ? grown : [...grown, outgoing]
 }
 
-/** The smallest set with a majority of each electorate, with earlier candidates preferred; undefined: there is none. */
+/**
+ * Returns a minimal set with a majority of each voter set, or undefined if none exists. Earlier candidates are
+ * preferred.
+ */
 export function quorumOfAll(
   candidates: readonly NodeId[],
-  electorates: readonly (readonly NodeId[])[],
+  voterSets: readonly (readonly NodeId[])[],
 ): readonly NodeId[] | undefined {
   const isShort = (voters: readonly NodeId[], core: readonly NodeId[]): boolean =>
     core.filter((id) => voters.includes(id)).length < majority(voters.length)
   let core: NodeId[] = []
   for (const id of candidates) {
-    if (electorates.some((voters) => voters.includes(id) && isShort(voters, core))) core.push(id)
+    if (voterSets.some((voters) => voters.includes(id) && isShort(voters, core))) core.push(id)
   }
-  if (electorates.length === 0 || electorates.some((voters) => isShort(voters, core))) return undefined
+  if (voterSets.length === 0 || voterSets.some((voters) => isShort(voters, core))) return undefined
   for (const id of core) {
     const without = core.filter((other) => other !== id)
-    if (!electorates.some((voters) => isShort(voters, without))) core = without
+    if (!voterSets.some((voters) => isShort(voters, without))) core = without
   }
   return core.toSorted()
 }

@@ -11,7 +11,7 @@ export interface EnginePast {
   readonly broken?: { readonly what: 'safety' | 'reads'; readonly text: string; readonly by: readonly NodeId[] }
 }
 
-/** An output of the model beside those of the protocol: a read begins. */
+/** An extra output with which the model records the start of a read. */
 export interface AsksReads {
   asked(id: ReadId): void
 }
@@ -55,11 +55,12 @@ function decided(history: EnginePast, { arguments: [index, term, what] }: Output
  * ReadIndex (Ongaro §6.4): a read must see everything that was decided when it began, and nothing that is undecided.
  */
 function readable(history: EnginePast, { arguments: [id, index] }: Output): EnginePast {
-  const least = present(history.reads?.[Number(id)], 'what is answered was asked')
+  const least = present(history.reads?.[Number(id)], 'a completed read must have been requested')
   const last = lastDecided(history)
   const read = `read ${String(id)} is answered at ${String(index)}`
-  if (Number(index) < least) return broken(history, 'reads', `${read}, and ${least} was decided when it came`)
-  if (Number(index) > last) return broken(history, 'reads', `${read}, and ${last} is decided`)
+  if (Number(index) < least)
+    return broken(history, 'reads', `${read}, but index ${least} was already decided when it began`)
+  if (Number(index) > last) return broken(history, 'reads', `${read}, but the last decided index is ${last}`)
   return answered(history, Number(id))
 }
 
@@ -78,14 +79,14 @@ function broken(history: EnginePast, what: 'safety' | 'reads', text: string, by:
 }
 
 /** Node names are stored separately from the text, so that symmetry reduction can rename them. */
-export function brokenPromise(what: 'safety' | 'reads'): (history: EnginePast) => string | undefined {
+export function violationOf(what: 'safety' | 'reads'): (history: EnginePast) => string | undefined {
   return ({ broken: found }) => {
     if (found?.what !== what) return undefined
     return [...found.by.flatMap((node, i) => (i === 0 ? [node] : ['and', node])), found.text].join(' ')
   }
 }
 
-/** Its origin makes no difference: no member reads it. */
+/** The origin is empty, because the model has no member that reads it. */
 export function commandNumbered(sequence: number): Command {
   return { origin: '', sequence, checksum: sequence, bytes: new Uint8Array(0) }
 }

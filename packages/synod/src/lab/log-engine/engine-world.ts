@@ -51,10 +51,10 @@ export interface EngineWorldOptions {
   readonly members: readonly NodeId[]
   readonly delay: readonly [number, number]
   readonly sync: readonly [number, number]
-  /** In thousandths of all messages. */
+  /** Messages lost per thousand. */
   readonly lost: number
   readonly duplicated: number
-  /** How long a member defers deferrable messages. In these worlds they leave after this time, whatever else has left. */
+  /** How long deferrable messages are delayed. Unlike on a real member, other traffic does not flush them earlier. */
   readonly newsDelay: Milliseconds
 }
 
@@ -94,7 +94,7 @@ function copyOf({ applied, commands }: Machine): Machine {
 /** One member with its disk. */
 export interface EngineMember<State, Message, Durable> extends EngineNode<State> {
   engine: LogEngine<State, Message, Durable>
-  /** Never started: the durable records are restored into it. */
+  /** An engine that is never started. It restores each synced record, and so holds the durable state. */
   shadow: LogEngine<State, Message, Durable>
   up: boolean
   incarnation: number
@@ -104,7 +104,7 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
   held: { readonly after: number; readonly to: NodeId; readonly message: Message }[]
   readonly timers: Map<TimerName, number>
   machine: Machine
-  /** Snapshots that the engine has requested, and has not been told about yet. */
+  /** Snapshots that the engine has requested, and whose completion has not been reported yet. */
   taken: SnapshotId[]
   /** The records that the next start cannot read, and whether the snapshot's file is gone. */
   readonly unreadable: Set<number>
@@ -122,18 +122,18 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   readonly cut: Set<string> = new Set()
   readonly random: RandomState
   now: number = 0
-  /** The ids of reads that were answered, and of those that were given up. */
+  /** The read index of each completed read, by ID. Abandoned reads are in `dropped`. */
   readonly answered: Map<number, Index> = new Map()
   /** The receivers of deferrable messages. */
   readonly news: NodeId[] = []
   readonly dropped: Set<number> = new Set()
-  /** How often a snapshot was installed. */
+  /** The number of snapshots installed. */
   installed: number = 0
   /** Called for each event. */
   listen: (happening: Happening<Message>) => void = () => undefined
   /** The additional delay of a message. */
   slow: (sent: { readonly from: NodeId; readonly to: NodeId; readonly message: Message }) => Milliseconds = () => 0
-  /** The sync times of single members, where they differ. */
+  /** Per-member overrides of the sync time. */
   readonly syncOf: Map<NodeId, readonly [number, number]> = new Map()
   /** The state machines in the snapshots that members took, by index. */
   readonly snapshots: Map<Index, Machine> = new Map()
@@ -155,14 +155,14 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     for (const id of this.options.members) this.install(id, simpleMembership(this.options.members))
   }
 
-  /** For worlds that are meant to violate some invariants. */
+  /** Disables invariants that the test violates on purpose. */
   ignore(...names: readonly string[]): void {
     this.watches = this.watches.filter(({ name }) => !names.includes(name))
   }
 
-  /** Adds a machine with an empty disk, which knows no member. */
+  /** Adds a node with an empty disk and an empty membership. */
   add(id: NodeId): void {
-    assert(!this.members.has(id), `${id} is new`)
+    assert(!this.members.has(id), `node ${id} already exists`)
     this.install(id, simpleMembership([]))
   }
 
@@ -199,7 +199,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   }
 
   member(id: NodeId): EngineMember<State, Message, Durable> {
-    return present(this.members.get(id), `the world has a member ${id}`)
+    return present(this.members.get(id), `unknown member ${id}`)
   }
 
   engine(id: NodeId): LogEngine<State, Message, Durable> {
@@ -219,9 +219,9 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
         if (journal.length === synced) this.transmit(id, to, message)
         else held.push({ after: journal.length, to, message })
       },
-      sendAhead: (to, message, isNews = false) => {
-        if (isNews) this.news.push(to)
-        this.transmit(id, to, message, isNews ? this.options.newsDelay : 0)
+      sendAhead: (to, message, isDeferrable = false) => {
+        if (isDeferrable) this.news.push(to)
+        this.transmit(id, to, message, isDeferrable ? this.options.newsDelay : 0)
       },
       setTimer: (timer, min, max) => {
         member().timers.set(timer, this.now + min + random(this.random) * (max - min))
@@ -232,27 +232,32 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       choose: (alternatives) => choose(this.random, alternatives),
       decide: (index, term, command) => {
         const { machine } = member()
-        assert(index === machine.applied + 1, `${id} decides in order: ${index} after ${machine.applied}`)
+        assert(index === machine.applied + 1, `${id} decided out of order: ${index} after ${machine.applied}`)
         machine.applied = index
         if (command !== undefined) machine.commands.push(`${command.origin}${command.sequence}`)
         this.listen({ type: 'decided', node: id, index, term, command })
       },
       led: (by, term) => this.listen({ type: 'led', node: id, by, term }),
       readable: (read, index) => {
-        const { floor } = present(this.readFloors.get(read), `read ${read} was asked, and is answered once`)
+        const { floor } = present(this.readFloors.get(read), `read ${read} was not requested, or completed twice`)
         this.readFloors.delete(read)
-        assert(index >= floor, `linearizable reads: ${id} answers at ${index} what must contain ${floor}`)
+        assert(
+          index >= floor,
+          `linearizable reads: ${id} returned read index ${index}, but ${floor} was already decided`,
+        )
         this.answered.set(read, index)
         this.listen({ type: 'readable', node: id, id: read, index })
       },
       unreadable: (read) => {
-        assert(this.readFloors.delete(read), `read ${read} was asked, and is answered once`)
+        assert(this.readFloors.delete(read), `read ${read} was not requested, or completed twice`)
         this.dropped.add(read)
         this.listen({ type: 'unreadable', node: id, id: read })
       },
       reconfigured: (membership, index) => this.listen({ type: 'reconfigured', node: id, membership, index }),
       install: (snapshot) => {
-        member().machine = copyOf(present(this.snapshots.get(snapshot.index), 'the snapshot is on a disk'))
+        member().machine = copyOf(
+          present(this.snapshots.get(snapshot.index), 'an installed snapshot must have been taken by some member'),
+        )
         this.installed++
         this.listen({ type: 'installed', node: id, snapshot })
       },
@@ -298,13 +303,13 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   }
 
   private endSnapshot({ engine, taken }: EngineMember<State, Message, Durable>): void {
-    const snapshot = present(taken.shift(), 'a snapshot was asked for')
+    const snapshot = present(taken.shift(), 'a snapshot must have been requested')
     engine.compact(snapshot, snapshot.index)
   }
 
   start(id: NodeId): void {
     const member = this.member(id)
-    assert(!member.up, `${id} is down`)
+    assert(!member.up, `${id} is already running`)
     member.up = true
     member.incarnation++
     member.engine = this.parts.create(this.environment(id))
@@ -340,7 +345,10 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     for (const [read, asked] of this.readFloors) if (asked.id === id) this.readFloors.delete(read)
   }
 
-  /** Runs the next event: an arrival, the end of a sync or of a snapshot, a timer. Returns false if there is none before `until`. */
+  /**
+   * Runs the next event: a message delivery, a completed sync or snapshot, or a timer. Returns false if none is due by
+   * `until`.
+   */
   step(until: number, timers = true): boolean {
     let at = until
     let event: (() => void) | undefined
@@ -373,7 +381,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     if (member.up && (from === to || !this.cut.has(`${from}>${to}`))) member.engine.receive(message, from)
   }
 
-  /** Fires a timer, whenever it is due. */
+  /** Fires a timer now, regardless of its deadline. */
   fire(id: NodeId, timer: TimerName): void {
     const member = this.member(id)
     member.timers.delete(timer)
@@ -397,10 +405,10 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.packets = []
   }
 
-  /** Runs until `isSo` holds; false: it did not hold within this time. */
-  until(isSo: () => boolean, patience: Milliseconds = 100 * electionTimeout, timers = true): boolean {
-    const end = this.now + patience
-    while (!isSo()) if (!this.step(end, timers)) return isSo()
+  /** Runs until `condition` holds. Returns false on timeout. */
+  until(condition: () => boolean, timeout: Milliseconds = 100 * electionTimeout, timers = true): boolean {
+    const end = this.now + timeout
+    while (!condition()) if (!this.step(end, timers)) return condition()
     return true
   }
 
@@ -442,7 +450,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.check()
   }
 
-  /** Cuts the links between different groups. A member in no group is alone. */
+  /** Cuts the links between different groups. A member in no group is isolated. */
   partition(...groups: readonly (readonly NodeId[])[]): void {
     this.cut.clear()
     const group = (id: NodeId): number => groups.findIndex((members) => members.includes(id))
@@ -457,7 +465,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.cut.clear()
   }
 
-  /** The leader of the newest term; undefined: there is none. */
+  /** Returns the running leader with the highest term, if any. */
   leader(): NodeId | undefined {
     let leader: EngineMember<State, Message, Durable> | undefined
     for (const member of this.members.values()) {

@@ -5,13 +5,13 @@ import { raftSubject } from '../raft/index.ts'
 // Goal: the simulator's own checks notice a wrong view of health. Method: each plan gives c one long fault, and expects
 // only that nothing is violated. The mutants that name this file show that the checks can fail.
 
-const spell = { at: 2000, for: 30_000 }
+const period = { at: 2000, for: 30_000 }
 const faults = {
-  'has lost power': { type: 'powerCut', ...spell, node: 'c', operations: 0 },
-  'is paused': { type: 'stall', ...spell, node: 'c' },
-  'has a disk that hangs': { type: 'stalledDisk', ...spell, node: 'c' },
-  'has a full disk': { type: 'fullDisk', ...spell, node: 'c', spare: 0 },
-  'receives nothing': { type: 'partition', ...spell, shape: 'deaf', links: ['a>c', 'b>c'] },
+  'has lost power': { type: 'powerCut', ...period, node: 'c', operations: 0 },
+  'is paused': { type: 'stall', ...period, node: 'c' },
+  'has a disk that hangs': { type: 'stalledDisk', ...period, node: 'c' },
+  'has a full disk': { type: 'fullDisk', ...period, node: 'c', spare: 0 },
+  'receives nothing': { type: 'partition', ...period, shape: 'deaf', links: ['a>c', 'b>c'] },
 } satisfies Record<string, Fault>
 
 /** The values are large enough to use up a journal segment within seconds. */
@@ -27,8 +27,8 @@ function run(duration: number, fault: Fault, errands: Plan['errands'] = []): Out
 
 test.each(Object.entries(faults))('a removal leaves a working quorum while a member %s', (_, fault) => {
   const removals = [2001, 8000].map((at) => {
-    const errand = { at, nodes: ['a'], type: 'remove', newcomers: [], operation: { type: 'remove', of: ['b'] } }
-    return run(at + 3000, fault, [errand]).violation
+    const adminOperation = { at, nodes: ['a'], type: 'remove', newcomers: [], operation: { type: 'remove', of: ['b'] } }
+    return run(at + 3000, fault, [adminOperation]).violation
   })
   expect(removals).toEqual([undefined, undefined])
 })

@@ -13,7 +13,7 @@ export interface LeasedWorld {
   renew(id: bigint, promised: Promised): void
   /** The lease was just promised for this long, and will never be renewed again. */
   abandoned(id: bigint, seconds: number): void
-  /** Clients have no further requests. */
+  /** Whether the clients should stop sending requests. */
   isOver(): boolean
   violation(message: string): void
 }

@@ -7,18 +7,23 @@ export interface LockedWorld {
   readonly random: RandomState
   after(delay: Milliseconds, run: () => void): void
   /** Sends a client's operation to a running member. `answer` is called within the client's timeout. */
-  ask(client: string, operation: StoreOperation, lease: bigint, answer: (how: Answer, said: string) => void): void
+  ask(
+    client: string,
+    operation: StoreOperation,
+    lease: bigint,
+    answer: (outcome: Answer, response: string) => void,
+  ): void
   leaseOf(client: string): bigint | undefined
   /** Reports that this key was deleted because its lease expired. */
   expired(key: string, revision: number): void
-  /** Clients have no further requests. */
+  /** Whether the clients should stop sending requests. */
   isOver(): boolean
   violation(message: string): void
 }
 
 const lock = 'lock'
 const fenced = 'fenced'
-/** The longest pause of a holder, which is longer than a lease lasts. */
+/** A holder's longest pause, which exceeds the lease's TTL. */
 const pauseMax = 4000
 
 const ifCreatedAt = (revision: number, success: Extract<StoreOperation, { type: 'put' }>): StoreOperation => ({
@@ -34,7 +39,7 @@ const ifCreatedAt = (revision: number, success: Extract<StoreOperation, { type: 
  */
 export class LockHolders {
   private readonly world: LockedWorld
-  /** The revision that created the lock's key, as the members applied it; 0: there is none. */
+  /** The creation revision of the lock's key, or 0 if the key does not exist. */
   private createdAt = 0
 
   constructor(clients: readonly string[], world: LockedWorld) {
@@ -52,22 +57,27 @@ export class LockHolders {
   private acquire(client: string): void {
     const lease = this.world.leaseOf(client)
     if (lease === undefined) return this.later(() => this.acquire(client))
-    this.world.ask(client, ifCreatedAt(0, { type: 'put', key: lock, value: client }), lease, (how, said) => {
-      const result = resultOf(how, said)
+    this.world.ask(client, ifCreatedAt(0, { type: 'put', key: lock, value: client }), lease, (outcome, response) => {
+      const result = resultOf(outcome, response)
       if (result?.succeeded === true) this.later(() => this.write(client, result.revision))
       else this.later(() => this.acquire(client))
     })
   }
 
   private write(client: string, fence: number): void {
-    this.world.ask(client, ifCreatedAt(fence, { type: 'put', key: fenced, value: String(fence) }), 0n, (how, said) => {
-      const result = resultOf(how, said)
-      const isLost = result?.succeeded === false
-      this.later(() => (isLost ? this.acquire(client) : this.write(client, fence)))
-    })
+    this.world.ask(
+      client,
+      ifCreatedAt(fence, { type: 'put', key: fenced, value: String(fence) }),
+      0n,
+      (outcome, response) => {
+        const result = resultOf(outcome, response)
+        const isLost = result?.succeeded === false
+        this.later(() => (isLost ? this.acquire(client) : this.write(client, fence)))
+      },
+    )
   }
 
-  /** A revision was applied, for the first time anywhere. */
+  /** Called when the first member applies a revision. */
   changed(revision: number, changes: readonly Change[]): void {
     for (const change of changes) {
       if (change.key === lock && change.type === 'delete') this.world.expired(lock, revision)
@@ -83,7 +93,7 @@ export class LockHolders {
   }
 }
 
-function resultOf(how: Answer, said: string): Extract<StoreResult, { type: 'txn' }> | undefined {
-  const result = how === 'ok' ? (JSON.parse(said) as StoreResult) : undefined
+function resultOf(outcome: Answer, response: string): Extract<StoreResult, { type: 'txn' }> | undefined {
+  const result = outcome === 'ok' ? (JSON.parse(response) as StoreResult) : undefined
   return result?.type === 'txn' ? result : undefined
 }

@@ -25,7 +25,7 @@ export interface LogEngineSuiteOptions {
   readonly crashStride?: number
 }
 
-/** The world without the engine's own types, and how its engine is asked. */
+/** An `EngineWorld` without the engine's type parameters, together with the suite's options. */
 type World = Omit<EngineWorld, 'parts' | 'listen' | 'slow'> & { readonly suite: LogEngineSuiteOptions }
 
 const names = 'abcdefghijklmnopqrstuvwxyz'
@@ -36,11 +36,11 @@ export function logEngineClaims<State, Message, Durable, Node>(
   suite: LogEngineSuiteOptions = {},
 ): readonly Claim[] {
   const { size = 3, takesCommands = 'leader', crashStride = 1 } = suite
-  // Two names are left for newcomers.
+  // Two names are reserved for joining members.
   if (!Number.isInteger(size) || size < 3 || size > names.length - 2)
     throw new RangeError(`the log-engine suite needs 3 to ${names.length - 2} members, not ${size}`)
   if (!Number.isInteger(crashStride) || crashStride < 1)
-    throw new RangeError(`crashStride must be a whole number from 1 on, not ${crashStride}`)
+    throw new RangeError(`crashStride must be a positive integer, not ${crashStride}`)
   const started = (options: Partial<EngineWorldOptions> = {}): World => {
     const world = new EngineWorld(parts, { members: names.slice(0, size).split(''), ...options })
     world.startAll()
@@ -76,8 +76,8 @@ export function logEngineClaims<State, Message, Durable, Node>(
       name: 'what is decided is told at once where a client waits, and is news elsewhere',
       prove: () => news(started()),
     },
-    { name: 'no hand-over waits for news', prove: () => newsAndTransfer(started({ newsDelay })) },
-    { name: "no read waits for news, a learner's neither", prove: () => newsAndReads(started({ newsDelay })) },
+    { name: 'no hand-over waits for news', prove: () => deferralAndTransfer(started({ newsDelay })) },
+    { name: "no read waits for news, a learner's neither", prove: () => deferralAndReads(started({ newsDelay })) },
     { name: 'leadership is handed to whom it is meant for', prove: () => transfer(started()) },
     { name: 'a leader that resigns leads no more, and another one is elected', prove: () => resign(started()) },
     { name: 'a member is added as a learner, and votes once it has caught up', prove: () => added(started()) },
@@ -95,7 +95,7 @@ export function logEngineClaims<State, Message, Durable, Node>(
 /** Replaces the claims that only a leader serves, and that it steps down when it is cut off. */
 function claimsOfEveryMember(started: () => World): readonly Claim[] {
   return [
-    { name: 'every member takes commands, and what is refused is never decided', prove: () => allTake(started()) },
+    { name: 'every member takes commands, and what is refused is never decided', prove: () => allAccept(started()) },
     { name: 'every member answers reads with what was decided when they were asked', prove: () => allRead(started()) },
     {
       name: 'a minority decides nothing, and what it has taken is decided once it is back',
@@ -109,12 +109,12 @@ const numbers = (from: number, to: number): number[] => Array.from({ length: to 
 function leaderOf(world: World): NodeId {
   assert(
     world.until(() => world.leader() !== undefined),
-    'a leader is elected',
+    'a leader must be elected',
   )
   return present(world.leader(), 'a leader')
 }
 
-function takesEverywhere(world: World): boolean {
+function allMembersAccept(world: World): boolean {
   return world.suite.takesCommands === 'every member'
 }
 
@@ -122,15 +122,15 @@ function running(world: World): NodeId[] {
   return [...world.members.keys()].filter((id) => world.member(id).up)
 }
 
-/** The leader, or each member in its turn. */
-function takerOf(world: World, turn: number): NodeId {
-  if (!takesEverywhere(world)) return leaderOf(world)
+/** Returns the member to propose at: the leader, or the members in rotation if all accept commands. */
+function proposerOf(world: World, turn: number): NodeId {
+  if (!allMembersAccept(world)) return leaderOf(world)
   const ids = running(world)
   return present(ids[turn % ids.length], 'a running member')
 }
 
-/** The name of a machine that is not among the first members. */
-function newcomerOf(world: World, after = 0): NodeId {
+/** Returns a name that no initial member has. */
+function newNodeId(world: World, after = 0): NodeId {
   return names.charAt(world.options.members.length + after)
 }
 
@@ -139,8 +139,8 @@ function newcomerOf(world: World, after = 0): NodeId {
  * increase as on a real member, with gaps for consent commands.
  */
 function put(world: World, sequence: number): void {
-  for (let tries = 0; !world.propose(takerOf(world, sequence + tries), sequence); tries++) {
-    assert(tries < 100, 'a proposal is taken')
+  for (let tries = 0; !world.propose(proposerOf(world, sequence + tries), sequence); tries++) {
+    assert(tries < 100, 'a proposal must eventually be accepted')
     world.run(electionTimeout / 10)
   }
   awaitApplied(world, sequence)
@@ -149,7 +149,7 @@ function put(world: World, sequence: number): void {
 function awaitApplied(world: World, sequence: number, ids: readonly NodeId[] = running(world)): void {
   assert(
     world.until(() => ids.every((id) => has(world, id, sequence))),
-    `all have applied ${sequence}`,
+    `all members must apply command ${sequence}`,
   )
 }
 
@@ -167,45 +167,45 @@ function commands(world: World, id: NodeId): string {
 
 function decides(world: World): void {
   for (const sequence of numbers(1, 20)) put(world, sequence)
-  for (const id of world.members.keys()) assert(commands(world, id) === commands(world, 'a'), 'one order')
+  for (const id of world.members.keys()) assert(commands(world, id) === commands(world, 'a'), 'log orders must match')
 }
 
 function refuses(world: World): void {
   const leader = leaderOf(world)
   put(world, 1)
-  for (const id of others(world, leader)) assert(!world.propose(id, 99), `${id} does not lead`)
+  for (const id of others(world, leader)) assert(!world.propose(id, 99), `follower ${id} must reject proposals`)
   put(world, 2)
-  for (const id of world.members.keys()) assert(!has(world, id, 99), 'refused, and decided')
+  for (const id of world.members.keys()) assert(!has(world, id, 99), 'a rejected command must not be decided')
 }
 
 /**
  * Each member proposes a second command while its first is in flight. An engine may accept it or not, but must say
  * which.
  */
-function allTake(world: World): void {
+function allAccept(world: World): void {
   const ids = running(world)
-  for (const [i, id] of ids.entries()) assert(world.propose(id, 1 + i), `${id} takes a command`)
-  const taken = ids.map((id, i) => world.propose(id, 101 + i))
+  for (const [i, id] of ids.entries()) assert(world.propose(id, 1 + i), `${id} must accept a command`)
+  const accepted = ids.map((id, i) => world.propose(id, 101 + i))
   for (const sequence of numbers(1, ids.length)) awaitApplied(world, sequence)
   world.run(5 * electionTimeout)
-  for (const [i, isTaken] of taken.entries())
-    assert(has(world, 'a', 101 + i) === isTaken, 'what is taken is decided, and nothing else')
-  for (const id of ids) assert(commands(world, id) === commands(world, 'a'), 'one order')
+  for (const [i, isAccepted] of accepted.entries())
+    assert(has(world, 'a', 101 + i) === isAccepted, 'exactly the accepted commands must be decided')
+  for (const id of ids) assert(commands(world, id) === commands(world, 'a'), 'log orders must match')
 }
 
-/** The reader has missed the last decision. The world checks the index of each answer. */
+/** The reader has missed the last decision. The world checks each read index. */
 function allRead(world: World): void {
   for (const [i, reader] of running(world).entries()) {
     const sequence = 1 + i
     const rest = others(world, reader)
     world.partition([reader], rest)
-    assert(world.propose(present(rest[0], 'another member'), sequence), 'another member takes a command')
+    assert(world.propose(present(rest[0], 'another member'), sequence), 'another member must accept a command')
     awaitApplied(world, sequence, rest)
     world.heal()
-    assert(!has(world, reader, sequence) && world.read(reader, sequence), `${reader} lags, and takes a read`)
+    assert(!has(world, reader, sequence) && world.read(reader, sequence), `${reader} must accept a read while it lags`)
     assert(
       world.until(() => world.answered.has(sequence)),
-      'it is answered',
+      'the read must complete',
     )
     awaitApplied(world, sequence)
   }
@@ -219,18 +219,18 @@ function news(world: World): void {
   const [waiting = '', other = ''] = others(world, leader)
   world.news.length = 0
   const asked = world.now
-  assert(world.propose(leader, 2, 1, waiting), 'a leader takes what another member forwards')
+  assert(world.propose(leader, 2, 1, waiting), 'the leader must accept a forwarded command')
   assert(
     world.until(() => has(world, waiting, 2)),
-    'a member that waits hears of it',
+    'the forwarding member must learn the decision',
   )
-  assert(world.now - asked < electionTimeout / 20, 'and need not wait for a heartbeat')
-  assert(!world.news.includes(waiting) && world.news.includes(other), 'it is news to the other one alone')
+  assert(world.now - asked < electionTimeout / 20, 'the decision must not wait for a heartbeat')
+  assert(!world.news.includes(waiting) && world.news.includes(other), 'only the other follower may be notified late')
   world.news.length = 0
   put(world, 3)
   assert(
     world.news.includes(waiting) && world.news.includes(other),
-    'what a client of the leader asked is news to both',
+    "notifications about the leader's own command must be deferrable",
   )
 }
 
@@ -238,49 +238,49 @@ function news(world: World): void {
 const newsDelay = 100 * electionTimeout
 
 /** Yields states in which only the leader knows of a decision, at several times between two heartbeats. */
-function* decidedUntold(world: World): Generator<number> {
+function* unannouncedDecisions(world: World): Generator<number> {
   for (const round of numbers(1, 10)) {
     put(world, 100 * round)
     world.run(electionTimeout + (round * electionTimeout) / 50)
-    const [leader, untold] = [leaderOf(world), 100 * round + round]
-    assert(world.propose(leader, untold), 'a leader takes it')
+    const [leader, unannounced] = [leaderOf(world), 100 * round + round]
+    assert(world.propose(leader, unannounced), 'the leader must accept the command')
     assert(
-      world.until(() => has(world, leader, untold)),
-      'it is decided',
+      world.until(() => has(world, leader, unannounced)),
+      'the command must be decided',
     )
-    yield untold
+    yield unannounced
   }
 }
 
-function newsAndTransfer(world: World): void {
-  for (const untold of decidedUntold(world)) {
+function deferralAndTransfer(world: World): void {
+  for (const unannounced of unannouncedDecisions(world)) {
     const leader = leaderOf(world)
-    const [heir = ''] = others(world, leader)
-    if (untold % 2 === 0) assert(world.propose(leader, untold + 1), 'it is under way while it hands over')
-    assert(world.engine(leader).transfer(heir), 'a leader hands over')
+    const [successor = ''] = others(world, leader)
+    if (unannounced % 2 === 0) assert(world.propose(leader, unannounced + 1), 'the leader must accept a second command')
+    assert(world.engine(leader).transfer(successor), 'the leader must accept the transfer')
     assert(
-      world.until(() => world.leader() === heir && has(world, heir, untold), electionTimeout / 8),
-      `${heir} leads, at once`,
+      world.until(() => world.leader() === successor && has(world, successor, unannounced), electionTimeout / 8),
+      `${successor} must take over immediately`,
     )
   }
 }
 
 /** The member whose client reads must have applied the leader's index, and the leader does not know which member that is. */
-function newsAndReads(world: World): void {
-  const learner = newcomerOf(world)
+function deferralAndReads(world: World): void {
+  const learner = newNodeId(world)
   put(world, 1)
   world.add(learner)
   change(world, 'addLearner', learner)
   world.start(learner)
-  for (const untold of decidedUntold(world)) {
+  for (const unannounced of unannouncedDecisions(world)) {
     const asked = world.now
-    assert(world.read(leaderOf(world), untold), 'a leader takes a read')
+    assert(world.read(leaderOf(world), unannounced), 'the leader must accept a read')
     const all = [...world.members.keys()]
     assert(
-      world.until(() => world.answered.has(untold) && all.every((id) => has(world, id, untold))),
-      'all can answer it',
+      world.until(() => world.answered.has(unannounced) && all.every((id) => has(world, id, unannounced))),
+      'every member must reach the read index',
     )
-    assert(world.now - asked < electionTimeout / 20, 'and need not wait for a heartbeat')
+    assert(world.now - asked < electionTimeout / 20, 'the read must not wait for a heartbeat')
   }
 }
 
@@ -291,7 +291,7 @@ function alone(world: World): void {
   put(world, 6)
   assert(
     numbers(1, 6).every((sequence) => has(world, 'a', sequence)),
-    'nothing is lost',
+    'a restart must lose no command',
   )
 }
 
@@ -302,18 +302,19 @@ function minority(world: World): void {
   world.propose(leader, 2)
   assert(
     world.until(() => !world.engine(leader).status.leading),
-    'a leader without a quorum goes',
+    'a leader without a quorum must step down',
   )
   assert(
     world.until(() => world.leader() !== undefined),
-    'the others elect',
+    'the majority must elect a leader',
   )
   world.propose(leaderOf(world), 3)
   world.run(10 * electionTimeout)
-  assert(!has(world, leader, 2) && !has(world, leader, 3), 'a minority decides nothing')
+  assert(!has(world, leader, 2) && !has(world, leader, 3), 'a minority must not decide')
   world.heal()
   put(world, 4)
-  for (const id of world.members.keys()) assert(commands(world, id) === commands(world, leader), 'one order')
+  for (const id of world.members.keys())
+    assert(commands(world, id) === commands(world, leader), 'log orders must match')
 }
 
 function minorityReturns(world: World): void {
@@ -321,13 +322,13 @@ function minorityReturns(world: World): void {
   const leader = leaderOf(world)
   const rest = others(world, leader)
   world.partition([leader], rest)
-  assert(world.propose(leader, 2) && world.propose(present(rest[0], 'another member'), 3), 'both sides take a command')
+  assert(world.propose(leader, 2) && world.propose(present(rest[0], 'another member'), 3), 'both sides must accept')
   awaitApplied(world, 3, rest)
   world.run(10 * electionTimeout)
-  assert(!has(world, leader, 3) && !running(world).some((id) => has(world, id, 2)), 'a minority decides nothing')
+  assert(!has(world, leader, 3) && !running(world).some((id) => has(world, id, 2)), 'a minority must not decide')
   world.heal()
   awaitApplied(world, 2)
-  for (const id of rest) assert(commands(world, id) === commands(world, leader), 'one order')
+  for (const id of rest) assert(commands(world, id) === commands(world, leader), 'log orders must match')
 }
 
 function staleRead(world: World): void {
@@ -336,17 +337,17 @@ function staleRead(world: World): void {
   world.partition([old], others(world, old))
   const isReplaced = (): boolean => world.leader() !== undefined && world.leader() !== old
   // The old leader still leads, and cannot know of the new one.
-  assert(world.engine(old).status.leading && world.read(old, 1), 'it takes the read')
-  // Such members may have no reason to replace a leader until they wait for it.
-  if (takesEverywhere(world)) world.propose(present(others(world, old)[0], 'another member'), 2)
-  assert(world.until(isReplaced), 'the others elect')
+  assert(world.engine(old).status.leading && world.read(old, 1), 'the old leader must accept the read')
+  // These engines may replace a leader only when a request is pending.
+  if (allMembersAccept(world)) world.propose(present(others(world, old)[0], 'another member'), 2)
+  assert(world.until(isReplaced), 'the majority must elect a leader')
   world.run(10 * electionTimeout)
-  assert(!world.answered.has(1), 'a leader that was replaced answers no read')
-  if (!takesEverywhere(world)) return assert(world.dropped.has(1), 'it says that it will not')
+  assert(!world.answered.has(1), 'a deposed leader must not serve a read')
+  if (!allMembersAccept(world)) return assert(world.dropped.has(1), 'the read must be reported as failed')
   world.heal()
   assert(
     world.until(() => world.answered.has(1)),
-    'it answers like any member once it hears the others',
+    'the read must complete after the partition heals',
   )
 }
 
@@ -354,10 +355,10 @@ function freshRead(world: World): void {
   for (const sequence of numbers(1, 10)) {
     put(world, sequence)
     const leader = leaderOf(world)
-    assert(world.read(leader, sequence), 'a leader takes a read')
+    assert(world.read(leader, sequence), 'the leader must accept a read')
     assert(
       world.until(() => world.answered.has(sequence)),
-      'it is answered',
+      'the read must complete',
     )
     if (sequence % 3 === 0) world.engine(leader).resign()
   }
@@ -366,16 +367,16 @@ function freshRead(world: World): void {
 /** Each member in turn crashes at each event of a short run. */
 function crashAnywhere(started: (options: Partial<EngineWorldOptions>) => World, stride: number): void {
   for (const victim of ['leader', 'follower'] as const) {
-    // The run goes on until all have applied what was taken, however many messages an engine needs for that.
+    // Continue until all members have applied the accepted commands, however many messages the engine needs.
     for (let events = 1, isOver = false; events < 60 || !isOver; events += victim === 'leader' ? stride : 3 * stride) {
       const world = started({ sync: [1, 3], delay: [1, 4] })
       const leader = leaderOf(world)
       put(world, 1)
-      const taken = numbers(2, 4).filter((sequence) => world.propose(takerOf(world, sequence), sequence))
-      const patience = world.now + 5 * electionTimeout
+      const accepted = numbers(2, 4).filter((sequence) => world.propose(proposerOf(world, sequence), sequence))
+      const deadline = world.now + 5 * electionTimeout
       for (let i = 0; i < events; i++) world.step(Infinity)
-      isOver = running(world).every((id) => taken.every((sequence) => has(world, id, sequence)))
-      assert(isOver || events < 60 || world.now < patience, 'what is taken is decided')
+      isOver = running(world).every((id) => accepted.every((sequence) => has(world, id, sequence)))
+      assert(isOver || events < 60 || world.now < deadline, 'accepted commands must be decided')
       const decided = [...world.members.values()]
         .map(({ machine }) => machine.commands)
         .toSorted((a, b) => b.length - a.length)
@@ -384,8 +385,8 @@ function crashAnywhere(started: (options: Partial<EngineWorldOptions>) => World,
       world.run(5 * electionTimeout)
       world.start(id)
       put(world, 5)
-      const before = present(decided[0], 'what was decided').join()
-      assert(commands(world, id).startsWith(before), `after ${events} events: what was decided is still`)
+      const before = present(decided[0], 'the longest decided log').join()
+      assert(commands(world, id).startsWith(before), `a crash after ${events} events lost a decided command`)
     }
   }
 }
@@ -409,8 +410,8 @@ function snapshot(world: World): void {
   for (const other of others(world, id)) world.compact(other)
   world.start(id)
   put(world, 31)
-  assert(world.installed > 0, 'a snapshot was installed')
-  assert(commands(world, id) === commands(world, leaderOf(world)), 'the same state')
+  assert(world.installed > 0, 'a snapshot must be installed')
+  assert(commands(world, id) === commands(world, leaderOf(world)), "the state must match the leader's")
 }
 
 function restart(world: World): void {
@@ -419,21 +420,21 @@ function restart(world: World): void {
   for (const sequence of numbers(11, 15)) put(world, sequence)
   world.crash('a')
   world.start('a')
-  assert(world.engine('a').status.snapshot !== undefined, 'it has a snapshot')
+  assert(world.engine('a').status.snapshot !== undefined, 'the snapshot must survive the restart')
   put(world, 16)
-  for (const sequence of numbers(1, 16)) assert(has(world, 'a', sequence), 'nothing is lost')
+  for (const sequence of numbers(1, 16)) assert(has(world, 'a', sequence), 'a restart must lose no command')
 }
 
 function transfer(world: World): void {
   for (const round of numbers(1, 4)) {
     put(world, round)
     const leader = leaderOf(world)
-    const heir = present(others(world, leader)[round % 2], 'another member')
-    assert(!world.engine(heir).transfer(leader), 'only a leader hands over')
-    assert(world.engine(leader).transfer(heir), 'a leader hands over')
+    const successor = present(others(world, leader)[round % 2], 'another member')
+    assert(!world.engine(successor).transfer(leader), 'a follower must reject a transfer')
+    assert(world.engine(leader).transfer(successor), 'the leader must accept the transfer')
     assert(
-      world.until(() => world.leader() === heir, electionTimeout / 2),
-      `${heir} leads, at once`,
+      world.until(() => world.leader() === successor, electionTimeout / 2),
+      `${successor} must take over immediately`,
     )
   }
 }
@@ -443,9 +444,9 @@ function resign(world: World): void {
   const leader = leaderOf(world)
   const { term } = world.engine(leader).status
   world.engine(leader).resign()
-  assert(!world.engine(leader).status.leading, 'it leads no more')
+  assert(!world.engine(leader).status.leading, 'the leader must step down')
   put(world, 2)
-  assert(world.engine(leaderOf(world)).status.term > term, 'no member leads the same term twice')
+  assert(world.engine(leaderOf(world)).status.term > term, 'the next leader must have a higher term')
 }
 
 function voters(world: World): readonly NodeId[] {
@@ -459,19 +460,19 @@ function change(world: World, type: 'addVoter' | 'addLearner' | 'remove' | 'demo
   for (let tries = 0; ; tries++) {
     const outcome = world.change(leaderOf(world), { type, id, contact: '' })
     if ('index' in outcome) return
-    assert(tries < 100, `a change is taken at last: ${outcome.message}`)
+    assert(tries < 100, `the change was never accepted: ${outcome.message}`)
     world.run(electionTimeout)
   }
 }
 
-/** Each of these members publishes the contact, under the number after that of the last command. */
+/** Publishes the metadata from each of these members, with the sequence number after the last command's. */
 function publish(world: World, ids: readonly NodeId[], contact: string): void {
   const sequence = Number(world.member(leaderOf(world)).machine.commands.at(-1)?.slice(1) ?? 0) + 1
   for (const id of ids) {
     const engine = world.engine(id)
-    assert(isByzantineEngine(engine), 'members that consent can publish')
+    assert(isByzantineEngine(engine), 'an engine that uses consent must be able to publish metadata')
     for (let tries = 0; !engine.publishContact(contact, sequence); tries++) {
-      assert(tries < 100, `${id} publishes at last`)
+      assert(tries < 100, `${id} must eventually publish its metadata`)
       world.run(electionTimeout / 10)
     }
   }
@@ -479,24 +480,24 @@ function publish(world: World, ids: readonly NodeId[], contact: string): void {
 
 function added(world: World): void {
   for (const sequence of numbers(1, 10)) put(world, sequence)
-  const newcomer = newcomerOf(world)
-  world.add(newcomer)
-  change(world, 'addVoter', newcomer)
+  const joining = newNodeId(world)
+  world.add(joining)
+  change(world, 'addVoter', joining)
   world.run(5 * electionTimeout)
-  assert(!voters(world).includes(newcomer), 'an absent member holds nothing up')
+  assert(!voters(world).includes(joining), 'a member that has not started must not become a voter')
   put(world, 20)
-  world.start(newcomer)
+  world.start(joining)
   // The leader is not trusted to report that the new member has caught up, so the member announces that itself.
-  if (world.suite.consentTo !== undefined) publish(world, [newcomer], '')
+  if (world.suite.consentTo !== undefined) publish(world, [joining], '')
   assert(
-    world.until(() => voters(world).includes(newcomer)),
-    `${newcomer} votes`,
+    world.until(() => voters(world).includes(joining)),
+    `${joining} must become a voter`,
   )
   put(world, 30)
-  assert(commands(world, newcomer) === commands(world, 'a'), 'it has all')
+  assert(commands(world, joining) === commands(world, 'a'), 'the new member must have all commands')
   // In the smallest cluster, the remaining members need the new one for a quorum.
   const leader = leaderOf(world)
-  const other = others(world, leader).find((id) => id !== newcomer)
+  const other = others(world, leader).find((id) => id !== joining)
   world.crash(present(other, 'a member'))
   put(world, 31)
 }
@@ -511,10 +512,13 @@ function removed(world: World): void {
   change(world, 'remove', gone)
   assert(
     world.until(() => hasOneVoterLess(world)),
-    'the others are left',
+    'the removal must be committed',
   )
   world.run(5 * electionTimeout)
-  assert(!membersOf(world.engine(gone).status.committedMembership).includes(gone), 'it hears of it')
+  assert(
+    !membersOf(world.engine(gone).status.committedMembership).includes(gone),
+    'the member must learn of its removal',
+  )
   world.crash(gone)
   put(world, 10)
 }
@@ -524,10 +528,10 @@ function removedLeader(world: World): void {
   const gone = leaderOf(world)
   change(world, 'remove', gone)
   const isOver = (): boolean => world.leader() !== undefined && world.leader() !== gone && hasOneVoterLess(world)
-  assert(world.until(isOver), 'another one leads')
+  assert(world.until(isOver), 'another member must take over')
   assert(
     world.until(() => !membersOf(world.engine(gone).status.committedMembership).includes(gone)),
-    'it knows that it is gone',
+    'the old leader must learn of its removal',
   )
   world.crash(gone)
   put(world, 10)
@@ -553,12 +557,12 @@ function refusedChanges(world: World): void {
   // The leader no longer receives from the other members, but has not stepped down yet.
   world.run(electionTimeout / 2)
   assert(
-    code(leader, { type: 'addLearner', id: newcomerOf(world), contact: '' }) === undefined,
-    'a learner may be added',
+    code(leader, { type: 'addLearner', id: newNodeId(world), contact: '' }) === undefined,
+    'adding a learner must be accepted',
   )
   assert(
-    code(leader, { type: 'addLearner', id: newcomerOf(world, 1), contact: '' }) === 'pending',
-    'one change at a time',
+    code(leader, { type: 'addLearner', id: newNodeId(world, 1), contact: '' }) === 'pending',
+    'a second concurrent change must be rejected',
   )
 }
 
@@ -569,15 +573,15 @@ function damaged(world: World): void {
   world.crash(id)
   const { journal, unreadable } = world.member(id)
   for (const position of numbers(3, journal.length - 1)) unreadable.add(position)
-  // No member can tell what this one has forgotten.
+  // With a second member down, the repair cannot complete.
   world.crash(other)
   world.start(id)
   world.run(20 * electionTimeout)
-  assert(world.engine(id).status.repairing && !world.engine(id).status.leading, 'it knows that it has lost something')
-  assert(!world.read(id, 1), 'it serves no read')
+  assert(world.engine(id).status.repairing && !world.engine(id).status.leading, 'the member must be under repair')
+  assert(!world.read(id, 1), 'a member under repair must reject reads')
   world.start(other)
-  const isWhole = (): boolean => !world.engine(id).status.repairing
-  for (const sequence of numbers(11, 40)) if (!isWhole()) put(world, sequence)
-  assert(world.until(isWhole), 'its peers make it whole')
-  for (const sequence of numbers(1, 10)) assert(has(world, id, sequence), 'it has all that was decided')
+  const isRepaired = (): boolean => !world.engine(id).status.repairing
+  for (const sequence of numbers(11, 40)) if (!isRepaired()) put(world, sequence)
+  assert(world.until(isRepaired), 'the repair must complete')
+  for (const sequence of numbers(1, 10)) assert(has(world, id, sequence), 'the repair must restore all commands')
 }

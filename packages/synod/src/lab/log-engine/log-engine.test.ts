@@ -19,7 +19,7 @@ const raft = {
 
 const multiPaxos = multiPaxosParts({ electionTimeoutMin, heartbeatInterval, alpha: 4, maxMessageBytes: 300 })
 
-/** Goal and method of each are its name and its proof, in log-engine-suite.ts. */
+/** The tests are defined in log-engine-suite.ts. */
 describe.each([
   { name: raft.name, claims: logEngineClaims(raft) },
   { name: multiPaxos.name, claims: logEngineClaims(multiPaxos) },
@@ -27,17 +27,17 @@ describe.each([
   for (const { name: promise, prove } of claims) test(promise, () => expect(prove).not.toThrow())
 })
 
-/** `npm run test:thorough` plays ten times as many, and counts what they meet. */
+/** `npm run test:thorough` runs ten times as many seeds, and checks more coverage goals. */
 const share = isThorough ? 1 : 0.1
 
 const forgetful = ['monotonicity', 'durable quorum']
 
-// Goal: no schedule of losses, crashes and partitions breaks an invariant, and once healed every world goes on.
-// Method: random worlds by seed; all invariants after every event.
+// Goal: no schedule of message loss, crashes and partitions violates an invariant, and the cluster makes progress once
+// the faults end. Method: seeded random runs that check all invariants after every event.
 describe.each([
   { name: raft.name, play: (seed: number, dangers: Dangers) => randomWorld(raft, seed, dangers) },
   { name: multiPaxos.name, play: (seed: number, dangers: Dangers) => randomWorld(multiPaxos, seed, dangers) },
-])('random worlds of $name', ({ play }) => {
+])('random runs of $name', ({ play }) => {
   const worlds = (seeds: number, dangers: Dangers): Met => {
     const sum: Met = {}
     for (let seed = 1; seed <= seeds; seed++) {
@@ -50,7 +50,7 @@ describe.each([
     return sum
   }
 
-  test('keep every invariant, and recover', () => {
+  test('violate no invariant, and recover', () => {
     const met = worlds(70 * share, {})
     for (const what of [
       'proposed',
@@ -65,13 +65,13 @@ describe.each([
       expect(met[what] ?? 0, what).toBeGreaterThan(2 * share)
   })
 
-  test('survive a damaged disk, and make it whole', () => {
+  test('repair a damaged disk', () => {
     const met = worlds(60 * share, { damage: true, ignored: forgetful })
     expect(met['records lost'] ?? 0).toBeGreaterThan(15 * share)
     expect(met['whole'] ?? 0).toBeGreaterThan(40 * share)
   })
 
-  test('survive that members come and go', () => {
+  test('survive membership changes', () => {
     const met = worlds(60 * share, { changes: true })
     for (const what of ['changed', 'exists', 'unknown-member', 'pending'])
       expect(met[what] ?? 0, what).toBeGreaterThan(5 * share)

@@ -5,7 +5,7 @@ import { MembershipChangesCheck } from './membership-changes-check.ts'
 const add: MembershipChange = { type: 'addVoter', id: 'd', contact: '' }
 const remove: MembershipChange = { type: 'remove', id: 'a' }
 
-describe('a change that was answered wrongly is seen', () => {
+describe('responses to membership changes are checked against the final membership', () => {
   const cases = [
     [add, 'ok', 'abc', 'd was added, but the members are a, b, c'],
     [add, 'ok', 'abcd', undefined],
@@ -19,50 +19,50 @@ describe('a change that was answered wrongly is seen', () => {
     [remove, 'rejected', 'abc', undefined],
     [remove, 'rejected', 'bc', 'a was certainly not removed, but the members are b, c'],
   ] as const
-  test.each(cases)('%o, %s, %s', (change, how, members, verdict) => {
-    const judge = new MembershipChangesCheck()
-    judge.asked([change])
-    judge.answered([change], how)
-    expect(judge.verdict(simpleMembership(members.split('')))).toBe(verdict)
+  test.each(cases)('%o, %s, %s', (change, outcome, members, verdict) => {
+    const check = new MembershipChangesCheck()
+    check.asked([change])
+    check.answered([change], outcome)
+    expect(check.verdict(simpleMembership(members.split('')))).toBe(verdict)
   })
 
   test.each([
     ['ok', 'd was added, but the members are a, b, c'],
-    // It may never have come.
+    // The node may never have been added.
     ['unknown', undefined],
-  ] as const)('and whose removal was refused, its addition %s', (how, verdict) => {
-    const judge = new MembershipChangesCheck()
+  ] as const)('the removal is rejected after an addition whose outcome is %s', (outcome, verdict) => {
+    const check = new MembershipChangesCheck()
     const removal: MembershipChange = { type: 'remove', id: 'd' }
-    judge.asked([add])
-    judge.answered([add], how)
-    judge.asked([removal])
-    judge.answered([removal], 'rejected')
-    expect(judge.verdict(simpleMembership(['a', 'b', 'c']))).toBe(verdict)
+    check.asked([add])
+    check.answered([add], outcome)
+    check.asked([removal])
+    check.answered([removal], 'rejected')
+    expect(check.verdict(simpleMembership(['a', 'b', 'c']))).toBe(verdict)
   })
 
-  test('but a removed voter may still be outgoing, unless it is to become a learner', () => {
-    const judge = new MembershipChangesCheck()
-    judge.asked([remove])
-    judge.answered([remove], 'ok')
+  test('a removed voter may still be outgoing, but may not become a learner', () => {
+    const check = new MembershipChangesCheck()
+    check.asked([remove])
+    check.answered([remove], 'ok')
     const joint = { ...simpleMembership(['b', 'c']), outgoing: ['a', 'b'], autoLeave: true }
-    expect(judge.verdict(joint)).toBeUndefined()
-    expect(judge.verdict({ ...joint, learnersNext: ['a'] })).toBe('a was removed, but the members are a, b, c')
+    expect(check.verdict(joint)).toBeUndefined()
+    expect(check.verdict({ ...joint, learnersNext: ['a'] })).toBe('a was removed, but the members are a, b, c')
   })
 
-  test('though somebody else asked for the same, and was refused', () => {
-    const judge = new MembershipChangesCheck()
-    for (const how of ['ok', 'rejected'] as const) {
-      judge.asked([remove])
-      judge.answered([remove], how)
+  test('a successful removal counts even if a duplicate request was rejected', () => {
+    const check = new MembershipChangesCheck()
+    for (const outcome of ['ok', 'rejected'] as const) {
+      check.asked([remove])
+      check.answered([remove], outcome)
     }
-    expect(judge.verdict(simpleMembership(['a', 'b', 'c']))).toBe('a was removed, but the members are a, b, c')
+    expect(check.verdict(simpleMembership(['a', 'b', 'c']))).toBe('a was removed, but the members are a, b, c')
   })
 })
 
-test('a member stops rightly when its removal was asked for, and is decided', () => {
-  const judge = new MembershipChangesCheck()
-  expect(judge.isRemoved('a', simpleMembership(['b', 'c']))).toBe(false)
-  judge.asked([remove])
-  expect(judge.isRemoved('a', simpleMembership(['a', 'b', 'c']))).toBe(false)
-  expect(judge.isRemoved('a', simpleMembership(['b', 'c']))).toBe(true)
+test('a member counts as removed once its removal is both requested and decided', () => {
+  const check = new MembershipChangesCheck()
+  expect(check.isRemoved('a', simpleMembership(['b', 'c']))).toBe(false)
+  check.asked([remove])
+  expect(check.isRemoved('a', simpleMembership(['a', 'b', 'c']))).toBe(false)
+  expect(check.isRemoved('a', simpleMembership(['b', 'c']))).toBe(true)
 })

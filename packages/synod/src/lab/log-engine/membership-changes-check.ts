@@ -8,35 +8,32 @@ import type { Answer } from '../../simulator/index.ts'
 export class MembershipChangesCheck {
   private readonly added = new Map<NodeId, Answer>()
   /** Nodes that were to be added. Without a successful response, a node may never have become a member. */
-  private readonly coming = new Set<NodeId>()
-  /**
-   * For each node: how many removals were requested and not certainly refused; and the nodes for which one was reported
-   * as done.
-   */
-  private readonly leaving = new Map<NodeId, number>()
-  private readonly gone = new Set<NodeId>()
+  private readonly requestedAdditions = new Set<NodeId>()
+  /** For each node, the number of removal requests that were not rejected. */
+  private readonly requestedRemovals = new Map<NodeId, number>()
+  private readonly removed = new Set<NodeId>()
 
   asked(changes: readonly MembershipChange[]): void {
     for (const { type, id } of changes) {
       if (type === 'remove') this.count(id, 1)
-      if (type === 'addVoter' || type === 'addLearner') this.coming.add(id)
+      if (type === 'addVoter' || type === 'addLearner') this.requestedAdditions.add(id)
     }
   }
 
-  answered(changes: readonly MembershipChange[], how: Answer): void {
+  answered(changes: readonly MembershipChange[], outcome: Answer): void {
     for (const { type, id } of changes) {
-      if (type === 'addVoter' || type === 'addLearner') this.added.set(id, how)
-      if (type === 'remove' && how === 'ok') this.gone.add(id)
-      if (type === 'remove' && how === 'rejected') this.count(id, -1)
+      if (type === 'addVoter' || type === 'addLearner') this.added.set(id, outcome)
+      if (type === 'remove' && outcome === 'ok') this.removed.add(id)
+      if (type === 'remove' && outcome === 'rejected') this.count(id, -1)
     }
   }
 
   private count(id: NodeId, removals: 1 | -1): void {
-    this.leaving.set(id, this.removals(id) + removals)
+    this.requestedRemovals.set(id, this.removals(id) + removals)
   }
 
   private removals(id: NodeId): number {
-    return this.leaving.get(id) ?? 0
+    return this.requestedRemovals.get(id) ?? 0
   }
 
   /** Whether a removal was requested, and is decided. */
@@ -49,16 +46,16 @@ export class MembershipChangesCheck {
     if (decided === undefined) return undefined
     const members = membersOf(decided)
     const are = `members are ${members.join(', ')}`
-    for (const [id, how] of this.added) {
-      if (how === 'rejected' && members.includes(id)) return `${id} was certainly not added, but the ${are}`
-      if (how === 'ok' && this.removals(id) === 0 && !members.includes(id)) return `${id} was added, but the ${are}`
+    for (const [id, outcome] of this.added) {
+      if (outcome === 'rejected' && members.includes(id)) return `${id} was certainly not added, but the ${are}`
+      if (outcome === 'ok' && this.removals(id) === 0 && !members.includes(id)) return `${id} was added, but the ${are}`
     }
     // A change is acknowledged when its joint phase is committed. Removed voters are listed until that phase ends.
     const staying = new Set([...decided.voters, ...decided.learners, ...decided.learnersNext])
-    for (const id of this.gone) if (staying.has(id)) return `${id} was removed, but the ${are}`
-    for (const id of this.leaving.keys()) {
-      const came = !this.coming.has(id) || this.added.get(id) === 'ok'
-      if (came && this.removals(id) === 0 && !members.includes(id))
+    for (const id of this.removed) if (staying.has(id)) return `${id} was removed, but the ${are}`
+    for (const id of this.requestedRemovals.keys()) {
+      const wasMember = !this.requestedAdditions.has(id) || this.added.get(id) === 'ok'
+      if (wasMember && this.removals(id) === 0 && !members.includes(id))
         return `${id} was certainly not removed, but the ${are}`
     }
     return undefined

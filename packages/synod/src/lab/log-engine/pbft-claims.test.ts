@@ -7,71 +7,70 @@ import { isThorough } from '../../../../../scripts/thorough.ts'
 interface Exception {
   readonly claim: string
   readonly reason: string
-  /** The step of the proof that fails. */
+  /** Part of the message of the assertion that fails. */
   readonly failsAt: string
-  /** It holds with any other number of replicas. */
+  /** If set, the claim fails only with this number of replicas. */
   readonly onlyWith?: number
 }
 
-const fewestReplicas = 'Three replicas tolerate no liar, so the consents to a removal from four have no effect.'
+const fewestReplicas = 'Three replicas tolerate no Byzantine fault, so a cluster of four ignores consent to a removal.'
 
 const cannotHold: readonly Exception[] = [
   {
     claim: 'a member that does not lead refuses, and what is refused is never decided',
     reason: 'Each member is a client (§4.1): it signs its own commands, so that a primary cannot suppress them.',
-    failsAt: 'b does not lead',
+    failsAt: 'follower b must reject proposals',
   },
   {
     claim: 'a cluster of one decides by itself',
-    reason: 'It takes 3f + 1 replicas to tolerate f liars, and a cluster that tolerates none is refused.',
+    reason: 'It takes 3f + 1 replicas to tolerate f faulty ones, and a cluster that tolerates none is refused.',
     failsAt: 'needs 4 to 13 replicas, not 1',
   },
   {
     claim: 'a minority decides nothing, and a leader cut off from its quorum goes',
-    reason: 'Backups replace a primary (§4.4). One that is cut off does not hear of it, and can decide nothing.',
-    failsAt: 'a leader without a quorum goes',
+    reason: 'Backups replace a primary (§4.4). An isolated primary does not learn of that, but cannot decide.',
+    failsAt: 'a leader without a quorum must step down',
   },
   {
     claim: 'what is decided is told at once where a client waits, and is news elsewhere',
-    reason: 'No leader proposes for another member or tells decisions: each replica counts the commits itself.',
+    reason: 'No leader proposes for another member or announces decisions: each replica counts the commits itself.',
     failsAt: 'a member signs its own commands only',
   },
   {
     claim: 'no hand-over waits for news',
-    reason: 'A primary that hands over is one vote for the next view. The others follow only after their timeout.',
-    failsAt: 'b leads, at once',
+    reason: 'A primary that resigns casts one vote for the next view. The others follow only after their timeout.',
+    failsAt: 'b must take over immediately',
   },
   {
     claim: "no read waits for news, a learner's neither",
-    reason: 'Votes go to voters only. A learner fetches what is decided, with its proof, after the next status.',
-    failsAt: 'need not wait for a heartbeat',
+    reason: 'Votes go to voters only. A learner fetches decisions and their proofs after the next status.',
+    failsAt: 'the read must not wait for a heartbeat',
   },
   {
     claim: 'leadership is handed to whom it is meant for',
-    reason: 'The view names the primary (§4). If a primary could choose its heir, liars could keep it among them.',
-    failsAt: 'a leader hands over',
+    reason: 'The view determines the primary (§4). Otherwise faulty replicas could pass leadership among themselves.',
+    failsAt: 'the leader must accept the transfer',
   },
   {
     claim: 'changes that make no sense are refused, and say why',
-    reason: 'No leader makes changes, so none is refused as `not-leader`: all members answer alike, and consent.',
+    reason: 'Changes are made by consent and not by a leader, so no member rejects one as `not-leader`.',
     failsAt: 'instead of not-leader',
   },
   {
     claim: 'a member that has lost records serves nothing until its peers have made it whole',
-    reason:
-      'It takes reads as a client does: the answers of the others suffice. It only does not vote (repair.test.ts).',
-    failsAt: 'it serves no read',
+    reason: 'A replica under repair does not vote, but can read by asking its peers, as a client does.',
+    failsAt: 'a member under repair must reject reads',
   },
   {
     claim: 'a member is removed, and the others go on without it',
     reason: fewestReplicas,
-    failsAt: 'the others are left',
+    failsAt: 'the removal must be committed',
     onlyWith: 4,
   },
   {
     claim: 'a leader that is removed hands over',
     reason: fewestReplicas,
-    failsAt: 'another one leads',
+    failsAt: 'another member must take over',
     onlyWith: 4,
   },
 ]
@@ -81,8 +80,8 @@ function claimsWith(size: number): readonly Claim[] {
   return logEngineClaims(parts, { size, takesCommands: 'every member', consentTo, crashStride: isThorough ? 1 : 7 })
 }
 
-// Goal: PBFT keeps each claim of the suite, or the list says why it cannot.
-// Method: every proof is run. A listed one must fail at the listed step, so that the list cannot outlive its reasons.
+// Goal: PBFT passes each conformance test, or the list above says why it cannot. Method: run every test. A listed one
+// must fail at the listed assertion, so that the list cannot become stale.
 describe.each(isThorough ? [4, 5] : [4])('PBFT with %i replicas', (size) => {
   const claims = claimsWith(size)
   const exceptions = cannotHold.filter(({ onlyWith = size }) => onlyWith === size)

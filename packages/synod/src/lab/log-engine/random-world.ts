@@ -19,10 +19,7 @@ export interface Dangers {
   readonly damage?: boolean
   /** Members are added and removed. */
   readonly changes?: boolean
-  /**
-   * Once the world is healed, machines that were removed are stopped: with some options of an engine they could depose
-   * leaders for ever.
-   */
+  /** Stops removed nodes once the faults end. With some engine options, they could otherwise depose leaders forever. */
   readonly stopsRemoved?: boolean
   /** Invariants that such a run is meant to violate. */
   readonly ignored?: readonly string[]
@@ -33,19 +30,19 @@ export type Met = Record<string, number>
 
 /** Members, delays and losses for a random run. */
 export function randomWorldOptions(seed: number): EngineWorldOptions {
-  const dice = seeded(seed * 7919 + 1)
+  const stream = seeded(seed * 7919 + 1)
   return {
     seed,
-    members: ['a', 'b', 'c', 'd', 'e'].slice(0, choose(dice, 3) === 0 ? 5 : 3),
-    delay: [1, 1 + choose(dice, 40)],
-    sync: [1, 1 + choose(dice, 20)],
-    lost: choose(dice, 150),
-    duplicated: choose(dice, 100),
+    members: ['a', 'b', 'c', 'd', 'e'].slice(0, choose(stream, 3) === 0 ? 5 : 3),
+    delay: [1, 1 + choose(stream, 40)],
+    sync: [1, 1 + choose(stream, 20)],
+    lost: choose(stream, 150),
+    duplicated: choose(stream, 100),
     newsDelay: 0,
   }
 }
 
-/** One random run of a small world of this engine. */
+/** Runs one random simulation of a small cluster with this engine. */
 export function randomWorld<State, Message, Durable, Node>(
   parts: LogEngineParts<State, Message, Durable, Node>,
   seed: number,
@@ -55,9 +52,9 @@ export function randomWorld<State, Message, Durable, Node>(
 }
 
 /**
- * One random run of a small world: loss, duplication, reordering, partitions in both and in one direction, loss of
- * power with unsynced records, snapshots, transfers, reads. At the end the world is healed, and must elect a leader and
- * decide.
+ * Runs one random simulation with message loss, duplication and reordering, symmetric and asymmetric partitions, power
+ * failures, snapshots, leadership transfers and reads. The faults then end, and the cluster must elect a leader and
+ * decide a command.
  */
 export function playRandomly<State, Message, Durable, Node>(
   world: EngineWorld<State, Message, Durable, Node>,
@@ -65,7 +62,7 @@ export function playRandomly<State, Message, Durable, Node>(
 ): Met {
   world.ignore(...(dangers.ignored ?? []))
   const run = new RandomRun(world, dangers)
-  for (let step = 0; step < 50; step++) run.disturb()
+  for (let step = 0; step < 50; step++) run.step()
   run.settle()
   return run.met
 }
@@ -75,7 +72,7 @@ const spare = ['f', 'g', 'h']
 class RandomRun<State, Message, Durable, Node> {
   readonly met: Met = {}
   private readonly world: EngineWorld<State, Message, Durable, Node>
-  private readonly dice: RandomState
+  private readonly stream: RandomState
   /** All nodes that are, were, or may become members. */
   private readonly machines: NodeId[]
   private readonly dangers: Dangers
@@ -86,50 +83,50 @@ class RandomRun<State, Message, Durable, Node> {
   constructor(world: EngineWorld<State, Message, Durable, Node>, dangers: Dangers) {
     const { seed, members } = world.options
     this.world = world
-    this.dice = seeded(seed * 7907 + 1)
+    this.stream = seeded(seed * 7907 + 1)
     this.machines = [...members]
     this.dangers = dangers
-    this.damaged = dangers.damage === true ? members[choose(this.dice, members.length)] : undefined
+    this.damaged = dangers.damage === true ? members[choose(this.stream, members.length)] : undefined
     world.startAll()
   }
 
-  private meet(what: string): void {
+  private reach(what: string): void {
     this.met[what] = (this.met[what] ?? 0) + 1
   }
 
   private any(): NodeId {
-    return present(this.machines[choose(this.dice, this.machines.length)], 'there is a machine')
+    return present(this.machines[choose(this.stream, this.machines.length)], 'the world must have a node')
   }
 
-  disturb(): void {
-    if (this.dangers.changes === true && choose(this.dice, 5) === 0) this.changeSome()
-    else this.disturbOne()
-    this.world.run(random(this.dice) * 60)
+  step(): void {
+    if (this.dangers.changes === true && choose(this.stream, 5) === 0) this.changeSome()
+    else this.injectEvent()
+    this.world.run(random(this.stream) * 60)
   }
 
-  private disturbOne(): void {
-    const { world, dice, machines } = this
+  private injectEvent(): void {
+    const { world, stream, machines } = this
     const id = this.any()
     const { up, machine, engine } = world.member(id)
     const leader = world.leader() ?? id
-    const draw = choose(dice, 100)
+    const draw = choose(stream, 100)
     if (draw < 45) {
-      for (let many = choose(dice, 4); many >= 0; many--)
-        if (world.propose(leader, ++this.sequence)) this.meet('proposed')
+      for (let many = choose(stream, 4); many >= 0; many--)
+        if (world.propose(leader, ++this.sequence)) this.reach('proposed')
     } else if (draw < 60) {
-      if (world.read(choose(dice, 2) === 0 ? leader : id, ++this.sequence)) this.meet('read')
+      if (world.read(choose(stream, 2) === 0 ? leader : id, ++this.sequence)) this.reach('read')
     } else if (draw < 70 && up) {
-      world.crash(id, choose(dice, 3))
-      this.meet('crash')
+      world.crash(id, choose(stream, 3))
+      this.reach('crash')
       if (id === this.damaged) this.damage(id)
     } else if (draw < 80) this.startSome(() => true)
     else if (draw < 85) {
-      const left = machines.filter(() => choose(dice, 2) === 0)
+      const left = machines.filter(() => choose(stream, 2) === 0)
       world.partition(
         left,
         machines.filter((other) => !left.includes(other)),
       )
-      this.meet('partition')
+      this.reach('partition')
     } else if (draw < 88) {
       const to = this.any()
       if (to !== id) world.cut.add(`${id}>${to}`)
@@ -137,32 +134,32 @@ class RandomRun<State, Message, Durable, Node> {
     else if (draw < 96 && up) {
       const { compacted, snapshot } = engine.status
       if (machine.applied <= Math.max(compacted, snapshot?.index ?? 0)) return
-      world.compact(id, choose(dice, 3))
-      this.meet('compaction')
+      world.compact(id, choose(stream, 3))
+      this.reach('compaction')
     } else if (draw < 98 && up) {
-      if (world.engine(leader).transfer()) this.meet('transfer')
+      if (world.engine(leader).transfer()) this.reach('transfer')
     } else if (up) engine.resign()
   }
 
-  private startSome(isMeant: (id: NodeId) => boolean): void {
-    for (const id of this.machines) if (!this.world.member(id).up && isMeant(id)) this.world.start(id)
+  private startSome(isSelected: (id: NodeId) => boolean): void {
+    for (const id of this.machines) if (!this.world.member(id).up && isSelected(id)) this.world.start(id)
   }
 
   /** Requests one to three changes at once, for current members and for new nodes. */
   private changeSome(): void {
-    const { world, dice, machines } = this
+    const { world, stream, machines } = this
     const leader = world.leader()
     if (leader === undefined) return
     const changes: MembershipChange[] = []
-    for (let many = choose(dice, 3); many >= 0; many--) {
+    for (let many = choose(stream, 3); many >= 0; many--) {
       const all = [...new Set([...machines, ...spare])]
-      const id = all[choose(dice, all.length)] ?? 'a'
+      const id = all[choose(stream, all.length)] ?? 'a'
       const types = ['addVoter', 'addVoter', 'addLearner', 'promote', 'demote', 'remove', 'update'] as const
-      const type = types[choose(dice, types.length)] ?? 'remove'
+      const type = types[choose(stream, types.length)] ?? 'remove'
       changes.push({ type, id, contact: `${this.sequence++}` })
     }
     const outcome = world.change(leader, ...changes)
-    this.meet('code' in outcome ? outcome.code : 'changed')
+    this.reach('code' in outcome ? outcome.code : 'changed')
     if ('code' in outcome) return
     for (const { type, id } of changes) {
       if (!type.startsWith('add') || machines.includes(id)) continue
@@ -171,20 +168,20 @@ class RandomRun<State, Message, Durable, Node> {
     }
   }
 
-  /** Durable records, the last one among them, can no longer be read; or the newest snapshot cannot. */
+  /** Makes the newest snapshot or some durable records unreadable, possibly including the last record. */
   private damage(id: NodeId): void {
-    const { dice } = this
+    const { stream } = this
     const member = this.world.member(id)
-    if (choose(dice, 4) === 0 && member.engine.status.snapshot !== undefined) {
+    if (choose(stream, 4) === 0 && member.engine.status.snapshot !== undefined) {
       member.snapshotUnreadable = true
-      this.meet('snapshot lost')
-    } else if (choose(dice, 2) === 0) {
-      const first = 1 + choose(dice, Math.max(1, member.journal.length - 1))
-      for (let many = choose(dice, 3); many >= 0; many--)
+      this.reach('snapshot lost')
+    } else if (choose(stream, 2) === 0) {
+      const first = 1 + choose(stream, Math.max(1, member.journal.length - 1))
+      for (let many = choose(stream, 3); many >= 0; many--)
         if (first + many < member.journal.length) member.unreadable.add(first + many)
-      this.meet('records lost')
-    } else if (choose(dice, 3) === 0) {
-      // The cable was at fault, not the disk: unreadable records can be read again.
+      this.reach('records lost')
+    } else if (choose(stream, 3) === 0) {
+      // A transient fault ends, and the records become readable again.
       member.unreadable.clear()
     }
   }
@@ -198,8 +195,8 @@ class RandomRun<State, Message, Durable, Node> {
     world.heal()
     world.options = { ...world.options, lost: 0, duplicated: 0 }
     this.startSome(() => true)
-    const standing = (): ReturnType<typeof world.engine>['status'] => world.engine(world.leader() ?? 'a').status
-    const electorate = (): NodeId[] => membersOf(standing().membership)
+    const leaderStatus = (): ReturnType<typeof world.engine>['status'] => world.engine(world.leader() ?? 'a').status
+    const electorate = (): NodeId[] => membersOf(leaderStatus().membership)
     let probe = 0
     const isEverywhere = (): boolean =>
       probe > 0 &&
@@ -207,36 +204,36 @@ class RandomRun<State, Message, Durable, Node> {
     for (let tries = 0; tries < 100 && !isEverywhere(); tries++) {
       const leader = world.leader()
       if (leader !== undefined && world.propose(leader, ++this.sequence)) probe = this.sequence
-      this.becomes(isEverywhere, 1)
+      this.runUntil(isEverywhere, 1)
     }
-    if (this.isHopeless()) return this.meet('hopeless')
+    if (this.lacksQuorum()) return this.reach('hopeless')
     assert(isEverywhere(), 'liveness: once healed, the cluster elects a leader and decides')
     const isDone = (): boolean => {
-      const { membership, committedMembership, leading } = standing()
+      const { membership, committedMembership, leading } = leaderStatus()
       return leading && membership === committedMembership && !isJoint(membership) && membership.joining.length === 0
     }
-    assert(this.becomes(isDone), 'liveness: changes of the membership are completed')
+    assert(this.runUntil(isDone), 'liveness: membership changes must complete')
     const applied = (): string[] => electorate().map((id) => world.member(id).machine.commands.join())
     assert(
-      this.becomes(() => new Set(applied()).size === 1),
+      this.runUntil(() => new Set(applied()).size === 1),
       'agreement: all members have applied the same commands',
     )
     this.met['answered'] = world.answered.size
     this.met['dropped'] = world.dropped.size
     this.met['installed'] = world.installed
-    if (this.damaged !== undefined && !world.engine(this.damaged).status.repairing) this.meet('whole')
+    if (this.damaged !== undefined && !world.engine(this.damaged).status.repairing) this.reach('whole')
   }
 
-  /** Runs until `isSo` holds; false: it did not hold within this many times four election timeouts. */
-  private becomes(isSo: () => boolean, tries = 25): boolean {
+  /** Runs until `condition` holds. Returns false after `tries` periods of four election timeouts. */
+  private runUntil(condition: () => boolean, tries = 25): boolean {
     for (let left = tries; left > 0; left--) {
       if (this.dangers.stopsRemoved === true) this.stopRemoved()
-      if (this.world.until(isSo, 4 * electionTimeout)) return true
+      if (this.world.until(condition, 4 * electionTimeout)) return true
     }
     return false
   }
 
-  /** Runs the members that the leader knows, and only them. */
+  /** Starts the members that the leader knows, and stops all other nodes. */
   private stopRemoved(): void {
     const { world } = this
     const leader = world.leader()
@@ -247,8 +244,8 @@ class RandomRun<State, Message, Durable, Node> {
     for (const { id, up } of world.members.values()) if (up && !known.has(id)) world.crash(id)
   }
 
-  /** The damaged member does not vote, and a membership that some member uses has no quorum without it. */
-  private isHopeless(): boolean {
+  /** Whether some member's membership has no quorum without the damaged member, which does not vote. */
+  private lacksQuorum(): boolean {
     const { damaged, world } = this
     if (damaged === undefined || !world.engine(damaged).status.repairing) return false
     const others = Object.fromEntries(this.machines.filter((id) => id !== damaged).map((id) => [id, true]))

@@ -53,32 +53,32 @@ export class StoreClients {
     this.now = now
   }
 
-  /** `lease`: the puts of the operation attach their keys to it. */
+  /** The operation's puts attach their keys to `lease`. */
   submit(
-    door: StoreAccess,
+    access: StoreAccess,
     machine: ReplicatedStore,
     client: string,
     operation: StoreOperation,
-    answer: (how: Answer, said: string) => void,
+    answer: (outcome: Answer, response: string) => void,
     lease: bigint = 0n,
   ): void {
     this.recorder.invoke(client, this.now(), operation)
-    const settle = (how: Answer, said: string, record: () => void): void => {
+    const settle = (outcome: Answer, response: string, record: () => void): void => {
       // The client has stopped waiting.
       if (this.waiting.get(client) !== context) return
       this.waiting.delete(client)
       record()
-      answer(how, said)
+      answer(outcome, response)
     }
     const ok = (result: StoreResult): void =>
       settle('ok', JSON.stringify(result), () => this.recorder.ok(client, this.now(), result))
-    const rejected = (said: string, reason: string): void =>
-      settle('rejected', said, () => this.recorder.rejected(client, this.now(), reason))
+    const rejected = (response: string, reason: string): void =>
+      settle('rejected', response, () => this.recorder.rejected(client, this.now(), reason))
     const context: StoreContext = {
       applied: (result) =>
         result === errors.leaseNotFound ? rejected(errors.leaseNotFound.message, 'lost-lease') : ok(resultOf(result)),
       readable: () => {
-        assert(operation.type === 'get', 'only a get is read')
+        assert(operation.type === 'get', 'only a get uses the read path')
         ok(rangeIn(machine.store, operation))
       },
       failed: (error: Failure) =>
@@ -87,8 +87,8 @@ export class StoreClients {
           : settle('unknown', error.message, () => this.recorder.unknown(client, this.now(), error.detail.code)),
     }
     this.waiting.set(client, context)
-    if (operation.type === 'get') door.read(context)
-    else door.submit(encoded(operation, lease), context)
+    if (operation.type === 'get') access.read(context)
+    else access.submit(encoded(operation, lease), context)
   }
 
   /** The client has stopped waiting. */
@@ -137,12 +137,12 @@ function encoded(operation: StoreOperation, lease: bigint): Uint8Array {
 function operationOf(operation: StoreOperation, lease: bigint): Operation {
   if (operation.type === 'compact') return { type: 'compact', revision: operation.revision, physical: false }
   if (operation.type === 'observe' || operation.type === 'within')
-    throw new TypeError(`${operation.type} is no client's operation`)
+    throw new TypeError(`${operation.type} is not a client operation`)
   const request = requestOf(operation, lease)
   if (request === undefined || request.type === 'range') throw new TypeError('a read is not replicated')
   if (request.type === 'txn') {
     const refused = checkTxn(request)
-    if (refused !== undefined) throw new TypeError(`this transaction is refused: ${refused.message}`)
+    if (refused !== undefined) throw new TypeError(`invalid transaction: ${refused.message}`)
   }
   return request
 }
@@ -217,13 +217,13 @@ function resultOf(result: OperationResult | RangeResult): StoreResult {
   if (result.type === 'compact') return { type: 'compact', revision: result.revision }
   if (result.type === 'range' || result.type === 'put' || result.type === 'deleteRange' || result.type === 'txn')
     return { ...responseOf(result), revision: result.revision }
-  throw new TypeError(`no client asked for ${result.type}`)
+  throw new TypeError(`unexpected result type: ${result.type}`)
 }
 
 function refusalOf(error: StoreError): StoreResult {
   if (error.message === errors.compacted.message) return { type: 'error', error: 'compacted' }
   if (error.message === errors.futureRevision.message) return { type: 'error', error: 'future-revision' }
-  throw new TypeError(`an operation that was checked is refused: ${error.message}`)
+  throw new TypeError(`a validated operation failed: ${error.message}`)
 }
 
 function responseOf(result: ResponseOp): StoreResponse {

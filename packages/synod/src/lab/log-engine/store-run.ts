@@ -46,7 +46,7 @@ export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   readonly membershipSituations: readonly Situation<Node>[]
   /** The Byzantine members. Nothing is promised about them, or to their clients. */
   readonly liars?: readonly NodeId[]
-  /** `settings`: those of a plan. */
+  /** Creates the observer for one member, with the plan's settings. */
   observe(id: NodeId, settings: unknown): ObservedEngine<Message, Durable, Node>
 }
 
@@ -58,18 +58,18 @@ export interface ObservedEngine<Message, Durable, Node> {
   readonly known: KnownMemberships
   /** Describes the requests that it has outstanding, for violation messages. */
   readonly asks: string
-  /** Whether anything that invariants and situations read has changed since the last call. */
+  /** Whether anything that invariants and coverage goals read has changed since the last call. */
   changed(): boolean
   /** Creates the engine for a new incarnation. `count` returns how many of its records are durable. */
   engine(env: MemberEnvironment<Message, Durable>, count: () => number): LogEngine<unknown, Message, Durable>
 }
 
 const keys = ['a', 'b', 'c', 'd', 'e']
-/** The scale of election timeouts and the like. */
+/** The time scale for election timeouts and similar intervals, in milliseconds. */
 export const pace = 1000
 /** Above the mean of the slowest network that a seed draws. */
 const roundTrip = pace / 20
-/** How many learners may wait for a promotion, if an administrator adds some. */
+/** The maximum number of learners in runs with admin operations. */
 const learnersMax = 3
 
 /** Draws a client's operation on the store. */
@@ -92,19 +92,19 @@ export function drawOperation(stream: RandomState): StoreOperation {
   return { type: 'compact', revision: 2 + number(200) }
 }
 
-/** The head of every segment holds all memberships that are not compacted yet, with their contacts. */
+/** Enlarges the segments, because each begins with all uncompacted memberships and their metadata. */
 function segmentsThatHoldMemberships({ segmentBytes = 0 }: Partial<MemberOptions>): Partial<MemberOptions> {
   const changes = { ...defaultMemberOptions.changes, learners: learnersMax }
   return { changes, segmentBytes: Math.max(segmentBytes, 128 * 1024) }
 }
 
-function membershipInWords(membership: Membership): string {
+function describeMembership(membership: Membership): string {
   const { voters, outgoing, learners } = membership
   const joint = isJoint(membership) ? ` and ${outgoing.join(' ')}` : ''
   return `${voters.join(' ')}${joint}${learners.length === 0 ? '' : `, learners ${learners.join(' ')}`}`
 }
 
-/** The settings of a plan that concern the members around any engine. */
+/** A plan's member settings, which are the same for all engines. */
 export interface StoreSettings {
   readonly member: Partial<MemberOptions>
   /**
@@ -112,11 +112,11 @@ export interface StoreSettings {
    * the log, as in a cluster created by `synod start`.
    */
   readonly disksNamed?: boolean
-  /** Some clients watch keys, and others keep leases and hold a lock in turn. Default: none do. */
+  /** Adds clients that watch keys, renew leases and compete for a lock. Default: false. */
   readonly watchesAndLocks?: boolean
 }
 
-/** Checks an invariant among the honest nodes alone: nothing is promised about a liar's state. */
+/** Restricts an invariant to the honest nodes, because a Byzantine node's state is arbitrary. */
 function amongHonest<Node extends MayRepair>(
   { name, watch }: Invariant<Node>,
   liars: ReadonlySet<NodeId>,
@@ -158,8 +158,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly clients: StoreClients
   private readonly changes = new MembershipChangesCheck()
   private readonly decided = new DecidedMembership()
-  private readonly besides: WatchesAndLocks | undefined
-  private probes = new Map<NodeId, 'under way' | 'ok'>()
+  private readonly extraClients: WatchesAndLocks | undefined
+  private probes = new Map<NodeId, 'pending' | 'ok'>()
   private readonly liars: ReadonlySet<NodeId>
   private readonly reverts: Reverts
 
@@ -168,7 +168,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     plan: Plan,
     stage: RunContext<StoreMember<Message, Durable>>,
     judgeHistory: HistoryJudge,
-    Besides: typeof WatchesAndLocks | undefined,
+    ExtraClients: typeof WatchesAndLocks | undefined,
   ) {
     this.tested = tested
     this.liars = new Set(tested.liars)
@@ -192,8 +192,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.judgeHistory = judgeHistory
     this.clients = new StoreClients(stage.now)
     if (this.settings.watchesAndLocks === true) {
-      const Clients = present(Besides, 'the subject has clients that watch and lock')
-      this.besides = new Clients(plan, stage, this.clients, tested.liars)
+      const Clients = present(ExtraClients, 'watchesAndLocks requires a subject that was created with these clients')
+      this.extraClients = new Clients(plan, stage, this.clients, tested.liars)
     }
     const { nodes } = stage.world
     const isStopped = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
@@ -233,18 +233,18 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         ...(this.plan.errands.length > 0 && segmentsThatHoldMemberships(options)),
         cluster: '00000000000000c1',
         self: id,
-        ...this.beginning(id),
+        ...this.bootstrapOf(id),
         diskId: this.namedDisk(id) ?? diskId,
       },
     })
     const member: StoreMember<Message, Durable> = new MemberWithLeases(parts)
-    machine.observe(agreement, ...(this.besides?.began(id, member, machine) ?? []))
+    machine.observe(agreement, ...(this.extraClients?.began(id, member, machine) ?? []))
     this.reverts.started(id, member)
     return member
   }
 
-  /** A node that is added later learns of its cluster from the members at that time. */
-  private beginning(id: NodeId): Pick<MemberIdentity, 'membership' | 'introducers'> {
+  /** Returns the initial membership or, for a node that is added later, the current members as its seed peers. */
+  private bootstrapOf(id: NodeId): Pick<MemberIdentity, 'membership' | 'introducers'> {
     const { nodes } = this.plan
     if (nodes.includes(id)) {
       const named = nodes.flatMap((one) => {
@@ -286,7 +286,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.decided.look(known)
   }
 
-  submit(id: NodeId, client: string, operation: unknown, answer: (how: Answer, said: string) => void): void {
+  submit(id: NodeId, client: string, operation: unknown, answer: (how: Answer, response: string) => void): void {
     const { member } = this.stage.world.node(id)
     const machine = present(this.machines.get(id), `${id} has a store`)
     if (member === undefined) return
@@ -297,14 +297,14 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   administer(id: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     const { member } = this.stage.world.node(id)
     if (member === undefined) return
-    const errand = operation as EngineAdminOperation
+    const request = operation as EngineAdminOperation
     const { leader, membership } = member.status
-    if (errand.type === 'transfer') {
-      const to = errand.of.find((voter) => voter !== leader && membership.voters.includes(voter))
+    if (request.type === 'transfer') {
+      const to = request.of.find((voter) => voter !== leader && membership.voters.includes(voter))
       return this.transfer(leader ?? id, to, answer)
     }
     const isDown = (other: NodeId): boolean => !this.stage.world.isUp(other)
-    const changes = changesOf(errand, { leader, membership, isDown })
+    const changes = changesOf(request, { leader, membership, isDown })
     if (changes.length === 0) return answer('rejected')
     this.changes.asked(changes)
     const answered = this.quorum?.requested(changes)
@@ -316,7 +316,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     })
   }
 
-  /** Only a leader can hand over, so the asked member names the leader. */
+  /** Sends a leadership transfer to the node that the contacted member considers the leader. */
   private transfer(leader: NodeId, to: NodeId | undefined, answer: (how: Answer) => void): void {
     const { world } = this.stage
     if (!world.isUp(leader)) return answer('rejected')
@@ -359,26 +359,26 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
    * repair are excluded, because they may depend on nodes outside the core.
    */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
-    const whole = candidates.filter((id) => this.takesPart(id))
-    if (this.tested.engine.faultModel.isByzantine) return this.honestCore(whole, candidates)
-    const electorates = this.plan.errands.length === 0 ? [this.plan.nodes] : this.decided.electoratesAhead(this.alive())
-    // The smallest core that is allowed; the seed chooses its nodes.
-    const first = whole.length === 0 ? 0 : this.plan.seed % whole.length
-    return quorumOfAll([...whole.slice(first), ...whole.slice(0, first)], electorates)
+    const healthy = candidates.filter((id) => this.takesPart(id))
+    if (this.tested.engine.faultModel.isByzantine) return this.honestCore(healthy, candidates)
+    const voterSets = this.plan.errands.length === 0 ? [this.plan.nodes] : this.decided.pendingVoterSets(this.alive())
+    // Use a minimal core, whose nodes depend on the seed.
+    const first = healthy.length === 0 ? 0 : this.plan.seed % healthy.length
+    return quorumOfAll([...healthy.slice(first), ...healthy.slice(0, first)], voterSets)
   }
 
   /**
    * The Byzantine members stay connected. The honest ones must make progress, and repair damaged members, despite them.
    */
-  private honestCore(whole: readonly NodeId[], candidates: readonly NodeId[]): readonly NodeId[] | undefined {
-    const [honest, lying] = [whole.filter((id) => !this.liars.has(id)), whole.filter((id) => this.liars.has(id))]
+  private honestCore(healthy: readonly NodeId[], candidates: readonly NodeId[]): readonly NodeId[] | undefined {
+    const [honest, faulty] = [healthy.filter((id) => !this.liars.has(id)), healthy.filter((id) => this.liars.has(id))]
     const size = this.tested.engine.faultModel.quorum(this.plan.nodes.length)
-    // With more liars than the protocol tolerates, the run shows whether they can stop the others.
-    if (this.plan.nodes.length - this.liars.size < size) return whole
+    // With more faulty members than the protocol tolerates, the run shows whether they can stop the others.
+    if (this.plan.nodes.length - this.liars.size < size) return healthy
     if (honest.length < size) return undefined
     const first = this.plan.seed % honest.length
     const damaged = candidates.filter((id) => this.stage.world.node(id).member?.status.repairing === true)
-    return [...honest.slice(first), ...honest.slice(0, first)].slice(0, size).concat(lying, damaged).toSorted()
+    return [...honest.slice(first), ...honest.slice(0, first)].slice(0, size).concat(faulty, damaged).toSorted()
   }
 
   /**
@@ -427,11 +427,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
    * that leader (Ongaro §9.6), so one acknowledged write is then enough.
    */
   settled(all: readonly NodeId[]): boolean {
-    const whole = all.filter((id) => !this.liars.has(id))
-    // What is decided meanwhile may remove nodes of the core, and may never make members of some joining nodes.
+    const healthy = all.filter((id) => !this.liars.has(id))
+    // Since the core was chosen, some of its nodes may have been removed, or may have failed to join.
     const { newest } = this.decided
-    const known = newest === undefined ? whole : membersOf(newest)
-    const core = whole.filter((id) => known.includes(id))
+    const known = newest === undefined ? healthy : membersOf(newest)
+    const core = healthy.filter((id) => known.includes(id))
     const members = core.map((id) => this.stage.world.node(id).member)
     for (const id of core) if (!this.probes.has(id)) this.probe(id)
     const answered = core.filter((id) => this.probes.get(id) === 'ok')
@@ -442,27 +442,27 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     // With rotating leadership, the core replaces a leader outside it.
     if (outsiders.length > 0 && !this.tested.engine.faultModel.isByzantine) return true
     if (members.some((member) => member?.status.repairing === true)) return false
-    if (core.some((id) => this.besides?.hasLeases(id) === true)) return false
+    if (core.some((id) => this.extraClients?.hasLeases(id) === true)) return false
     return answered.length === core.length && new Set(members.map((member) => member?.applied)).size === 1
   }
 
   service(): Service | undefined {
     const { world } = this.stage
     const { isByzantine, quorum } = this.tested.engine.faultModel
-    const isSound = (id: NodeId): boolean => world.isUp(id) && this.takesPart(id) && !this.liars.has(id)
-    const statuses = [...world.nodes.keys()].filter(isSound).flatMap((id) => world.node(id).member?.status ?? [])
+    const isHealthy = (id: NodeId): boolean => world.isUp(id) && this.takesPart(id) && !this.liars.has(id)
+    const statuses = [...world.nodes.keys()].filter(isHealthy).flatMap((id) => world.node(id).member?.status ?? [])
     const [newest] = statuses.toSorted((a, b) => b.decided - a.decided)
     // A member's consent to a change may take effect at any later time.
     if (newest === undefined || (isByzantine && this.plan.errands.length > 0)) return undefined
     const { membership, decided, lastIndex } = newest
-    if (decided < lastIndex || isJoint(membership) || membership.joining.some(isSound)) return undefined
-    const members = membership.voters.filter(isSound)
+    if (decided < lastIndex || isJoint(membership) || membership.joining.some(isHealthy)) return undefined
+    const members = membership.voters.filter(isHealthy)
     return storeService(world, members, members.length - quorum(membership.voters.length))
   }
 
   private probe(id: NodeId): void {
     const { world } = this.stage
-    this.probes.set(id, 'under way')
+    this.probes.set(id, 'pending')
     const client = `probe of ${id}`
     const operation = { type: 'put', key: 'probe', value: id }
     world.schedule.after(0, () =>
@@ -482,22 +482,22 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const { term, leader, leading, decided, lastIndex, repairing } = member.status
     const role = leading ? 'leads' : `follows ${leader ?? 'nobody'}`
     const state = `${role} in term ${term}, decided ${decided} of ${lastIndex}, applied ${member.applied}`
-    const asks = `${this.observed.get(id)?.asks ?? ''}${this.besides?.hasLeases(id) === true ? ', has leases' : ''}`
+    const asks = `${this.observed.get(id)?.asks ?? ''}${this.extraClients?.hasLeases(id) === true ? ', has leases' : ''}`
     const { membership } = member.status
-    const electorate = this.plan.errands.length === 0 ? '' : `, of ${membershipInWords(membership)}`
+    const electorate = this.plan.errands.length === 0 ? '' : `, of ${describeMembership(membership)}`
     return `${state}${electorate}${asks}${repairing ? ', is being repaired' : ''}${this.probes.get(id) === 'ok' ? '' : ', its write is unanswered'}`
   }
 
   judge(): void {
-    this.judgeStores()
-    this.besides?.judge()
+    this.checkStores()
+    this.extraClients?.judge()
     const broken = this.changes.verdict(this.decided.newest)
     if (broken !== undefined) this.stage.violation('changes are answered truly', broken)
     this.judgeHistory(this.clients.recorder.history(), this.stage)
   }
 
-  /** Equal revisions of two stores must be equal states. */
-  private judgeStores(): void {
+  /** Checks that stores at the same revision have the same hash. */
+  private checkStores(): void {
     const sums = new Map<string, string>()
     for (const [id, machine] of this.machines) {
       if (this.liars.has(id) || this.stage.world.node(id).member === undefined) continue

@@ -74,7 +74,7 @@ export class ToleranceCheck<Simulated extends Checked> {
       )
     if (tolerance > Math.max(0, actual))
       fail([...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`)))
-    if (tolerance < actual && this.areSound(voters) && facts.age('too low') > this.checksToNotice)
+    if (tolerance < actual && this.areHealthy(voters) && facts.age('too low') > this.checksToNotice)
       fail(members.map((one) => `it regards ${one.id} as ${one.condition}`))
   }
 
@@ -96,7 +96,7 @@ export class ToleranceCheck<Simulated extends Checked> {
   }
 
   /** Whether these members have no fault, have caught up, and are connected by links that are not too slow. */
-  private areSound(voters: readonly NodeId[]): boolean {
+  private areHealthy(voters: readonly NodeId[]): boolean {
     const { world, cluster } = this
     if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(cluster.electionTimeout)) return false
     return voters.every((id) => {

@@ -13,10 +13,10 @@ import { WatchingClients } from './watching-clients.ts'
 const watched = [undefined, undefined, 'a', 'fenced']
 const holders = ['holder 1', 'holder 2', 'holder 3']
 /** A client's timeout. */
-const patience = 5000
+const clientTimeout = 5000
 
 /** The parts of a run that these clients use. */
-interface Surroundings {
+interface ClientContext {
   readonly world: {
     readonly nodes: ReadonlyMap<NodeId, unknown>
     readonly schedule: { after(delay: Milliseconds, run: () => void): void }
@@ -27,7 +27,7 @@ interface Surroundings {
   violation(invariant: string, message: string): void
 }
 
-interface Life {
+interface Incarnation {
   readonly member: LeasingMember
   readonly machine: ReplicatedStore
   readonly leases: SimulatedLessor
@@ -39,14 +39,14 @@ export class WatchesAndLocks {
   private readonly leases: LeaseHolders
   private readonly abandoned: AbandonedLeases
   private readonly upgradeAt: Milliseconds
-  private readonly stage: Surroundings
+  private readonly stage: ClientContext
   private readonly liars: readonly NodeId[] | undefined
   private readonly random: RandomState
-  private readonly lives = new Map<NodeId, Life>()
+  private readonly incarnations = new Map<NodeId, Incarnation>()
   private questions = 0n
 
   /** `liars` is undefined unless the engine tolerates Byzantine members. Clients avoid those members. */
-  constructor(plan: Plan, stage: Surroundings, clients: StoreClients, liars: readonly NodeId[] | undefined) {
+  constructor(plan: Plan, stage: ClientContext, clients: StoreClients, liars: readonly NodeId[] | undefined) {
     const { world, now } = stage
     this.stage = stage
     this.liars = liars
@@ -69,12 +69,13 @@ export class WatchesAndLocks {
     this.leases = new LeaseHolders(holders, {
       ...common,
       abandoned: (id, seconds) => {
-        const term = Math.max(...[...this.lives.values()].map(({ member }) => member.status.term))
+        const term = Math.max(...[...this.incarnations.values()].map(({ member }) => member.status.term))
         this.abandoned.add(id, term, seconds * 1000 + gracePeriod)
       },
       violation: (message) => stage.violation('no lease ends early', message),
-      grant: (id, ttl, promised: Promised) => this.ask(({ leases }, told) => leases.grant(id, ttl, told), promised),
-      renew: (id, promised: Promised) => this.ask(({ leases }, told) => leases.renew(id, told), promised),
+      grant: (id, ttl, promised: Promised) =>
+        this.ask(({ leases }, respond) => leases.grant(id, ttl, respond), promised),
+      renew: (id, promised: Promised) => this.ask(({ leases }, respond) => leases.renew(id, respond), promised),
     })
     const locks = new LockHolders(holders, {
       ...common,
@@ -83,8 +84,8 @@ export class WatchesAndLocks {
       violation: (message) => stage.violation('one holder of a lock passes the fence', message),
       ask: (client, operation: StoreOperation, lease, answer) =>
         this.ask<readonly [Answer, string]>(
-          ({ member, machine }, told) =>
-            clients.submit(member, machine, client, operation, (...outcome) => told(outcome), lease),
+          ({ member, machine }, respond) =>
+            clients.submit(member, machine, client, operation, (...outcome) => respond(outcome), lease),
           (outcome) => {
             if (outcome === undefined) clients.abandoned(client)
             answer(...(outcome ?? ['unknown', '']))
@@ -102,24 +103,24 @@ export class WatchesAndLocks {
     return [...world.nodes.keys()].filter((id) => world.isUp(id) && this.liars?.includes(id) !== true)
   }
 
-  /** Asks any member that runs. `answer` is called once; with undefined if the client gives up. */
-  private ask<Told>(
-    request: (life: Life, told: (what: Told | undefined) => void) => void,
-    answer: (what: Told | undefined) => void,
+  /** Sends a request to a random running member. `answer` is called once, with undefined if there is no response. */
+  private ask<Result>(
+    request: (life: Incarnation, respond: (what: Result | undefined) => void) => void,
+    answer: (what: Result | undefined) => void,
   ): void {
     const { world } = this.stage
     const running = this.up()
     const id = running[choose(this.random, Math.max(1, running.length))]
     if (id === undefined) return answer(undefined)
     let isAnswered = false
-    const once = (what: Told | undefined): void => {
+    const once = (what: Result | undefined): void => {
       if (!isAnswered) answer(what)
       isAnswered = true
     }
     world.act(id, () => {
-      if (!isAnswered) request(present(this.lives.get(id), 'a member that runs has begun'), once)
+      if (!isAnswered) request(present(this.incarnations.get(id), 'a running member must be registered'), once)
     })
-    world.schedule.after(patience, () => once(undefined))
+    world.schedule.after(clientTimeout, () => once(undefined))
   }
 
   /**
@@ -134,10 +135,10 @@ export class WatchesAndLocks {
       newQuestion: () => ++this.questions,
       after: (delay, run) =>
         world.schedule.after(delay, () => {
-          if (this.lives.get(id)?.member === member) world.act(id, run)
+          if (this.incarnations.get(id)?.member === member) world.act(id, run)
         }),
     })
-    this.lives.set(id, { member, machine, leases })
+    this.incarnations.set(id, { member, machine, leases })
     // With PBFT each member counts by its own clock, so a primary that was cut off before has counted less.
     if (this.liars === undefined) leases.every(probeInterval, () => this.abandoned.probe(leases.member))
     if (this.liars?.includes(id) === true) return [leases.lessor]
@@ -146,12 +147,14 @@ export class WatchesAndLocks {
 
   /** No client renews a lease after the faults have ended, so all leases must expire. */
   hasLeases(id: NodeId): boolean {
-    return (this.lives.get(id)?.machine.store.leases.count ?? 0) > 0
+    return (this.incarnations.get(id)?.machine.store.leases.count ?? 0) > 0
   }
 
   /** Checks that each watching client receives everything that the most advanced member has applied. */
   judge(): void {
-    const honest = [...this.lives].flatMap(([id, { machine }]) => (this.liars?.includes(id) === true ? [] : [machine]))
+    const honest = [...this.incarnations].flatMap(([id, { machine }]) =>
+      this.liars?.includes(id) === true ? [] : [machine],
+    )
     const [newest] = honest.toSorted((a, b) => b.store.revision - a.store.revision)
     this.watching.judge(present(newest, 'a run has members'))
   }

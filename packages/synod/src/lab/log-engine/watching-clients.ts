@@ -14,23 +14,23 @@ type Response =
 export interface WatchedWorld {
   readonly random: RandomState
   now(): Milliseconds
-  /** Adds an event of the world outside of all members. */
+  /** Schedules an event that belongs to no member. */
   after(delay: Milliseconds, run: () => void): void
-  /** The members that run. */
+  /** Returns the running members. */
   up(): readonly NodeId[]
-  /** The changes that made a revision, as all members applied them. */
+  /** The changes of each revision, as the members applied them. */
   readonly revisions: ReadonlyMap<number, readonly Change[]>
   violation(message: string): void
 }
 
-/** The longest time that a response takes to arrive, at the usual client and at one that reads slowly. */
+/** The maximum response latency for a normal client and for a slow one. */
 const latencies = [20, 4000] as const
 /** The maximum number of responses in flight. Beyond it, the member waits for the client. */
-const underWayMax = 3
+const inFlightMax = 3
 /** The interval at which a client checks its member, requests progress, or switches members. */
-const lookEvery = 250
+const pollInterval = 250
 const movesOnceIn = 40
-/** The time between two steps of the watches of a member. */
+/** The interval between two steps of a member's watch processing. */
 const stepTime = 0.1
 
 /** The watches of one incarnation of a member. */
@@ -79,14 +79,14 @@ class WatchingClient {
     this.world = world
   }
 
-  look(members: ReadonlyMap<NodeId, MemberWatches>): void {
+  poll(members: ReadonlyMap<NodeId, MemberWatches>): void {
     const { world } = this
     if (this.connection?.isOpen !== true || choose(world.random, movesOnceIn) === 0) {
       this.connection?.close()
       const up = world.up()
       const member = members.get(up[choose(world.random, Math.max(1, up.length))] ?? '')
       this.connection = member === undefined ? undefined : this.connect(member)
-    } else this.connection.tellProgress()
+    } else this.connection.sendProgress()
   }
 
   /** Delivers all missed events immediately. */
@@ -97,7 +97,7 @@ class WatchingClient {
     const member = new MemberWatches(machine, () => {})
     const connection = this.connect(member, atOnce)
     while (member.watches.work());
-    connection.tellProgress()
+    connection.sendProgress()
     // The missed events may have been compacted.
     if (connection.isOpen && this.next <= member.revision) this.broken(`never receives revision ${this.next}`)
   }
@@ -106,11 +106,11 @@ class WatchingClient {
     const all = this.key === undefined
     const request = { key: encodeUtf8(this.key ?? '\0'), rangeEnd: all ? Uint8Array.of(0) : new Uint8Array(0) }
     return new Connection(member, { ...request, from: this.next }, this.latency, world, (response) =>
-      this.hear(response),
+      this.receive(response),
     )
   }
 
-  private hear(response: Response): void {
+  private receive(response: Response): void {
     if (response.type === 'compacted') {
       if (response.oldest <= this.next)
         this.broken(
@@ -127,10 +127,10 @@ class WatchingClient {
         this.broken(`receives revision ${revision} after it has received all revisions below ${this.next}`)
     }
     for (; this.next <= response.through; this.next++) {
-      const heard = JSON.stringify(changes.get(this.next) ?? [])
+      const received = JSON.stringify(changes.get(this.next) ?? [])
       const applied = JSON.stringify(this.relevant(this.next))
-      if (heard !== applied)
-        this.broken(`receives ${heard} for revision ${this.next}, but the store applied ${applied}`)
+      if (received !== applied)
+        this.broken(`receives ${received} for revision ${this.next}, but the store applied ${applied}`)
     }
   }
 
@@ -144,15 +144,15 @@ class WatchingClient {
   }
 }
 
-/** A watch at one member, and the responses that are on their way from it. */
+/** A watch on one member, with its responses in flight. */
 class Connection implements WatchReader {
   private readonly member: MemberWatches
   private readonly latency: Milliseconds
   private readonly world: WatchedWorld
-  private readonly hear: (response: Response) => void
+  private readonly receive: (response: Response) => void
   private readonly watch: Watch | undefined
-  /** Responses arrive in the order in which they left, also where rounding swaps the times of two that arrive at once. */
-  private readonly underWay: Response[] = []
+  /** A queue keeps the responses in order, even if rounding swaps the times of two simultaneous arrivals. */
+  private readonly inFlight: Response[] = []
   private lastArrival = 0
   private isClosed = false
 
@@ -161,12 +161,12 @@ class Connection implements WatchReader {
     request: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array; readonly from: number },
     latency: Milliseconds,
     world: WatchedWorld,
-    hear: (response: Response) => void,
+    receive: (response: Response) => void,
   ) {
     this.member = member
     this.latency = latency
     this.world = world
-    this.hear = hear
+    this.receive = receive
     this.watch = member.watches.add({ ...request, puts: true, deletions: true }, this)
   }
 
@@ -175,7 +175,7 @@ class Connection implements WatchReader {
   }
 
   get isReady(): boolean {
-    return this.underWay.length < underWayMax
+    return this.inFlight.length < inFlightMax
   }
 
   take(events: readonly WatchEvent[], through: number): void {
@@ -193,7 +193,7 @@ class Connection implements WatchReader {
     this.send({ type: 'compacted', oldest })
   }
 
-  tellProgress(): void {
+  sendProgress(): void {
     const { watch, member } = this
     if (watch === undefined || !this.isReady || !member.watches.isCurrent(watch)) return
     this.send({ type: 'progress', through: member.revision })
@@ -201,16 +201,16 @@ class Connection implements WatchReader {
 
   private send(response: Response): void {
     const { world } = this
-    this.underWay.push(response)
+    this.inFlight.push(response)
     this.lastArrival = Math.max(this.lastArrival, world.now() + (this.latency * choose(world.random, 100)) / 100)
     world.after(this.lastArrival - world.now(), () => this.arrive())
   }
 
   private arrive(): void {
-    const response = this.underWay.shift()
+    const response = this.inFlight.shift()
     // Responses in flight are lost with the connection.
     if (response === undefined || !this.isOpen) return
-    this.hear(response)
+    this.receive(response)
     if (response.type === 'compacted') return this.close()
     if (this.watch !== undefined) this.member.watches.resume(this.watch)
   }
@@ -227,19 +227,19 @@ export class WatchingClients {
   private readonly members = new Map<NodeId, MemberWatches>()
   private readonly clients: readonly WatchingClient[]
 
-  /** Each key has a client that watches it; undefined: all keys. */
+  /** Creates one client for each key. Undefined stands for all keys. */
   constructor(keys: readonly (string | undefined)[], world: WatchedWorld) {
     this.world = world
     this.clients = keys.map((key, i) => {
       const latency = latencies[i % latencies.length] ?? 0
       return new WatchingClient(`watching client ${i + 1}`, key, latency, world)
     })
-    this.look()
+    this.poll()
   }
 
-  private look(): void {
-    for (const client of this.clients) client.look(this.members)
-    this.world.after(lookEvery, () => this.look())
+  private poll(): void {
+    for (const client of this.clients) client.poll(this.members)
+    this.world.after(pollInterval, () => this.poll())
   }
 
   /** Called when a member starts. The previous incarnation's connections are closed. */
@@ -255,7 +255,7 @@ export class WatchingClients {
     if (before !== undefined) before.isOver = true
   }
 
-  /** At the end of a run nothing may be missing. */
+  /** Checks at the end of a run that every client can receive all remaining events. */
   judge(machine: ReplicatedStore): void {
     for (const client of this.clients) client.catchUp(machine)
   }

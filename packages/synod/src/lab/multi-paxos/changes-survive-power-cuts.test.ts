@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { electionTimeout, EngineWorld } from '../log-engine/engine-world.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 
-// Goal: once any member treats the old voters as removed, so that they may be gone for good, the remaining ones know
-// durably that they are no longer needed. Method: a change is made while disks are slow. As soon as the first member
-// uses the new membership alone, all lose their power, and the removed ones never return.
+// Goal: once any member treats the old voters as removed, the remaining members can recover without them. Method:
+// change the membership while disks are slow. As soon as a removed member leaves the joint phase, cut the power of all
+// members, and restart only the remaining ones.
 const parts = multiPaxosParts({
   electionTimeoutMin: electionTimeout,
   heartbeatInterval: electionTimeout / 5,
@@ -23,7 +23,7 @@ const changes = [
 ]
 
 describe.each(changes)('$what', ({ members, learners, remove, deaf }) => {
-  test.each([1, 2, 3, 4, 5, 6])('and all lose their power, seed %i', (seed) => {
+  test.each([1, 2, 3, 4, 5, 6])('the cluster recovers from a total power failure, seed %i', (seed) => {
     const world = new EngineWorld(parts, { members: members.split(''), seed, delay: [1, 2] })
     world.startAll()
     world.fire('a', 'election')

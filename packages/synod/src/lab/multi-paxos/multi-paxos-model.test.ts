@@ -11,9 +11,8 @@ import type { EnginePast } from '../log-engine/engine-past.ts'
 import { multiPaxosModel, type MultiPaxosBounds } from './multi-paxos-model.ts'
 import { isThorough, thorough } from '../../../../../scripts/thorough.ts'
 
-// Goal: within small bounds there is no order of events in which Multi-Paxos breaks a promise, and what makes it break one is
-// found by the shortest way there is. Method: the class that a server runs, every order of everything; then the class with
-// one rule less.
+// Goal: within small bounds, no order of events violates a Multi-Paxos property, and an injected bug yields a shortest
+// counterexample. Method: model-check the production class, and then variants that each omit one rule.
 
 type Model = System<MultiPaxos, MultiPaxosEnvironment, EnginePast>
 
@@ -32,7 +31,7 @@ const small: MultiPaxosBounds = {
   lateDisk: false,
 }
 
-/** `npm run test:thorough` has them too: some ten thousand states each. */
+/** Only for `npm run test:thorough`, because each has tens of thousands of states. */
 const larger: readonly Partial<MultiPaxosBounds>[] = [
   { elections: 2, crashes: 1 },
   { crashes: 1, lateDisk: true },
@@ -41,7 +40,7 @@ const larger: readonly Partial<MultiPaxosBounds>[] = [
   { servers: 2, ballots: 2, elections: 2, rounds: 1, crashes: 1, lateDisk: true },
 ]
 
-/** By other parts of the protocol. */
+/** Each instance covers a different part of the protocol. */
 const instances: readonly Partial<MultiPaxosBounds>[] = [
   { ballots: 2, transfers: 1 },
   { canvass: true },
@@ -61,8 +60,8 @@ function broken({ findings }: SearchReport): Finding | undefined {
   return findings.find(({ kind }) => kind === 'always')
 }
 
-describe('every order of events', () => {
-  test.each(instances)('breaks no promise, and what is left out of it is dead: %j', (bounds) => {
+describe('an exhaustive search', () => {
+  test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
     const [without, all] = [explored(bounds), explored(bounds, { prove: true })]
     for (const report of [without, all]) {
       expect(broken(report)).toBe(undefined)
@@ -79,7 +78,7 @@ describe('every order of events', () => {
     expect(lengths(without)).toEqual(lengths(all))
   })
 
-  thorough('comes through two ballots, of which the second proposes again what the first one did', () => {
+  thorough('reaches a second ballot that proposes the value of the first again', () => {
     const { findings } = explored({ servers: 2, ballots: 2, elections: 2, rounds: 1, proposals: 1 })
     expect(findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining([
@@ -109,7 +108,7 @@ class Forgetful extends MultiPaxos {
   }
 }
 
-describe('one rule less is found, by the shortest way', () => {
+describe('omitting a rule yields a shortest counterexample', () => {
   test.each<{
     what: string
     bounds: Partial<MultiPaxosBounds>
@@ -118,21 +117,21 @@ describe('one rule less is found, by the shortest way', () => {
     steps: number
   }>([
     {
-      what: 'a restart forgets what was promised (pitfall C4)',
+      what: 'a restart forgets the promised ballot (pitfall C4)',
       bounds: { crashes: 1 },
       change: { make: (env) => new Forgetful(env, { ...defaultMultiPaxosOptions, alpha: 2 }) },
       property: 'promised by a quorum',
       steps: 7,
     },
     {
-      what: 'a promise leaves before it is durable (pitfall C1)',
+      what: 'a promise is sent before it is durable (pitfall C1)',
       bounds: { lateDisk: true },
       change: ahead(({ type }) => type === 'promise'),
       property: 'promised by a quorum',
       steps: 5,
     },
     {
-      what: 'an acceptance leaves before it is durable (pitfall C1)',
+      what: 'an acceptance is sent before it is durable (pitfall C1)',
       bounds: { lateDisk: true },
       change: ahead(({ type }) => type === 'accepted'),
       property: 'durable quorum',

@@ -20,29 +20,29 @@ import {
   type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
 import { anyNode, betweenTwo, inOneSituation } from '../model-checking/properties.ts'
-import { brokenPromise, commandNumbered, enginePast, type EnginePast } from '../log-engine/engine-past.ts'
+import { violationOf, commandNumbered, enginePast, type EnginePast } from '../log-engine/engine-past.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 
 /** The bounds for exploring Multi-Paxos. */
 export interface MultiPaxosBounds {
   readonly servers: number
-  /** Rounds of ballots: no member begins, or canvasses for, a later one. */
+  /** The highest ballot round that a member may start or canvass for. */
   readonly ballots: number
   /**
-   * Rounds of heartbeats that a leader begins; the first one begins its ballot. 0: without proposals, all messages are
-   * lost.
+   * Heartbeat rounds per leader, the first at the start of its ballot. With 0, accept messages without proposals are
+   * dropped.
    */
   readonly rounds: number
   /** α: how many slots may be open at a time. */
   readonly alpha: number
   /** How many commands are proposed, each once, at any leader. */
   readonly proposals: number
-  /** How often a leader is asked to hand over, to a member of its choice. */
+  /** The number of leadership transfer requests. The leader chooses the target. */
   readonly transfers: number
   readonly crashes: number
   /** The number of deliveries that may leave a duplicate in flight. */
   readonly duplicates: number
-  /** How often an election timer fires, at all servers together. */
+  /** The total number of election timeouts on all servers. */
   readonly elections: number
   /** If false, every canvass succeeds immediately, so phase 1 starts in all cases where it could, and in more. */
   readonly canvass: boolean
@@ -53,7 +53,7 @@ export interface MultiPaxosBounds {
 
 type MultiPaxosSituation = Situation<MultiPaxosState, EnginePast>
 
-/** The production class as a server runs it, except for reads, snapshots and changes of the membership. */
+/** The production class as a server runs it, except for reads, snapshots and membership changes. */
 export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, MultiPaxosEnvironment, EnginePast> {
   const nodes = nodeNames(bounds.servers)
   const { ballots, rounds, alpha, elections, proposals, transfers } = bounds
@@ -65,7 +65,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, Mu
     nodes,
     make(env) {
       const heard = rounds > 0 ? env : withoutHeartbeats(env)
-      return canvass ? new MultiPaxos(heard, options) : new Supported(heard, options, nodes)
+      return canvass ? new MultiPaxos(heard, options) : new WithoutCanvass(heard, options, nodes)
     },
     abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install'],
     bootstrap: (paxos) => [paxos.bootstrap(membership)],
@@ -73,7 +73,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, Mu
     sync: lateDisk ? 'event' : 'at once',
     history: enginePast,
     properties: [
-      { kind: 'always', name: 'one leader a round, one value a slot', brokenHistory: brokenPromise('safety') },
+      { kind: 'always', name: 'one leader a round, one value a slot', brokenHistory: violationOf('safety') },
       ...invariants
         .filter(({ name }) => name !== stepwise)
         .map((invariant) => inOneSituation<MultiPaxosState, EnginePast>(invariant)),
@@ -113,13 +113,13 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, Mu
         if (timer === 'lease') return promised.round < ballots
         return timer !== 'election' || role !== 'leader' || checkQuorum
       },
-      firesText: checkQuorum ? inTheLast : `${inTheLast}; a leader that looks whether it still has a quorum`,
+      firesText: checkQuorum ? lastLeaseText : `${lastLeaseText}; a leader that looks whether it still has a quorum`,
     },
     dead: (message, from, state) => isIrrelevant(message, from, state),
   }
 }
 
-const inTheLast = 'a member that no longer hears the leader of the last ballot: nothing comes of it'
+const lastLeaseText = 'a member that no longer hears the leader of the last ballot: nothing comes of it'
 
 function withoutHeartbeats(env: MultiPaxosEnvironment): MultiPaxosEnvironment {
   const sendAhead = (to: NodeId, message: Message): void => {
@@ -128,8 +128,8 @@ function withoutHeartbeats(env: MultiPaxosEnvironment): MultiPaxosEnvironment {
   return Object.assign(Object.create(env) as MultiPaxosEnvironment, { sendAhead })
 }
 
-/** Has the support of all members as soon as it asks: no message of a canvass is sent. */
-class Supported extends MultiPaxos {
+/** A variant whose canvass succeeds immediately, without sending any messages. */
+class WithoutCanvass extends MultiPaxos {
   private readonly voters: readonly NodeId[]
 
   constructor(env: MultiPaxosEnvironment, options: MultiPaxosOptions, voters: readonly NodeId[]) {
@@ -185,7 +185,7 @@ function fillsHole({ role, log }: MultiPaxosState): boolean {
   return role === 'leader' && log.some((one) => one?.value.term === 0)
 }
 
-/** Multi-Paxos for the command line. */
+/** The model for `synod explore`. */
 export const explorableMultiPaxos: Explorable = describeModel({
   name: 'multi-paxos',
   description: "Multi-Paxos, as Synod's servers run it",

@@ -16,10 +16,10 @@ const situations = [
   'a change of voters waited for α slots',
 ]
 
-// Goal: a swarm attacks Multi-Paxos as production runs it, finds nothing, and is not too tame.
-// Method: the first seeds, with all faults and errands; `npm run test:thorough` goes on until every situation but the rare ones
-// was reached.
-test('seeds of the swarm find no violation, and come through what is worth testing', () => {
+// Goal: random simulation of production's Multi-Paxos finds no violation, and has enough coverage. Method: run the
+// first seeds with all faults and admin operations. `npm run test:thorough` continues until all but the rare coverage
+// goals are reached.
+test('random runs violate no invariant and reach the coverage goals', () => {
   const missing = isThorough ? new Set(situations) : new Set<string>()
   for (let seed = 1; seed <= (isThorough ? 10 : 3) || (missing.size > 0 && seed <= 50); seed++) {
     const { violation, reached } = simulate(
@@ -32,7 +32,7 @@ test('seeds of the swarm find no violation, and come through what is worth testi
   expect([...missing]).toEqual([])
 })
 
-test('the same seed is the same run', () => {
+test('the same seed produces the same run', () => {
   const run = (): unknown => simulate(multiPaxosSubject, drawPlan(multiPaxosSubject, 7, { duration: 5000 })).trace
   expect(run()).toEqual(run())
 })

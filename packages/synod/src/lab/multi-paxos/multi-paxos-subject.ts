@@ -42,39 +42,39 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
 
 /**
  * The replicated store over Multi-Paxos, with the production classes from the journal to the store. The caller supplies the
- * history checker, and `Besides` for plans with `watchesAndLocks`, so that the playground can load both on demand.
+ * history checker, and `ExtraClients` for plans with `watchesAndLocks`, so that the playground can load both on demand.
  */
 export function multiPaxosJudgedBy(
   judge: HistoryJudge,
-  Besides?: typeof WatchesAndLocks,
+  ExtraClients?: typeof WatchesAndLocks,
 ): Subject<StoreMember<Message, Durable>, ObservedMultiPaxos> {
   return {
     name: 'multi-paxos',
     sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
     pace,
     durable: true,
-    // The disks of a majority lose nothing.
+    // Only a minority of disks may lose data.
     frail: (nodes) => nodes - majority(nodes),
     settings: drawSettings,
     runsMembers: true,
     operation: drawOperation,
     administration: engineAdministration,
     outages: true,
-    play: (plan, stage) => new StoreRun(testedMultiPaxos, plan, stage, judge, Besides),
+    play: (plan, stage) => new StoreRun(testedMultiPaxos, plan, stage, judge, ExtraClients),
   }
 }
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxosSettings {
   const among = <T>(choices: readonly T[]): T => pick(stream, choices)
   const electionTimeoutMin = random(stream) < 0.8 ? pace : among([pace / 2, pace / 5])
-  // The head of a segment names all members, twice.
+  // Each segment begins with two lists of all members.
   const segmentBytes = Math.max(Math.ceil(nodes.length / 8), among([1, 2, 4, 16])) * 16 * 1024
   const drawn = {
     multiPaxos: {
       electionTimeoutMin,
       heartbeatInterval: electionTimeoutMin / 10,
       alpha: among([1, 2, 8, 32]),
-      // A record fits into a small segment.
+      // A record must fit into a small segment.
       maxMessageBytes: Math.min(segmentBytes / 4, among([512, 4096, 65_536])),
       maxUncommittedBytes: among([1024, 64 * 1024, 64 * 1024 * 1024]),
     },

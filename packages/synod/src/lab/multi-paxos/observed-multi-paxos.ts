@@ -15,7 +15,7 @@ import type { KnownMemberships } from '../log-engine/decided-membership.ts'
 import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-observer.ts'
 import type { ObservedEngine } from '../log-engine/store-run.ts'
 
-/** The members once the membership is in force. */
+/** Returns the membership that follows the joint phase. */
 function withoutOutgoing(membership: Membership): Membership {
   if (!isJoint(membership)) return membership
   const learners = [...membership.learners, ...membership.learnersNext].toSorted()
@@ -28,7 +28,10 @@ export class ObservedMultiPaxos
   implements MultiPaxosNode, ObservedEngine<Message, Durable, ObservedMultiPaxos>
 {
   private readonly options: MultiPaxosOptions
-  private glance: { readonly numbers: readonly number[]; readonly said: readonly unknown[] } = { numbers: [], said: [] }
+  private lastSeen: { readonly numbers: readonly number[]; readonly values: readonly unknown[] } = {
+    numbers: [],
+    values: [],
+  }
 
   constructor(id: NodeId, options: MultiPaxosOptions) {
     super(id, initialState)
@@ -64,7 +67,10 @@ export class ObservedMultiPaxos
     return role === 'candidate' ? `, prepares with ${JSON.stringify(promises)}` : ''
   }
 
-  /** Every change of the persistent state is a record. Of the rest, invariants and situations read only these fields. */
+  /**
+   * Every change of the persistent state is a record. Of the rest, invariants and coverage goals read only these
+   * fields.
+   */
   changed(): boolean {
     this.applyDurable()
     const { role, promised, decided, stable, activeMembership, nextSlot, repair, reads, transfer, leader, snapshot } =
@@ -78,7 +84,7 @@ export class ObservedMultiPaxos
       stable,
       activeMembership.index,
     ]
-    const said = [
+    const values = [
       role,
       leader,
       transfer,
@@ -88,16 +94,16 @@ export class ObservedMultiPaxos
       reads.length,
       snapshot?.index,
     ]
-    const before = this.glance
-    this.glance = { numbers, said }
-    return !isEqual(numbers, before.numbers) || !isEqual(said, before.said)
+    const before = this.lastSeen
+    this.lastSeen = { numbers, values }
+    return !isEqual(numbers, before.numbers) || !isEqual(values, before.values)
   }
 
   /** Describes state that should be on disk but is not. A member under repair is exempt: it reports its own losses. */
   get unwritten(): string | undefined {
     if (this.state.repair !== undefined || !this.allDurable) return undefined
     const { state, durable } = this
-    return isSame(state, durable) ? undefined : `${inWords(state)}; its disk has ${inWords(durable)}`
+    return isSame(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
   }
 
   protected restore(disk: MultiPaxosState, record: Durable): void {
@@ -130,7 +136,7 @@ function isSame(a: MultiPaxosState, b: MultiPaxosState): boolean {
   )
 }
 
-function inWords({ promised, compacted, log, snapshot, repair }: MultiPaxosState): string {
+function describeState({ promised, compacted, log, snapshot, repair }: MultiPaxosState): string {
   const last = log.at(-1)?.ballot
   const slots = `slots ${compacted} to ${compacted + log.length}, the last in ${last?.round} ${last?.id}`
   const whole = repair === undefined ? '' : `, damaged through ${repair.through}`

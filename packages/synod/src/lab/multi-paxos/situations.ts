@@ -3,7 +3,7 @@ import type { MultiPaxosNode, MultiPaxosState } from '../../protocols/multi-paxo
 import type { Situation } from '../../simulator/index.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
 
-/** What is remembered of a node between two events. */
+/** A node's state after its previous event. */
 interface Before {
   readonly incarnation: number
   readonly role: MultiPaxosState['role']

@@ -126,7 +126,10 @@ function isSignedBy(world: TwinsWorld, signer: NodeId, message: Message): boolea
 }
 
 /** Finds the two messages among those that the signer sent, and checks them independently of the audit. */
-function lieIn(world: TwinsWorld, { signer, signatures }: Contradiction): 'two votes' | 'a hidden commit' | undefined {
+function contradictionIn(
+  world: TwinsWorld,
+  { signer, signatures }: Contradiction,
+): 'two votes' | 'a hidden commit' | undefined {
   const own = world.sent.flatMap(({ by, message }) => (by === signer ? partsOf(message) : []))
   const [first, second] = signatures.map((signature) =>
     own.find(
@@ -153,7 +156,10 @@ function audited(names: string, lying: number, seeds: number): ReadonlySet<strin
     const [fork, named] = [forkIn(world), auditOf(world)]
     for (const one of named) {
       expect(world.liars, `seed ${seed}`).toContain(one.signer)
-      met.add(lieIn(world, one) ?? expect.unreachable(`seed ${seed}: "${one.first}" and "${one.second}" prove nothing`))
+      met.add(
+        contradictionIn(world, one) ??
+          expect.unreachable(`seed ${seed}: "${one.first}" and "${one.second}" prove nothing`),
+      )
     }
     if (fork === undefined) continue
     expect(named.length, `seed ${seed}: a fork ${fork}`).toBeGreaterThan(faultsOf(world))

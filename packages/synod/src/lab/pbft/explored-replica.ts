@@ -51,30 +51,30 @@ export interface ExploredReplica {
 }
 
 /** The relevant fields of a sent message. Sent messages can be delivered at any later time. */
-export type Said =
+export type SentMessage =
   | ({ readonly type: 'prePrepare' } & Claim)
   | ({ readonly type: 'prepare' | 'commit'; readonly by: NodeId } & Claim)
   | { readonly type: 'viewChange'; readonly by: NodeId; readonly view: View; readonly prepared: Claim | null }
   /** `value` is the value that the view inherits. */
   | { readonly type: 'newView'; readonly view: View; readonly value: Value | null }
 
-const keys = new WeakMap<Said, string>()
+const keys = new WeakMap<SentMessage, string>()
 
 /** Returns a key that is the same for equal messages. */
-export function keyOf(word: Said): string {
-  const key = keys.get(word) ?? JSON.stringify(word)
-  keys.set(word, key)
+export function keyOf(summary: SentMessage): string {
+  const key = keys.get(summary) ?? JSON.stringify(summary)
+  keys.set(summary, key)
   return key
 }
 
 /** The result of a step. `armed` is true if the timer for the new-view message is now running. */
 export interface Outcome {
   readonly replica: ExploredReplica
-  readonly said: readonly Said[]
+  readonly sent: readonly SentMessage[]
   readonly armed: boolean
 }
 
-export const beginning: ExploredReplica = {
+export const initialReplica: ExploredReplica = {
   view: 0,
   changing: false,
   accepted: null,
@@ -217,17 +217,17 @@ export function stepped(
   before: ExploredReplica,
   act: (pbft: Pbft) => void,
 ): Outcome & { newView?: NewView } {
-  const said: Said[] = []
+  const sent: SentMessage[] = []
   let armed = false
-  const hear = (_: NodeId, message: Message): void => {
+  const capture = (_: NodeId, message: Message): void => {
     for (const one of message.type === 'bundle' ? message.messages : [message]) {
-      const word = wordOf(id, one)
-      if (word !== undefined && !said.some((other) => keyOf(other) === keyOf(word))) said.push(word)
+      const summary = summaryOf(id, one)
+      if (summary !== undefined && !sent.some((other) => keyOf(other) === keyOf(summary))) sent.push(summary)
     }
   }
   const env: PbftEnvironment = {
     ...environment(id),
-    send: hear,
+    send: capture,
     setTimer: (timer) => {
       armed ||= timer === 'viewChange'
     },
@@ -238,9 +238,9 @@ export function stepped(
     act(pbft)
   } catch (error) {
     if (!(error instanceof AssertionFailed)) throw error
-    return { replica: { ...before, failed: error.message }, said: [], armed: false }
+    return { replica: { ...before, failed: error.message }, sent: [], armed: false }
   }
-  return { replica: replicaOf(pbft.state), said, armed }
+  return { replica: replicaOf(pbft.state), sent, armed }
 }
 
 function stateOf(id: NodeId, { view, changing, accepted, prepared, decided }: ExploredReplica): PbftState {
@@ -295,7 +295,7 @@ function replicaOf({ view, changing, slots, log }: PbftState): ExploredReplica {
   }
 }
 
-function wordOf(by: NodeId, message: SingleMessage): Said | undefined {
+function summaryOf(by: NodeId, message: SingleMessage): SentMessage | undefined {
   switch (message.type) {
     case 'prePrepare':
       return { type: 'prePrepare', ...claimOf(message) }

@@ -4,9 +4,9 @@ import { defaultMemberOptions, mergeContact, writeConsent, writeContact } from '
 import { PbftCluster } from '../../../test/fixtures/pbft/pbft-cluster.ts'
 
 test.each([
-  ['no UTF-8', '\ud800'],
-  ['no JSON', 'somewhere'],
-  ['other fields', '{"v":1,"peerUrls":7}'],
+  ['invalid UTF-8', '\ud800'],
+  ['invalid JSON', 'somewhere'],
+  ['a field of the wrong type', '{"v":1,"peerUrls":7}'],
   ['a version that cannot be printed', '{"v":{"toString":0}}'],
   ['too long', JSON.stringify({ v: 1, name: 'd'.repeat(70_000) })],
 ])('a member cannot halt the others by publishing unreadable metadata: %s', (_, contact) => {
@@ -27,7 +27,7 @@ test.each([
 })
 
 /** d is missing requests that all others have discarded. b serves the first snapshot chunks, then follows `answer`. */
-function withLaggard(answer: (chunk: number) => boolean): PbftCluster {
+function withLaggingMember(answer: (chunk: number) => boolean): PbftCluster {
   const snapshots = { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0, chunkBytes: 16 }
   const cluster = new PbftCluster(['a', 'b', 'c', 'd'], { options: { snapshots } })
   cluster.startAll()
@@ -48,7 +48,7 @@ function withLaggard(answer: (chunk: number) => boolean): PbftCluster {
 
 test('a member that sends a snapshot too slowly is replaced by another one', () => {
   // One of the four chunks that d requests arrives, and d asks again after a second.
-  const cluster = withLaggard((chunk) => chunk % 4 === 0)
+  const cluster = withLaggingMember((chunk) => chunk % 4 === 0)
   cluster.run(5000)
   expect(cluster.machines.get('d')?.operations).toHaveLength(5)
   expect(cluster.run(15_000, () => cluster.machines.get('d')?.operations.length === 120)).toBe(true)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { PbftState } from '../../protocols/pbft/index.ts'
-import { canVerify, newestOf, toleratesLiars } from './member-changes.ts'
+import { canVerify, newestOf, toleratesFaulty } from './member-changes.ts'
 
 // Goal: the simulation does not mistake a removal for an unexplained halt.
 // Method: two replicas have executed equally far, but one has not switched to the new voters yet.
@@ -18,7 +18,7 @@ test('of two replicas that have executed equally far, the one in the later confi
 test('with seven voters of which two are faulty, a faulty one may be removed, but an honest one may not', () => {
   const voters = 'abcdefg'.split('')
   const without = (id: string): boolean =>
-    toleratesLiars(
+    toleratesFaulty(
       voters.filter((one) => one !== id),
       voters,
       ['b', 'c'],

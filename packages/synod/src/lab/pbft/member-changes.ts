@@ -7,10 +7,10 @@ import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import { pace, StoreRun, type StoreMember, type TestedEngine } from '../log-engine/store-run.ts'
 import type { ObservedPbft } from './observed-pbft.ts'
 
-const newcomersMax = 6
+const addedNodesMax = 6
 
 /** A change that an administrator requests from all members. If `few` is set, only some of them receive it. */
-interface AskedChange {
+interface RequestedChange {
   readonly change: MembershipChange
   readonly few: boolean
 }
@@ -22,7 +22,7 @@ export const pbftAdministration: Administration = {
     return times.map((at) => drawChange(stream, at, known, known.length - nodes.length))
   },
   describe: (operation) => {
-    const { change, few } = operation as AskedChange
+    const { change, few } = operation as RequestedChange
     return `${few ? 'a few' : 'all'} consent: ${change.type} ${change.id}`
   },
 }
@@ -32,7 +32,7 @@ function drawChange(stream: RandomState, at: number, known: NodeId[], added: num
   const nodes = [...known]
   const old = known[choose(stream, known.length)] ?? 'a'
   const after = choose(stream, 10) === 0 ? null : choose(stream, pace)
-  if (added >= newcomersMax || choose(stream, 2) === 0)
+  if (added >= addedNodesMax || choose(stream, 2) === 0)
     return { at, nodes, type: 'remove', newcomers: [], operation: { change: { type: 'remove', id: old }, few } }
   const id = `n${added + 1}`
   known.push(id)
@@ -43,7 +43,7 @@ function drawChange(stream: RandomState, at: number, known: NodeId[], added: num
 /** A run in which the membership changes by consent. */
 export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   private readonly replicas: ReadonlyMap<NodeId, ObservedPbft>
-  private readonly liarsHere: readonly NodeId[]
+  private readonly faulty: readonly NodeId[]
   /** Members whose removal was requested. Consent can take effect at any later time. */
   private readonly leaving = new Set<NodeId>()
   private readonly context: RunContext<StoreMember<Message, Durable>>
@@ -53,27 +53,27 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     plan: Plan,
     context: RunContext<StoreMember<Message, Durable>>,
     judge: HistoryJudge,
-    Besides: typeof WatchesAndLocks | undefined,
+    ExtraClients: typeof WatchesAndLocks | undefined,
     replicas: ReadonlyMap<NodeId, ObservedPbft>,
   ) {
-    super(tested, plan, context, judge, Besides)
+    super(tested, plan, context, judge, ExtraClients)
     this.replicas = replicas
-    this.liarsHere = tested.liars ?? []
+    this.faulty = tested.liars ?? []
     this.context = context
   }
 
   override administer(_: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     const { world } = this.context
-    const { change, few } = operation as AskedChange
+    const { change, few } = operation as RequestedChange
     const { replicas } = newestOf(this.replicas.values())
     if (change.type === 'remove') {
       const staying = replicas.filter((id) => id !== change.id && !this.leaving.has(id))
-      if (!toleratesLiars(staying, replicas, this.liarsHere)) return world.schedule.after(1, () => answer('rejected'))
+      if (!toleratesFaulty(staying, replicas, this.faulty)) return world.schedule.after(1, () => answer('rejected'))
       this.leaving.add(change.id)
     }
     this.quorum?.requested([change])
     // Faulty members consent to everything.
-    const asked = few ? replicas.filter((id, i) => i === 0 || this.liarsHere.includes(id)) : replicas
+    const asked = few ? replicas.filter((id, i) => i === 0 || this.faulty.includes(id)) : replicas
     let left = asked.length
     const answered = (): void => {
       left--
@@ -89,7 +89,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   }
 
   override mayHalt(id: NodeId, code: string): boolean {
-    if (code !== 'removed' || this.liarsHere.includes(id)) return super.mayHalt(id, code)
+    if (code !== 'removed' || this.faulty.includes(id)) return super.mayHalt(id, code)
     return !membersOf(newestOf(this.replicas.values()).membership).includes(id)
   }
 
@@ -107,12 +107,12 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     const ready = membership.joining.filter((id) => (lastExecuted[id] ?? 0) > 0)
     const members = membersOf(membership)
     const running = candidates.filter((id) => members.includes(id) && this.takesPart(id))
-    const witnesses = running.filter((id) => !this.liarsHere.includes(id))
+    const witnesses = running.filter((id) => !this.faulty.includes(id))
     const core = running.filter((id) => {
       const own = this.replicas.get(id)?.state
       return own === undefined || own.configuration === configuration || canVerify(id, own.replicas, witnesses)
     })
-    const honest = new Set(core.filter((id) => !this.liarsHere.includes(id)))
+    const honest = new Set(core.filter((id) => !this.faulty.includes(id)))
     const isEnough = (voters: readonly NodeId[]): boolean =>
       voters.filter((id) => honest.has(id)).length >= quorumOf({ replicas: voters })
     const ahead = [replicas, next?.voters ?? replicas, [...(next?.voters ?? replicas), ...ready]]
@@ -133,7 +133,7 @@ export function canVerify(self: NodeId, known: readonly NodeId[], witnesses: rea
  * Whether enough honest voters remain to tolerate the current faulty ones. An administrator who removes more violates
  * PBFT's assumption. One faulty voter is always tolerated, because the engine keeps at least four voters.
  */
-export function toleratesLiars(
+export function toleratesFaulty(
   staying: readonly NodeId[],
   voters: readonly NodeId[],
   liars: readonly NodeId[],

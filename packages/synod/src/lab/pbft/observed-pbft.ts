@@ -77,7 +77,7 @@ export class ObservedPbft
   get unwritten(): string | undefined {
     if (!this.allDurable || this.state.unwritten.length > 0 || this.state.repair !== undefined) return undefined
     const { state, durable } = this
-    return isSame(state, durable) ? undefined : `${inWords(state)}; its disk has ${inWords(durable)}`
+    return isSame(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
   }
 
   protected restore(disk: PbftState, record: Durable): void {
@@ -106,7 +106,7 @@ function isSame(a: PbftState, b: PbftState): boolean {
   )
 }
 
-function inWords(state: PbftState): string {
+function describeState(state: PbftState): string {
   const { view, changing, stable, history, compacted, snapshot } = state
   const waits = changing === undefined ? '' : ' to come'
   const log = `decided ${compacted} to ${decidedOf(state)} (${history.slice(0, 8)}), stable ${stable.sequence}`

@@ -17,7 +17,7 @@ import {
   type ViewChange,
 } from '../../protocols/pbft/index.ts'
 import {
-  beginning,
+  initialReplica,
   keyOf,
   newViewOf,
   prePrepareOf,
@@ -30,7 +30,7 @@ import {
   type Claim,
   type ExploredReplica,
   type Outcome,
-  type Said,
+  type SentMessage,
   type Value,
 } from './explored-replica.ts'
 
@@ -50,20 +50,20 @@ export interface PbftBounds {
   readonly liar: number
 }
 
-type State = ModelState<ExploredReplica, null, Said>
-type TakeStep = Take<ExploredReplica, null, Said>
+type State = ModelState<ExploredReplica, null, SentMessage>
+type TakeStep = Take<ExploredReplica, null, SentMessage>
 
 const values: readonly Value[] = ['x', 'y', 'null']
 
 /** A model that runs the production class with every message that it can receive. */
-export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Said> {
-  const lying = replicas.filter((_, i) => (i - bounds.liar + replicas.length) % replicas.length < bounds.liars)
-  const honest = replicas.filter((id) => !lying.includes(id))
-  const steps = new Steps(honest, lying, bounds.views)
+export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, SentMessage> {
+  const faulty = replicas.filter((_, i) => (i - bounds.liar + replicas.length) % replicas.length < bounds.liars)
+  const honest = replicas.filter((id) => !faulty.includes(id))
+  const steps = new Steps(honest, faulty, bounds.views)
   return {
-    initial: [{ processes: honest.map(() => beginning), shared: null, messages: [] }],
+    initial: [{ processes: honest.map(() => initialReplica), shared: null, messages: [] }],
     names: honest,
-    liars: lying,
+    liars: faulty,
     actions: (state, take) => steps.all(state, take),
     // The two requests are interchangeable.
     symmetry: [
@@ -133,31 +133,31 @@ function twoPrepared({ processes }: State): string | undefined {
 /** Enumerates the possible next steps. Results are cached for each replica state and set of messages. */
 class Steps {
   private readonly honest: readonly NodeId[]
-  private readonly lying: readonly NodeId[]
+  private readonly faulty: readonly NodeId[]
   private readonly views: View
   private readonly known = new WeakMap<ExploredReplica, Map<string, Played>>()
 
-  constructor(honest: readonly NodeId[], lying: readonly NodeId[], views: View) {
+  constructor(honest: readonly NodeId[], faulty: readonly NodeId[], views: View) {
     this.honest = honest
-    this.lying = lying
+    this.faulty = faulty
     this.views = views
   }
 
   all(state: State, take: TakeStep): void {
-    const heard = new Heard(state.messages, this.lying)
+    const deliverable = new Deliverable(state.messages, this.faulty)
     for (const [i, replica] of state.processes.entries()) {
       const id = this.honest[i] ?? ''
       const step = (text: string, act: (pbft: Pbft) => void): Outcome => {
         const outcome = this.played(id, replica, text, act)
         // The messages may have had no effect.
-        if (outcome.changed || outcome.said.some((word) => !heard.has(word)))
-          take(`${id} ${text}`, { process: [i, outcome.replica], sends: outcome.said })
+        if (outcome.changed || outcome.sent.some((summary) => !deliverable.has(summary)))
+          take(`${id} ${text}`, { process: [i, outcome.replica], sends: outcome.sent })
         return outcome
       }
-      this.order(id, replica, heard, step)
-      this.vote(id, replica, heard, step)
-      this.changeView(id, replica, heard, step)
-      this.enterViews(id, replica, heard, step)
+      this.order(id, replica, deliverable, step)
+      this.vote(id, replica, deliverable, step)
+      this.changeView(id, replica, deliverable, step)
+      this.enterViews(id, replica, deliverable, step)
     }
   }
 
@@ -174,13 +174,13 @@ class Steps {
   }
 
   /** The primary orders either request. A backup accepts its primary's proposal. */
-  private order(id: NodeId, { view, changing, accepted }: ExploredReplica, heard: Heard, step: Step): void {
+  private order(id: NodeId, { view, changing, accepted }: ExploredReplica, deliverable: Deliverable, step: Step): void {
     if (changing || accepted?.view === view) return
     const primary = primaryOf(group, view)
     for (const value of values) {
       const request = requests[value]
       if (id === primary && request !== undefined) step(`orders ${value}`, (pbft) => pbft.receive(request, id))
-      if (id === primary || !heard.isProposed({ view, value })) continue
+      if (id === primary || !deliverable.isProposed({ view, value })) continue
       step(`hears pre-prepare ${value} in view ${view}`, (pbft) => {
         if (request !== undefined) pbft.receive(request, primary)
         pbft.receive(prePrepareOf({ view, value }), primary)
@@ -192,11 +192,11 @@ class Steps {
   private vote(
     id: NodeId,
     { view, changing, accepted, prepared, decided }: ExploredReplica,
-    heard: Heard,
+    deliverable: Deliverable,
     step: Step,
   ): void {
     if (!changing && accepted?.view === view && prepared?.view !== view) {
-      const backups = heard.signers('prepare', accepted).slice(0, quorum - 1)
+      const backups = deliverable.signers('prepare', accepted).slice(0, quorum - 1)
       if (backups.length === quorum - 1)
         step(`hears prepare ${accepted.value} in view ${view}`, (pbft) => {
           for (const by of backups) pbft.receive(voteOf('prepare', by, accepted), by)
@@ -206,7 +206,7 @@ class Steps {
     for (let of = 0; of <= this.views; of++) {
       for (const value of values) {
         const claim = { view: of, value }
-        const signers = heard.signers('commit', claim).slice(0, quorum)
+        const signers = deliverable.signers('commit', claim).slice(0, quorum)
         if (signers.length < quorum) continue
         step(`hears commit ${value} in view ${of}`, (pbft) => {
           const request = requests[value]
@@ -219,13 +219,13 @@ class Steps {
   }
 
   /** The replica's timer fires, or other replicas ask for a view. */
-  private changeView(id: NodeId, { view, changing }: ExploredReplica, heard: Heard, step: Step): void {
+  private changeView(id: NodeId, { view, changing }: ExploredReplica, deliverable: Deliverable, step: Step): void {
     if (!changing && view < this.views) step(`loses patience in view ${view}`, (pbft) => pbft.resign())
     for (let of = changing ? view : view + 1; of <= this.views; of++) {
-      const asked = heard.askedFor(of).filter(({ signer }) => signer !== id)
+      const asked = deliverable.askedFor(of).filter(({ signer }) => signer !== id)
       if (asked.length === 0) continue
-      const text = asked.map(inWords).join(', ')
-      const hearAll = (pbft: Pbft): void => {
+      const text = asked.map(describeViewChange).join(', ')
+      const receiveAll = (pbft: Pbft): void => {
         if (pbft.state.changing !== undefined) pbft.receive(pbft.state.changing, id)
         for (const one of asked) pbft.receive(one, one.signer)
       }
@@ -233,8 +233,15 @@ class Steps {
       // A primary's handling of view-change messages for its own view is covered below, in all combinations.
       const { armed, replica } = isPrimary
         ? { armed: true, replica: { view: of } }
-        : step(`hears view-changes of ${text}`, hearAll)
-      if (armed && replica.view === of && changing && of === view && view < this.views && heard.count(of) >= quorum)
+        : step(`hears view-changes of ${text}`, receiveAll)
+      if (
+        armed &&
+        replica.view === of &&
+        changing &&
+        of === view &&
+        view < this.views &&
+        deliverable.count(of) >= quorum
+      )
         step(`hears view-changes of ${text}, and loses patience`, (pbft) => {
           pbft.state.awaited = 'newView'
           pbft.timeout('viewChange')
@@ -243,14 +250,16 @@ class Steps {
   }
 
   /** The primary receives every possible quorum of view-change messages. The backups receive the resulting new view. */
-  private enterViews(id: NodeId, { view, changing }: ExploredReplica, heard: Heard, step: Step): void {
+  private enterViews(id: NodeId, { view, changing }: ExploredReplica, deliverable: Deliverable, step: Step): void {
     for (let next = changing ? view : view + 1; next <= this.views; next++) {
       const primary = primaryOf(group, next)
       if (primary === id) {
-        if (changing && next === view) this.beginView(id, next, heard, step)
+        if (changing && next === view) this.beginView(id, next, deliverable, step)
         continue
       }
-      for (const value of this.lying.includes(primary) ? this.lies(next, heard) : heard.begun(next)) {
+      for (const value of this.faulty.includes(primary)
+        ? this.faultyNewViews(next, deliverable)
+        : deliverable.begun(next)) {
         const request = value === null ? undefined : requests[value]
         step(`hears new-view ${next}${value === null ? '' : ` with ${value}`}`, (pbft) => {
           pbft.receive(newViewOf(next, value), primary)
@@ -260,9 +269,9 @@ class Steps {
     }
   }
 
-  private beginView(id: NodeId, view: View, heard: Heard, step: Step): void {
-    for (const chosen of heard.quorums(view)) {
-      const text = chosen.map(inWords).join(', ')
+  private beginView(id: NodeId, view: View, deliverable: Deliverable, step: Step): void {
+    for (const chosen of deliverable.quorums(view)) {
+      const text = chosen.map(describeViewChange).join(', ')
       step(`begins view ${view}: hears view-changes of ${text}`, (pbft) => {
         for (const one of chosen) pbft.receive(one, one.signer)
         for (const request of Object.values(requests))
@@ -272,14 +281,14 @@ class Steps {
   }
 
   /** All values with which a faulty primary can start the view. */
-  private lies(view: View, heard: Heard): readonly (Value | null)[] {
-    const digests = heard.quorums(view).map((chosen) => inheritanceOf(chosen).digests[0])
+  private faultyNewViews(view: View, deliverable: Deliverable): readonly (Value | null)[] {
+    const digests = deliverable.quorums(view).map((chosen) => inheritanceOf(chosen).digests[0])
     return [...new Set(digests)].map((digest) => (digest === undefined ? null : valueOf(digest)))
   }
 }
 
 /** Describes a view-change message: its sender, and the part that determines its effect. */
-function inWords({ signer, view, prepared: [first] }: ViewChange): string {
+function describeViewChange({ signer, view, prepared: [first] }: ViewChange): string {
   const claim = first === undefined ? '' : ` with ${valueOf(first.digest)} of view ${first.view}`
   return `${signer} for ${view}${claim}`
 }
@@ -289,35 +298,35 @@ type Played = Outcome & { readonly changed: boolean }
 type Step = (text: string, act: (pbft: Pbft) => void) => Outcome
 
 /** All messages that a replica can receive in a state: those already sent, and any that faulty replicas can sign. */
-class Heard {
-  private readonly said: readonly Said[]
-  private readonly lying: readonly NodeId[]
+class Deliverable {
+  private readonly sent: readonly SentMessage[]
+  private readonly faulty: readonly NodeId[]
   private readonly keys: ReadonlySet<string>
 
-  constructor(said: readonly Said[], lying: readonly NodeId[]) {
-    this.said = said
-    this.lying = lying
-    this.keys = new Set(said.map(keyOf))
+  constructor(sent: readonly SentMessage[], faulty: readonly NodeId[]) {
+    this.sent = sent
+    this.faulty = faulty
+    this.keys = new Set(sent.map(keyOf))
   }
 
-  has(word: Said): boolean {
-    return this.keys.has(keyOf(word))
+  has(summary: SentMessage): boolean {
+    return this.keys.has(keyOf(summary))
   }
 
   /** Whether the view's primary has proposed this value, or is faulty and could do so. */
   isProposed({ view, value }: Claim): boolean {
-    if (this.lying.includes(primaryOf(group, view))) return true
-    return this.said.some(
+    if (this.faulty.includes(primaryOf(group, view))) return true
+    return this.sent.some(
       (one) => (one.type === 'prePrepare' || one.type === 'newView') && one.view === view && one.value === value,
     )
   }
 
   signers(type: 'prepare' | 'commit', { view, value }: Claim): readonly NodeId[] {
     const primary = type === 'prepare' ? primaryOf(group, view) : undefined
-    const honest = this.said.flatMap((one) =>
+    const honest = this.sent.flatMap((one) =>
       one.type === type && one.view === view && one.value === value ? [one.by] : [],
     )
-    return [...honest, ...this.lying].filter((id) => id !== primary)
+    return [...honest, ...this.faulty].filter((id) => id !== primary)
   }
 
   private isProvable(claim: Claim): boolean {
@@ -326,8 +335,8 @@ class Heard {
 
   /** For each replica, its view-change for the lowest view that is not below this one. */
   askedFor(view: View): readonly ViewChange[] {
-    const lowest = new Map<NodeId, ViewChange>(this.lying.map((by) => [by, viewChangeOf(by, view, null)]))
-    for (const one of this.said) {
+    const lowest = new Map<NodeId, ViewChange>(this.faulty.map((by) => [by, viewChangeOf(by, view, null)]))
+    for (const one of this.sent) {
       if (one.type !== 'viewChange' || one.view < view || (lowest.get(one.by)?.view ?? Infinity) <= one.view) continue
       lowest.set(one.by, viewChangeOf(one.by, one.view, one.prepared))
     }
@@ -339,18 +348,18 @@ class Heard {
   }
 
   begun(view: View): readonly (Value | null)[] {
-    return this.said.flatMap((one) => (one.type === 'newView' && one.view === view ? [one.value] : []))
+    return this.sent.flatMap((one) => (one.type === 'newView' && one.view === view ? [one.value] : []))
   }
 
   /** All quorums of view-changes for exactly this view. */
   quorums(view: View): readonly (readonly ViewChange[])[] {
-    const honest = this.said.flatMap((one) =>
+    const honest = this.sent.flatMap((one) =>
       one.type === 'viewChange' && one.view === view ? [[viewChangeOf(one.by, view, one.prepared)]] : [],
     )
     const claims: (Claim | null)[] = [null]
     for (let of = 0; of < view; of++)
       for (const value of values) if (this.isProvable({ view: of, value })) claims.push({ view: of, value })
-    const liars = this.lying.map((by) => claims.map((claim) => viewChangeOf(by, view, claim)))
+    const liars = this.faulty.map((by) => claims.map((claim) => viewChangeOf(by, view, claim)))
     return choices([...honest, ...liars], quorum)
   }
 }
@@ -376,7 +385,7 @@ export const explorablePbft: Explorable = describeModel({
   space: (bounds) => new PbftSpace(bounds),
 })
 
-class PbftSpace extends ModelSpace<ExploredReplica, null, Said> {
+class PbftSpace extends ModelSpace<ExploredReplica, null, SentMessage> {
   private readonly bounds: PbftBounds
 
   constructor(bounds: PbftBounds) {

@@ -64,11 +64,11 @@ function testedPbft(plan: Plan, replicas: Map<NodeId, ObservedPbft>): TestedEngi
 
 /**
  * The replicated store over PBFT, with the production classes from the journal to the store. The caller supplies the
- * history checker, and `Besides` for plans with `watchesAndLocks`, so that the playground can load both on demand.
+ * history checker, and `ExtraClients` for plans with `watchesAndLocks`, so that the playground can load both on demand.
  */
 export function pbftJudgedBy(
   judge: HistoryJudge,
-  Besides?: typeof WatchesAndLocks,
+  ExtraClients?: typeof WatchesAndLocks,
 ): Subject<StoreMember<Message, Durable>, ObservedPbft> {
   return {
     name: 'pbft',
@@ -87,8 +87,8 @@ export function pbftJudgedBy(
       const replicas = new Map<NodeId, ObservedPbft>()
       const tested = testedPbft(plan, replicas)
       return plan.errands.length === 0
-        ? new StoreRun(tested, plan, stage, judge, Besides)
-        : new ConsentRun(tested, plan, stage, judge, Besides, replicas)
+        ? new StoreRun(tested, plan, stage, judge, ExtraClients)
+        : new ConsentRun(tested, plan, stage, judge, ExtraClients, replicas)
     },
   }
 }

@@ -108,7 +108,7 @@ test('twins: two faulty replicas cause conflicting decisions, but one cannot', (
  * to 0. Returns the deliveries that they delayed.
  */
 function deliverUnder(world: PbftWorld, attack: Attack, liars: string): (() => void)[] {
-  const putOff: (() => void)[] = []
+  const delayed: (() => void)[] = []
   for (let next = world.underWay[0]; next !== undefined; next = world.underWay[0]) {
     const { from, to, message } = next
     if (from === to || !liars.includes(from)) {
@@ -117,11 +117,11 @@ function deliverUnder(world: PbftWorld, attack: Attack, liars: string): (() => v
     }
     world.lose(next)
     const { env, options } = world.node(from)
-    const later = (_: number, id: string, late: Message): void => void putOff.push(() => tell(world, from, id, late))
+    const later = (_: number, id: string, late: Message): void => void delayed.push(() => tell(world, from, id, late))
     for (const one of message.type === 'bundle' ? message.messages : [message])
       tell(world, from, to, ...distorted({ env, options, replicas: world.ids, heard: [], later }, attack, to, one))
   }
-  return putOff
+  return delayed
 }
 
 test('wrong-state: two faulty replicas make a lagging one install a forged snapshot, but one cannot', () => {
@@ -175,9 +175,9 @@ test('slow: one faulty replica delays decisions while it is the primary, and two
     propose(world, 'd', 'x')
     let delays = 0
     for (; delays < 10; delays++) {
-      const putOff = deliverUnder(world, 'slow', liars)
+      const delayed = deliverUnder(world, 'slow', liars)
       if (decidedOf(world.node('d').state) === 1) break
-      for (const deliver of putOff) deliver()
+      for (const deliver of delayed) deliver()
     }
     return delays
   }

@@ -21,10 +21,10 @@ export class Twin {
   }
 
   /** Starts from the other instance's durable state. */
-  start(brother: Pbft): void {
-    this.pbft.state = durablePart(brother.state)
+  start(original: Pbft): void {
+    this.pbft.state = durablePart(original.state)
     this.pbft.start()
-    this.hearItself()
+    this.drainInbox()
   }
 
   /** Whether this instance, rather than the other one, talks to the given replica. */
@@ -35,18 +35,18 @@ export class Twin {
 
   receive(message: Message, from: NodeId): void {
     this.pbft.receive(message, from)
-    this.hearItself()
+    this.drainInbox()
   }
 
   /** Returns false if the timer does not belong to this instance. */
   timeout(timer: string): boolean {
     if (!timer.startsWith(prefix)) return false
     this.pbft.timeout(timer.slice(prefix.length))
-    this.hearItself()
+    this.drainInbox()
     return true
   }
 
-  private hearItself(): void {
+  private drainInbox(): void {
     for (let next = this.inbox.shift(); next !== undefined; next = this.inbox.shift())
       this.pbft.receive(next, this.env.self)
   }

@@ -4,8 +4,8 @@ import { DiskError, present } from '../../core/index.ts'
 import { drawPlan, readArtefact, simulate, type Outcome, type Plan, type VirtualDisk } from '../../simulator/index.ts'
 import { raftSubject } from './index.ts'
 
-// Goal: losses that no fault of a disk explains are reported, and only those. Method: quiet runs of three nodes, in
-// which a disk is changed behind the plan's back while its node is down.
+// Goal: data loss is reported exactly when no injected disk fault explains it. Method: otherwise fault-free runs of
+// three nodes, in which the test modifies a stopped node's disk directly.
 
 const quiet = drawPlan(raftSubject, 7, { nodes: 3, duration: 6000, without: 'all', load: 5 })
 const crash = { type: 'crash', at: 3000, for: 500, node: 'b' } as const
@@ -23,7 +23,7 @@ function run(faults: Plan['faults'], damage: (disk: VirtualDisk) => void): Outco
 
 const journal = 'journal-0000000001'
 
-/** In a record near the end of b's journal: one with entries, whose loss the later records do not make up for. */
+/** Returns an offset near the end of b's journal, in a record with entries that later records do not replace. */
 function nearEndOf(disk: VirtualDisk): number {
   const text = Buffer.from(disk.files.get(journal)?.bytes ?? []).toString('latin1')
   const records = [...text.matchAll(/SYNR/g)].map(({ index }) => index)
@@ -32,7 +32,7 @@ function nearEndOf(disk: VirtualDisk): number {
   return present(withCommands.at(-3), 'b has written records') + 60
 }
 
-/** As by a journal that reads what it should not: no fault has met the disk. */
+/** Corrupts a record without marking the disk as damaged, which imitates a bug in the journal. */
 function spoil(disk: VirtualDisk): void {
   const bytes = present(disk.files.get(journal), 'b has a journal').bytes
   const at = nearEndOf(disk)
@@ -46,13 +46,13 @@ test('a hole on a disk that was never damaged is a violation', () => {
   })
 })
 
-test('a disk that was damaged may have one', () => {
+test('a hole on a damaged disk is allowed', () => {
   const { violation, reached } = run([crash], (disk) => disk.corrupt(journal, nearEndOf(disk)))
   expect(violation).toBeUndefined()
   expect(reached).toContain('a hole was found in a log')
 })
 
-test('a member that goes by what its disk does not tell is a violation', () => {
+test('state that was never persisted is a violation', () => {
   const subject: typeof raftSubject = {
     ...raftSubject,
     play(plan, stage) {
@@ -68,7 +68,7 @@ test('a member that goes by what its disk does not tell is a violation', () => {
   })
 })
 
-test('a member that stops because of its disk has a disk that failed, not another one', () => {
+test("a fault on another member's disk does not excuse a halt", () => {
   const elsewhere = { type: 'fullDisk', at: 1000, for: 4000, node: 'a', spare: 1_000_000 } as const
   const fail = (disk: VirtualDisk): void => void (disk.sync = (_, done) => done(new DiskError('io', 'it is gone')))
   expect(run([elsewhere], fail).violation).toMatchObject({
@@ -77,7 +77,7 @@ test('a member that stops because of its disk has a disk that failed, not anothe
   })
 })
 
-test('a member may stop because its disk refuses a block that an earlier write should have made whole', () => {
+test('a member may halt on a bad block that an earlier write should have repaired', () => {
   const refuse = (disk: VirtualDisk): void => {
     disk.hasRefusedMissed = true
     disk.sync = (_, done) => done(new DiskError('io', 'it is gone'))
@@ -85,7 +85,7 @@ test('a member may stop because its disk refuses a block that an earlier write s
   expect(run([crash], refuse).violation?.invariant).not.toBe('no halt without a cause')
 })
 
-test('no fault takes a synced write together with all proof of it, which no member could notice', () => {
+test('faults never destroy a synced write together with all evidence of it', () => {
   // The faults need exact timing, which an older replay file keeps when members change.
   const file = new URL('../log-engine/testdata/raft-misdirected-write.json', import.meta.url)
   const { violation, silent } = simulate(raftSubject, readArtefact(readFileSync(file, 'utf8')).plan)

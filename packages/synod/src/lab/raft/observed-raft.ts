@@ -22,7 +22,7 @@ export class ObservedRaft
 {
   readonly durableVotes: { readonly term: Term; readonly vote: NodeId }[] = []
   private readonly options: RaftOptions
-  private readonly glance = new WatchedStateChanges()
+  private readonly lastSeen = new WatchedStateChanges()
   /** The value of `diskChanges` at the last check. */
   private diskChangesSeen = -1
 
@@ -44,14 +44,14 @@ export class ObservedRaft
     this.applyDurable()
     const isSameDisk = this.diskChanges === this.diskChangesSeen
     this.diskChangesSeen = this.diskChanges
-    return this.glance.changed(this, isSameDisk)
+    return this.lastSeen.changed(this, isSameDisk)
   }
 
   /** Describes state that should be on disk but is not. A member under repair is exempt: it reports its own losses. */
   get unwritten(): string | undefined {
     if (this.state.repair !== undefined || !this.allDurable) return undefined
     const { state, durable } = this
-    return isSame(state, durable) ? undefined : `${inWords(state)}; its disk has ${inWords(durable)}`
+    return isSame(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
   }
 
   protected restore(disk: RaftState, record: Durable): void {
@@ -81,7 +81,7 @@ function isSame(a: RaftState, b: RaftState): boolean {
   )
 }
 
-function inWords({ currentTerm, votedFor, log, compacted, snapshot, repair }: RaftState): string {
+function describeState({ currentTerm, votedFor, log, compacted, snapshot, repair }: RaftState): string {
   const last = compacted.index + log.length
   const entries = `log ${compacted.index}/${compacted.term} to ${last}/${log.at(-1)?.term}`
   const whole = repair === undefined ? '' : `, damaged through ${repair.through}`

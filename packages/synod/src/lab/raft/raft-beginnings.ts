@@ -1,7 +1,7 @@
 import type { NodeId } from '../../core/index.ts'
 import type { Message } from '../../protocols/raft/index.ts'
 
-/** Words that identify an event. */
+/** Substrings that identify an event. */
 type Words = readonly string[]
 
 /** A fixed prefix of events, which lets a search start close to a distant state. */
@@ -26,7 +26,7 @@ function synced(node: NodeId): Words {
   return [`${node}: what was written is durable`]
 }
 
-/** The other members are in an earlier term, and the voters have shorter logs. */
+/** The events of an election. The voters must be in an earlier term, and their logs must not be ahead. */
 function elected(leader: NodeId, term: number, ...voters: readonly NodeId[]): Words[] {
   const inTerm = `"term":${term},`
   return [
@@ -37,17 +37,17 @@ function elected(leader: NodeId, term: number, ...voters: readonly NodeId[]): Wo
   ]
 }
 
-/** The first entry of a term reaches a quorum: its leader and a follower whose log was the same as the leader's. */
+/** The events that commit a term's first entry, with one follower whose log matches the leader's. */
 function decided(leader: NodeId, follower: NodeId): Words[] {
   return [gets(leader, 'appended', leader), gets(follower, 'appendEntries', leader), gets(leader, 'appended', follower)]
 }
 
 const oneEntryDecided = [...elected('a', 1, 'b'), ...decided('a', 'b')]
 
-/** c was not elected in term 1, and is in term 2. */
+/** c loses the election in term 1, and wins in term 2. */
 const cInTerm2 = [fires('c'), ...elected('c', 2, 'b')]
 
-/** By number, from 1 on. */
+/** The `begin` bound selects one of these, counting from 1. */
 export const beginnings: readonly Beginning[] = [
   { what: 'a leads term 1, and has decided its first entry with b', events: oneEntryDecided },
   {
@@ -55,7 +55,7 @@ export const beginnings: readonly Beginning[] = [
     events: [...elected('a', 1, 'b'), asked('a', 'propose 1'), ...cInTerm2, ...decided('c', 'b')],
   },
   {
-    what: 'c led term 2, and has sent its entry to no server; a, which led term 1 and has an entry of it, leads term 3 by the vote of b, which lacks it',
+    what: 'c led term 2 without replicating its entry; a has an entry from term 1, and leads term 3 with the vote of b, which lacks that entry',
     events: [
       ...elected('a', 1, 'b'),
       ...cInTerm2,
@@ -66,11 +66,11 @@ export const beginnings: readonly Beginning[] = [
     ],
   },
   {
-    what: 'a leads term 1, and has decided its first entry with b; b leads term 2 by the vote of c',
+    what: "a leads term 1, and has decided its first entry with b; b leads term 2 with c's vote",
     events: [...oneEntryDecided, ...elected('b', 2, 'c')],
   },
   {
-    what: 'c has decided its first entry with b, each with a disk that was late; a has voted for it',
+    what: 'with delayed syncs, c is elected by a, and decides its first entry with b',
     events: [
       fires('c'),
       synced('c'),
@@ -86,7 +86,7 @@ export const beginnings: readonly Beginning[] = [
     ],
   },
   {
-    what: 'of five servers, a led term 1 and has two entries of it, as b has; c, in term 2, has overwritten those of a; a leads term 3, and the answer of b is still under way',
+    what: "of five servers, a led term 1 and replicated two entries to b; c overwrote them on a in term 2; a leads term 3, and b's response is still in flight",
     events: [
       ...elected('a', 1, 'b', 'c'),
       asked('a', 'propose 1'),
@@ -112,7 +112,7 @@ export const beginnings: readonly Beginning[] = [
     ],
   },
   {
-    what: 'a leads term 1, has decided its first entry with b and taken a snapshot; it offers that to c, which gets the entry before it',
+    what: 'a leads term 1, has decided its first entry with b and taken a snapshot; it offers the snapshot to c, which receives the entry first',
     events: [
       ...oneEntryDecided,
       asked('a', 'take snapshot 1'),

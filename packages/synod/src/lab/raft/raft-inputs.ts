@@ -5,16 +5,16 @@ import { commandNumbered, type AsksReads } from '../log-engine/engine-past.ts'
 
 /** The requests of clients and of an administrator, each made once, at any server. */
 export interface RaftInputs {
-  /** How many commands. */
+  /** The number of commands. */
   readonly proposals: number
   readonly reads: number
-  /** The number of one of `changes`; 0: none. */
+  /** The position of a membership change in `changes`, counting from 1, or 0 for none. */
   readonly change: number
-  /** How often a server takes a snapshot of everything that it knows to be decided, and compacts what it covers. */
+  /** The total number of snapshots. Each compacts the server's whole committed log. */
   readonly snapshots: number
 }
 
-/** Changes of the membership, by number from 1 on. Each consists of steps; a step is one request. */
+/** The membership changes that a search can include. Each step is one request. */
 export const changes: readonly {
   readonly what: string
   readonly steps: (nodes: readonly NodeId[]) => readonly (readonly MembershipChange[])[]
@@ -54,7 +54,7 @@ function times(count: number, input: (number: number) => Input<Raft>): Input<Raf
   return Array.from({ length: count }, (_, i) => input(i + 1))
 }
 
-/** What is decided by now matters only if the read is accepted. */
+/** Records the start of a read only on a leader, because other servers reject it. */
 function read(raft: Raft, id: number): void {
   if (raft.state.role !== 'leader') return
   const env: RaftEnvironment & Partial<AsksReads> = raft.env

@@ -12,16 +12,15 @@ import { plainRaft, raftModel, type RaftBounds } from './raft-model.ts'
 import type { AsksReads, EnginePast } from '../log-engine/engine-past.ts'
 import { isThorough, thorough } from '../../../../../scripts/thorough.ts'
 
-// Goal: within small bounds there is no order of events in which Raft breaks a promise, and what makes it break one is
-// found by the shortest way there is. Method: the class that a server runs, every order of everything; then the class with
-// one rule less.
+// Goal: within small bounds, no order of events violates a Raft property, and an injected bug yields a shortest
+// counterexample. Method: model-check the production class, and then variants that each omit one rule.
 
 type Env = RaftEnvironment & AsksReads
 type Model = System<Raft, Env, EnginePast>
 
 const small: RaftBounds = { ...plainRaft, servers: 3, terms: 1, rounds: 1, elections: 3, proposals: 0 }
 
-/** `npm run test:thorough` has them too: some ten thousand states each. */
+/** Only for `npm run test:thorough`, because each has tens of thousands of states. */
 const larger: readonly Partial<RaftBounds>[] = [
   { elections: 2, crashes: 1 },
   { servers: 2, elections: 1, proposals: 1, change: 1, snapshots: 1 },
@@ -31,7 +30,7 @@ const larger: readonly Partial<RaftBounds>[] = [
   { elections: 2, duplicates: 1 },
 ]
 
-/** By other parts of the protocol. */
+/** Each instance covers a different part of the protocol. */
 const instances: readonly Partial<RaftBounds>[] = [
   { servers: 2, rounds: 2, elections: 2, preVote: true, checkQuorum: true },
   { servers: 2, rounds: 2, elections: 2, reads: 1 },
@@ -52,8 +51,8 @@ function broken({ findings }: SearchReport): Finding | undefined {
   return findings.find(({ kind }) => kind === 'always')
 }
 
-describe('every order of events', () => {
-  test.each(instances)('breaks no promise, and what is left out of it is dead: %j', (bounds) => {
+describe('an exhaustive search', () => {
+  test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
     const [without, all] = [explored(bounds), explored(bounds, { prove: true })]
     for (const report of [without, all]) {
       expect(broken(report)).toBe(undefined)
@@ -72,7 +71,7 @@ describe('every order of events', () => {
 })
 
 test.each(beginnings.map(({ what }, i) => [what, i + 1] as const))(
-  'what a search may begin with can happen, and breaks nothing: %s',
+  'each predefined prefix can be replayed, and violates no property: %s',
   (_, begin) => {
     const roomy = { terms: 4, rounds: 4, elections: 6, proposals: 1, change: 2, snapshots: 2, begin }
     const space = new ActorSpace(raftModel({ ...small, ...roomy, servers: begin === 6 ? 5 : 3, lateDisk: begin === 5 }))
@@ -82,12 +81,12 @@ test.each(beginnings.map(({ what }, i) => [what, i + 1] as const))(
   },
 )
 
-test('what a leader committed before it removed a member counts by the membership before', () => {
+test('entries committed before a removal are checked against the previous membership', () => {
   const space = new ActorSpace(raftModel({ ...small, elections: 1, proposals: 1, change: 1 }))
   expect(broken(search(space, { maxStates: isThorough ? 45_000 : 5000 }))).toBe(undefined)
 })
 
-thorough('its servers may exchange their names', () => {
+thorough('symmetry reduction gives the same findings with fewer states', () => {
   const bounds = { elections: 2, crashes: 1 }
   const [all, one] = [explored(bounds), explored({ ...bounds, symmetric: true })]
   expect(one.states).toBeLessThan(all.states / 5)
@@ -96,14 +95,14 @@ thorough('its servers may exchange their names', () => {
   expect(lengths(one)).toEqual(lengths(all))
 })
 
-/** What it asks of the world goes through `by` first. */
-function asking(by: (env: Env) => Partial<Env>): Partial<Model> {
+/** Overrides some methods of the engine's environment. */
+function withEnvironment(by: (env: Env) => Partial<Env>): Partial<Model> {
   const { make } = raftModel(small)
   return { make: (env, self) => make(Object.assign(Object.create(env) as Env, by(env)), self) }
 }
 
 function ahead(is: (message: Message) => boolean): Partial<Model> {
-  return asking((env) => ({
+  return withEnvironment((env) => ({
     send: (to, message) => (is(message) ? env.sendAhead(to, message) : env.send(to, message)),
   }))
 }
@@ -115,7 +114,7 @@ class Forgetful extends Raft {
   }
 }
 
-interface LessRule {
+interface OmittedRule {
   readonly what: string
   readonly bounds: Partial<RaftBounds>
   readonly change: Partial<Model>
@@ -123,31 +122,31 @@ interface LessRule {
   readonly steps: number
 }
 
-const hastyVote: LessRule = {
-  what: 'a vote leaves before it is durable (pitfall A1)',
+const unsyncedVote: OmittedRule = {
+  what: 'a vote is sent before it is durable (pitfall A1)',
   bounds: { crashes: 1, elections: 2, lateDisk: true },
   change: ahead(({ type }) => type === 'vote'),
   property: 'election safety, state machine safety',
   steps: 12,
 }
 
-describe('one rule less is found, by the shortest way', () => {
-  test.each<LessRule>([
+describe('omitting a rule yields a shortest counterexample', () => {
+  test.each<OmittedRule>([
     {
-      what: 'a restart forgets the vote (trap 3 of simulation-anchors, 3a)',
+      what: 'a restart forgets the vote',
       bounds: { crashes: 1, elections: 2 },
       change: { make: (env) => new Forgetful(env, { ...defaultRaftOptions, preVote: false, checkQuorum: false }) },
       property: 'election safety, state machine safety',
       steps: 10,
     },
     {
-      what: 'an acknowledgement leaves before its entry is durable',
+      what: 'an acknowledgement is sent before its entry is durable',
       bounds: { elections: 1, lateDisk: true },
       change: ahead(({ type }) => type === 'appended'),
       property: 'durable quorum',
       steps: 9,
     },
-    ...(isThorough ? [hastyVote] : []),
+    ...(isThorough ? [unsyncedVote] : []),
   ])('$what', ({ bounds, change, property, steps }) => {
     const { findings } = explored(bounds, change, 'never')
     const finding = findings.find((one) => one.property === property)

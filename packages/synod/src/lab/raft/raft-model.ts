@@ -18,14 +18,14 @@ import { raftProperties, raftSteps } from './raft-properties.ts'
 /** The bounds for exploring Raft. */
 export interface RaftBounds extends RaftInputs {
   readonly servers: number
-  /** No server enters a later term. */
+  /** The highest term. */
   readonly terms: number
-  /** Rounds that a leader begins, for heartbeats and reads; its first entry is the first one. */
+  /** Rounds of heartbeats or reads per leader. Appending its first entry counts as one. */
   readonly rounds: number
   readonly crashes: number
   /** The number of deliveries that may leave a duplicate in flight. */
   readonly duplicates: number
-  /** How often an election timer fires, at all servers together. */
+  /** The total number of election timeouts on all servers. */
   readonly elections: number
   readonly preVote: boolean
   readonly checkQuorum: boolean
@@ -35,11 +35,11 @@ export interface RaftBounds extends RaftInputs {
   readonly symmetric: boolean
   /** The number of entries in a snapshot that all servers start with. */
   readonly behind: number
-  /** An append has one entry at most. */
+  /** Sends at most one entry per message. */
   readonly oneEntry: boolean
-  /** Messages that can no longer matter are delivered like all others. */
+  /** Also delivers messages that can no longer have an effect. */
   readonly dead: boolean
-  /** The number of one of `beginnings` that comes first; 0: none. */
+  /** The position of a prefix in `beginnings`, counting from 1, or 0 to start from the initial state. */
   readonly begin: number
 }
 
@@ -116,7 +116,7 @@ function bootstrap(raft: Raft, nodes: readonly string[], behind: number): Durabl
   ]
 }
 
-/** Raft for the command line. */
+/** The model for `synod explore`. */
 export const explorableRaft: Explorable = describeModel({
   name: 'raft',
   description: "Raft, as Synod's servers run it",

@@ -2,7 +2,7 @@ import type { Membership, NodeId } from '../../core/index.ts'
 import type { Situation, SituationNode, StepProperty, SystemProperty } from '../../explorer/index.ts'
 import { raftInvariants, type Message, type RaftState } from '../../protocols/raft/index.ts'
 import { anyNode, betweenTwo, inOneSituation, watchedNodes, type WatchedNode } from '../model-checking/properties.ts'
-import { brokenPromise, type EnginePast } from '../log-engine/engine-past.ts'
+import { violationOf, type EnginePast } from '../log-engine/engine-past.ts'
 
 type RaftInvariant = (typeof raftInvariants)[number]
 type Seen = Situation<RaftState, EnginePast>
@@ -22,7 +22,7 @@ const stepwise: ReadonlySet<string> = new Set([
 
 /**
  * These compare several members. The invariants that need earlier states (the vote of an earlier term, the membership
- * that a snapshot replaced) are written again below for one situation, or one step.
+ * that a snapshot replaced) are restated below for a single state or step.
  */
 const situational: ReadonlySet<string> = new Set([
   'election safety',
@@ -36,13 +36,13 @@ const situational: ReadonlySet<string> = new Set([
 export const raftSteps: readonly StepProperty<RaftState>[] = [
   ...raftInvariants.filter(({ name }) => stepwise.has(name)).map(betweenTwo<RaftState>),
   { name: 'a vote is kept in its term', broken: lostVote },
-  { name: 'membership of a snapshot', broken: strangeSnapshot },
+  { name: 'membership of a snapshot', broken: wrongSnapshotMembership },
 ]
 
-/** Properties that must hold in every situation, and others that hold in some. */
+/** Invariants and reachability properties. */
 export const raftProperties: readonly SystemProperty<RaftState, Message, EnginePast>[] = [
-  { kind: 'always', name: 'election safety, state machine safety', brokenHistory: brokenPromise('safety') },
-  { kind: 'always', name: 'reads are linearizable', brokenHistory: brokenPromise('reads') },
+  { kind: 'always', name: 'election safety, state machine safety', brokenHistory: violationOf('safety') },
+  { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
   ...raftInvariants
     .filter(({ name }) => situational.has(name))
     .map((invariant) => inOneSituation(byEitherMembership(invariant), inOrder)),
@@ -74,15 +74,15 @@ function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
   }
 }
 
-/** The nodes of a situation in order, for one property after the other. */
+/** Caches each state's sorted nodes, which several properties need. */
 const ordered = new WeakMap<Seen, readonly WatchedNode<RaftState>[]>()
 
 /** Followers first, and each leader after those of earlier terms. */
 function inOrder(situation: Seen): readonly WatchedNode<RaftState>[] {
   const known = ordered.get(situation)
   if (known !== undefined) return known
-  const reign = ({ state }: WatchedNode<RaftState>): number => (state.role === 'leader' ? state.currentTerm : 0)
-  const nodes = watchedNodes(situation).toSorted((a, b) => reign(a) - reign(b))
+  const leaderTerm = ({ state }: WatchedNode<RaftState>): number => (state.role === 'leader' ? state.currentTerm : 0)
+  const nodes = watchedNodes(situation).toSorted((a, b) => leaderTerm(a) - leaderTerm(b))
   ordered.set(situation, nodes)
   return nodes
 }
@@ -96,7 +96,7 @@ function lostVote(before: SituationNode<RaftState>, after: SituationNode<RaftSta
 }
 
 /** A snapshot has the membership that the log has at its index, and not a later one. */
-function strangeSnapshot(
+function wrongSnapshotMembership(
   { state: was }: SituationNode<RaftState>,
   { id, state }: SituationNode<RaftState>,
 ): string | undefined {
@@ -137,9 +137,9 @@ function electedByFew({ id, state }: SituationNode<RaftState>, nodes: Seen['node
 }
 
 /**
- * A committed membership that a leader uses is on the disks of a quorum of it, of both halves if it is joint: until it
- * was committed, no later one was in force (Ongaro §4.1). The invariant of the durable quorum covers the entries after
- * it.
+ * A leader's newest committed membership must be durable on a quorum of its voters, in both halves if it is joint,
+ * because no later membership could be in effect before that commit (Ongaro §4.1). The durable quorum invariant covers
+ * the entries after it.
  */
 function minorityChanged({ nodes }: Seen): string | undefined {
   for (const node of nodes) {

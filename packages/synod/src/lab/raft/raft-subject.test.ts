@@ -22,7 +22,7 @@ import { isThorough, thorough } from '../../../../../scripts/thorough.ts'
 
 type RaftSubject = typeof raftSubject
 
-/** Raft with one more invariant, or with another choice of the core. */
+/** Raft with additional invariants, or with a different core. */
 function altered(invariants: readonly Invariant<RaftNode>[], core?: (ids: readonly string[]) => string[]): RaftSubject {
   return {
     ...raftSubject,
@@ -38,13 +38,13 @@ function altered(invariants: readonly Invariant<RaftNode>[], core?: (ids: readon
 
 const seeds = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1)
 
-/** A run of their own shows them. */
+/** Coverage goals that need a dedicated test. */
 const rare: ReadonlySet<string> = new Set([
   'a joint phase was left by another leader than it was entered by',
   'a change of the membership was taken back',
 ])
 
-/** A learner is added, promoted, and removed while it is down: in short runs few learners get so far. */
+/** Adds a learner, promotes it, and removes it while it is down. Short random runs rarely do all three. */
 function withALearner(): ReturnType<typeof simulate> {
   const quiet = drawPlan(raftSubject, 5, { nodes: 3, duration: 12_000, without: 'all' })
   const errands = (
@@ -64,15 +64,15 @@ function withALearner(): ReturnType<typeof simulate> {
   return simulate(raftSubject, { ...quiet, operations: [], errands, faults: [crash] })
 }
 
-describe('a swarm over Raft and its store', () => {
-  // Short runs: the campaign is a command of its own. What they must have come through is asserted, too, if they are many.
-  // Seeds 87 and 183 have what is seldom reached, and errands that are seldom done.
+describe('random runs of Raft with the store', () => {
+  // These runs are short: use `synod simulate` for a campaign. Thorough runs also check coverage. Seeds 87 and 183
+  // reach rare goals and complete rare admin operations.
   const outcomes = (isThorough ? [...seeds(60), 87, 183] : seeds(10)).map((seed) => {
     const outcome = simulate(raftSubject, drawPlan(raftSubject, seed, { duration: 20_000 }))
     return { seed, outcome }
   })
 
-  test('breaks nothing', () => {
+  test('violate no invariant', () => {
     expect(
       outcomes.flatMap(({ seed, outcome: { violation } }) => (violation === undefined ? [] : [{ seed, violation }])),
     ).toEqual([])
@@ -113,38 +113,38 @@ describe('a swarm over Raft and its store', () => {
     expect(Object.keys(names).filter((name) => !fired.has(name as FaultName))).toEqual([])
   })
 
-  thorough('every situation worth testing is reached in some run', () => {
+  thorough('every coverage goal is reached in some run', () => {
     const reached = new Set(outcomes.flatMap(({ outcome }) => outcome.reached))
     expect(raftSituations.map(({ name }) => name).filter((name) => !reached.has(name))).toEqual([])
   })
 
-  thorough('so are those of a membership that changes, but for rare ones', () => {
+  thorough('all but the rare membership coverage goals are reached', () => {
     const reached = new Set(outcomes.flatMap(({ outcome }) => outcome.reached))
     expect(
       membershipSituations.map(({ name }) => name).filter((name) => !reached.has(name) && !rare.has(name)),
     ).toEqual([])
   })
 
-  thorough('every kind of errand is done in some run', () => {
+  thorough('every kind of admin operation succeeds in some run', () => {
     const runs = outcomes.map(({ outcome }) => outcome).concat(withALearner())
     expect(adminOperationTypes.filter((type) => !runs.some(({ fired }) => fired.has(type)))).toEqual([])
   })
 
-  test('most runs end with a core that got on', () => {
+  test('most runs end with a successful liveness check', () => {
     const lively = outcomes.filter(({ outcome }) => outcome.progress !== undefined)
     expect(lively.length).toBeGreaterThan(0.7 * outcomes.length)
   })
 })
 
 /** The nodes that an operation may remove or demote. */
-function goers(errand: EngineAdminOperation): readonly string[] {
-  switch (errand.type) {
+function removalCandidates(adminOperation: EngineAdminOperation): readonly string[] {
+  switch (adminOperation.type) {
     case 'demote':
     case 'remove':
     case 'removeLeader':
     case 'removeDown':
     case 'replace':
-      return errand.of
+      return adminOperation.of
     case 'addVoter':
     case 'addLearner':
     case 'promote':
@@ -161,7 +161,7 @@ describe('a plan', () => {
     expect(drawPlan(raftSubject, seed)).toEqual(drawPlan(raftSubject, seed))
   })
 
-  test('without one kind of fault draws all others as before', () => {
+  test('keeps its other faults when one kind is disabled', () => {
     const whole = drawPlan(raftSubject, seed)
     const kinds = new Set(whole.faults.map(({ type }) => type))
     expect(kinds.size).toBeGreaterThan(2)
@@ -172,7 +172,7 @@ describe('a plan', () => {
     }
   })
 
-  test('without an administrator is as before, but for members that came later', () => {
+  test('loses only the events of added members when admin operations are disabled', () => {
     let changed = 0
     for (const one of seeds(20)) {
       const whole = drawPlan(raftSubject, one)
@@ -189,7 +189,7 @@ describe('a plan', () => {
     expect(changed).toBeGreaterThan(5)
   })
 
-  test('keeps more members for ever than may lose what is on their disks', () => {
+  test('has more permanent members with intact disks than members that may lose data', () => {
     let lossyPlans = 0
     for (const one of seeds(200)) {
       const { nodes, faults, errands } = drawPlan(raftSubject, one)
@@ -205,15 +205,17 @@ describe('a plan', () => {
       )
       if (lossy.size === 0 || errands.length === 0) continue
       lossyPlans++
-      const mayGo = new Set(errands.flatMap(({ operation }) => goers(operation as EngineAdminOperation)))
-      const lasting = nodes.filter((id) => !lossy.has(id) && !mayGo.has(id))
+      const removable = new Set(
+        errands.flatMap(({ operation }) => removalCandidates(operation as EngineAdminOperation)),
+      )
+      const lasting = nodes.filter((id) => !lossy.has(id) && !removable.has(id))
       expect(lasting.length, `seed ${one}`).toBeGreaterThan(lossy.size)
       expect([...lossy].every((id) => nodes.includes(id))).toBe(true)
     }
     expect(lossyPlans).toBeGreaterThan(20)
   })
 
-  test('says which of its errands were never done', () => {
+  test('reports the admin operations that never succeeded', () => {
     const quiet = drawPlan(raftSubject, seed, { nodes: 3, duration: 5000, without: 'all' })
     const add = { type: 'addVoter', operation: { type: 'addVoter', id: 'd' }, newcomers: [{ id: 'd', after: 0 }] }
     const transfer = { type: 'transfer', operation: { type: 'transfer', of: [] }, newcomers: [] }
@@ -227,16 +229,16 @@ describe('a plan', () => {
     expect(tally).toEqual({ ok: 1, rejected: 0, unknown: 0, unsent: 1 })
   })
 
-  test('says which of its faults never took effect', () => {
+  test('reports the faults that never took effect', () => {
     const quiet = drawPlan(raftSubject, seed, { nodes: 3, duration: 5000, without: 'all' })
-    // Nothing is ever written by the time at which the only node's disk would fail a sync.
+    // The node writes nothing while its syncs would fail.
     const fault = { type: 'failingSync', at: 4999, for: 1, node: 'a' } as const
     expect(simulate(raftSubject, { ...quiet, operations: [], faults: [fault] }).silent).toEqual(['failingSync'])
   })
 })
 
 describe('a fault', () => {
-  test('that is planned for after the end of the faults never takes effect, not in the phase of liveness either', () => {
+  test('that is scheduled after the fault phase never takes effect, even during the liveness check', () => {
     const quiet = drawPlan(raftSubject, 7, { nodes: 3, duration: 2000, without: 'all' })
     const late = { type: 'crash', at: 2000, for: 500, node: 'a' } as const
     const outcome = simulate(raftSubject, { ...quiet, operations: [], faults: [late] })
@@ -244,11 +246,11 @@ describe('a fault', () => {
     expect(outcome.progress).toBeDefined()
   })
 
-  test('meets only machines that are there and were switched on', () => {
+  test('affects only nodes that have been added and started', () => {
     const quiet = drawPlan(raftSubject, 7, { nodes: 3, duration: 6000, without: 'all' })
     const crash = { type: 'crash', for: 500, node: 'd' } as const
-    const errand = { at: 3000, nodes: ['a'], type: 'addVoter', operation: { type: 'addVoter', id: 'd' } }
-    const plan = { ...quiet, operations: [], errands: [{ ...errand, newcomers: [{ id: 'd', after: 1000 }] }] }
+    const adminOperation = { at: 3000, nodes: ['a'], type: 'addVoter', operation: { type: 'addVoter', id: 'd' } }
+    const plan = { ...quiet, operations: [], errands: [{ ...adminOperation, newcomers: [{ id: 'd', after: 1000 }] }] }
     const [absent, off, on] = [2000, 3500, 4500].map((at) =>
       simulate(raftSubject, { ...plan, faults: [{ ...crash, at }] }),
     )
@@ -257,9 +259,13 @@ describe('a fault', () => {
   })
 })
 
-describe('an administrator', () => {
+describe('admin operations', () => {
   const quiet = drawPlan(raftSubject, 5, { nodes: 3, duration: 20_000, without: 'all' })
-  const errand = (at: number, operation: EngineAdminOperation, ...newcomers: string[]): Plan['errands'][number] => ({
+  const adminOperation = (
+    at: number,
+    operation: EngineAdminOperation,
+    ...newcomers: string[]
+  ): Plan['errands'][number] => ({
     at,
     nodes: ['a', 'b', 'c'],
     type: operation.type,
@@ -269,13 +275,17 @@ describe('an administrator', () => {
   const moved = {
     ...quiet,
     errands: [
-      errand(3000, { type: 'addVoter', id: 'd' }, 'd'),
-      errand(4000, { type: 'addVoter', id: 'e' }, 'e'),
-      errand(8000, { type: 'replace', of: ['a', 'b'], count: 2, demoted: false, promoted: [], added: ['f'] }, 'f'),
+      adminOperation(3000, { type: 'addVoter', id: 'd' }, 'd'),
+      adminOperation(4000, { type: 'addVoter', id: 'e' }, 'e'),
+      adminOperation(
+        8000,
+        { type: 'replace', of: ['a', 'b'], count: 2, demoted: false, promoted: [], added: ['f'] },
+        'f',
+      ),
     ],
   }
 
-  test('moves a cluster to other machines, and then progress is asked of those', () => {
+  test('can move a cluster to new nodes, which must then make progress', () => {
     const { violation, errands, progress, reached } = simulate(raftSubject, moved)
     expect(violation).toBeUndefined()
     expect(errands).toEqual({ ok: 3, rejected: 0, unknown: 0, unsent: 0 })
@@ -285,9 +295,9 @@ describe('an administrator', () => {
     expect(reached).toContain(removedStopped)
   })
 
-  test('comes through what is rare: a joint phase that another leader ends, a change that is taken back', () => {
+  test('reach the rare goals: a leader change in a joint phase, and a change that is rolled back', () => {
     const reached = new Set<string>()
-    // Frames take so long that the first half is begun, and not over, when leadership is handed over.
+    // With this latency, the joint phase is still in progress when leadership is transferred.
     const handedOver = (after: number): Plan => ({
       ...quiet,
       duration: 6000,
@@ -296,8 +306,8 @@ describe('an administrator', () => {
       operations: [],
       latency: { kind: 'uniform', min: 20, max: 20 } as const,
       errands: [
-        errand(4000, { type: 'replace', of: ['a', 'b'], count: 2, demoted: false, promoted: [], added: [] }),
-        errand(4000 + after, { type: 'transfer', of: ['c', 'd', 'e'] }),
+        adminOperation(4000, { type: 'replace', of: ['a', 'b'], count: 2, demoted: false, promoted: [], added: [] }),
+        adminOperation(4000 + after, { type: 'transfer', of: ['c', 'd', 'e'] }),
       ],
     })
     for (let after = 5; after < 150; after += 20)
@@ -305,14 +315,14 @@ describe('an administrator', () => {
     for (const node of quiet.nodes) {
       const links = quiet.nodes.flatMap((other) => (other === node ? [] : [`${node}>${other}`, `${other}>${node}`]))
       const partition = { type: 'partition', shape: 'isolated', at: 3990, for: 5000, links } as const
-      const errands = [{ ...errand(4000, { type: 'addVoter', id: 'd' }, 'd'), nodes: [node] }]
+      const errands = [{ ...adminOperation(4000, { type: 'addVoter', id: 'd' }, 'd'), nodes: [node] }]
       const plan = { ...quiet, faults: [partition], errands, duration: 12_000 }
       for (const name of simulate(raftSubject, plan).reached) reached.add(name)
     }
     expect([...rare].filter((name) => !reached.has(name))).toEqual([])
   })
 
-  test('that is never answered, though the node is up, is a violation', () => {
+  test('cause a violation if a running node never responds', () => {
     const deaf: RaftSubject = {
       ...raftSubject,
       play: (plan, stage) => Object.assign(raftSubject.play(plan, stage), { administer: () => undefined }),
@@ -323,7 +333,7 @@ describe('an administrator', () => {
     })
   })
 
-  test('that is told something wrong is a violation', () => {
+  test('cause a violation if the response is wrong', () => {
     const lying: RaftSubject = {
       ...raftSubject,
       play(plan, stage) {
@@ -351,7 +361,7 @@ describe('an administrator', () => {
     })
   })
 
-  test('has its errands in the story', () => {
+  test('appear in the timeline', () => {
     const story = storyOf(raftSubject, moved)
     expect(story).toContain(
       '   3000.0 ms  administrator asks the first of a, b, c that is up: add d as a voter; d is a new machine, started 50 ms later',
@@ -363,7 +373,7 @@ describe('an administrator', () => {
     ).toBe(true)
   })
 
-  thorough('has its errands left out one by one when a run is shrunk, and they are replayed from the artefact', () => {
+  thorough('are removed one by one during shrinking, and are stored in the replay file', () => {
     const planted: Invariant<RaftNode> = {
       name: 'e is no voter',
       watch:
@@ -372,7 +382,7 @@ describe('an administrator', () => {
           state.memberships.at(-1)?.membership.voters.includes('e') === true ? 'e votes' : undefined,
     }
     const subject = altered([planted])
-    // With some seeds the draws of a run without an operation happen to be kinder, and it has to stay.
+    // With some seeds, removing an unrelated operation changes the random draws and hides the failure.
     const shrunk = shrink(subject, { ...moved, seed: 2 }, planted.name)
     if (shrunk === undefined) throw new Error('it did not fail')
     const { plan, outcome } = shrunk
@@ -389,7 +399,7 @@ describe('liveness', () => {
   test('a quorum that makes no progress is a violation that reports the state of each node', () => {
     const quiet = drawPlan(raftSubject, 11, { nodes: 5, duration: 3000, without: 'all' })
     const plan = { ...quiet, operations: [], patience: 5000 }
-    // Two of five are no quorum, and what stays outside of them is faulty: some of these plans must fail.
+    // Two of five nodes are not a quorum, and the others stay faulty, so some of these plans must fail.
     const broken = seeds(20)
       .map(
         (seed) =>
@@ -408,7 +418,7 @@ describe('liveness', () => {
 })
 
 describe('a failing run', () => {
-  /** Violated if a member has decided ten entries and is elected after that: this needs a load, and an election. */
+  /** Violated by any election after ten entries are decided, so a failing run needs both writes and a leader change. */
   const planted: Invariant<RaftNode> = {
     name: 'no election after ten decisions',
     watch: () => {
@@ -428,7 +438,7 @@ describe('a failing run', () => {
       const plan = drawPlan(subject, seed, { nodes: 5, duration: 20_000 })
       if (simulate(subject, plan).violation?.invariant === planted.name) return plan
     }
-    throw new Error('no seed breaks what was planted')
+    throw new Error('no seed violates the planted invariant')
   })()
   const few = 25
   let size = Infinity
@@ -443,7 +453,7 @@ describe('a failing run', () => {
     expect(sizeOf(shrunk?.plan ?? failing)).toBeLessThanOrEqual(few)
   })
 
-  thorough('is the same run, and reaches the same, when every invariant looks at every event', () => {
+  thorough('has the same trace and coverage when the invariants are checked after every event', () => {
     const attentive: RaftSubject = {
       ...subject,
       play(plan, stage) {
@@ -461,7 +471,7 @@ describe('a failing run', () => {
     }
   })
 
-  test('is one artefact of at most 64 kB that replays it, event by event', () => {
+  test('is reproduced exactly by a replay file of at most 64 kB', () => {
     if (shrunk === undefined) throw new Error('it did not shrink')
     const { plan, outcome } = shrunk
     const text = writeArtefact({ plan, violation: outcome.violation, trace: outcome.trace.hash })
@@ -472,7 +482,7 @@ describe('a failing run', () => {
     expect(again.trace.hash).toBe(read.trace)
   })
 
-  test('is seen to go on after its last event, too, while it is judged', () => {
+  test('keeps sending heartbeats while its history is checked', () => {
     const plan = drawPlan(raftSubject, 7, { nodes: 3, duration: 2000, load: 50, without: 'all' })
     const beats = (unjudged: boolean): number => {
       let count = 0
@@ -482,7 +492,7 @@ describe('a failing run', () => {
     expect(beats(false)).toBeGreaterThan(beats(true))
   })
 
-  test('an artefact of another version is refused with both versions; what is none, with what it is', () => {
+  test('a replay file that is malformed or has an unsupported version is rejected with the reason', () => {
     const other = JSON.stringify({ synod: 'artefact', version: artefactVersion + 1, plan: failing })
     expect(() => readArtefact(other)).toThrow(
       new RegExp(`version ${artefactVersion + 1}, but this release uses version ${artefactVersion}`),

@@ -39,41 +39,41 @@ const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
 
 /**
  * The replicated store over Raft, with the production classes from the journal to the store. The caller supplies the
- * history checker, and `Besides` for plans with `watchesAndLocks`, so that the playground can load both on demand.
+ * history checker, and `ExtraClients` for plans with `watchesAndLocks`, so that the playground can load both on demand.
  */
 export function raftJudgedBy(
   judge: HistoryJudge,
-  Besides?: typeof WatchesAndLocks,
+  ExtraClients?: typeof WatchesAndLocks,
 ): Subject<StoreMember<Message, Durable>, ObservedRaft> {
   return {
     name: 'raft',
     sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
     pace,
     durable: true,
-    // The disks of a majority lose nothing.
+    // Only a minority of disks may lose data.
     frail: (nodes) => nodes - majority(nodes),
     settings: drawSettings,
     runsMembers: true,
     operation: drawOperation,
     administration: engineAdministration,
     outages: true,
-    play: (plan, stage) => new StoreRun(testedRaft, plan, stage, judge, Besides),
+    play: (plan, stage) => new StoreRun(testedRaft, plan, stage, judge, ExtraClients),
   }
 }
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettings {
   const among = <T>(choices: readonly T[]): T => pick(stream, choices)
-  // Mostly as in production. Shorter timeouts give many more events in an hour, of the same kinds.
+  // Usually production's timeout. Shorter ones cost many more events per hour, without adding new kinds.
   const electionTimeoutMin = random(stream) < 0.8 ? pace : among([pace / 2, pace / 5])
   const entries = among([20, 50, 200, 100_000])
   const keepEntries = among([5, 20, 1000])
-  // The head of a segment names all members, twice.
+  // Each segment begins with two lists of all members.
   const segmentBytes = Math.max(Math.ceil(nodes.length / 8), among([1, 2, 4, 16])) * 16 * 1024
   const drawn = {
     raft: {
       electionTimeoutMin,
       heartbeatInterval: electionTimeoutMin / 10,
-      // A record fits into a small segment.
+      // A record must fit into a small segment.
       maxMessageBytes: Math.min(segmentBytes / 4, among([512, 4096, 65_536])),
       maxInflightMessages: among([1, 2, 16, 256]),
       maxUncommittedBytes: among([1024, 64 * 1024, 64 * 1024 * 1024]),

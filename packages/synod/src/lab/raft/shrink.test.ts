@@ -4,11 +4,11 @@ import { raftSubject } from './index.ts'
 
 type RaftSubject = typeof raftSubject
 
-// Goal: each plan on the way to a small one can be replayed: it never names a node that does not exist. Method: a
-// failure that needs two faults and nothing else, in a plan in which every list names all nodes, and an operation adds
-// several of them.
+// Goal: every intermediate plan during shrinking can be replayed, because it refers only to nodes that exist. Method:
+// the failure needs just two faults. Every list in the plan refers to other nodes too, and one admin operation adds
+// several nodes.
 
-/** Raft, with an invariant that is broken as long as the plan has both of these faults. */
+/** Raft, with an invariant that is violated as long as the plan has both of these faults. */
 const subject: RaftSubject = {
   ...raftSubject,
   play(plan, stage) {
@@ -39,23 +39,23 @@ function mentioned({ nodes, errands, faults, operations, deviations, skew }: Pla
       ...operations.map(({ node }) => node),
       ...deviations.flatMap(({ link }) => ends(link)),
       ...Object.keys(skew),
-      ...errands.flatMap((errand) => errand.nodes),
+      ...errands.flatMap((adminOperation) => adminOperation.nodes),
     ],
   }
 }
 
-test('what names a node that is left out, or that came with an errand that is, is left out too', () => {
+test('removing a node or an admin operation also removes the events that refer to it', () => {
   const quiet = drawPlan(raftSubject, 3, { nodes: 3, duration: 1000, without: 'all' })
-  const spell = { at: 50, for: 100 }
+  const period = { at: 50, for: 100 }
   const add = (id: string): unknown => ({ type: 'addVoter', id })
   const plan: Plan = {
     ...quiet,
     skew: { a: 1, b: 2, c: 3 },
     faults: [
-      { type: 'partition', shape: 'random', ...spell, links: ['a>d', 'd>a', 'a>e', 'f>a', 'a>b'] },
-      { type: 'blackout', ...spell, except: ['c', 'd'] },
-      { type: 'stall', ...spell, node: 'd' },
-      { type: 'slow', ...spell, node: 'f', turn: 1 },
+      { type: 'partition', shape: 'random', ...period, links: ['a>d', 'd>a', 'a>e', 'f>a', 'a>b'] },
+      { type: 'blackout', ...period, except: ['c', 'd'] },
+      { type: 'stall', ...period, node: 'd' },
+      { type: 'slow', ...period, node: 'f', turn: 1 },
     ],
     errands: [
       {

@@ -3,7 +3,7 @@ import type { RaftNode, WatchedState } from '../../protocols/raft/index.ts'
 import type { Situation } from '../../simulator/index.ts'
 import { whenever } from '../simulation/situations.ts'
 
-/** What is remembered of a node between two events. */
+/** A node's state after its previous event. */
 interface Before {
   incarnation: number
   role: WatchedState['role']
@@ -91,7 +91,7 @@ export const raftSituations: readonly Situation<RaftNode>[] = [
   whenever('a restart found a log', ({ state, incarnation }) => incarnation > 1 && state.log.length > 0),
 ]
 
-/** The newest membership of a node, and the one before it, if the node still has that. */
+/** Returns a node's newest membership and, unless it was compacted, the previous one. */
 function lastTwo({ memberships }: WatchedState): readonly [Membership | undefined, Membership | undefined] {
   return [memberships.at(-1)?.membership, memberships.at(-2)?.membership]
 }
@@ -134,5 +134,5 @@ export const membershipSituations: readonly Situation<RaftNode>[] = [
   },
 ]
 
-/** Invariants do not see a node that has stopped, so the world reports this situation. */
+/** Invariants do not see stopped nodes, so `StoreRun` checks this coverage goal itself. */
 export const removedStopped = 'a removed member stopped'
