@@ -33,40 +33,41 @@ import type {
 import { at, run } from './models/store-run.ts'
 import type { StoreState } from './models/store-run.ts'
 
-// Goal: search, incremental checker and explanations agree with the definition. Method: small random histories, some of
-// whose answers are guessed, are checked by trying every order of every choice of the calls that need not have
-// happened. There are few instants, so that many events share one; an operation takes effect when it is invoked, when
-// it is answered, or long after its client gave up. `SEEDS=50000 THOROUGH=1 npx vitest run brute-force` tries more of them.
+// Goal: the search, the incremental checker and the explanations agree with the definition of linearizability. Method:
+// generate small histories in which some results are random, and check them by trying every order of every subset of
+// the optional calls. Many events share a timestamp. An operation takes effect at its invocation, at its response, or
+// long after its client timed out.
+// `SEEDS=50000 THOROUGH=1 npx vitest run brute-force` runs more seeds.
 
-/** A call of which it is known whether it must have happened; if it did, then between its invocation and its return. */
+/** A call, and whether it must take effect. It can do so only between its invocation and its response. */
 interface Candidate<Operation, Result> {
   readonly call: Call<Operation, Result>
-  readonly isNeeded: boolean
+  readonly isRequired: boolean
 }
 
-/** Whether some order of all that is needed and some of the others respects real time and the model. */
+/** Whether the required calls, with any subset of the others, have an order that respects real time and the model. */
 function isLinearizable<Operation, Result, State>(
   candidates: readonly Candidate<Operation, Result>[],
   model: Model<Operation, Result, State>,
 ): boolean {
   const all = candidates.map((_, i) => i)
-  // As bits: what must be before each call if it is needed, and what must not be before it.
-  const before = all.map((i) => bits(all.filter((k) => candidates[k]?.isNeeded === true && precedes(candidates, k, i))))
+  // Bit sets for each call: the required calls that precede it, and all calls that follow it.
+  const before = all.map((i) => bits(all.filter((k) => candidates[k]?.isRequired === true && precedes(candidates, k, i))))
   const behind = all.map((i) => bits(all.filter((k) => precedes(candidates, i, k))))
-  const needed = bits(all.filter((i) => candidates[i]?.isNeeded === true))
-  const hopeless = new Set<string>()
+  const needed = bits(all.filter((i) => candidates[i]?.isRequired === true))
+  const deadEnds = new Set<string>()
   const extend = (placed: number, state: State): boolean => {
     if ((placed & needed) === needed) return true
     const here = `${placed} ${JSON.stringify(state)}`
-    if (hopeless.has(here)) return false
-    const canGoOn = candidates.some(({ call }, i) => {
+    if (deadEnds.has(here)) return false
+    const canExtend = candidates.some(({ call }, i) => {
       const isNext =
         ((placed >>> i) & 1) === 0 && ((before[i] ?? 0) & ~placed) === 0 && ((behind[i] ?? 0) & placed) === 0
       const after = isNext ? model.step(state, call.operation, call.result) : undefined
       return after !== undefined && extend(placed | (1 << i), after)
     })
-    if (!canGoOn) hopeless.add(here)
-    return canGoOn
+    if (!canExtend) deadEnds.add(here)
+    return canExtend
   }
   return extend(0, model.initial)
 }
@@ -75,35 +76,35 @@ function bits(places: readonly number[]): number {
   return places.reduce((sum, place) => sum | (1 << place), 0)
 }
 
-/** Real time, in which what shares an instant is not ordered, and the order of each client. */
+/** The real-time order. Events with the same timestamp are ordered only within one client. */
 function precedes(candidates: readonly Candidate<unknown, unknown>[], i: number, k: number): boolean {
   const [a, b] = [candidates[i]?.call, candidates[k]?.call]
   if (a === undefined || b === undefined || i === k) return false
   return a.returned < b.invoked || (a.client === b.client && a.returned === b.invoked && i < k)
 }
 
-/** How a model is used: what clients ask, what is true, and what is not. */
-interface Use<Operation, Result, State> {
+/** Generates operations for a model, with correct and random results. */
+interface Workload<Operation, Result, State> {
   readonly model: Model<Operation, Result, State>
   readonly operation: (random: RandomState) => Operation
   readonly answer: (state: State, operation: Operation, random: RandomState) => Result
   readonly guess: (operation: Operation, random: RandomState) => Result
-  /** What an observer sees of a change. */
+  /** The changes that an observer sees between two states. */
   readonly changes?: (before: State, after: State) => { revision: number; changes: readonly Change[] } | undefined
 }
 
 function randomHistory<Operation, Result, State>(
   random: RandomState,
-  { model, operation: draw, answer, guess, changes }: Use<Operation, Result, State>,
+  { model, operation: draw, answer, guess, changes }: Workload<Operation, Result, State>,
 ): History<Operation, Result> {
   const recorder = new Recorder<Operation, Result>(model.name)
   const inFlight = new Map<string, { operation: Operation; result?: Result }>()
   const late: Operation[] = []
-  const [events, clients, pace] = [6 + choose(random, 8), 2 + choose(random, 3), 1 + choose(random, 3)]
+  const [events, clients, timeStep] = [6 + choose(random, 8), 2 + choose(random, 3), 1 + choose(random, 3)]
   const [lost, wrong] = [[0, 1, 4, 7][choose(random, 4)] ?? 0, [2, 4, 8][choose(random, 3)] ?? 2]
   let { initial: state } = model
   let time = 0
-  const happen = (operation: Operation): Result => {
+  const execute = (operation: Operation): Result => {
     const result = answer(state, operation, random)
     const after = model.step(state, operation, result) ?? state
     const seen = choose(random, 3) === 0 ? changes?.(state, after) : undefined
@@ -112,15 +113,15 @@ function randomHistory<Operation, Result, State>(
     return result
   }
   for (let i = 0; i < events; i++) {
-    time += choose(random, pace)
+    time += choose(random, timeStep)
     if (late.length > 0 && choose(random, 3) === 0)
-      for (const operation of late.splice(choose(random, late.length), 1)) happen(operation)
+      for (const operation of late.splice(choose(random, late.length), 1)) execute(operation)
     const client = `c${choose(random, clients)}`
     const waiting = inFlight.get(client)
     if (waiting === undefined) {
       const operation = draw(random)
       recorder.invoke(client, time, operation)
-      inFlight.set(client, choose(random, 2) === 0 ? { operation, result: happen(operation) } : { operation })
+      inFlight.set(client, choose(random, 2) === 0 ? { operation, result: execute(operation) } : { operation })
       continue
     }
     inFlight.delete(client)
@@ -132,14 +133,14 @@ function randomHistory<Operation, Result, State>(
     } else if (fate === 9 && (result === undefined || choose(random, 3) === 0)) {
       recorder.rejected(client, time, 'no leader')
     } else {
-      const truth = result === undefined ? happen(operation) : result
+      const truth = result === undefined ? execute(operation) : result
       recorder.ok(client, time, choose(random, wrong) === 0 ? guess(operation, random) : truth)
     }
   }
   return recorder.history()
 }
 
-/** The calls of each part that may have happened. */
+/** Returns the calls that were not rejected, by partition. */
 function partsOf<Operation, Result, State>(
   { events }: Pick<History<Operation, Result>, 'events'>,
   model: Model<Operation, Result, State>,
@@ -159,14 +160,14 @@ function definition<Operation, Result, State>(
 ): 'linearizable' | 'not-linearizable' {
   const isGood = partsOf(history, model).every((calls) =>
     isLinearizable(
-      calls.map((call) => ({ call, isNeeded: call.outcome === 'ok' })),
+      calls.map((call) => ({ call, isRequired: call.outcome === 'ok' })),
       model,
     ),
   )
   return isGood ? 'linearizable' : 'not-linearizable'
 }
 
-/** Both ways of checking, with and without limits. */
+/** Compares both checkers with the definition, with and without limits. */
 function expectVerdicts<Operation, Result, State>(
   history: History<Operation, Result>,
   model: Model<Operation, Result, State>,
@@ -174,17 +175,17 @@ function expectVerdicts<Operation, Result, State>(
 ): 'linearizable' | 'not-linearizable' {
   const expected = definition(history, model)
   expect(check(history, model).outcome, 'by the search').toBe(expected)
-  expect([expected, 'unknown'], 'in few steps').toContain(
+  expect([expected, 'unknown'], 'with a step limit').toContain(
     check(history, model, { steps: 1 + choose(random, 20) }).outcome,
   )
-  expect([expected, 'unknown'], 'in few bytes').toContain(
+  expect([expected, 'unknown'], 'with a memory limit').toContain(
     check(history, model, { bytes: 3000 + choose(random, 9000) }).outcome,
   )
   const checker = new IncrementalChecker(model)
-  const isEachLookedAt = choose(random, 8) === 0
+  const checksEachEvent = choose(random, 8) === 0
   for (const [i, event] of history.events.entries()) {
     const verdict = checker.feed(event)
-    if (!isEachLookedAt) continue
+    if (!checksEachEvent) continue
     expect(verdict, `after event ${i + 1}`).toBe(definition({ events: history.events.slice(0, i + 1) }, model))
   }
   expect(checker.verdict, 'incrementally').toBe(expected)
@@ -194,7 +195,7 @@ function expectVerdicts<Operation, Result, State>(
   return expected
 }
 
-/** A reported part is wrong whatever became of all other calls, and an unreported one is not. */
+/** Checks that the proof and the window are not linearizable, whatever happened to the other calls. */
 function expectProofs<Operation, Result, State>(
   history: History<Operation, Result>,
   model: Model<Operation, Result, State>,
@@ -202,25 +203,25 @@ function expectProofs<Operation, Result, State>(
   const verdict = check(history, model)
   if (verdict.outcome !== 'not-linearizable') throw new Error(verdict.outcome)
   const { blocked, calls } = verdict
-  const isWrong = (all: readonly Call<Operation, Result>[], isNeeded: (call: Call) => boolean): boolean =>
+  const isRefuted = (all: readonly Call<Operation, Result>[], isRequired: (call: Call) => boolean): boolean =>
     !isLinearizable(
-      all.map((call) => ({ call, isNeeded: call.outcome === 'ok' && isNeeded(call) })),
+      all.map((call) => ({ call, isRequired: call.outcome === 'ok' && isRequired(call) })),
       model,
     )
   const isAmong = (some: readonly Call[], call: Call): boolean => some.some((one) => isSame(one, call))
   expect(partsOf(history, model)).toContainEqual(calls)
   const { window, proof } = explain(verdict, model)
   expect(proof.every((one) => isAmong(calls, one))).toBe(true)
-  const proves = isWrong(calls, (call) => isAmong(proof, call))
+  const proves = isRefuted(calls, (call) => isAmong(proof, call))
   expect(proves, 'the proof').toBe(true)
 
-  // The window and the blocked call rely on what all answers tell of calls with unknown outcome.
+  // The window and the blocked call use all responses as evidence about calls with an unknown outcome.
   const known = model.prepare?.(calls) ?? calls
-  expect([isWrong(known, ({ returned }) => returned <= blocked.returned), isAmong(window, blocked)]).toEqual([
+  expect([isRefuted(known, ({ returned }) => returned <= blocked.returned), isAmong(window, blocked)]).toEqual([
     true,
     true,
   ])
-  expect(isWrong(known, ({ returned }) => returned < blocked.returned)).toBe(false)
+  expect(isRefuted(known, ({ returned }) => returned < blocked.returned)).toBe(false)
   const quiescence = Math.max(
     -1,
     ...known
@@ -228,8 +229,8 @@ function expectProofs<Operation, Result, State>(
       .filter((time) => window.every(({ invoked }) => invoked > time))
       .filter((time) => !known.some((call) => isOpen(call, time) && call.returned <= blocked.returned)),
   )
-  const isImpossible = isWrong(known, (call) => call.returned <= quiescence || isAmong(window, call))
-  expect(isImpossible, 'the window, after what was before').toBe(true)
+  const isImpossible = isRefuted(known, (call) => call.returned <= quiescence || isAmong(window, call))
+  expect(isImpossible, 'the window, after the earlier calls').toBe(true)
 }
 
 function isOpen({ invoked, returned, outcome }: Call, time: number): boolean {
@@ -247,35 +248,35 @@ function isSame(a: Call, b: Call): boolean {
 
 const seeds = Number(process.env['SEEDS'] ?? 700)
 
-function testAgainstDefinition<Operation, Result, State>(name: string, use: Use<Operation, Result, State>): void {
-  test(`${name} is judged, and explained, as the definition says`, { timeout: 60_000 + 50 * seeds }, () => {
+function testAgainstDefinition<Operation, Result, State>(name: string, workload: Workload<Operation, Result, State>): void {
+  test(`verdicts and explanations for ${name} match the definition`, { timeout: 60_000 + 50 * seeds }, () => {
     const seen = { linearizable: 0, 'not-linearizable': 0 }
     for (let seed = 1; seed <= seeds; seed++) {
       const random = seeded(seed)
-      const history = randomHistory(random, use)
+      const history = randomHistory(random, workload)
       try {
-        const verdict = expectVerdicts(history, use.model, random)
+        const verdict = expectVerdicts(history, workload.model, random)
         seen[verdict]++
-        if (verdict === 'not-linearizable') expectProofs(history, use.model)
+        if (verdict === 'not-linearizable') expectProofs(history, workload.model)
       } catch (error) {
         throw new Error(`seed ${seed}:\n${history.events.map((event) => JSON.stringify(event)).join('\n')}`, {
           cause: error,
         })
       }
     }
-    // Both kinds occur often enough to mean something.
+    // Both verdicts must be common, or the test would prove little.
     expect(Math.min(...Object.values(seen))).toBeGreaterThan(seeds / 8)
   })
 }
 
 const flip = (random: RandomState): boolean => choose(random, 2) === 0
 
-/** The answer that the model itself gives. */
+/** Returns the model's own function for computing results. */
 function answerOf<Operation, Result, State>(
   model: Model<Operation, Result, State>,
 ): (state: State, operation: Operation) => Result {
   const answer = model.answer?.bind(model)
-  if (answer === undefined) throw new Error(`${model.name} has more than one answer`)
+  if (answer === undefined) throw new Error(`${model.name} does not implement answer()`)
   return answer
 }
 
@@ -331,7 +332,7 @@ testAgainstDefinition('a lock', {
   guess: (_, random) => flip(random),
 })
 
-testAgainstDefinition('a register that keeps what it likes', {
+testAgainstDefinition('a nondeterministic register', {
   model: nondeterministicRegister(),
   operation: (random): SubsetOperation => {
     const kind = choose(random, 3)
@@ -390,11 +391,11 @@ function storeAnswer(state: StoreState, operation: StoreOperation, random: Rando
 
 const storeModel = store()
 
-const storeUse: Use<StoreOperation, StoreResult, StoreState> = {
+const storeWorkload: Workload<StoreOperation, StoreResult, StoreState> = {
   model: storeModel,
   operation: storeOperation,
   answer: storeAnswer,
-  // True of another past, or an error, which carries no revision.
+  // Returns a result from a different history, or an error, which has no revision.
   guess: (operation, random) => {
     const mayBeRefused = operation.type === 'compact' || operation.type === 'txn'
     if (mayBeRefused && flip(random)) return { type: 'error', error: flip(random) ? 'compacted' : 'future-revision' }
@@ -406,10 +407,10 @@ const storeUse: Use<StoreOperation, StoreResult, StoreState> = {
   changes: (before, after) => (after.revision === before.revision ? undefined : after),
 }
 
-testAgainstDefinition('a store with compactions', storeUse)
+testAgainstDefinition('a store with compactions', storeWorkload)
 
-testAgainstDefinition('a store that refuses', {
-  ...storeUse,
+testAgainstDefinition('a store with frequent errors', {
+  ...storeWorkload,
   operation: (random): StoreOperation => {
     const kind = choose(random, 4)
     if (kind === 0) return { type: 'compact', revision: 2 + choose(random, 2) }

@@ -11,12 +11,15 @@ import type {
   RegisterResult,
 } from './index.ts'
 
-// Goal: the meaning of outcomes, instants and limits; and the errors of other checkers, by their issue numbers. Method:
-// histories of a few operations whose verdict is obvious, and large ones under limits with the test's own clock.
+// Goal: pin the semantics of outcomes, equal timestamps and limits, and avoid known bugs of other checkers. Method:
+// short histories with an obvious verdict, and large ones that are checked under limits with a fake clock.
 
 type Event = HistoryEvent<RegisterOperation, RegisterResult>
 
-/** `w1 a 0 5` writes 1 from 0 to 5; `r1` reads it; `c12` sets 2 for 1; a `?` or `!` at the end: unknown, rejected. */
+/**
+ * `w1 a 0 5` means that client a writes 1 from time 0 to 5. `r1` reads 1, and `c12` swaps 1 for 2. The suffix `?` marks
+ * an unknown outcome, and `!` a rejection.
+ */
 function events(...texts: string[]): Event[] {
   const all = texts.flatMap((text): Event[] => {
     const [what = '', client = '', from, to] = text.split(' ')
@@ -56,32 +59,32 @@ describe('an operation of unknown outcome', () => {
   test('may have happened', () => {
     expect(outcome('w1? a 0 5', 'r1 b 6 7')).toBe('linearizable')
   })
-  test('may have not', () => {
+  test('may not have happened', () => {
     expect(outcome('w1? a 0 5', 'r0 b 6 7')).toBe('linearizable')
   })
   test('may happen long after its client gave up', () => {
     expect(outcome('w1? a 0 5', 'r0 b 6 7', 'r1 b 8 9')).toBe('linearizable')
   })
-  test('happens once', () => {
+  test('happens at most once', () => {
     expect(outcome('w1? a 0 5', 'r1 b 6 7', 'w2 b 8 9', 'r1 b 10 11')).toBe('not-linearizable')
   })
   test('does not happen before its invocation', () => {
     expect(outcome('r1 b 0 1', 'w1? a 2 3')).toBe('not-linearizable')
   })
-  test('is one that is still in flight at the end', () => {
+  test('results if it is still in flight when the history ends', () => {
     const history = { model: 'register', events: events('w1 a 0 9', 'r1 b 1 2').slice(0, 3) }
     expect(check(history, register(0)).outcome).toBe('linearizable')
   })
 })
 
-describe('two equal operations of unknown outcome can stand for each other', () => {
-  test('but not before an answer that one of them waits for', () => {
-    // Both were invoked at 5. That of `a` comes after the read that needs it; that of `b` need not.
+describe('identical operations with an unknown outcome are interchangeable', () => {
+  test("unless one must follow its client's previous response", () => {
+    // Both writes start at time 5. a's write must follow the read that needs it, but b's need not.
     expect(outcome('r1 a 0 5', 'w1? a 5 9', 'w1? b 5 9')).toBe('linearizable')
     expect(outcome('r1 a 0 5', 'w1? a 5 9', 'w1? b 6 9')).toBe('not-linearizable')
   })
 
-  test('so that twelve of them cost little, each invoked when its client was answered', () => {
+  test("so twelve of them are cheap, even if each starts at its client's previous response", () => {
     const recorder = new Recorder<KeyValueOperation, KeyValueResult>('key-value')
     for (let i = 0; i < 12; i++) {
       recorder.invoke(`c${i}`, i, { type: 'get', key: 'k' })
@@ -105,7 +108,7 @@ test('an empty history is linearizable', () => {
   expect(outcome()).toBe('linearizable')
 })
 
-test('events that do not pair are refused by number', () => {
+test('unpaired events are rejected with their position', () => {
   const [invoke, ok] = events('w1 a 0 5') as [Event, Event]
   const wrong =
     (...all: Event[]) =>
@@ -126,14 +129,14 @@ describe('porcupine#40: events at one instant are not ordered', () => {
   test('operations that take no time are concurrent', () => {
     expect(outcome('w1 a 5 5', 'r0 b 5 5', 'r1 c 5 5')).toBe('linearizable')
   })
-  test('but a client still has its own order', () => {
+  test("one client's operations keep their order", () => {
     expect(outcome('w1 a 0 5', 'r0 a 5 6')).toBe('not-linearizable')
     expect(outcome('w1 a 5 5', 'r0 a 5 5')).toBe('not-linearizable')
   })
 })
 
 /** Many clients append at once, then a read returns a value that was never appended: every order leads to another state. */
-function hopeless(writes: number): History<KeyValueOperation, KeyValueResult> {
+function intractable(writes: number): History<KeyValueOperation, KeyValueResult> {
   const recorder = new Recorder<KeyValueOperation, KeyValueResult>('key-value')
   for (let i = 0; i < writes; i++) recorder.invoke(`w${i}`, 0, { type: 'append', key: 'k', value: `${i} ` })
   for (let i = 0; i < writes; i++) recorder.ok(`w${i}`, 1, null)
@@ -142,8 +145,8 @@ function hopeless(writes: number): History<KeyValueOperation, KeyValueResult> {
   return recorder.history()
 }
 
-describe('limits hold', () => {
-  test('porcupine#44, etcd#21606: time, even where each call of the model takes long', () => {
+describe('limits', () => {
+  test('porcupine#44, etcd#21606: the time limit holds even if the model is slow', () => {
     let now = 0
     const model = keyValue()
     const slow: typeof model = {
@@ -153,27 +156,27 @@ describe('limits hold', () => {
         return model.step(state, operation, result)
       },
     }
-    const verdict = check(hopeless(40), slow, { milliseconds: 1000, clock: () => now })
+    const verdict = check(intractable(40), slow, { milliseconds: 1000, clock: () => now })
     expect(verdict).toMatchObject({ outcome: 'unknown', limit: 'time', unfinished: ['k'] })
     expect(now).toBeLessThanOrEqual(1100)
   })
 
-  test('etcd#21928, porcupine#3: memory, by its own account', () => {
+  test('etcd#21928, porcupine#3: estimated memory use stays within the limit', () => {
     for (const megabytes of [1, 4, 16]) {
       const bytes = megabytes * 2 ** 20
-      const verdict = check(hopeless(40), keyValue(), { bytes })
+      const verdict = check(intractable(40), keyValue(), { bytes })
       expect(verdict).toMatchObject({ outcome: 'unknown', limit: 'memory' })
       expect(verdict.bytes).toBeLessThanOrEqual(bytes)
       expect(verdict.bytes).toBeGreaterThan(bytes / 4)
     }
   })
 
-  test('porcupine#6: steps, so that what never ends ends', () => {
-    const verdict = check(hopeless(400), keyValue(), { steps: 20_000 })
+  test('porcupine#6: the step limit stops an intractable search', () => {
+    const verdict = check(intractable(400), keyValue(), { steps: 20_000 })
     expect(verdict).toMatchObject({ outcome: 'unknown', limit: 'steps', steps: 20_000 })
   })
 
-  test('a partition that is too hard does not hide that another one is wrong', () => {
+  test('an intractable partition does not hide a violation in another', () => {
     const recorder = new Recorder<
       { type: 'get'; key: string } | { type: 'append'; key: string; value: string },
       string | null
@@ -189,25 +192,25 @@ describe('limits hold', () => {
     expect(verdict.steps).toBeLessThan(3000)
   })
 
-  test('a limit of time needs a clock', () => {
-    expect(() => check(hopeless(1), keyValue(), { milliseconds: 1 })).toThrow(TypeError)
+  test('a time limit requires a clock', () => {
+    expect(() => check(intractable(1), keyValue(), { milliseconds: 1 })).toThrow(TypeError)
   })
 
-  test('the incremental checker says that its bound was hit', () => {
+  test('the incremental checker reports unknown at its limit', () => {
     const checker = new IncrementalChecker(keyValue(), 100)
-    for (const event of hopeless(40).events) checker.feed(event)
+    for (const event of intractable(40).events) checker.feed(event)
     expect(checker.verdict).toBe('unknown')
   })
 })
 
-test('knossos#10: the memo tells states apart, not only what was placed', () => {
+test('knossos#10: the cache key includes the state, not only the placed calls', () => {
   // Both writes are placed before the reads are; only the second order that is tried leaves 1.
   expect(outcome('w1 a 0 9', 'w2 b 0 9', 'r1 c 10 11')).toBe('linearizable')
   expect(outcome('w2 a 0 9', 'w1 b 0 9', 'r1 c 10 11')).toBe('linearizable')
   expect(outcome('w1 a 0 9', 'w2 b 0 9', 'r1 c 10 11', 'r2 c 12 13')).toBe('not-linearizable')
 })
 
-test('knossos#25, #26: a model with infinitely many states is asked only for those that are reached', () => {
+test('knossos#25, #26: an infinite model is evaluated only in the states that are reached', () => {
   let asked = 0
   const counter: Model<'increment', number, number> = {
     name: 'counter',
@@ -230,12 +233,12 @@ test('knossos#25, #26: a model with infinitely many states is asked only for tho
   expect(asked).toBe(100)
 })
 
-test('a pure operation that changes the state is a mistake of the model, and said to be one', () => {
+test('a pure operation that changes the state is reported as a bug in the model', () => {
   const wrong = { ...set(), isPure: () => true }
   const recorder = new Recorder<{ type: 'add'; value: number }, null>('set')
   recorder.invoke('a', 0, { type: 'add', value: 1 })
   recorder.ok('a', 1, null)
-  expect(() => check(recorder.history(), wrong)).toThrow('model: a pure operation changes no state')
+  expect(() => check(recorder.history(), wrong)).toThrow('model: a pure operation must not change the state')
 })
 
 test('a non-deterministic model follows every choice', () => {

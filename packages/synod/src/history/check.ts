@@ -65,35 +65,35 @@ export function check<Operation, Result, State>(
     operations: calls.length,
   })
 
-  let turns = [...parts].map(([name, part]) => new Turn(name, part, model))
+  let tasks = [...parts].map(([name, part]) => new PartitionSearch(name, part, model))
   const unfinished: string[] = []
   let limit: Exhausted = 'memory'
-  for (let budget = firstBudget; turns.length > 0; budget *= 2) {
-    const paused: typeof turns = []
-    for (const turn of turns) {
-      const found = turn.run(budget, meter)
+  for (let budget = firstBudget; tasks.length > 0; budget *= 2) {
+    const paused: typeof tasks = []
+    for (const task of tasks) {
+      const found = task.run(budget, meter)
       if (found === 'not-linearizable') {
-        const { name, search } = turn
-        const blocked = present(search?.problem.calls[search.blockedBy], 'what cannot be linearized ends at a return')
+        const { name, search } = task
+        const blocked = present(search?.problem.calls[search.blockedBy], 'a failed search must have a blocked call')
         const all = partition(happened, model).get(name) ?? []
         return { ...cost(), outcome: found, partition: name, calls: all, blocked }
-      } else if (found === 'paused') paused.push(turn)
+      } else if (found === 'paused') paused.push(task)
       else if (found !== 'linearizable') {
         limit = found
-        unfinished.push(turn.name)
-        // Another partition may still decide with the memory that this one frees.
+        unfinished.push(task.name)
+        // Another partition may still find a violation with the memory that this one frees.
         if (found !== 'memory')
-          return { ...cost(), outcome: 'unknown', limit, unfinished: turns.map(({ name }) => name) }
+          return { ...cost(), outcome: 'unknown', limit, unfinished: tasks.map(({ name }) => name) }
       }
     }
-    turns = paused
+    tasks = paused
   }
   if (unfinished.length > 0) return { ...cost(), outcome: 'unknown', limit, unfinished }
   return { ...cost(), outcome: 'linearizable' }
 }
 
-/** One partition. Its search is created at its first turn, and kept while it is paused. */
-class Turn<Operation, Result, State> {
+/** One partition's search, which is created on first use and kept while it is paused. */
+class PartitionSearch<Operation, Result, State> {
   readonly name: string
   readonly calls: readonly Call<Operation, Result>[]
   search: Search<Operation, Result, State> | undefined

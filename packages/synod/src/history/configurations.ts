@@ -54,22 +54,22 @@ export interface Configurations<Operation> {
  * Lowe's just-in-time linearization (2017, §5), which works while the history is being recorded. After each response it
  * keeps all configurations that explain it, and places other open calls only where that is needed. For a call that may
  * have taken effect without changing the state, it records the possible results until the response arrives. Throws
- * `LimitReached` if one step produces more than `most` configurations.
+ * `LimitReached` if one step produces more than `limit` configurations.
  */
 export class JustInTime<Operation, Result> {
   private readonly model: Model<Operation, Result, unknown>
-  private readonly most: number
+  private readonly limit: number
   private readonly encode: ((state: unknown) => string) | undefined
-  /** Numbers of states and answers, by their text. */
+  /** The IDs of states and results, by their encoding. */
   private ids = new Map<string, number>()
   private values: unknown[] = []
   private texts: (string | undefined)[] = []
   /** For a model that distinguishes states by lineage: the state after each operation, by its text. */
-  private led = new Map<number, Map<string, number>>()
+  private transitions = new Map<number, Map<string, number>>()
 
-  constructor(model: Model<Operation, Result, unknown>, most: number) {
+  constructor(model: Model<Operation, Result, unknown>, limit: number) {
     this.model = model
-    this.most = most
+    this.limit = limit
     const { nondeterministic } = model
     if (nondeterministic !== undefined) this.encode = (state) => nondeterministic.encode(state)
     else this.encode = model.encode === 'lineage' ? undefined : model.encode
@@ -94,9 +94,9 @@ export class JustInTime<Operation, Result> {
 
   /** Notes that the same client invoked its next call at the instant of this call's response. */
   awaited(from: Configurations<Operation>, id: number): Configurations<Operation> {
-    const call = present(from.open.get(id), 'what is answered was invoked')
+    const call = present(from.open.get(id), 'a response must have an invocation')
     const open = new Map(from.open).set(id, { ...call, isAwaited: true })
-    const found = new Antichain(this.most)
+    const found = new Antichain(this.limit)
     for (const one of from.all) {
       const own = one.idle.find((idle) => idle.id === id)
       found.add(
@@ -110,11 +110,11 @@ export class JustInTime<Operation, Result> {
 
   /** Returns the configurations that explain the response, which may be none. */
   answered(from: Configurations<Operation>, id: number, result: Result): Configurations<Operation> {
-    const call = present(from.open.get(id), 'what is answered was invoked')
+    const call = present(from.open.get(id), 'a response must have an invocation')
     const open = new Map(from.open)
     open.delete(id)
-    const found = new Antichain(this.most)
-    const seen = new Antichain(this.most)
+    const found = new Antichain(this.limit)
+    const seen = new Antichain(this.limit)
     const unplaced: Configuration[] = []
     for (const one of from.all) {
       const own = one.placed.find((placed) => placed.id === id)
@@ -137,7 +137,7 @@ export class JustInTime<Operation, Result> {
     return { open, all: found.members() }
   }
 
-  /** The call certainly did not happen: configurations that need it are removed. */
+  /** Removes the configurations in which the rejected call took effect. */
   rejected(from: Configurations<Operation>, id: number): Configurations<Operation> {
     const open = new Map(from.open)
     open.delete(id)
@@ -145,10 +145,10 @@ export class JustInTime<Operation, Result> {
     return { open, all: all.map((one) => without(one, id)) }
   }
 
-  /** The call may have happened, or may still: it stays open. */
+  /** Keeps the call open, because it may take effect at any time. */
   unknown(from: Configurations<Operation>, id: number): Configurations<Operation> {
-    const call = present(from.open.get(id), 'what is not answered was invoked')
-    const found = new Antichain(this.most)
+    const call = present(from.open.get(id), 'an unknown outcome must have an invocation')
+    const found = new Antichain(this.limit)
     for (const one of from.all) {
       const isPlaced = one.placed.some((placed) => placed.id === id)
       found.add(isPlaced ? { ...without(one, id), used: inserted(one.used, id) } : without(one, id))
@@ -156,13 +156,13 @@ export class JustInTime<Operation, Result> {
     return { open: new Map(from.open).set(id, { ...call, isUnknown: true }), all: found.members() }
   }
 
-  /** Forgets every state and answer that no configuration needs. */
+  /** Discards the states and results that no configuration uses. */
   compact(from: Configurations<Operation>): Configurations<Operation> {
-    const { values, texts, led } = this
+    const { values, texts, transitions } = this
     this.ids = new Map()
     this.values = []
     this.texts = []
-    this.led = new Map()
+    this.transitions = new Map()
     const moved = new Map<number, number>()
     const move = (id: number): number => {
       if (id < 0) return id
@@ -176,9 +176,9 @@ export class JustInTime<Operation, Result> {
       idle: idle.map(({ id, tokens }) => ({ id, tokens: tokens.map(move) })),
       used,
     }))
-    for (const [state, steps] of led) {
+    for (const [state, steps] of transitions) {
       const kept = [...steps].flatMap(([text, to]): [string, number][] => (moved.has(to) ? [[text, move(to)]] : []))
-      if (moved.has(state) && kept.length > 0) this.led.set(move(state), new Map(kept))
+      if (moved.has(state) && kept.length > 0) this.transitions.set(move(state), new Map(kept))
     }
     return { open: from.open, all }
   }
@@ -187,12 +187,12 @@ export class JustInTime<Operation, Result> {
     return this.values[one.state]
   }
 
-  /** How many states and answers are kept. */
+  /** The number of stored states and results. */
   get size(): number {
     return this.values.length
   }
 
-  /** The present states of all configurations, each once, as text. */
+  /** Describes the distinct current states of all configurations. */
   describe(from: Configurations<Operation>): string[] {
     const { nondeterministic } = this.model
     const text = (state: unknown): string =>
@@ -223,7 +223,7 @@ export class JustInTime<Operation, Result> {
     )
   }
 
-  /** Notes the answers of all idle calls that change nothing in the new state: they may have taken effect there. */
+  /** Records a possible result for each idle call that could take effect in this state without changing it. */
   private note(one: Configuration, open: ReadonlyMap<number, OpenCall<Operation>>): Configuration {
     if (one.idle.length === 0) return one
     const idle = one.idle.map((own) => {
@@ -251,21 +251,21 @@ export class JustInTime<Operation, Result> {
 
   private tokenOf(state: number, { operation }: OpenCall<Operation>): Token {
     if (this.model.answer === undefined || this.model.nondeterministic !== undefined) return state
-    return this.intern(answerText(this.model.answer(this.values[state], operation)), undefined)
+    return this.intern(encodeResult(this.model.answer(this.values[state], operation)), undefined)
   }
 
   private afterOf(state: number): number {
     return this.model.nondeterministic === undefined ? -1 : state
   }
 
-  /** Whether a call that took effect gave this answer. `after`: the state after it. */
+  /** Whether a call that took effect, and led to the state `after`, could have returned this result. */
   private fits(token: Token, after: number, call: OpenCall<Operation>, result: Result): boolean {
     if (this.model.nondeterministic !== undefined) return this.next(token, call, result).includes(after)
-    if (this.model.answer !== undefined) return this.ids.get(answerText(result)) === token
+    if (this.model.answer !== undefined) return this.ids.get(encodeResult(result)) === token
     return this.model.step(this.values[token], call.operation, result) !== undefined
   }
 
-  /** The states after the call, none if it cannot answer `result` here. */
+  /** Returns the possible states after the call, or none if it cannot return `result` in this state. */
   private next(state: number, call: OpenCall<Operation>, result: Result | undefined): number[] {
     const value = this.values[state]
     const { nondeterministic } = this.model
@@ -275,9 +275,9 @@ export class JustInTime<Operation, Result> {
     if (after === undefined) return []
     if (after === value) return [state]
     if (this.encode !== undefined) return [this.internState(after)]
-    const led = this.led.get(state) ?? new Map<string, number>()
-    const id = led.get(call.text) ?? this.internState(after)
-    this.led.set(state, led.set(call.text, id))
+    const transitions = this.transitions.get(state) ?? new Map<string, number>()
+    const id = transitions.get(call.text) ?? this.internState(after)
+    this.transitions.set(state, transitions.set(call.text, id))
     return [id]
   }
 
@@ -288,7 +288,7 @@ export class JustInTime<Operation, Result> {
   private intern(text: string | undefined, value: unknown): number {
     const known = text === undefined ? undefined : this.ids.get(text)
     if (known !== undefined) return known
-    if (this.values.length >= 16 * this.most) throw new LimitReached('memory')
+    if (this.values.length >= 16 * this.limit) throw new LimitReached('memory')
     this.texts.push(text)
     const id = this.values.push(value) - 1
     if (text !== undefined) this.ids.set(text, id)
@@ -296,7 +296,7 @@ export class JustInTime<Operation, Result> {
   }
 }
 
-function answerText(answer: unknown): string {
+function encodeResult(answer: unknown): string {
   return `answer ${JSON.stringify(answer)}`
 }
 
@@ -328,20 +328,20 @@ function withPlaced(one: Configuration, own: Placed): Configuration {
 /** A set of configurations in which none subsumes another. */
 class Antichain {
   private readonly groups = new Map<string, Configuration[]>()
-  private readonly most: number
+  private readonly limit: number
   private added = 0
 
-  constructor(most: number) {
-    this.most = most
+  constructor(limit: number) {
+    this.limit = limit
   }
 
   /** Returns false if the set already has this configuration, or one that subsumes it. */
   add(one: Configuration): boolean {
     const key = `${one.state} ${one.placed.map(({ id, token, after }) => `${id},${token},${after}`).join(' ')}`
     const group = this.groups.get(key) ?? []
-    if (group.some((other) => canDoAll(other, one))) return false
-    if (++this.added > this.most) throw new LimitReached('memory')
-    this.groups.set(key, [...group.filter((other) => !canDoAll(one, other)), one])
+    if (group.some((other) => subsumes(other, one))) return false
+    if (++this.added > this.limit) throw new LimitReached('memory')
+    this.groups.set(key, [...group.filter((other) => !subsumes(one, other)), one])
     return true
   }
 
@@ -354,7 +354,7 @@ class Antichain {
  * Whether `first` subsumes `second`, given the same state and placed calls: it has used no additional unknown calls,
  * and its idle calls have at least the same possible results.
  */
-function canDoAll(first: Configuration, second: Configuration): boolean {
+function subsumes(first: Configuration, second: Configuration): boolean {
   if (!first.used.every((id) => second.used.includes(id))) return false
   return second.idle.every(({ id, tokens }, i) => {
     const own = first.idle[i]

@@ -15,11 +15,11 @@ export interface Drawing {
   readonly lanes: readonly string[]
   /** In the order of invocation. */
   readonly calls: readonly DrawnCall[]
-  /** Each is a linearization of some calls of a partition: calls in their order, and the states after each. */
+  /** Linearizations of subsets of a partition's calls, with the state after each call. */
   readonly partials: readonly Partial[]
-  /** The states to whose numbers `Partial` refers. */
+  /** State descriptions, which `Partial.states` refers to by index. */
   readonly states: readonly string[]
-  /** How many operations the history has; more than there are `calls` if only a part is drawn. */
+  /** The number of operations in the history. It exceeds the length of `calls` if only a part is drawn. */
   readonly operations: number
 }
 
@@ -34,29 +34,29 @@ export interface DrawnCall {
   readonly reason?: string
   /** The longest partial linearization found that contains it; missing if none was kept. */
   readonly partial?: number
-  /** `blocked` cannot be placed; `window` is what proves it. */
+  /** `blocked` marks the call that cannot be placed, and `window` the calls that prove it. */
   readonly mark?: 'blocked' | 'window'
 }
 
 export interface Partial {
   readonly order: readonly number[]
-  /** The state before the first, then after each. */
+  /** The initial state, followed by the state after each call. */
   readonly states: readonly number[]
 }
 
 /** Above this many operations, only the failing partition is drawn, and only around the blocked operation. */
 const drawnMax = 10_000
 
-/** How many calls all partial linearizations together may have. */
+/** The maximum total length of all partial linearizations. */
 const partialCallsMax = 300_000
 
-/** The default limit for the steps of finding them. */
+/** The default step limit for finding partial linearizations. */
 const drawingSteps = 300_000
 
 /** The rest of a partial linearization is skipped after this many consecutive calls that already have one as long. */
 const knownInARow = 64
 
-/** Prepares the picture of a history. */
+/** Computes the data for a history's timeline. */
 export function draw<Operation, Result, State>(
   history: History<Operation, Result>,
   model: Model<Operation, Result, State>,
@@ -143,8 +143,7 @@ class Draft<Operation, Result, State> {
     const longest = problem.calls.map((): Int32Array => new Int32Array(0))
     const keep = (order: Int32Array): void => {
       let copy: Int32Array | undefined
-      // Backwards, since early calls were in most of the linearizations before. Usually there is nothing new, and the
-      // end shows that.
+      // Scan backward: early calls usually have a linearization of this length already, so the scan can stop soon.
       let known = 0
       for (let i = order.length - 1; i >= 0 && known < knownInARow; i--) {
         const call = order[i] ?? 0
@@ -203,7 +202,7 @@ class Draft<Operation, Result, State> {
     return id
   }
 
-  /** A call that the model prepared is another object with the same client and instants. */
+  /** The model's `prepare` may have copied the call, so fall back to its client and times. */
   private placeOf(call: Call<Operation, Result>): number {
     return this.places.get(call) ?? this.places.get(instants(call)) ?? -1
   }

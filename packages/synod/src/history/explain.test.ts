@@ -19,8 +19,8 @@ import { arrange } from './problem.ts'
 import { Search } from './search.ts'
 import { thorough } from '../../../../scripts/thorough.ts'
 
-// Goal: what is wrong with a history can be read. Method: recorded clients, one of which read a stale value, and
-// small histories; the window and the proof must themselves be wrong, and every part of them must be needed.
+// Goal: a violation comes with a readable explanation. Method: small histories, and recorded ones with a stale read.
+// The window and the proof must be non-linearizable and minimal.
 
 const folder = join(import.meta.dirname, '../../testdata/histories')
 
@@ -48,19 +48,19 @@ describe('a stale read', () => {
   recorder.ok('late', 610, 7)
   const { explanation, text } = explained(recorder.history())
 
-  test('is the whole window, after what the register held', () => {
+  test("is the only call in the window, which starts from the register's last value", () => {
     expect(explanation.window).toEqual([explanation.blocked])
     expect(explanation).toMatchObject({ blocked: { client: 'late' }, before: ['50'], possible: ['50'], others: 100 })
   })
 
-  test('is proved by another read before it, of a later value', () => {
+  test('is proved by an earlier read of a newer value', () => {
     expect(explanation.proof.map(({ client, result }) => [client, result])).toEqual([
       ['reader', 50],
       ['late', 7],
     ])
   })
 
-  test('is told in words', () => {
+  test('is described in the report', () => {
     expect(text).toContain('not linearizable: 101 operations')
     expect(text).toContain('No order explains read → 7 by client late:')
     expect(text).toMatch(/✗ {2}600 {3}610 {2}late {4}read → 7/)
@@ -72,7 +72,7 @@ describe.each(['register-stale-read.jsonl', 'appends-stale-read.jsonl'])('%s', (
   const history = read(name)
   const { explanation } = explained(history)
 
-  test('has a proof that is wrong whether or not any other happened, and of which no part can be left out', () => {
+  test('has a minimal proof that holds whether or not the other calls took effect', () => {
     const model = modelOf(history)
     const verdict = check(history, model)
     if (verdict.outcome !== 'not-linearizable') throw new Error(verdict.outcome)
@@ -95,7 +95,7 @@ describe.each(['register-stale-read.jsonl', 'appends-stale-read.jsonl'])('%s', (
   })
 })
 
-test('a proof keeps what could have come between, had it not been where it was', () => {
+test('a proof includes the write that overwrote the stale value', () => {
   const recorder = new Recorder<RegisterOperation, RegisterResult>('register')
   recorder.invoke('long', 0, { type: 'read' })
   const one = (
@@ -110,7 +110,7 @@ test('a proof keeps what could have come between, had it not been where it was',
   }
   one('a', 0, 1, { type: 'write', value: 1 }, null)
   one('b', 1.5, 2, { type: 'write', value: 0 }, null)
-  // It fits wherever it is: placed too early, it would end the time in which `write 1` can come last.
+  // This call fits anywhere. Placing it too early would pass the deadline of `write 1`.
   one('c', 3, 4, { type: 'cas', from: 5, to: 6 }, false)
   one('d', 5, 6, { type: 'read' }, 1)
   recorder.ok('long', 9, 0)
@@ -118,7 +118,7 @@ test('a proof keeps what could have come between, had it not been where it was',
   expect(explanation.proof.map(({ client }) => client)).toEqual(['b', 'd'])
 })
 
-describe('a proof about a store stands alone', () => {
+describe('a proof for the store model is self-contained', () => {
   const history = (later: boolean): History => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     const put = (time: number): void => {
@@ -133,13 +133,13 @@ describe('a proof about a store stands alone', () => {
     return recorder.history()
   }
 
-  test.each([false, true])('it has the answer without which an unknown write could have been seen', (later) => {
+  test.each([false, true])('it includes the response that rules out an unknown write', (later) => {
     const { explanation } = explained(history(later))
     expect(explanation.proof.map(({ client }) => client)).toEqual(later ? ['observer', 'a'] : ['a', 'observer'])
   })
 })
 
-thorough('what cannot be followed to the end is explained from the beginning', () => {
+thorough('with too many configurations to track, the explanation starts from the initial state', () => {
   const recorder = new Recorder<KeyValueOperation, string | null>('key-value')
   for (let i = 0; i < 8; i++) recorder.invoke(`c${i}`, 0, { type: 'append', key: 'k', value: `${i}` })
   for (let i = 0; i < 8; i++) recorder.ok(`c${i}`, 1, null)
@@ -152,7 +152,7 @@ thorough('what cannot be followed to the end is explained from the beginning', (
   expect(explanation).toMatchObject({ before: ['""'], possible: [] })
 })
 
-test('of many operations the last fifty are told', () => {
+test('a long window shows only its last fifty operations', () => {
   const recorder = new Recorder<RegisterOperation, RegisterResult>('register')
   recorder.invoke('a', 0, { type: 'read' })
   recorder.ok('a', 1, 1)
@@ -165,7 +165,7 @@ test('of many operations the last fifty are told', () => {
   expect(text).toContain('59    59.5  a       read → 1')
 })
 
-describe('a picture', () => {
+describe('a timeline', () => {
   const recorder = new Recorder<RegisterOperation, RegisterResult>('register')
   recorder.invoke('a', 0, { type: 'write', value: 1 })
   recorder.invoke('b', 0, { type: 'write', value: 2 })
@@ -179,7 +179,7 @@ describe('a picture', () => {
   const model = register(0)
   const verdict = check(history, model)
 
-  test('has a lane for each client, and says of each operation what became of it', () => {
+  test("has a lane for each client, and shows each operation's outcome", () => {
     const drawing = draw(history, model, verdict)
     expect(drawing.lanes).toEqual(['a', 'b', 'c'])
     expect(drawing.calls).toMatchObject([
@@ -191,7 +191,7 @@ describe('a picture', () => {
     expect(drawing.calls[1]).not.toHaveProperty('to')
   })
 
-  test('has for each operation the longest partial linearization through it, with its states', () => {
+  test('has the longest partial linearization that contains each operation, with its states', () => {
     const { calls, partials, states } = draw(history, model, verdict)
     const through = (call: number): string[] | undefined => {
       const partial = partials[calls[call]?.partial ?? -1]
@@ -202,7 +202,7 @@ describe('a picture', () => {
     expect(through(2)).toBeUndefined()
   })
 
-  test('of more than ten thousand operations shows those around what is wrong', () => {
+  test('of more than ten thousand operations shows only those around the violation', () => {
     const long = new Recorder<RegisterOperation, RegisterResult>('register')
     for (let i = 0; i < 12_000; i++) {
       long.invoke('a', 2 * i, { type: 'write', value: i })

@@ -34,16 +34,13 @@ export interface Explanation<Operation = unknown, Result = unknown> {
 
 type Refuted<Operation, Result> = Extract<Verdict<Operation, Result>, { readonly outcome: 'not-linearizable' }>
 
-/** The default limit for the steps of shrinking: half for the window, half for the proof. */
+/** The default step limit for shrinking. The window and the proof get half each. */
 const shrinkingSteps = 1_000_000
 
-/**
- * How many steps a single trial may take, in addition to three times those of the whole refutation: if it has not ended
- * by then, its call counts as needed.
- */
+/** A trial may take this many steps, plus three times those of the full refutation. Beyond that, its calls are kept. */
 const trialSteps = 20_000
 
-/** How many possible starts of a window are searched. */
+/** The maximum number of initial states for a window. */
 const startsMax = 32
 
 /**
@@ -60,26 +57,28 @@ export function explain<Operation, Result, State>(
   const meterOf = (): Meter => new Meter({ ...limits, steps: Math.ceil(steps / 2) })
   const [forWindow, forProof] = [meterOf(), meterOf()]
   const prepare: Prepare<Operation, Result> = (some) => prepared(some, model)
-  const asItIs: Prepare<Operation, Result> = (some) => some
-  // Everything before the window counts too, since it may tell of calls with unknown outcome.
+  const identity: Prepare<Operation, Result> = (some) => some
+  // Calls outside the window count too, as evidence about calls with an unknown outcome.
   const known = upTo(prepare(calls), blocked)
   const { starts, possible } = reach(known, blocked, model)
-  // Calls that returned later than the blocked one were followed without their answers, so too much may seem possible.
+  // `reach` ignores responses after the blocked call's, so its states may allow a linearization. Then start from the
+  // initial state.
   const shrunk =
-    shrink(starts, blocked, model, forWindow, asItIs) ??
-    shrink([beginning(known, model)], blocked, model, forWindow, asItIs)
-  // The proof stands alone. If nothing is wrong up to the blocked call, a later answer has shown the error.
+    shrink(starts, blocked, model, forWindow, identity) ??
+    shrink([initialStart(known, model)], blocked, model, forWindow, identity)
+  // The proof must be self-contained. If the prefix is linearizable by itself, the violation depends on a later
+  // response.
   const prefix = upTo(calls, blocked)
   const proof =
-    shrink([beginning(prefix, model)], blocked, model, forProof, prepare) ??
-    shrink([beginning(calls, model)], blocked, model, forProof, prepare)
-  const before = [...new Set((shrunk?.starts ?? [beginning(known, model)]).map(({ text }) => text))]
-  const window = answeredOf(shrunk?.window ?? known)
+    shrink([initialStart(prefix, model)], blocked, model, forProof, prepare) ??
+    shrink([initialStart(calls, model)], blocked, model, forProof, prepare)
+  const before = [...new Set((shrunk?.starts ?? [initialStart(known, model)]).map(({ text }) => text))]
+  const window = completedOf(shrunk?.window ?? known)
   const others = prefix.length - window.length
-  return { partition, blocked, window, before, possible, others, proof: answeredOf(proof?.window ?? []) }
+  return { partition, blocked, window, before, possible, others, proof: completedOf(proof?.window ?? []) }
 }
 
-/** Adds knowledge of the whole history to the calls. */
+/** Preprocesses calls with evidence from the whole history. */
 type Prepare<Operation, Result> = (calls: readonly Call<Operation, Result>[]) => readonly Call<Operation, Result>[]
 
 function upTo<Operation, Result>(
@@ -89,11 +88,11 @@ function upTo<Operation, Result>(
   return calls.filter(({ invoked }) => invoked <= blocked.returned).map((call) => cut(call, blocked))
 }
 
-function answeredOf<Operation, Result>(calls: readonly Call<Operation, Result>[]): Call<Operation, Result>[] {
+function completedOf<Operation, Result>(calls: readonly Call<Operation, Result>[]): Call<Operation, Result>[] {
   return calls.filter(({ outcome }) => outcome === 'ok').toSorted((a, b) => a.invoked - b.invoked)
 }
 
-/** A call that had not returned when the blocked one did may have happened by then, or not. */
+/** Treats a call as unknown if it was still in flight when the blocked call returned. */
 function cut<Operation, Result>(
   call: Call<Operation, Result>,
   blocked: Call<Operation, Result>,
@@ -101,15 +100,12 @@ function cut<Operation, Result>(
   return call.returned > blocked.returned ? { ...call, outcome: 'unknown', returned: Infinity } : call
 }
 
-/** The call as if it were unknown whether it happened while it was in flight; if it did, it gave the same answer. */
-function loosen<Operation, Result>(call: Call<Operation, Result>): Call<Operation, Result> {
+/** Makes a call optional. If it takes effect, it must still do so within its interval, and with the same result. */
+function asOptional<Operation, Result>(call: Call<Operation, Result>): Call<Operation, Result> {
   return { ...call, outcome: 'unknown' }
 }
 
-/**
- * A possible state at a moment at which nothing was in flight, and the calls that may have happened, or did happen,
- * from then on.
- */
+/** A possible state at a quiescent moment, with the calls that can take effect afterwards. */
 interface Start<Operation, Result, State> {
   readonly state: State
   readonly text: string
@@ -123,7 +119,7 @@ function reach<Operation, Result, State>(
   model: Model<Operation, Result, State>,
 ): { starts: Start<Operation, Result, State>[]; possible: string[] } {
   const checker = new PartChecker(model as Model<Operation, Result, unknown>, 10_000)
-  let starts = [beginning(prefix, model)]
+  let starts = [initialStart(prefix, model)]
   for (const { time, event, isLast } of eventsOf(prefix)) {
     checker.feed(time, event)
     if (checker.verdict === 'unknown') return { starts, possible: [] }
@@ -142,7 +138,7 @@ function reach<Operation, Result, State>(
   return { starts, possible: checker.search.describe(checker.before) }
 }
 
-function beginning<Operation, Result, State>(
+function initialStart<Operation, Result, State>(
   calls: readonly Call<Operation, Result>[],
   model: Model<Operation, Result, State>,
 ): Start<Operation, Result, State> {
@@ -156,11 +152,11 @@ function textOf<Operation, Result, State>(state: State, model: Model<Operation, 
 interface TimedEvent<Operation, Result> {
   readonly time: number
   readonly event: PartEvent<Operation, Result>
-  /** No other event has this instant. */
+  /** Whether this is the last event with its timestamp. */
   readonly isLast: boolean
 }
 
-/** The events of calls, in the order in which one client after the other could have recorded them. */
+/** Converts calls back to events, sorted by time. Ties keep the order of the calls. */
 function eventsOf<Operation, Result>(calls: readonly Call<Operation, Result>[]): TimedEvent<Operation, Result>[] {
   type Event = Omit<TimedEvent<Operation, Result>, 'isLast'>
   const events = calls.flatMap(({ client, operation, invoked, returned, outcome, result }, id): Event[] => {
@@ -179,9 +175,9 @@ interface Shrunk<Operation, Result, State> {
 }
 
 /**
- * Removes one call after the other as long as no start can be linearized. A pure call is removed entirely; for any
- * other call only the fact that it happened is. The search may still place it, but it proves nothing. Returns undefined
- * if some start can be linearized as it is, or if that could not be determined.
+ * Removes calls from the window for as long as it stays non-linearizable from every start. A pure call is dropped, and
+ * any other call is made optional. Returns undefined if the original window is linearizable from some start, or if a
+ * limit was reached before that was known.
  */
 function shrink<Operation, Result, State>(
   starts: readonly Start<Operation, Result, State>[],
@@ -201,11 +197,11 @@ function shrink<Operation, Result, State>(
       meter.release(meter.bytes - bytes)
       return found === 'not-linearizable'
     })
-  /** Set as soon as the whole is known to be wrong. */
-  let most: number | undefined
+  /** The step limit per trial. It is set once the full window is refuted. */
+  let trialLimit: number | undefined
   const tryWithout = (calls: readonly Call<Operation, Result>[]): boolean => {
-    for (const call of calls) free.set(call, isPure(call, model) ? undefined : loosen(call))
-    const isStillIllegal = isIllegal(most ?? Infinity)
+    for (const call of calls) free.set(call, isPure(call, model) ? undefined : asOptional(call))
+    const isStillIllegal = isIllegal(trialLimit ?? Infinity)
     if (isStillIllegal) window = window.filter((call) => !calls.includes(call))
     else for (const call of calls) free.delete(call)
     return isStillIllegal
@@ -213,15 +209,15 @@ function shrink<Operation, Result, State>(
   try {
     const { steps } = meter
     if (!isIllegal(Infinity)) return undefined
-    most = trialSteps + 3 * (meter.steps - steps)
-    leaveOut(
+    trialLimit = trialSteps + 3 * (meter.steps - steps)
+    minimize(
       window.filter((call) => !isSameCall(call, blocked)),
       tryWithout,
     )
   } catch (error) {
     if (!(error instanceof LimitReached)) throw error
   }
-  return most === undefined ? undefined : { starts, window }
+  return trialLimit === undefined ? undefined : { starts, window }
 }
 
 function isPure<Operation, Result, State>(
@@ -231,16 +227,16 @@ function isPure<Operation, Result, State>(
   return call.result !== undefined && model.isPure?.(call.operation, call.result) === true
 }
 
-/** A call that the model has prepared twice is another object. */
+/** Compares by value, because the model's `prepare` may copy calls. */
 function isSameCall(a: Call, b: Call): boolean {
   if (a.client !== b.client || a.invoked !== b.invoked || a.returned !== b.returned) return false
   return JSON.stringify([a.operation, a.result]) === JSON.stringify([b.operation, b.result])
 }
 
 /** Tries whole halves first, since most of a long window makes no difference. */
-function leaveOut<T>(candidates: readonly T[], tryWithout: (some: readonly T[]) => boolean): void {
+function minimize<T>(candidates: readonly T[], tryWithout: (some: readonly T[]) => boolean): void {
   if (candidates.length === 0 || tryWithout(candidates) || candidates.length === 1) return
   const half = Math.ceil(candidates.length / 2)
-  leaveOut(candidates.slice(0, half), tryWithout)
-  leaveOut(candidates.slice(half), tryWithout)
+  minimize(candidates.slice(0, half), tryWithout)
+  minimize(candidates.slice(half), tryWithout)
 }

@@ -4,9 +4,9 @@ import { describe, expect, inject, test } from 'vitest'
 import { check, IncrementalChecker, modelOf, parseHistories, parseHistory } from './index.ts'
 import type { History } from './index.ts'
 
-// Goal: histories with published verdicts are judged the same, by both ways of checking, and within the planned steps.
-// Method: 102 logs of a compare-and-set register (Jepsen against etcd 2.0), 6 histories of keys with append (1, 10 and
-// 50 clients) and 9 small cases, all from Porcupine's tests; steps are counted, not seconds.
+// Goal: both checkers reproduce published verdicts, and the search stays within its step budget. Method: 102 logs of a
+// compare-and-set register (Jepsen against etcd 2.0), 6 histories of keys with append (1, 10 and 50 clients) and 9
+// small cases, all from Porcupine's tests; steps are counted, not seconds.
 
 declare module 'vitest' {
   export interface ProvidedContext {
@@ -55,7 +55,7 @@ test('all 102 + 6 + 9 histories are there', () => {
   expect(jepsen.filter(({ verdict }) => verdict === 'linearizable')).toHaveLength(23)
 })
 
-describe('the search judges', () => {
+describe('the search checks', () => {
   test.each(all)('$name: $verdict', ({ history, verdict }) => {
     expect(check(history, modelOf(history)).outcome).toBe(verdict)
   })
@@ -69,7 +69,7 @@ describe('the search judges', () => {
 })
 
 describe('the incremental checker agrees', () => {
-  // Fifty clients that append to the same keys have more configurations than are worth keeping: the bound is hit.
+  // With fifty clients appending to the same keys, the number of configurations exceeds the limit.
   const bounded = new Set(['c50-ok.txt', 'c50-bad.txt'])
 
   test.each(all.filter(({ name }) => !bounded.has(name)))('on $name: $verdict', ({ history, verdict }) => {
@@ -78,7 +78,7 @@ describe('the incremental checker agrees', () => {
     expect(checker.verdict).toBe(verdict)
   })
 
-  test.each(all.filter(({ name }) => bounded.has(name)))('on $name, or says that its bound was hit', (one) => {
+  test.each(all.filter(({ name }) => bounded.has(name)))('on $name, unless it reaches its limit', (one) => {
     const checker = new IncrementalChecker(modelOf(one.history), 1000)
     for (const event of one.history.events) checker.feed(event)
     expect([one.verdict, 'unknown']).toContain(checker.verdict)
@@ -96,7 +96,7 @@ describe('the incremental checker agrees', () => {
     }
   })
 
-  test('after each event of a history that goes wrong', () => {
+  test('after each event of a non-linearizable history', () => {
     const { history } = jepsen.find(({ name }) => name === 'etcd_000.log') ?? { history: cases[0]?.history as History }
     const checker = new IncrementalChecker(modelOf(history))
     for (const [i, event] of history.events.entries()) {

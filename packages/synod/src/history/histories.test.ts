@@ -4,8 +4,9 @@ import { describe, expect, test } from 'vitest'
 import { check, IncrementalChecker, modelOf, parseHistory } from './index.ts'
 import type { History } from './index.ts'
 
-// Goal: histories of hundreds of operations are judged rightly, by both ways of checking, within the steps that were planned.
-// Method: recorded clients, with and without one stale read. `npm run reference` adds the histories of Porcupine and Jepsen.
+// Goal: both checkers give the right verdict on hundreds of operations, and the search stays within its step budget.
+// Method: recorded clients, with and without one stale read. `npm run reference` adds the histories of Porcupine and
+// Jepsen.
 
 const folder = join(import.meta.dirname, '../../testdata/histories')
 
@@ -27,7 +28,7 @@ describe.each([
     expect(found.steps).toBeLessThanOrEqual(steps)
   })
 
-  test('by the incremental checker, or its bound was hit', () => {
+  test('by the incremental checker, unless it reaches its limit', () => {
     const checker = new IncrementalChecker(modelOf(history), 10_000)
     for (const event of history.events) checker.feed(event)
     expect(name.startsWith('appends') ? [verdict, 'unknown'] : [verdict]).toContain(checker.verdict)

@@ -11,7 +11,7 @@ import type { Model } from './model.ts'
  */
 export type IncrementalVerdict = 'linearizable' | 'not-linearizable' | 'unknown'
 
-/** A client's event in one partition. The call's name is its position in the order of invocation in the whole history. */
+/** A client's event in one partition. `id` is the call's position in the order of invocation in the whole history. */
 export type PartEvent<Operation, Result> =
   | { readonly type: 'invoke'; readonly id: number; readonly client: string; readonly operation: Operation }
   | { readonly type: 'ok'; readonly id: number; readonly client: string; readonly result: Result }
@@ -114,13 +114,13 @@ export class IncrementalChecker<Operation, Result, State> {
 export class PartChecker<Operation, Result> {
   verdict: IncrementalVerdict = 'linearizable'
   readonly search: JustInTime<Operation, Result>
-  /** Before the last event that changed anything. */
+  /** The configurations before the last outcome was processed. */
   before: Configurations<Operation>
   now: Configurations<Operation>
   private settled: Configurations<Operation>
   private instant = Number.NEGATIVE_INFINITY
   private events: PartEvent<Operation, Result>[] = []
-  /** How many states and answers were kept when others were last forgotten. */
+  /** The number of states and results that survived the last compaction. */
   private kept = 0
 
   constructor(model: Model<Operation, Result, unknown>, most: number) {

@@ -18,7 +18,7 @@ export class LimitReached extends Error {
   override readonly name = 'LimitReached'
   readonly limit: Exhausted
   constructor(limit: Exhausted) {
-    super(`the limit of ${limit} is reached`)
+    super(`the ${limit} limit was reached`)
     this.limit = limit
   }
 }
@@ -30,7 +30,7 @@ const stepsPerReading = 512
 export class Meter {
   steps = 0
   bytes = 0
-  /** The greatest memory in use at one time. */
+  /** The peak memory use. */
   bytesMax = 0
   private readonly stepsLimit: number
   private readonly bytesLimit: number
@@ -46,7 +46,7 @@ export class Meter {
     this.deadline = (this.clock?.() ?? 0) + (milliseconds ?? 0)
   }
 
-  /** Counts one tried operation. */
+  /** Counts one attempt to place an operation. */
   step(): void {
     if (this.steps >= this.stepsLimit) throw new LimitReached('steps')
     if (++this.steps % stepsPerReading === 0) this.readClock()

@@ -21,16 +21,12 @@ export interface Problem<Operation, Result> {
   readonly classOf: Int32Array
   readonly classes: readonly CallClass<Operation, Result>[]
   /**
-   * For each call of unknown outcome, counted from 0: the rank from which on it can no longer take effect, or the
-   * greatest number.
+   * For each unknown call, indexed from 0, the rank after which it cannot take effect, or 2^31 − 1 if there is none.
    */
   readonly deadline: Int32Array
-  /** The call of the same client that was answered at the very instant at which this one was invoked, or -1. */
+  /** For each call, the same client's call that returned exactly when this one was invoked, or -1. */
   readonly previous: Int32Array
-  /**
-   * A call of unknown outcome and of the same class that is open and ready whenever this one is, and must come first;
-   * or -1.
-   */
+  /** For each unknown call, an identical call that must be placed first, or -1. See `twinsOf`. */
   readonly twin: Int32Array
 }
 
@@ -42,8 +38,8 @@ interface End {
 }
 
 /**
- * At one instant invocations come before returns: events at the same instant have no order (porcupine#40). Only the
- * order of one client's own calls is kept there, by `previous`.
+ * Numbers the calls and ranks their events. At equal times, invocations rank before returns, which makes the calls
+ * concurrent (porcupine#40). `previous` preserves each client's own order.
  */
 export function arrange<Operation, Result, State>(
   unordered: readonly Call<Operation, Result>[],
@@ -88,7 +84,7 @@ function classify<Operation, Result, State>(
   const ids = new Map<string, number>()
   const classes: CallClass<Operation, Result>[] = []
   const classOf = Int32Array.from(calls, ({ operation, result }) => {
-    // JSON has no undefined: a missing answer must not look like null.
+    // JSON has no undefined: a missing result must not look like null.
     const text = JSON.stringify(result === undefined ? [operation] : [operation, result])
     const id = ids.get(text)
     if (id !== undefined) return id
@@ -114,13 +110,13 @@ function previousOf(unordered: readonly Call[], calls: readonly Call[]): Int32Ar
 }
 
 /**
- * Finds for each call a twin that must come first: one that can be placed wherever this call can. Then, if a
- * linearization has only this call, or has it earlier, the two can be exchanged. Each exchange moves a lower number
- * forward, so they end.
+ * Breaks the symmetry between identical unknown calls. A call's twin is an earlier one that can be placed wherever the
+ * call can. Any linearization can be rewritten to place the twin first, by swapping the two. Each swap moves a lower
+ * number forward, so the rewriting terminates.
  *
- * A twin that was invoked no later is open whenever the other is; but it must also be ready. If it was invoked at the
- * very instant of its client's last answer (`previous`), it is not ready until that answer is placed. A call that was
- * invoked at a later instant comes after that answer anyway; one that was invoked at the same instant need not.
+ * A twin that was invoked no later is open whenever the call is, but it must also be ready. If it has a `previous`
+ * call, it is not ready until that one is placed. A call with a later invocation time follows that call anyway, but one
+ * with the same time need not.
  */
 function twinsOf(calls: readonly Call[], classOf: Int32Array, previous: Int32Array, known: number): Int32Array {
   const earlier = new Map<number, number[]>()
@@ -135,7 +131,7 @@ function twinsOf(calls: readonly Call[], classOf: Int32Array, previous: Int32Arr
   })
 }
 
-/** The class of a call, which has one. */
+/** Returns the call class with this ID. */
 export function classAt<Operation, Result>(
   problem: Problem<Operation, Result>,
   id: number,

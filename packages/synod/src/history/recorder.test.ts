@@ -27,13 +27,13 @@ function recorded(): Recorder<StoreOperation, StoreResult> {
   return recorder
 }
 
-test('what is written is parsed again, with an operation that is in flight', () => {
+test('a history survives a write and parse round trip, including an operation in flight', () => {
   const history = recorded().history()
   expect(history.events).toHaveLength(8)
   expect(parseHistory(writeHistory(history))).toEqual(history)
 })
 
-test('a history that was taken does not grow', () => {
+test('a returned history is not affected by later events', () => {
   const recorder = recorded()
   const history = recorder.history()
   recorder.unknown('b', 7, 'the end')

@@ -26,7 +26,7 @@ export class Recorder<Operation, Result> {
 
   /** Records the start of an operation. The client must not have another one in flight. */
   invoke(client: string, time: number, operation: Operation): void {
-    assert(!this.waiting.has(client), `recorder: ${client} has no operation in flight when it invokes one`)
+    assert(!this.waiting.has(client), `recorder: ${client} already has an operation in flight`)
     this.waiting.add(client)
     this.record({ type: 'invoke', time, client, operation })
   }
@@ -62,11 +62,11 @@ export class Recorder<Operation, Result> {
   }
 
   private settle(client: string): void {
-    assert(this.waiting.delete(client), `recorder: ${client} has an operation in flight when an outcome is recorded`)
+    assert(this.waiting.delete(client), `recorder: ${client} has no operation in flight to record an outcome for`)
   }
 
   private record(event: HistoryEvent<Operation, Result>): void {
-    if (event.time < this.now) assert(false, `recorder: time never goes back, from ${this.now} to ${event.time}`)
+    if (event.time < this.now) assert(false, `recorder: time must not decrease, but went from ${this.now} to ${event.time}`)
     this.now = event.time
     this.events.push(event)
   }

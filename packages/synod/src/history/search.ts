@@ -9,24 +9,20 @@ import { CallSet, Visited } from './visited.ts'
 /** The result of a search. `paused` means that it has used up its steps, and can be resumed. */
 export type Found = 'linearizable' | 'not-linearizable' | 'paused'
 
-/**
- * Called for each partial linearization that cannot be continued, with the calls in their order. The array belongs to
- * the search.
- */
+/** Called with each partial linearization that cannot be extended. The search reuses the array. */
 export type OnStuck = (order: Int32Array) => void
 
 /**
- * The search of Wing and Gong (1993) with Lowe's memo (2017). It places one call after the other, out of those that
- * were invoked before the first return of a call that is not placed yet, and takes the last one back if that leads
- * nowhere.
+ * Wing and Gong's backtracking search (1993), with Lowe's memoization (2017). The next call to place is chosen among
+ * those that were invoked before the earliest return of an unplaced call.
  *
- * Three rules skip what cannot matter:
+ * Three rules prune the search:
  *
- * - A pure call that fits is placed at once, and nothing else is tried in its place. It changes no state, so everything
- *   that is possible without it is possible after it, unless its invocation ends the time of a call with a deadline.
- * - A call of unknown outcome is placed only if it changes the state, only after its twin, which is open and ready
- *   whenever it is, and only if the next one does not undo its effect.
- * - Such calls are tried last, when no answered one helps.
+ * - A pure call that fits is placed immediately, and no alternative is tried. It changes no state, so it rules out
+ *   nothing, unless placing it passes another call's deadline.
+ * - An unknown call is placed only if it changes the state, its twin is already placed, and the next unknown call does
+ *   not overwrite its effect.
+ * - Unknown calls are tried only after all completed calls.
  */
 export class Search<Operation, Result, State> {
   readonly problem: Problem<Operation, Result>
@@ -37,13 +33,16 @@ export class Search<Operation, Result, State> {
   private readonly meter: Meter
   private readonly visited: Visited
   private readonly onStuck: OnStuck | undefined
-  /** A ring through the head: invocations, by call, and returns, by call + known, in the order of events. */
+  /**
+   * A circular linked list of the unplaced events in rank order. Node `call` is an invocation, and `call + known` its
+   * return.
+   */
   private readonly next: Int32Array
   private readonly before: Int32Array
   private readonly head: number
   private readonly placed: CallSet
   private readonly placedUnknown: CallSet
-  /** The same without calls whose deadline has passed: it no longer matters whether they are placed. */
+  /** `placedUnknown` without the calls whose deadline has passed, which no longer affect the search. */
   private readonly live: CallSet | undefined
   /** For each depth, the last invocation of a placed call: a call that returned before it can no longer take effect. */
   private readonly newest: Int32Array
@@ -55,7 +54,7 @@ export class Search<Operation, Result, State> {
   private readonly forced: Uint8Array
   private depth = 0
   private phase: 'pure' | 'answered' | 'unknown' = 'pure'
-  /** A position in the ring; in the phase `unknown`: the next call of that kind. */
+  /** A node in the list or, in the `unknown` phase, the next unknown call to try. */
   private cursor: number
 
   constructor(
@@ -105,7 +104,7 @@ export class Search<Operation, Result, State> {
           if (!this.placePure() && !this.backtrack()) return 'not-linearizable'
           break
         case 'answered':
-          this.tryAnswered()
+          this.tryCompleted()
           break
         case 'unknown':
           if (!this.tryUnknown() && !this.backtrack()) return 'not-linearizable'
@@ -115,7 +114,9 @@ export class Search<Operation, Result, State> {
     return 'paused'
   }
 
-  /** Processes one event on the way to the first return. False: this configuration was searched before. */
+  /**
+   * Advances by one event toward the first return. Returns false if the configuration is a dead end or already visited.
+   */
   private placePure(): boolean {
     const call = this.cursor
     const { known, returnedRank } = this.problem
@@ -128,10 +129,10 @@ export class Search<Operation, Result, State> {
         !this.isTooLate(call - known) && this.visited.add(this.placed, this.hash, this.relevantUnknown(), this.state)
       )
     }
-    if (this.isPure(call) && this.isReady(call) && !this.endsTimeOfAny(call)) {
+    if (this.isPure(call) && this.isReady(call) && !this.passesDeadline(call)) {
       const after = this.tryCall(call)
       if (after >= 0) {
-        assert(after === this.state, 'model: a pure operation changes no state')
+        assert(after === this.state, 'model: a pure operation must not change the state')
         this.place(call, after, 1)
         this.cursor = this.at(this.next, call)
         return true
@@ -141,7 +142,7 @@ export class Search<Operation, Result, State> {
     return true
   }
 
-  private tryAnswered(): void {
+  private tryCompleted(): void {
     const call = this.cursor
     if (call >= this.problem.known) {
       this.phase = 'unknown'
@@ -155,7 +156,7 @@ export class Search<Operation, Result, State> {
     else this.descend(call, after)
   }
 
-  /** False: no other call can come next. */
+  /** Returns false if there are no more candidates. */
   private tryUnknown(): boolean {
     const call = this.cursor
     const { calls, known, invokedRank, deadline, twin } = this.problem
@@ -170,10 +171,7 @@ export class Search<Operation, Result, State> {
     return true
   }
 
-  /**
-   * Whether the call leads to the same state without the call before it, whose outcome is unknown too: then that one is
-   * unnecessary.
-   */
+  /** Whether this call overwrites the unknown call just before it, which makes that one redundant. */
   private isOverwritten(call: number, after: number): boolean {
     const last = this.order[this.depth - 1]
     if (this.depth === 0 || last === undefined || last < this.problem.known) return false
@@ -196,7 +194,7 @@ export class Search<Operation, Result, State> {
   private backtrack(): boolean {
     this.onStuck?.(this.linearization)
     while (this.depth > 0) {
-      const call = this.takeBack()
+      const call = this.undo()
       if (this.forced[this.depth] === 1) continue
       const isKnown = call < this.problem.known
       this.phase = isKnown ? 'answered' : 'unknown'
@@ -223,7 +221,7 @@ export class Search<Operation, Result, State> {
     this.remove(call)
   }
 
-  private takeBack(): number {
+  private undo(): number {
     const { known } = this.problem
     const call = this.at(this.order, --this.depth)
     this.state = this.at(this.statesBefore, this.depth)
@@ -251,7 +249,7 @@ export class Search<Operation, Result, State> {
     this.before[this.at(this.next, node)] = node
   }
 
-  /** The rank of the first return in the ring: a call that was invoked later cannot come next. */
+  /** The rank of the first return in the list: a call that was invoked later cannot come next. */
   private firstReturn(): number {
     let node = this.at(this.next, this.head)
     while (node < this.problem.known) node = this.at(this.next, node)
@@ -271,14 +269,14 @@ export class Search<Operation, Result, State> {
   }
 
   /** Whether an open call of unknown outcome can be placed before this one, but not after it. */
-  private endsTimeOfAny(call: number): boolean {
+  private passesDeadline(call: number): boolean {
     if (this.live === undefined) return false
     const newest = this.at(this.newest, this.depth)
     const invoked = this.at(this.problem.invokedRank, call)
     return this.problem.deadline.some((rank, i) => rank >= newest && rank < invoked && !this.placedUnknown.has(i))
   }
 
-  /** Whether the call can no longer be placed, because it must come before anything that is invoked later. */
+  /** Whether the call fits neither this state nor, according to the model's `isPast`, any later one. */
   private isTooLate(call: number): boolean {
     if (this.model.isPast === undefined) return false
     const classOf = this.at(this.problem.classOf, call)
@@ -298,7 +296,7 @@ export class Search<Operation, Result, State> {
 
   private at(array: Int32Array, i: number): number {
     const value = array[i]
-    assert(value !== undefined, 'the search stays inside its arrays')
+    assert(value !== undefined, 'the index must be within bounds')
     return value
   }
 }

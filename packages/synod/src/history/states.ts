@@ -22,9 +22,9 @@ function hashText(text: string): number {
 const stateOverhead = 120
 
 /**
- * The states of a model as small integers, each made once, and the transitions between them: the model itself runs only
- * the first time. Nothing is computed before the search needs it, so a model may have infinitely many states
- * (knossos#25). Tables are typed arrays: a Map or a Set throws at 2^24 entries.
+ * Interns a model's states as small integers, and caches the transitions between them. Both are computed on demand, so
+ * a model may have infinitely many states (knossos#25). The tables are typed arrays, because a Map or Set throws at
+ * 2^24 entries.
  */
 export class States<Operation, Result, State> {
   private readonly model: Model<Operation, Result, State>
@@ -34,9 +34,9 @@ export class States<Operation, Result, State> {
   private readonly encodings: string[] = []
   /** The hashes of the encodings, so that growing a table is fast (porcupine#44). */
   private readonly hashes: number[] = []
-  /** Open addressing: 1 + the state with that hash, 0 for an empty slot. */
+  /** An open-addressing table. Each slot holds a state's ID plus 1, or 0 if it is empty. */
   private slots = new Int32Array(64)
-  /** Open addressing, three numbers each: 1 + state, class, and where it leads to or -1. */
+  /** An open-addressing table of triples: the state's ID plus 1, the call class, and the next state or -1. */
   private steps = new Int32Array(3 * 64)
   private stepCount = 0
 
@@ -47,7 +47,7 @@ export class States<Operation, Result, State> {
     meter.take(this.slots.byteLength + this.steps.byteLength)
   }
 
-  /** The number of this state. */
+  /** Returns the state's ID, assigning one if the state is new. */
   intern(state: State): number {
     const { encode } = this.model
     if (encode === 'lineage') return this.add(state, '', 0)
@@ -67,7 +67,7 @@ export class States<Operation, Result, State> {
   }
 
   value(id: number): State {
-    return present(this.values[id], 'a state that was given a number has a value')
+    return present(this.values[id], 'an interned state must have a value')
   }
 
   /** The state after a call of this class, or -1 if the call cannot be placed here. */

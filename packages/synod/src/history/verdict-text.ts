@@ -56,7 +56,7 @@ function explanationText<Operation, Result, State>(
   return lines.map((line) => printable(line)).join('\n')
 }
 
-/** The greatest number of rows in a table. */
+/** The maximum number of rows in a table. */
 const rowsMax = 50
 
 /**
@@ -91,7 +91,7 @@ function partitionName(name: string): string {
   return name === '' ? 'the whole history' : JSON.stringify(name)
 }
 
-/** At most six, and how many more there are. */
+/** Lists up to six items, followed by the number of the rest. */
 function shortList(texts: readonly string[]): string {
   const shown = texts.slice(0, 6)
   if (texts.length > shown.length) shown.push(`${texts.length - shown.length} more`)

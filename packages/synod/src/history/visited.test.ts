@@ -3,8 +3,8 @@ import { choose, seeded } from '../core/index.ts'
 import { Meter } from './limits.ts'
 import { CallSet, Visited } from './visited.ts'
 
-// Goal: the memo is exactly a set of configurations, at any size (a JavaScript Set throws at 2^24 entries). Method:
-// compared with a Set of texts while its tables grow; equal hashes are forced.
+// Goal: the visited set is exact at any size (a JavaScript Set throws at 2^24 entries). Method: compare it with a Set
+// of strings while its tables grow, with forced hash collisions.
 
 function setOf(size: number, members: Iterable<number>): CallSet {
   const set = new CallSet(size)
@@ -12,7 +12,7 @@ function setOf(size: number, members: Iterable<number>): CallSet {
   return set
 }
 
-test('a configuration is new once, whatever its hash, while the tables grow', () => {
+test('each configuration is added once, despite hash collisions and table growth', () => {
   const random = seeded(1)
   const visited = new Visited(3, 0, new Meter({}))
   const known = new Set<string>()
@@ -29,7 +29,7 @@ test('a configuration is new once, whatever its hash, while the tables grow', ()
   expect(known.size).toBeGreaterThan(10_000)
 })
 
-test('what has placed more calls of unknown outcome can do no more, and what has placed others can', () => {
+test('a configuration is subsumed by one that has placed a subset of its unknown calls', () => {
   const visited = new Visited(1, 2, new Meter({}))
   const add = (state: number, ...unknown: number[]): boolean => visited.add(setOf(8, [3]), 7, setOf(40, unknown), state)
   expect(add(0, 1, 35)).toBe(true)
@@ -41,7 +41,7 @@ test('what has placed more calls of unknown outcome can do no more, and what has
   expect(add(1, 1, 35)).toBe(true)
 })
 
-test('a set of calls knows its first word that is not full, and its last that is not empty', () => {
+test('a call set tracks its first non-full word and its last non-empty word', () => {
   const set = setOf(
     96,
     Array.from({ length: 64 }, (_, i) => i),

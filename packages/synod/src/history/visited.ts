@@ -35,12 +35,12 @@ export class CallSet {
 const chunkWords = 1 << 16
 
 /**
- * The memo of Lowe (2017): configurations that were searched already, each with its placed calls and its state. It
- * compares exactly, never by hash alone. Of two configurations that differ in placed calls of unknown outcome, the one
- * with fewer allows whatever the other does, and represents both.
+ * Lowe's cache (2017) of visited configurations, each a set of placed calls and a state. Comparisons are exact, never
+ * by hash alone. A configuration subsumes those that differ only by placing more unknown calls.
  *
- * Kept in chunks of numbers, each entry: the first of its sets of unknown calls, state, position of the first word, how
- * many, words; each set: the next one, words. Full words before and empty words after are left out.
+ * Entries are stored in chunks of integers. An entry consists of a link to its first set of unknown calls, the state,
+ * the index of its first word, the word count, and the words. Leading full words and trailing empty words are omitted.
+ * A set of unknown calls consists of a link to the next set, and its words.
  */
 export class Visited {
   private readonly meter: Meter
@@ -48,7 +48,7 @@ export class Visited {
   private readonly chunks: Int32Array[] = []
   private readonly chunkLength: number
   private used: number
-  /** Open addressing, two numbers each: hash, and 1 + the place of the entry. */
+  /** An open-addressing table of pairs: the hash, and the entry's position plus 1. */
   private slots = new Int32Array(2 * 256)
   private count = 0
 
@@ -113,7 +113,7 @@ export class Visited {
   private append({ words, low, high }: CallSet, unknown: CallSet, state: number): number {
     const set = this.unknownWords === 0 ? -1 : this.appendSet(unknown, -1)
     const length = Math.max(0, high - low + 1)
-    const place = this.room(4 + length)
+    const place = this.allocate(4 + length)
     const chunk = this.chunkOf(place)
     const at = place & (this.chunkLength - 1)
     chunk[at] = set
@@ -125,7 +125,7 @@ export class Visited {
   }
 
   private appendSet(unknown: CallSet, next: number): number {
-    const place = this.room(1 + this.unknownWords)
+    const place = this.allocate(1 + this.unknownWords)
     const chunk = this.chunkOf(place)
     const at = place & (this.chunkLength - 1)
     chunk[at] = next
@@ -133,10 +133,10 @@ export class Visited {
     return place
   }
 
-  private room(words: number): number {
-    assert(words <= this.chunkLength, 'an entry of the memo fits into a chunk')
+  private allocate(words: number): number {
+    assert(words <= this.chunkLength, 'an entry must fit into a chunk')
     if (this.used + words > this.chunkLength) {
-      // Positions are numbers of 31 bits.
+      // Positions must fit into 31 bits.
       if ((this.chunks.length + 1) * this.chunkLength > 0x7fff_ffff) throw new LimitReached('memory')
       // Most histories need little of their first chunk, so it begins small.
       const length = this.chunks.length === 0 ? Math.min(this.chunkLength, 512) : this.chunkLength
@@ -151,7 +151,7 @@ export class Visited {
   }
 
   private growFirst(): void {
-    const first = present(this.chunks[0], 'what is used lies in a chunk')
+    const first = present(this.chunks[0], 'the first chunk must exist')
     if (this.used <= first.length) return
     let { length } = first
     while (length < this.used) length *= 2
@@ -163,7 +163,7 @@ export class Visited {
   }
 
   private chunkOf(place: number): Int32Array {
-    return present(this.chunks[Math.floor(place / this.chunkLength)], 'a place of the memo is inside a chunk')
+    return present(this.chunks[Math.floor(place / this.chunkLength)], 'a position must be inside a chunk')
   }
 
   private grow(): void {

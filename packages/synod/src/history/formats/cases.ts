@@ -1,8 +1,8 @@
 import type { History, HistoryEvent } from '../history.ts'
 import { MalformedHistory } from '../history.ts'
-import { anything, list, literals, mismatch, number, record, text, whole, yesOrNo } from './shape.ts'
+import { anything, list, literals, mismatch, number, record, text, integer, boolean } from './shape.ts'
 
-/** An operation with both of its instants. */
+/** An operation with the times of its call and return. */
 interface TimedOperation {
   readonly client: number
   readonly call: number
@@ -24,9 +24,9 @@ const caseShape = record({
   model: literals('register', 'set', 'nondeterministic-register'),
   'initial?': anything,
   // The verdict that the file's author expects. It is ignored.
-  'linearizable?': yesOrNo,
+  'linearizable?': boolean,
   operations: list(
-    record({ client: whole, call: number, return: number, op: text, 'value?': anything, 'result?': anything }),
+    record({ client: integer, call: number, return: number, op: text, 'value?': anything, 'result?': anything }),
   ),
 })
 
@@ -36,7 +36,7 @@ const names = new Map([
   ['get', 'read'],
 ])
 
-/** Small cases in one array: name, model, initial state, and operations with the instants of their call and return. */
+/** Reads a JSON array of small cases, each with a name, a model, an initial state and timed operations. */
 export function readCases(value: unknown): History[] {
   if (!Array.isArray(value)) throw new MalformedHistory(`expected a list of cases, ${caseShape.expected}`)
   if (value.length === 0) throw new MalformedHistory('no history found: the list of cases is empty')
@@ -68,7 +68,7 @@ function eventsOf({ client: id, call, return: returned, op, value, result }: Tim
   return [{ type: 'invoke', time: call, client, operation }, answer]
 }
 
-/** By instant; events at the same one keep each client's order. */
+/** Compares by time. The sort is stable, so ties keep each client's order. */
 function inOrder(a: HistoryEvent, b: HistoryEvent): number {
   return a.time - b.time
 }

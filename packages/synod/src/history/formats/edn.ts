@@ -3,7 +3,7 @@ import type { Line } from './lines.ts'
 import { exactNumber, malformed } from './lines.ts'
 import { excerpt } from './shape.ts'
 
-/** A flat map of EDN. Its keys are keywords, here without their colon. */
+/** A flat EDN map. Its keys are keywords, here without their colon. */
 export type EdnMap = ReadonlyMap<string, string | number | null | { readonly keyword: string }>
 
 /** Commas are white space in EDN. */
@@ -36,7 +36,7 @@ export function ednMap({ number, text }: Line, expected: string): EdnMap {
   return fields
 }
 
-/** Unlike a string of JSON, one of EDN may contain tabs and other control characters as they are. */
+/** Unlike JSON strings, EDN strings may contain unescaped tabs and other control characters. */
 function unescaped(line: number, text: string): string {
   return text.replaceAll(/\\(u[\da-fA-F]{4}|.)/gs, (written, rest: string) => {
     const character = rest.length > 1 ? String.fromCharCode(Number.parseInt(rest.slice(1), 16)) : escapes[rest]

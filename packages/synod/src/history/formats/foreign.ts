@@ -8,7 +8,7 @@ import type { Line } from './lines.ts'
 import { exactNumber, malformed } from './lines.ts'
 import { excerpt } from './shape.ts'
 
-/** The key-value histories of Porcupine's tests: one event a line, as a map of EDN. Instants are line numbers. */
+/** Reads Porcupine's key-value test histories, which have one EDN map per line. Line numbers serve as times. */
 export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueOperation, KeyValueResult> {
   const calls = new Calls<KeyValueOperation>()
   const newest = { time: -Infinity, index: -Infinity }

@@ -4,7 +4,7 @@ import { check, MalformedHistory, modelOf, parseHistories, parseHistory } from '
 // Goal: the message tells the author of a file what is wrong with it, and where. Method: one defect in each file; the
 // message names the line and what was expected.
 
-const head = '{"synod":"history","version":1,"model":"register"}'
+const header = '{"synod":"history","version":1,"model":"register"}'
 const invoke = '{"type":"invoke","time":1,"client":"a","operation":{"type":"write","value":1}}'
 const ok = '{"type":"ok","time":2,"client":"a","result":null}'
 
@@ -18,23 +18,23 @@ function messageOf(...lines: string[]): string {
   return 'no error'
 }
 
-describe('our own lines', () => {
-  test('may be followed by another history, and have empty lines', () => {
+describe("Synod's JSON lines", () => {
+  test('may contain several histories and empty lines', () => {
     const [first, second] = parseHistories(
-      [head, invoke, '', ok, head.replace('}', ',"initial":7,"name":"two"}'), invoke].join('\n'),
+      [header, invoke, '', ok, header.replace('}', ',"initial":7,"name":"two"}'), invoke].join('\n'),
     )
     expect(first?.events).toHaveLength(2)
     expect(second).toMatchObject({ model: 'register', initial: 7, name: 'two', events: [{ type: 'invoke' }] })
-    expect(() => parseHistory([head, head].join('\n'))).toThrow('expected one history, found 2')
+    expect(() => parseHistory([header, header].join('\n'))).toThrow('expected one history, found 2')
   })
 
-  test('of another version are refused with both numbers and what to do', () => {
-    const message = messageOf(head.replace('"version":1', '"version":2'))
+  test('of another version are rejected with both versions and advice', () => {
+    const message = messageOf(header.replace('"version":1', '"version":2'))
     expect(message).toContain('line 1: the history has version 2, and this version of Synod reads version 1')
     expect(message).toContain('or record it again')
   })
 
-  test('may have their fields in any order, and lines that end as on other systems', () => {
+  test('may have fields in any order, and CRLF or CR line endings', () => {
     const sorted = [
       '{"model":"register","synod":"history","version":1}',
       '{"client":"a","operation":{"type":"write","value":"\\"synod\\":\\"history\\""},"time":1,"type":"invoke"}',
@@ -44,12 +44,12 @@ describe('our own lines', () => {
     expect(history).toMatchObject({ model: 'register', events: [{ type: 'invoke' }, { type: 'ok' }] })
     for (const end of ['\r\n', '\r']) expect(parseHistory(sorted.join(end))).toEqual(history)
     const other = parseHistory(
-      [head.replace('register', 'own'), invoke.replace('1}}', '{"synod":"history"}}}')].join('\n'),
+      [header.replace('register', 'own'), invoke.replace('1}}', '{"synod":"history"}}}')].join('\n'),
     )
     expect(other.events).toHaveLength(1)
   })
 
-  test('with numbers that would become others are refused with the line and the number', () => {
+  test('with numbers that would be rounded are rejected with the line and the number', () => {
     const large = [
       '9007199254740993',
       '1797612183074123457',
@@ -60,12 +60,12 @@ describe('our own lines', () => {
     ]
     for (const number of large) {
       const says = `line 2: the number ${number} cannot be represented exactly`
-      expect(messageOf(head, invoke.replace('"value":1', `"value":${number}`))).toContain(says)
-      expect(messageOf(head, invoke.replace('"time":1', `"time":${number}`))).toContain(says)
+      expect(messageOf(header, invoke.replace('"value":1', `"value":${number}`))).toContain(says)
+      expect(messageOf(header, invoke.replace('"time":1', `"time":${number}`))).toContain(says)
       const cases = `[{"name":"n","model":"register","initial":null,"operations":[\n{"client":1,"call":1,"return":2,"op":"put","value":${number}}]}]`
       expect(messageOf(cases)).toContain(says)
     }
-    // The same numbers, written by programs in other ways.
+    // These numbers lose no precision, however they are written.
     for (const number of [
       '9007199254740992',
       '0.1',
@@ -79,8 +79,8 @@ describe('our own lines', () => {
       '0.30000000000000004',
       '1797612183074123520',
     ])
-      expect(messageOf(head, invoke.replace('"value":1', `"value":${number}`))).toBe('no error')
-    expect(messageOf(head, invoke.replace('"value":1', '"value":"9007199254740993"'))).toBe('no error')
+      expect(messageOf(header, invoke.replace('"value":1', `"value":${number}`))).toBe('no error')
+    expect(messageOf(header, invoke.replace('"value":1', '"value":"9007199254740993"'))).toBe('no error')
     const jepsen = (value: string): string => messageOf(`INFO  jepsen.util - 0\t:invoke\t:write\t${value}`)
     expect(jepsen('9007199254740993')).toContain('line 1: the number 9007199254740993')
     expect(messageOf('{:process 9007199254740993, :type :invoke, :f :get, :key "0", :value nil}')).toContain(
@@ -90,46 +90,46 @@ describe('our own lines', () => {
 
   const wrong: { name: string; lines: string[]; says: RegExp }[] = [
     {
-      name: 'a head without a model',
+      name: 'a header without a model',
       lines: ['{"synod":"history","version":1}'],
-      says: /^line 1: expected the head.*model: text/,
+      says: /^line 1: expected a history header.*model: text/,
     },
-    { name: 'a line that is no JSON', lines: [head, invoke, 'oops'], says: /^line 3: expected an event.*found oops/ },
-    { name: 'a line that was cut', lines: [head, invoke.slice(0, 30)], says: /^line 2: expected an event/ },
+    { name: 'invalid JSON', lines: [header, invoke, 'oops'], says: /^line 3: expected an event.*found oops/ },
+    { name: 'a truncated line', lines: [header, invoke.slice(0, 30)], says: /^line 2: expected an event/ },
     {
       name: 'an unknown type',
-      lines: [head, '{"type":"fail"}'],
+      lines: [header, '{"type":"fail"}'],
       says: /^line 2: expected an event with the type invoke, ok/,
     },
-    { name: 'a type of every object', lines: [head, '{"type":"constructor"}'], says: /^line 2: expected an event/ },
+    { name: 'a type inherited from Object.prototype', lines: [header, '{"type":"constructor"}'], says: /^line 2: expected an event/ },
     {
-      name: 'a time that is none',
-      lines: [head, invoke.replace('1', '"1"')],
+      name: 'a non-numeric time',
+      lines: [header, invoke.replace('1', '"1"')],
       says: /^line 2: expected \{type: "invoke", time: number/,
     },
     {
       name: 'an operation of another model',
-      lines: [head, invoke.replace('write', 'put')],
+      lines: [header, invoke.replace('write', 'put')],
       says: /^line 2: expected .*"cas", from: text/,
     },
     {
       name: 'a result of another model',
-      lines: [head, invoke, ok.replace('null', '{}')],
+      lines: [header, invoke, ok.replace('null', '{}')],
       says: /^line 3: expected a response to the call in line 2, with the result: null/,
     },
     {
-      name: 'an answer without a call',
-      lines: [head, ok],
-      says: /^line 2: expected an invocation of a before its answer/,
+      name: 'a response without a call',
+      lines: [header, ok],
+      says: /^line 2: expected a call by a before its response/,
     },
     {
       name: 'two invocations',
-      lines: [head, invoke, invoke],
-      says: /^line 3: expected the answer to what a invoked in line 2/,
+      lines: [header, invoke, invoke],
+      says: /^line 3: expected a response to a's call in line 2/,
     },
     {
-      name: 'time that goes back',
-      lines: [head, invoke, ok.replace('2', '0')],
+      name: 'decreasing times',
+      lines: [header, invoke, ok.replace('2', '0')],
       says: /^line 3: expected a time of 1 or later/,
     },
   ]
@@ -137,22 +137,22 @@ describe('our own lines', () => {
     expect(messageOf(...lines)).toMatch(says)
   })
 
-  test('of a model that is not ours are read as they are, and have no model', () => {
-    const history = parseHistory([head.replace('register', 'bank'), invoke.replace('write', 'transfer')].join('\n'))
+  test('for a custom model are parsed unchanged, but modelOf rejects them', () => {
+    const history = parseHistory([header.replace('register', 'bank'), invoke.replace('write', 'transfer')].join('\n'))
     expect(history.events).toHaveLength(1)
     expect(() => modelOf(history)).toThrow("the model 'bank' is unknown: expected register, cas-register")
     expect(() => modelOf({ ...history, model: 'constructor' })).toThrow("the model 'constructor' is unknown")
   })
 
-  test('can be judged by another model, if their operations are its own', () => {
-    const history = parseHistory([head, invoke, ok].join('\n'))
+  test('can be checked against another model that has the same operations', () => {
+    const history = parseHistory([header, invoke, ok].join('\n'))
     expect(modelOf(history, 'cas-register').name).toBe('cas-register')
     expect(() => modelOf(history, 'queue')).toThrow(/^event 1: expected an operation of 'queue'/)
     expect(() => modelOf({ ...history, initial: {} })).toThrow(/initial state of 'register'/)
   })
 })
 
-describe('others are recognized by their content, and refused by line', () => {
+describe('other formats are detected by their content, and errors name the line', () => {
   test.each([
     { file: '', says: /^expected a history: .* found nothing/ },
     { file: 'hello', says: /^line 1: expected a history: our own JSON lines/ },
@@ -170,17 +170,17 @@ describe('others are recognized by their content, and refused by line', () => {
     expect(messageOf(file)).toMatch(says)
   })
 
-  test('what was found is cut, and a terminal does not obey it', () => {
+  test('quoted input is truncated, and its control characters are escaped', () => {
     const message = messageOf(`\u001B[2J\u009B2J\u202E${'\u0000\uFFFD'.repeat(100)}`)
     expect(message).toContain(
       String.raw`found \u001b[2J\u009b2J\u202e\u0000\uFFFD`.replace(String.raw`\uFFFD`, '\uFFFD'),
     )
     expect(message).not.toMatch(/[\p{Cc}\u202E]/u)
     expect(message.length).toBeLessThan(800)
-    expect(messageOf(head, ok.replace('"a"', String.raw`"\u001b"`))).toContain(String.raw`an invocation of \u001b`)
+    expect(messageOf(header, ok.replace('"a"', String.raw`"\u001b"`))).toContain(String.raw`a call by \u001b`)
   })
 
-  test('a nemesis is no client, and a read that failed never happened', () => {
+  test('nemesis lines are skipped, and a failed read counts as rejected', () => {
     const lines = [':nemesis\t:info\t:start\tnil', '0\t:invoke\t:read\tnil', '0\t:fail\t:read\t:timed-out']
     const { events } = parseHistory(lines.map((line) => `INFO  jepsen.util - ${line}`).join('\n'))
     expect(events.map(({ type }) => type)).toEqual(['invoke', 'rejected'])
@@ -194,14 +194,14 @@ const caseOf = (operation: string, more = ''): string =>
   `[{"name":"n","model":"register"${more},"operations":[{"client":0,"call":1,${operation}}]}]`
 const storeCall = (operation: string, result: string): string =>
   [
-    head.replace('register', 'store'),
+    header.replace('register', 'store'),
     invoke.replace('{"type":"write","value":1}', operation),
     ok.replace('null', result),
   ].join('\n')
 
 test.each([
-  [head.replace('}', ',"inital":5}'), 'line 1: unknown field "inital"'],
-  [`${head}\n${invoke.replace('"time"', '"id":3,"time"')}`, 'line 2: unknown field "id"'],
+  [header.replace('}', ',"inital":5}'), 'line 1: unknown field "inital"'],
+  [`${header}\n${invoke.replace('"time"', '"id":3,"time"')}`, 'line 2: unknown field "id"'],
   [storeCall('{"type":"get","key":"a","serialisable":true}', 'null'), 'line 2: unknown field "serialisable"'],
   [
     storeCall('{"type":"get","key":"a"}', '{"type":"get","revision":1,"kvs":[],"cont":1}'),
@@ -210,14 +210,14 @@ test.each([
   [caseOf('"return":2,"op":"put","value":1', ',"inital":5'), 'case 1: unknown field "inital"'],
   [caseOf('"return":2,"op":"get","reslt":1'), 'case 1: unknown field "reslt"'],
   [edn(':type :invoke, :f :get, :key "a", :vaule nil'), 'line 1: unknown field :vaule'],
-  [`${head}\n${invoke.replace('"value":1', '"value":1,"value":2')}`, 'line 2: the field "value" appears twice'],
+  [`${header}\n${invoke.replace('"value":1', '"value":1,"value":2')}`, 'line 2: the field "value" appears twice'],
   [edn(`${ednPut}, :key "b"`), 'line 1: the field :key appears twice'],
 ])('an unknown or repeated field is refused: %s', (file, says) => {
   expect(messageOf(file)).toContain(says)
 })
 
 test.each([
-  [head, invoke, ok.replace('null', '5')].join('\n'),
+  [header, invoke, ok.replace('null', '5')].join('\n'),
   storeCall('{"type":"put","key":"a","value":"1"}', '{"type":"get","revision":1,"kvs":[]}'),
   edn(ednPut, ':type :ok, :f :append, :key "a", :value "x"'),
   edn(ednPut, ':type :ok, :f :put, :key "b", :value "x"'),
@@ -246,7 +246,7 @@ test('a model refuses a result of another operation, and observations that it ca
     'event 2: expected the result of the call by client 0, null, found 1',
   )
   const observed = '{"type":"observed","time":1,"revision":2,"changes":[]}'
-  expect(() => modelOf(parseHistory(`${head}\n${observed}`))).toThrow('cannot check events of the type "observed"')
+  expect(() => modelOf(parseHistory(`${header}\n${observed}`))).toThrow('cannot check events of the type "observed"')
 })
 
 test('EDN may have tabs and escapes in strings, and needs no commas', () => {

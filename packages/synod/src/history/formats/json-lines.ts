@@ -4,7 +4,7 @@ import { catalogue, resultOf } from '../models/catalogue.ts'
 import type { CatalogueEntry } from '../models/catalogue.ts'
 import type { Line } from './lines.ts'
 import { expectShape, malformed, parseJson } from './lines.ts'
-import { anything, list, literal, literals, number, oneOf, record, text, whole } from './shape.ts'
+import { anything, list, literal, literals, number, oneOf, record, text, integer } from './shape.ts'
 import type { Shape } from './shape.ts'
 
 /** The version that is written, and the only one that is read. */
@@ -15,11 +15,11 @@ export const historyVersion = 1
  * event per line. You can concatenate several histories in one file.
  */
 export function writeHistory({ model, initial, name, events }: History): string {
-  const head = { synod: 'history', version: historyVersion, model, initial, name }
-  return `${[head, ...events].map((line) => JSON.stringify(line)).join('\n')}\n`
+  const header = { synod: 'history', version: historyVersion, model, initial, name }
+  return `${[header, ...events].map((line) => JSON.stringify(line)).join('\n')}\n`
 }
 
-interface Head {
+interface Header {
   readonly synod: 'history'
   readonly version: number
   readonly model: string
@@ -27,9 +27,9 @@ interface Head {
   readonly name?: string
 }
 
-const headShape = record({
+const headerShape = record({
   synod: literal('history'),
-  version: whole,
+  version: integer,
   model: text,
   'initial?': anything,
   'name?': text,
@@ -39,50 +39,50 @@ const headShape = record({
  * Whether the line is a header. It must be parsed, because its fields may come in any order, and an operation of a
  * user's model may contain the same strings.
  */
-export function isHead(line: string): boolean {
+export function isHeader(line: string): boolean {
   if (!/"synod"\s*:\s*"history"/.test(line)) return false
   try {
     return Object(JSON.parse(line)).synod === 'history'
   } catch {
-    // The reader of the head reports the error.
+    // `readHeader` reports the error.
     return true
   }
 }
 
 /** Throws `MalformedHistory` with the line's number. */
 export function readJsonLines(lines: readonly Line[]): History[] {
-  const histories: { head: Head; events: HistoryEvent[]; reader: EventReader }[] = []
+  const histories: { header: Header; events: HistoryEvent[]; reader: EventReader }[] = []
   for (const line of lines) {
-    if (isHead(line.text)) {
-      const head = readHead(line)
-      histories.push({ head, events: [], reader: new EventReader(head.model) })
+    if (isHeader(line.text)) {
+      const header = readHeader(line)
+      histories.push({ header, events: [], reader: new EventReader(header.model) })
       continue
     }
     const current = histories.at(-1)
-    if (current === undefined) throw malformed(line.number, `the head of a history, ${headShape.expected}`, line.text)
+    if (current === undefined) throw malformed(line.number, `a history header, ${headerShape.expected}`, line.text)
     current.events.push(current.reader.read(line))
   }
-  return histories.map(({ head, events }) => historyOf(head, events))
+  return histories.map(({ header, events }) => historyOf(header, events))
 }
 
-function historyOf({ model, initial, name }: Head, events: readonly HistoryEvent[]): History {
+function historyOf({ model, initial, name }: Header, events: readonly HistoryEvent[]): History {
   return { model, ...(initial === undefined ? {} : { initial }), ...(name === undefined ? {} : { name }), events }
 }
 
-function readHead(line: Line): Head {
-  const head = parseJson(line, `the head of a history, ${headShape.expected}`)
+function readHeader(line: Line): Header {
+  const header = parseJson(line, `a history header, ${headerShape.expected}`)
   // Another version may have other fields, so they are checked after the version.
-  if (!headShape.accepts(head, []))
-    throw malformed(line.number, `the head of a history, ${headShape.expected}`, line.text)
-  const { version } = head as Head
+  if (!headerShape.accepts(header, []))
+    throw malformed(line.number, `a history header, ${headerShape.expected}`, line.text)
+  const { version } = header as Header
   if (version !== historyVersion) {
     throw new MalformedHistory(
       `line ${line.number}: the history has version ${version}, and this version of Synod reads version ${historyVersion}: ` +
         `check it with the version of Synod that recorded it, or record it again`,
     )
   }
-  expectShape(line, headShape, head)
-  return head as Head
+  expectShape(line, headerShape, header)
+  return header as Header
 }
 
 const time = number
@@ -92,7 +92,7 @@ const outcomes = {
   observed: record({
     type: literal('observed'),
     time,
-    revision: whole,
+    revision: integer,
     changes: list(
       oneOf(record({ type: literal('put'), key: text, value: text }), record({ type: literal('delete'), key: text })),
     ),
@@ -139,13 +139,13 @@ class EventReader {
     const call = this.waiting.get(event.client)
     if (event.type === 'invoke') {
       if (call !== undefined)
-        throw malformed(line.number, `the answer to what ${event.client} invoked in line ${call.line}`, line.text)
+        throw malformed(line.number, `a response to ${event.client}'s call in line ${call.line}`, line.text)
       const result = this.entry === undefined ? anything : resultOf(this.entry, event.operation)
       this.waiting.set(event.client, { line: line.number, result })
       return
     }
     if (call === undefined)
-      throw malformed(line.number, `an invocation of ${event.client} before its answer`, line.text)
+      throw malformed(line.number, `a call by ${event.client} before its response`, line.text)
     this.waiting.delete(event.client)
     if (event.type !== 'ok' || call.result.accepts(event.result)) return
     const expected = `a response to the call in line ${call.line}, with the result: ${call.result.expected}`

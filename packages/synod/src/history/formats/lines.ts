@@ -2,9 +2,9 @@ import { MalformedHistory } from '../history.ts'
 import { excerpt, mismatch } from './shape.ts'
 import type { Shape } from './shape.ts'
 
-/** One line of a file that is not empty. */
+/** A non-empty line of a file. */
 export interface Line {
-  /** From 1. */
+  /** The line number, counting from 1. */
   readonly number: number
   readonly text: string
 }
@@ -30,7 +30,7 @@ export function expectShape(line: Line, shape: Shape, value: unknown): void {
 export function parseJson(line: Line, expected: string): unknown {
   try {
     const value: unknown = JSON.parse(line.text)
-    refuseLosses(line)
+    rejectLossyJson(line)
     return value
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
@@ -42,7 +42,7 @@ export function parseJson(line: Line, expected: string): unknown {
 const depthMax = 1000
 
 /** `JSON.parse` silently rounds numbers, and keeps only the last of two equal names. The text must be valid JSON. */
-function refuseLosses({ number, text }: Line): void {
+function rejectLossyJson({ number, text }: Line): void {
   const open: Set<string>[] = []
   const tokens = /[{}[\]\n]|("[^"\\]*(?:\\.[^"\\]*)*")([ \t]*:)?|(-?\d[\d.eE+-]*)/g
   let line = number

@@ -2,7 +2,7 @@ import type { History } from '../history.ts'
 import { MalformedHistory } from '../history.ts'
 import { readCases } from './cases.ts'
 import { readJepsenLog, readPorcupineKeyValue } from './foreign.ts'
-import { isHead, readJsonLines } from './json-lines.ts'
+import { isHeader, readJsonLines } from './json-lines.ts'
 import { linesOf, malformed, parseJson } from './lines.ts'
 
 const known =
@@ -16,7 +16,7 @@ export function parseHistories(content: string): readonly History[] {
   const lines = linesOf(content)
   const [first] = lines
   if (first === undefined) throw new MalformedHistory(`expected ${known}, found nothing`)
-  if (isHead(first.text)) return readJsonLines(lines)
+  if (isHeader(first.text)) return readJsonLines(lines)
   if (/^\{\s*:/.test(first.text)) return [readPorcupineKeyValue(lines)]
   if (/^INFO\s+jepsen\.util/.test(first.text)) return [readJepsenLog(lines)]
   if (first.text.startsWith('[')) return readCases(parseJson({ number: 1, text: content }, 'a list of cases'))

@@ -1,15 +1,15 @@
 /** The required form of a JSON value: a test, and a text for the error message. */
 export interface Shape {
   readonly expected: string
-  /** An unknown field is a mismatch, unless there is a list `unknown` to which its name can be added. */
+  /** Unknown fields are a mismatch, unless the caller passes `unknown` to collect their names. */
   accepts(value: unknown, unknown?: string[]): boolean
 }
 
 export const text: Shape = { expected: 'text', accepts: (value) => typeof value === 'string' }
 export const number: Shape = { expected: 'number', accepts: (value) => typeof value === 'number' }
-export const whole: Shape = { expected: 'whole number', accepts: (value) => Number.isSafeInteger(value) }
+export const integer: Shape = { expected: 'integer', accepts: (value) => Number.isSafeInteger(value) }
 export const anything: Shape = { expected: 'anything', accepts: () => true }
-export const yesOrNo: Shape = { expected: 'true or false', accepts: (value) => typeof value === 'boolean' }
+export const boolean: Shape = { expected: 'true or false', accepts: (value) => typeof value === 'boolean' }
 
 export function literal(value: string | null): Shape {
   return { expected: JSON.stringify(value), accepts: (found) => found === value }
@@ -36,7 +36,10 @@ export function list(element: Shape): Shape {
   }
 }
 
-/** `name?` may be missing. No other fields are allowed: a misspelled one would change the verdict. */
+/**
+ * An object. Fields whose name ends in `?` are optional. No other fields are allowed: a misspelled one would change the
+ * verdict.
+ */
 export function record(fields: Readonly<Record<string, Shape>>): Shape {
   const named = Object.entries(fields).map(([name, shape]) => ({
     name: name.replace(/\?$/, ''),
@@ -65,12 +68,12 @@ export function record(fields: Readonly<Record<string, Shape>>): Shape {
   }
 }
 
-/** A shape that contains itself; `expected` is its name inside. */
+/** A recursive shape. Error messages refer to it by the name `expected`. */
 export function recursive(expected: string, shape: () => Shape): Shape {
   return { expected, accepts: (value, unknown) => shape().accepts(value, unknown) }
 }
 
-/** Says what is wrong with a value that the shape does not accept. `found`: the value as the message shows it. */
+/** Explains why the shape rejects a value. `found` is the text to quote for it. */
 export function mismatch(shape: Shape, value: unknown, found: string): string {
   const unknown: string[] = []
   const [field] = shape.accepts(value, unknown) ? unknown : []
@@ -78,7 +81,7 @@ export function mismatch(shape: Shape, value: unknown, found: string): string {
   return `${cause}expected ${shape.expected}, found ${excerpt(found)}`
 }
 
-/** The beginning of a text from a file, for a message. */
+/** Truncates input for an error message. */
 export function excerpt(found: string): string {
   return found.length > 120 ? `${found.slice(0, 120)}…` : found
 }

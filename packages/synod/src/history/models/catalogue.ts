@@ -1,5 +1,5 @@
 import type { Shape } from '../formats/shape.ts'
-import { anything, list, literal, literals, mismatch, number, oneOf, record, text, yesOrNo } from '../formats/shape.ts'
+import { anything, list, literal, literals, mismatch, number, oneOf, record, text, boolean } from '../formats/shape.ts'
 import type { History } from '../history.ts'
 import { MalformedHistory } from '../history.ts'
 import type { Model } from '../model.ts'
@@ -11,7 +11,7 @@ import { storeShapes } from './store-shapes.ts'
 import { store } from './store.ts'
 import { present } from '../../core/index.ts'
 
-/** A named model: how to make it, and what a file must contain for it. */
+/** A built-in model's factory, and the shapes that validate its histories. */
 export interface CatalogueEntry {
   readonly operation: Shape
   /** The result of each type of operation. */
@@ -20,8 +20,8 @@ export interface CatalogueEntry {
   create(initial: unknown): Model<unknown, unknown, unknown>
 }
 
-const value = oneOf(text, number, yesOrNo, literal(null))
-const content = oneOf(text, number, yesOrNo)
+const value = oneOf(text, number, boolean, literal(null))
+const content = oneOf(text, number, boolean)
 const nothing = literal(null)
 
 const registerEntry = (name: string): CatalogueEntry =>
@@ -31,7 +31,7 @@ const registerEntry = (name: string): CatalogueEntry =>
       record({ type: literal('write'), value }),
       record({ type: literal('cas'), from: value, to: value }),
     ),
-    results: { read: value, write: nothing, cas: yesOrNo },
+    results: { read: value, write: nothing, cas: boolean },
     initial: value,
     create: (initial?: RegisterResult) => register(initial, name),
   })
@@ -63,7 +63,7 @@ export const catalogue: Readonly<Record<string, CatalogueEntry>> = {
   }),
   lock: entry({
     operation: record({ type: literals('acquire', 'release'), holder: text }),
-    results: { acquire: yesOrNo, release: yesOrNo },
+    results: { acquire: boolean, release: boolean },
     initial: oneOf(text, nothing),
     create: lock,
   }),
@@ -132,7 +132,7 @@ interface TypedEntry<Operation, Result, State, Initial> {
   readonly create: (initial?: Initial) => Model<Operation, Result, State>
 }
 
-/** Drops the types: the shapes have checked the arguments of `create`, and everything that the model gets. */
+/** Erases the types. This is safe because the shapes validate the initial state, operations and results. */
 function entry<Operation, Result, State, Initial>(
   typed: TypedEntry<Operation, Result, State, Initial>,
 ): CatalogueEntry {

@@ -88,7 +88,7 @@ export function lock(initial: string | null = null): Model<LockOperation, boolea
   }
 }
 
-/** Sorted, in any fixed order. */
+/** Sorts values by their JSON encoding. */
 function sorted(values: readonly Value[]): readonly Value[] {
   return values.toSorted((a, b) => {
     const [x, y] = [text(a), text(b)]

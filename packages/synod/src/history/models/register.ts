@@ -56,7 +56,7 @@ export type SubsetOperation =
   | { readonly type: 'get-any' }
   | { readonly type: 'get-all' }
 
-/** A register that keeps any part of a write: the example of a non-deterministic model. */
+/** An example of a nondeterministic model: a register that stores an arbitrary subset of each write. */
 export function nondeterministicRegister(
   initial: readonly number[] = [],
 ): Model<SubsetOperation, readonly number[] | null, Possible<readonly number[]>> {

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { check, Recorder, store } from '../index.ts'
 import type { StoreOperation, StoreResult } from '../index.ts'
 
-// Goal: knowledge about operations of unknown outcome makes them cheap to check, and decides nothing that is open.
-// Method: small histories written by hand.
+// Goal: evidence about operations with an unknown outcome speeds up the check without changing its verdict. Method:
+// small, explicit histories.
 
 describe('etcd#19303: patching', () => {
   const unknownPut = (value: string, observedValue: string | undefined, readTime: number): string => {
@@ -17,12 +17,12 @@ describe('etcd#19303: patching', () => {
     return check(recorder.history(), store()).outcome
   }
 
-  test('a write of unknown outcome that was observed took effect there', () => {
+  test('an unknown write that was observed took effect at that revision', () => {
     expect(unknownPut('1', '1', 3)).toBe('linearizable')
     expect(unknownPut('1', '2', 3)).toBe('not-linearizable')
   })
 
-  test('it may take effect long after its client gave up: no return is made up for it', () => {
+  test('an unknown write gets no return time, and may take effect long after its timeout', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recorder.invoke('a', 0, { type: 'put', key: 'k', value: '1' })
     recorder.unknown('a', 1, 'timeout')
@@ -30,7 +30,7 @@ describe('etcd#19303: patching', () => {
     recorder.ok('b', 6, { type: 'get', kvs: [], revision: 1 })
     recorder.invoke('b', 7, { type: 'put', key: 'j', value: '2' })
     recorder.ok('b', 8, { type: 'put', revision: 3 })
-    // Seen late, by a watch that lags.
+    // A lagging watch observes the write late.
     recorder.observed(90, 2, [{ type: 'put', key: 'k', value: '1' }])
     expect(check(recorder.history(), store()).outcome).toBe('linearizable')
   })
@@ -77,7 +77,7 @@ describe('an error carries no revision', () => {
     recorder.invoke(client, time, { type: 'compact', revision: 2 })
   const compacted: StoreResult = { type: 'error', error: 'compacted' }
 
-  test('it may tell of a compaction and of a revision that no read saw', () => {
+  test('it can imply a compaction and a revision that no read saw', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     put(recorder, 'a', 0)
     compact(recorder, 'b', 2)
@@ -87,7 +87,7 @@ describe('an error carries no revision', () => {
     expect(check(recorder.history(), store()).outcome).toBe('linearizable')
   })
 
-  test('those that no refusal needs cost nothing, whatever was written since', () => {
+  test('unknown compactions that explain no error add no search cost', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     let revision = 1
     let time = 0
@@ -105,7 +105,7 @@ describe('an error carries no revision', () => {
       recorder.unknown(`b${i}`, time++, 'timeout')
     }
     for (let i = 0; i < 10; i++) {
-      // The revision is missing among those of the others: some write with an unknown outcome must have happened.
+      // No response has this revision, so an unknown write must have created it.
       put(recorder, `c${i}`, time++)
       revision++
       write()
@@ -119,7 +119,7 @@ describe('an error carries no revision', () => {
     expect(verdict.steps).toBeLessThan(500)
   })
 
-  test('but not of one that was never asked for', () => {
+  test('it cannot imply a compaction that was never requested', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     put(recorder, 'a', 0)
     compact(recorder, 'b', 4)
@@ -127,7 +127,7 @@ describe('an error carries no revision', () => {
     expect(check(recorder.history(), store()).outcome).toBe('not-linearizable')
   })
 
-  test.each(['k', 'j'])('it may tell of a branch, which depends on a write of %s that no read saw', (key) => {
+  test.each(['k', 'j'])('it can imply a branch that depends on an unobserved write to %s', (key) => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     put(recorder, 'a', 0, key)
     recorder.invoke('b', 2, {
@@ -140,7 +140,7 @@ describe('an error carries no revision', () => {
     expect(check(recorder.history(), store()).outcome).toBe(key === 'k' ? 'linearizable' : 'not-linearizable')
   })
 
-  test('writes that it does not tell of still cost nothing', () => {
+  test('unknown writes that cannot explain it add no search cost', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     for (let i = 0; i < 100; i++) put(recorder, `a${i}`, 0, `lost ${i}`)
     recorder.invoke('b', 2, { type: 'get', key: 'k', revision: 9 })
@@ -160,7 +160,7 @@ describe('an error carries no revision', () => {
     expect(verdict.steps).toBeLessThan(500)
   })
 
-  test('and those that it may tell of, little: what comes next is too late after them', () => {
+  test('unknown writes that could explain it are pruned by the revisions of later responses', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     for (let i = 0; i < 100; i++) put(recorder, `a${i}`, 0, `lost ${i}`)
     recorder.invoke('b', 2, {

@@ -27,7 +27,7 @@ export function patch(all: readonly StoreCall[], firstRevision: number): readonl
     if (hasWritten(result)) made.add(result.revision)
   }
   // A call creates at most one revision, however high the revisions in the responses are.
-  const length = Math.min(lastThatMatters(calls, newest) - firstRevision, calls.length)
+  const length = Math.min(lastRelevantRevision(calls, newest) - firstRevision, calls.length)
   const gaps = Array.from({ length }, (_, i) => firstRevision + 1 + i).filter((revision) => !made.has(revision))
 
   return mergeObservations(calls).flatMap((call) => {
@@ -63,7 +63,7 @@ function withoutIdleCompactions(calls: readonly StoreCall[]): readonly StoreCall
   )
 }
 
-/** Whether the compaction may be the reason for this refusal. For a transaction it is unknown which branch was refused. */
+/** Whether the compaction may have caused this error. A failed transaction does not show which branch it took. */
 function explains(compaction: StoreCall, { operation }: StoreCall): boolean {
   const through = compaction.operation.type === 'compact' ? compaction.operation.revision : 0
   if (operation.type === 'compact') return operation.revision <= through
@@ -77,7 +77,7 @@ function explains(compaction: StoreCall, { operation }: StoreCall): boolean {
  * any write, and a compaction error may depend on an unknown compaction at a revision that no client saw. (No write can
  * turn an existing revision into a future one.)
  */
-function lastThatMatters(calls: readonly StoreCall[], newest: number): number {
+function lastRelevantRevision(calls: readonly StoreCall[], newest: number): number {
   const reachable =
     newest + calls.filter(({ operation, outcome }) => outcome === 'unknown' && isWriter(operation)).length
   const refused = calls.filter(({ outcome, result }) => outcome === 'ok' && result?.type === 'error')

@@ -14,17 +14,14 @@ export interface StoreState {
   readonly before: StoreState | undefined
 }
 
-/** The effect of a request on a state, and its answer. */
-export interface Ran {
+/** The state after a request, and its response. */
+export interface Execution {
   readonly after: StoreState
   readonly response: StoreResponse | StoreRefusal
 }
 
-/**
- * etcd's v3 API for get, put, delete and txn, one at a time: all changes of a request make one revision, and a request
- * that changes nothing makes none.
- */
-export function run(state: StoreState, request: StoreRequest): Ran {
+/** Executes one get, put, delete or txn as in etcd's v3 API. A request creates one revision if it changes anything. */
+export function run(state: StoreState, request: StoreRequest): Execution {
   const path = choose(state, request)
   const refused = refusal(state, path)
   if (refused !== undefined) return { after: state, response: refused }
@@ -113,7 +110,7 @@ function holds({ kvs }: StoreState, compare: StoreCompare): boolean {
   const place = firstNotBelow(kvs, compare.key)
   const found = kvs[place]?.key === compare.key ? kvs[place] : undefined
   if (compare.target === 'value') {
-    // An absent key has no value, not even one that differs.
+    // Every value comparison fails for a missing key, even `!=`.
     return found !== undefined && isOrdered(compareText(found.value, compare.operand), compare.is)
   }
   const field = ({ version: 'version', create: 'createRevision', mod: 'modRevision' } as const)[compare.target]
@@ -139,7 +136,7 @@ export function contains(key: string, end: string | undefined, candidate: string
   return compareText(candidate, key) >= 0 && (end === '\0' || compareText(candidate, end) < 0)
 }
 
-/** The positions in `kvs` between which the keys of a range lie. */
+/** Returns the half-open interval of `kvs` that a range covers. */
 function interval(kvs: readonly StoreKeyValue[], key: string, end: string | undefined): [number, number] {
   const from = firstNotBelow(kvs, key)
   if (end === undefined || end === '') return [from, kvs[from]?.key === key ? from + 1 : from]
@@ -158,7 +155,7 @@ function firstNotBelow(kvs: readonly StoreKeyValue[], key: string): number {
   return low
 }
 
-/** The order of the UTF-8 bytes, which is that of the code points and not that of UTF-16's units. */
+/** Compares strings by their UTF-8 bytes. This equals code point order, but differs from UTF-16 order. */
 export function compareText(a: string, b: string): number {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) {

@@ -1,15 +1,15 @@
 import type { Shape } from '../formats/shape.ts'
-import { list, literal, literals, number, oneOf, record, recursive, text, whole, yesOrNo } from '../formats/shape.ts'
+import { list, literal, literals, number, oneOf, record, recursive, text, integer, boolean } from '../formats/shape.ts'
 
 const request: Shape = recursive('get, put, delete or txn', () => requests)
-const response: Shape = recursive('the answer of get, put, delete or txn', () => oneOf(...Object.values(responses({}))))
+const response: Shape = recursive('a get, put, delete or txn response', () => oneOf(...Object.values(responses({}))))
 
 const compare: Shape = oneOf(
   record({
     target: literals('version', 'create', 'mod'),
     key: text,
     is: literals('=', '!=', '<', '>'),
-    operand: whole,
+    operand: integer,
   }),
   record({ target: literal('value'), key: text, is: literals('=', '!=', '<', '>'), operand: text }),
 )
@@ -19,9 +19,9 @@ const requests = oneOf(
     type: literal('get'),
     key: text,
     'end?': text,
-    'revision?': whole,
-    'limit?': whole,
-    'serializable?': yesOrNo,
+    'revision?': integer,
+    'limit?': integer,
+    'serializable?': boolean,
   }),
   record({ type: literal('put'), key: text, value: text }),
   record({ type: literal('delete'), key: text, 'end?': text }),
@@ -31,22 +31,22 @@ const requests = oneOf(
 const keyValue = record({
   key: text,
   value: text,
-  createRevision: whole,
-  modRevision: whole,
-  version: whole,
+  createRevision: integer,
+  modRevision: integer,
+  version: integer,
 })
 
 function responses(header: Readonly<Record<string, Shape>>): Record<'get' | 'put' | 'delete' | 'txn', Shape> {
   return {
-    get: record({ type: literal('get'), ...header, kvs: list(keyValue), 'count?': whole }),
+    get: record({ type: literal('get'), ...header, kvs: list(keyValue), 'count?': integer }),
     put: record({ type: literal('put'), ...header }),
     delete: record({ type: literal('delete'), ...header, deleted: number }),
-    txn: record({ type: literal('txn'), ...header, succeeded: yesOrNo, responses: list(response) }),
+    txn: record({ type: literal('txn'), ...header, succeeded: boolean, responses: list(response) }),
   }
 }
 
-const results = responses({ revision: whole })
-const compact = record({ type: literal('compact'), revision: whole })
+const results = responses({ revision: integer })
+const compact = record({ type: literal('compact'), revision: integer })
 const error = record({ type: literal('error'), error: literals('compacted', 'future-revision') })
 
 /** The required form of operations and results for the model `store`. */
@@ -62,5 +62,5 @@ export const storeShapes: {
     txn: oneOf(results.txn, error),
     compact: oneOf(compact, error),
   },
-  initial: record({ revision: whole, kvs: list(keyValue) }),
+  initial: record({ revision: integer, kvs: list(keyValue) }),
 }

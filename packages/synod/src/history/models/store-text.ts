@@ -2,7 +2,7 @@ import type { Change } from '../history.ts'
 import type { StoreCompare, StoreOperation, StoreRequest, StoreResponse, StoreResult } from './store-operations.ts'
 import type { StoreState } from './store-run.ts'
 
-/** An operation and its answer as text: `put "a" "1" → @2`; revisions follow an @, or stand in parentheses. */
+/** Formats an operation and its result, such as `put "a" "1" → @2`. Revisions follow `@` or are in parentheses. */
 export function describe(operation: StoreOperation, result: StoreResult | undefined): string {
   const asked = describeOperation(operation)
   if (result === undefined || result.type === 'observe') return asked

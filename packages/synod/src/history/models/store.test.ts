@@ -16,9 +16,9 @@ import type {
   StoreResult,
 } from '../index.ts'
 
-// Goal: the model agrees with Synod's store, though it shares no code with it, and finds wrong answers. Method: clients
-// with random delays use the real store; each operation takes effect at one instant between its invocation and its
-// answer; some answers are lost, some operations never happen. Then the history is changed.
+// Goal: the model agrees with Synod's store, with which it shares no code, and detects wrong responses. Method:
+// concurrent clients use the real store. Each operation takes effect at a random time between its invocation and its
+// response. Some requests and responses are lost. Further tests then tamper with the history.
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
@@ -143,7 +143,7 @@ interface Workload {
   readonly seed: number
   readonly operations: number
   readonly clients: number
-  /** One of so many answers is lost; half of these operations never happen. */
+  /** One in this many operations gets no response. Half of those never take effect. */
   readonly lost?: number
   readonly observe?: 'at once' | 'at the end'
 }
@@ -171,7 +171,7 @@ function record({ seed, operations, clients, lost = 0, observe }: Workload): His
     operation: StoreOperation
     result?: StoreResult
     isLost: boolean
-    isVain: boolean
+    isDropped: boolean
   }[] = []
   for (let i = 0; i < operations || flights.length > 0; time += 1 + choose(random, 3)) {
     if (i < operations && flights.length < clients && choose(random, 2) === 0) {
@@ -179,14 +179,14 @@ function record({ seed, operations, clients, lost = 0, observe }: Workload): His
       const client = `client-${[...Array(clients).keys()].find((n) => flights.every((one) => one.client !== `client-${n}`)) ?? 0}`
       recorder.invoke(client, time, operation)
       const isLost = lost > 0 && choose(random, lost) === 0
-      flights.push({ client, operation, isLost, isVain: isLost && choose(random, 2) === 0 })
+      flights.push({ client, operation, isLost, isDropped: isLost && choose(random, 2) === 0 })
       i++
       continue
     }
     const flight = flights[choose(random, flights.length)]
     if (flight === undefined) continue
-    const { client, operation, isLost, isVain } = flight
-    if (flight.result === undefined && !isVain) {
+    const { client, operation, isLost, isDropped } = flight
+    if (flight.result === undefined && !isDropped) {
       flight.result = ask(real, operation)
       continue
     }
@@ -212,14 +212,14 @@ function tampered(
 
 const seeds = Array.from({ length: 15 }, (_, i) => i + 1)
 
-describe('what the real store answers is linearizable', () => {
-  test.each(seeds)('seed %i, every answer known', (seed) => {
+describe("the real store's histories are linearizable", () => {
+  test.each(seeds)('seed %i, no response lost', (seed) => {
     const verdict = check(record({ seed, operations: 300, clients: 6 }), store())
     expect(verdict.outcome).toBe('linearizable')
     expect(verdict.steps).toBeLessThan(300 * 12)
   })
 
-  test.each(seeds)('seed %i, every tenth answer lost, its revisions observed', (seed) => {
+  test.each(seeds)('seed %i, every tenth response lost, its revisions observed', (seed) => {
     for (const observe of ['at once', 'at the end'] as const) {
       const verdict = check(record({ seed, operations: 300, clients: 6, lost: 10, observe }), store())
       expect(verdict.outcome).toBe('linearizable')
@@ -227,7 +227,7 @@ describe('what the real store answers is linearizable', () => {
     }
   })
 
-  test.each(seeds)('seed %i, every tenth answer lost, nothing observed', (seed) => {
+  test.each(seeds)('seed %i, every tenth response lost, nothing observed', (seed) => {
     const verdict = check(record({ seed, operations: 200, clients: 4, lost: 10 }), store(), { steps: 1_000_000 })
     expect(verdict.outcome).toBe('linearizable')
   })
@@ -239,7 +239,7 @@ describe('what the real store answers is linearizable', () => {
     expect(verdict.steps).toBeLessThan(60_000)
   })
 
-  test('and so says the incremental checker', () => {
+  test('the incremental checker agrees', () => {
     for (const seed of seeds.slice(0, 5)) {
       const checker = new IncrementalChecker(store())
       for (const event of record({ seed, operations: 200, clients: 4, lost: 40, observe: 'at once' }).events)
@@ -249,7 +249,7 @@ describe('what the real store answers is linearizable', () => {
   })
 })
 
-describe('what a store must not answer is not linearizable', () => {
+describe('wrong responses are not linearizable', () => {
   const expectBad = (history: History<StoreOperation, StoreResult>): void => {
     expect(check(history, store(), { steps: 1_000_000 }).outcome).toBe('not-linearizable')
   }
@@ -264,7 +264,7 @@ describe('what a store must not answer is not linearizable', () => {
     )
   })
 
-  test.each(seeds)('seed %i: a put whose revision another one has', (seed) => {
+  test.each(seeds)('seed %i: two writes with the same revision', (seed) => {
     expectBad(
       tampered(record({ seed, operations: 200, clients: 4 }), (event) =>
         event.type === 'ok' && event.result.type === 'put'
@@ -274,7 +274,7 @@ describe('what a store must not answer is not linearizable', () => {
     )
   })
 
-  test('a key with the version of another life', () => {
+  test('a key with the wrong version', () => {
     expectBad(
       tampered(record({ seed: 1, operations: 200, clients: 4 }), (event) => {
         if (event.type !== 'ok' || event.result.type !== 'get') return undefined
@@ -285,7 +285,7 @@ describe('what a store must not answer is not linearizable', () => {
     )
   })
 
-  test('a write that was acknowledged and is gone', () => {
+  test('an acknowledged write that is lost', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recorder.invoke('a', 0, { type: 'put', key: 'k', value: '1' })
     recorder.ok('a', 1, { type: 'put', revision: 2 })
@@ -294,7 +294,7 @@ describe('what a store must not answer is not linearizable', () => {
     expectBad(recorder.history())
   })
 
-  test('an observed revision with other content than its writer wrote', () => {
+  test('an observed revision that differs from the write that created it', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recorder.invoke('a', 0, { type: 'put', key: 'k', value: '1' })
     recorder.ok('a', 1, { type: 'put', revision: 2 })
@@ -308,7 +308,7 @@ describe('what a store must not answer is not linearizable', () => {
     expectBad(recorder.history())
   })
 
-  test('a read that does not know what a watch had seen before it began', () => {
+  test('a read that misses a write that a watch had already seen', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recorder.invoke('a', 0, { type: 'put', key: 'k', value: '1' })
     recorder.observed(1, 2, [{ type: 'put', key: 'k', value: '1' }])
@@ -328,14 +328,14 @@ describe('a serializable read', () => {
     return recorder.history()
   }
 
-  test('may answer what was true once, and no other may', () => {
+  test('may return stale data, unlike a linearizable read', () => {
     expect(check(stale(true), store()).outcome).toBe('linearizable')
     expect(check(stale(false), store()).outcome).toBe('not-linearizable')
   })
 })
 
 describe('observations', () => {
-  test('of one instant are no later than the newest of them', () => {
+  test('with the same timestamp are checked together, at their newest revision', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     for (const key of ['a', 'b']) {
       recorder.invoke(key, 0, { type: 'put', key, value: '1' })
@@ -346,7 +346,7 @@ describe('observations', () => {
     expect(check(recorder.history(), store()).outcome).toBe('linearizable')
   })
 
-  test('that hit the bound of the incremental checker leave no verdict of before', () => {
+  test("that exceed the incremental checker's limit change its verdict to unknown", () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recorder.invoke('a', 0, { type: 'get', key: 'a', revision: 1 })
     recorder.invoke('b', 0, { type: 'put', key: 'b', value: 'y' })

@@ -32,7 +32,7 @@ export function store(
     name: 'store',
     initial: { revision, compacted: 0, kvs: sorted, changes: [], before: undefined },
     step,
-    // Two orders of writes leave different revisions on their keys.
+    // Different orders of writes give the keys different revisions, so they never lead to the same state.
     encode: 'lineage',
     isPure: ({ type }, result) =>
       type === 'observe' || type === 'get' || (result !== undefined && type !== 'compact' && !hasWritten(result)),
@@ -91,7 +91,7 @@ function compact(state: StoreState, revision: number, result: StoreResult | unde
   return { ...state, compacted: revision }
 }
 
-/** Whether the store had made each of these revisions, and by these changes. */
+/** Whether the store's history has each of these revisions, with these changes. */
 function hasRevisions(state: StoreState, seen: readonly Revision[]): boolean {
   let place: StoreState | undefined = state
   for (const { revision, changes } of seen.toSorted((a, b) => b.revision - a.revision)) {
@@ -101,13 +101,13 @@ function hasRevisions(state: StoreState, seen: readonly Revision[]): boolean {
   return true
 }
 
-/** Changes have no order, since a revision changes a key once. */
+/** The order of changes is ignored, because a revision changes each key at most once. */
 function textOf(changes: readonly Change[]): string {
   const texts = changes.map((change) => JSON.stringify([change.key, change.type === 'put' ? change.value : null]))
   return texts.length < 2 ? texts.join() : texts.toSorted().join()
 }
 
-/** Whether an answer matches the specification; a count that the answer lacks is not compared. */
+/** Whether a response matches the specification. `count` is compared only if the response has it. */
 function isSame(expected: StoreResponse, found: StoreResponse): boolean {
   switch (expected.type) {
     case 'get':
