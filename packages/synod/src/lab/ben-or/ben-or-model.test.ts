@@ -3,8 +3,8 @@ import { ActorSpace, search, type SearchReport } from '../../explorer/index.ts'
 import { BenOr, defaultBenOrOptions, type Durable } from '../../protocols/ben-or/index.ts'
 import { benOrModel, type BenOrBounds } from './ben-or-model.ts'
 
-// Goal: within small bounds there is no order of events, and no way for the coins to fall, in which a promise is broken.
-// Method: the production class, every order of everything; then with one rule less.
+// Goal: within small bounds, no order of events or sequence of coin tosses violates a property. Method: model-check the
+// production class, and then a variant that omits one rule.
 
 const small: BenOrBounds = { participants: 2, faults: 0, ones: 1, rounds: 2, crashes: 0, lateDisk: false }
 
@@ -13,9 +13,9 @@ function explored(bounds: Partial<BenOrBounds>, prove = false): SearchReport & {
   return { ...search(space), situations: space.statistics()['situations'] }
 }
 
-describe('every order of events, and of coins', () => {
+describe('an exhaustive search of events and coin tosses', () => {
   test.each<Partial<BenOrBounds>>([{ crashes: 1 }, { crashes: 1, lateDisk: true }])(
-    'breaks no promise, and what is left out of it is dead: %j',
+    'finds no violation, and prunes only irrelevant messages: %j',
     (bounds) => {
       const [without, all] = [explored(bounds), explored(bounds, true)]
       for (const { findings, complete } of [without, all]) {
@@ -26,13 +26,13 @@ describe('every order of events, and of coins', () => {
     },
   )
 
-  test('both values may be decided where the participants begin with both', () => {
+  test('reaches both decisions from mixed inputs', () => {
     const seen = explored({}).findings.map(({ property }) => property)
     expect(seen).toEqual(expect.arrayContaining(['0 is decided', '1 is decided', 'a second round']))
   })
 })
 
-/** Its disk keeps no proposals. */
+/** A buggy variant that does not restore its proposals. */
 class Forgetful extends BenOr {
   override restore(record: Durable): void {
     if (record.type !== 'proposal') super.restore(record)
@@ -44,7 +44,7 @@ class Forgetful extends BenOr {
   }
 }
 
-test('a restart that forgets its proposal is found', () => {
+test('forgetting a proposal at a restart is detected', () => {
   const make = (env: ConstructorParameters<typeof BenOr>[0]): BenOr =>
     new Forgetful(env, ['a', 'b'], { ...defaultBenOrOptions, f: 0 })
   const { findings } = search(new ActorSpace({ ...benOrModel({ ...small, crashes: 1 }), make }))

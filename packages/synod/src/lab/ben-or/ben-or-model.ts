@@ -27,7 +27,7 @@ export interface BenOrBounds {
   readonly faults: number
   /** How many participants begin with 1; the others begin with 0. */
   readonly ones: number
-  /** No participant enters a later round. */
+  /** The highest round. */
   readonly rounds: number
   readonly crashes: number
   /** If true, a sync is a separate event. Otherwise records are durable immediately. */
@@ -35,7 +35,7 @@ export interface BenOrBounds {
 }
 
 /** Proposes at startup, because the time of the proposal makes no difference. */
-class Asked extends BenOr {
+class ProposesAtStart extends BenOr {
   private readonly first: Bit
 
   constructor(first: Bit, ...parts: ConstructorParameters<typeof BenOr>) {
@@ -49,14 +49,14 @@ class Asked extends BenOr {
   }
 }
 
-/** The production class; the explorer tries both sides of each coin. */
+/** A model of the production class, in which every coin toss has both outcomes. */
 export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment, DecidedValues> {
   const { participants, faults, ones, rounds, crashes, lateDisk } = bounds
   const nodes = nodeNames(participants)
   return {
     nodes,
     make: (env, self) =>
-      new Asked(nodes.indexOf(self) < ones ? 1 : 0, env, nodes, { ...defaultBenOrOptions, f: faults }),
+      new ProposesAtStart(nodes.indexOf(self) < ones ? 1 : 0, env, nodes, { ...defaultBenOrOptions, f: faults }),
     abilities: ['decide'],
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
@@ -97,7 +97,7 @@ function late({ nodes }: Situation<BenOrState, DecidedValues>): string | undefin
   return one === undefined ? undefined : `${one.id} has not decided in round 1`
 }
 
-/** Ben-Or's algorithm for the command line. */
+/** The model for `synod explore`. */
 export const explorableBenOr: Explorable = describeModel({
   name: 'ben-or',
   description: "Ben-Or's randomized consensus with crash faults and private coins",

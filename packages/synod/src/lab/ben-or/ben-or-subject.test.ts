@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { drawPlan, simulate } from '../../simulator/index.ts'
 import { benOrSubject } from './ben-or-subject.ts'
 
-// Goal: whatever happens to links, clocks, disks and machines, and with a lying participant if one is allowed, all
-// participants decide the same value, and all decide. Method: seeds of the swarm.
+// Goal: all honest participants decide the same value, despite network, clock, disk and machine faults, and a Byzantine
+// participant in the variant that tolerates one. Method: random simulator runs.
 
-test('25 seeds break nothing, and meet what is worth meeting', () => {
+test('25 seeds violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
   for (let seed = 1; seed <= 25; seed++) {
     const run = simulate(benOrSubject, drawPlan(benOrSubject, seed, { duration: 2000 }))
@@ -17,9 +17,9 @@ test('25 seeds break nothing, and meet what is worth meeting', () => {
   )
 })
 
-// Goal: if one participant may be faulty and one lies, the five others are needed for progress. Method: runs of six
-// without faults, long enough for a core to be chosen.
-test('a liar is of no core', () => {
+// Goal: with f = 1 and one Byzantine participant, the liveness check needs all five honest ones. Method: runs of six
+// nodes without other faults.
+test('the liveness check excludes a Byzantine participant from the core', () => {
   const settings = { benOr: { faults: 'byzantine' }, liars: ['c'] }
   for (let seed = 1; seed <= 6; seed++) {
     const plan = drawPlan(benOrSubject, seed, { nodes: 6, without: 'all', duration: 1000 })

@@ -20,7 +20,7 @@ import {
   type Subject,
 } from '../../simulator/index.ts'
 import { whenever } from '../simulation/situations.ts'
-import { lying } from './lying-participant.ts'
+import { byzantineEnvironment } from './lying-participant.ts'
 
 export interface BenOrSettings {
   readonly benOr: Partial<BenOrOptions>
@@ -28,7 +28,7 @@ export interface BenOrSettings {
   readonly liars: readonly NodeId[]
 }
 
-/** Ben-Or's algorithm in a simulated world: `synod simulate ben-or`. */
+/** The system under test for `synod simulate ben-or`. */
 export const benOrSubject: Subject<
   Participant<BenOr, Message, Durable>,
   ParticipantNode<BenOrState>
@@ -36,7 +36,7 @@ export const benOrSubject: Subject<
   name: 'ben-or',
   make: (env: BenOrEnvironment, nodes: readonly NodeId[], settings: Json) => {
     const { liars } = settingsOf(settings)
-    return new BenOr(liars.includes(env.self) ? lying(env) : env, nodes, optionsOf(settings, nodes.length))
+    return new BenOr(liars.includes(env.self) ? byzantineEnvironment(env) : env, nodes, optionsOf(settings, nodes.length))
   },
   codec: benOrCodec,
   sizes: [1, 2, 3, 3, 4, 5, 6, 7],
@@ -49,7 +49,7 @@ export const benOrSubject: Subject<
   liars: (settings) => settingsOf(settings).liars,
   situations: [
     whenever('a third round', ({ state }) => state.round > 2),
-    whenever('a value is taken over', ({ state }) => isTakenOver(state)),
+    whenever('a value is taken over', ({ state }) => isAdopted(state)),
     whenever('a proposal of nothing', ({ state }) => state.said.some(({ proposal }) => proposal === '?')),
     whenever('a vote of a later round', ({ state }) => state.heard.some(({ round }) => round > state.round)),
     whenever('going on after a restart', ({ state, incarnation }) => incarnation > 1 && state.round > 1),
@@ -75,7 +75,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   return choose(stream, 2) === 0 ? { benOr: {} } : { benOr: { coin: { type: 'common', seed, confirmed } } }
 }
 
-function isTakenOver({ said }: BenOrState): boolean {
+function isAdopted({ said }: BenOrState): boolean {
   return said.some(({ report, proposal }, i) => {
     const next = said[i + 1]?.report
     return proposal === '?' && next !== undefined && report !== undefined && next !== report

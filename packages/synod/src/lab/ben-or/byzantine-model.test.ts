@@ -6,9 +6,9 @@ import type { UnderWay } from '../../testing/manual-world.ts'
 import { byzantineModel, explorableByzantineBenOr, type ByzantineBounds } from './byzantine-model.ts'
 import { benOrWorld } from './worst-scheduler.ts'
 
-// Goal: whatever one lying participant of six sends to each other one, no property is broken; with two, a violation is
-// found. Method: the production class with everything that it can receive, one exchange at a time; and runs message by
-// message, each of whose configurations must be among those.
+// Goal: one Byzantine participant of six cannot violate a property, but two can. Method: model-check the production
+// class, delivering a whole exchange per step. To validate that abstraction, check that random message-by-message runs
+// reach only configurations of the model.
 
 const small: ByzantineBounds = { ones: 2, rounds: 1, liars: 1 }
 
@@ -16,7 +16,7 @@ function explored(bounds: Partial<ByzantineBounds>): SearchReport {
   return search(explorableByzantineBenOr.space({ ...small, ...bounds }))
 }
 
-test('nothing is broken, whatever the liar says', () => {
+test('one Byzantine participant violates no property', () => {
   for (const ones of [0, 1, 2]) {
     const { findings, complete } = explored({ ones })
     expect(complete).toBe(true)
@@ -24,21 +24,21 @@ test('nothing is broken, whatever the liar says', () => {
   }
 })
 
-test('0 and 1 are alike', () => {
+test('the values 0 and 1 are symmetric', () => {
   for (const ones of [0, 1, 2]) {
     const [{ states, generated }, mirrored] = [explored({ ones }), explored({ ones: 5 - ones })]
     expect({ states, generated }).toEqual({ states: mirrored.states, generated: mirrored.generated })
   }
 })
 
-test('two liars are one too many: both values are decided', () => {
+test('two Byzantine participants can violate agreement', () => {
   const broken = explored({ ones: 1, liars: 2 }).findings.filter(({ kind }) => kind === 'always')
   expect(broken.map(({ property }) => property)).toContain('agreement')
   expect(broken[0]?.path).toHaveLength(2)
 })
 
 test.each([1, 2])(
-  'message by message nothing comes about that is not among what was explored: %i begin with 1',
+  'message-by-message runs reach only configurations of the model: %i start with 1',
   (ones) => {
     const known = configurations({ ...small, ones })
     const seen = new Set<string>()
@@ -48,7 +48,7 @@ test.each([1, 2])(
   },
 )
 
-/** What the participants have voted and decided, without their names. */
+/** Encodes the participants' votes and decisions, regardless of their order. */
 function configuration(states: readonly BenOrState[]): string {
   return states
     .map(({ said, decided }) => JSON.stringify([said.map((votes) => [votes.report, votes.proposal]), decided?.value]))
@@ -77,8 +77,8 @@ function configurations(bounds: ByzantineBounds): ReadonlySet<string> {
 }
 
 /**
- * While no participant is beyond round 1. The last of six lies, and some participants receive many votes and others
- * few, at random.
+ * Returns the configurations of a random run, until a participant leaves round 1. The sixth participant is Byzantine.
+ * The scheduler favors one receiver, and delays messages to another.
  */
 function configurationsOfARun(ones: number, seed: number): string[] {
   const stream = seeded(seed)

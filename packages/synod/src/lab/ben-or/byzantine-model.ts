@@ -34,7 +34,7 @@ const { enough } = thresholdsOf(options, ids.length)
 export interface ByzantineBounds {
   /** How many of the honest participants begin with 1; the others begin with 0. */
   readonly ones: number
-  /** No participant enters a later round. */
+  /** The highest round. */
   readonly rounds: number
   /** With more than one, no property is guaranteed. */
   readonly liars: number
@@ -46,32 +46,32 @@ export interface ByzantineBounds {
  */
 type State = ModelState<BenOrState, null, never>
 
-/** What a participant receives at once: an exchange, or decisions of others. */
+/** The input of one step: a whole exchange of votes, or other participants' decisions. */
 type Receivable =
-  | { readonly type: 'votes'; readonly votes: readonly Choice[]; readonly words: readonly Decided[] }
-  | { readonly type: 'words'; readonly words: readonly Decided[] }
+  | { readonly type: 'votes'; readonly votes: readonly Choice[]; readonly reports: readonly Decided[] }
+  | { readonly type: 'reports'; readonly reports: readonly Decided[] }
 
 /** The other participants' state, as far as it determines what this one may receive. */
-interface Around {
+interface Peers {
   /** For each value: how many participants have voted for it in the exchange that this one waits for. */
   readonly said: readonly number[]
   readonly decided: readonly Decided[]
 }
 
-/** A step as text, and the state after it. */
+/** A step's description, and the resulting state. */
 type Step = readonly [text: string, next: BenOrState]
 
 /** The production class, which gets the votes that the model chooses. */
 export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null, never> {
   const { ones, liars } = bounds
   const honest = ids.slice(0, ids.length - liars)
-  const processes = honest.map((_, i) => asked(i < ones ? 1 : 0))
-  // The same state comes up again and again, with a few hundred steps each time.
+  const processes = honest.map((_, i) => proposing(i < ones ? 1 : 0))
+  // Cache the steps, because the same state recurs often and has a few hundred of them.
   const known = new WeakMap<BenOrState, Map<string, readonly Step[]>>()
-  const stepsOf = (process: BenOrState, around: Around): readonly Step[] => {
+  const stepsOf = (process: BenOrState, peers: Peers): readonly Step[] => {
     const all = known.get(process) ?? new Map<string, readonly Step[]>()
-    const key = JSON.stringify(around)
-    const steps = all.get(key) ?? allSteps(process, around, bounds)
+    const key = JSON.stringify(peers)
+    const steps = all.get(key) ?? allSteps(process, peers, bounds)
     known.set(process, all.set(key, steps))
     return steps
   }
@@ -82,7 +82,7 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
     actions(state, take) {
       for (const [i, process] of state.processes.entries()) {
         if (process.decided !== undefined) continue
-        for (const [text, next] of stepsOf(process, aroundOf(process, state)))
+        for (const [text, next] of stepsOf(process, peersOf(process, state)))
           take(`${ids[i] ?? ''} ${text}`, { process: [i, next] })
       }
     },
@@ -107,11 +107,11 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
   }
 }
 
-function allSteps(process: BenOrState, around: Around, bounds: ByzantineBounds): Step[] {
-  return [...exchanges(process, around, bounds), ...decisions(around, bounds)].flatMap((hearing) =>
-    outcomes(process, hearing)
+function allSteps(process: BenOrState, peers: Peers, bounds: ByzantineBounds): Step[] {
+  return [...exchanges(process, peers, bounds), ...decisions(peers, bounds)].flatMap((input) =>
+    outcomes(process, input)
       .filter(({ round }) => round <= bounds.rounds)
-      .map((next): Step => [inWords(process, hearing, next), next]),
+      .map((next): Step => [describeStep(process, input, next), next]),
   )
 }
 
@@ -121,7 +121,7 @@ function valuesIn({ waitsFor }: BenOrState): readonly Choice[] {
   return waitsFor === 'report' ? [0, 1] : [0, 1, '?']
 }
 
-function aroundOf(process: BenOrState, { processes }: State): Around {
+function peersOf(process: BenOrState, { processes }: State): Peers {
   const votes = processes.map(({ said }) => said[process.round - 1]?.[process.waitsFor])
   return {
     said: valuesIn(process).map((value) => votes.filter((vote) => vote === value).length),
@@ -132,45 +132,48 @@ function aroundOf(process: BenOrState, { processes }: State): Around {
 }
 
 /**
- * Enough votes of the exchange that the participant waits for, or more, since some may have arrived before. A reported
- * decision counts as a vote, unless f + 1 equal ones have decided already.
+ * Enumerates the sets of votes that complete the participant's current exchange. A set may exceed the threshold,
+ * because votes can arrive early. Up to f reported decisions per value count as votes; f + 1 would decide it.
  */
-function exchanges(process: BenOrState, { said, decided }: Around, { liars }: ByzantineBounds): Receivable[] {
+function exchanges(process: BenOrState, { said, decided }: Peers, { liars }: ByzantineBounds): Receivable[] {
   const values = valuesIn(process)
-  const words = values.map((value) =>
-    decided.filter((word) => word.value === value && word.round < process.round).slice(0, f),
+  const reports = values.map((value) =>
+    decided.filter((decision) => decision.value === value && decision.round < process.round).slice(0, f),
   )
-  const there = said.map((count, i) => count + (words[i]?.length ?? 0))
-  return counts(there.map((count) => count + liars)).flatMap((heard): Receivable[] => {
+  const available = said.map((count, i) => count + (reports[i]?.length ?? 0))
+  return counts(available.map((count) => count + liars)).flatMap((heard): Receivable[] => {
     const total = sum(heard)
-    const lies = sum(heard.map((count, i) => Math.max(0, count - (there[i] ?? 0))))
-    if (total < enough || total > ids.length || lies > liars) return []
-    const taken = words.map((some, i) => some.slice(0, heard[i]))
+    const forged = sum(heard.map((count, i) => Math.max(0, count - (available[i] ?? 0))))
+    if (total < enough || total > ids.length || forged > liars) return []
+    const taken = reports.map((some, i) => some.slice(0, heard[i]))
     const votes = values.flatMap((value, i) => repeated(value, (heard[i] ?? 0) - (taken[i]?.length ?? 0)))
-    return [{ type: 'votes', votes, words: taken.flat() }]
+    return [{ type: 'votes', votes, reports: taken.flat() }]
   })
 }
 
-/** f + 1 reports that one value is decided. A lying participant may name any round; the result is the later round. */
-function decisions({ decided }: Around, { liars, rounds }: ByzantineBounds): Receivable[] {
+/**
+ * Enumerates the sets of f + 1 reports that a value is decided. A Byzantine report may name any round, and the highest
+ * one counts.
+ */
+function decisions({ decided }: Peers, { liars, rounds }: ByzantineBounds): Receivable[] {
   const any = Array.from({ length: rounds + 1 }, (_, i) => i + 1)
   return ([0, 1] as const).flatMap((value) => {
-    const told = decided.filter((word) => word.value === value).map(({ round }) => round)
-    const pairs = told.flatMap((round, i) =>
-      [...told.slice(i + 1), ...(liars > 0 ? any : [])].map((other) => [round, other]),
+    const reported = decided.filter((decision) => decision.value === value).map(({ round }) => round)
+    const pairs = reported.flatMap((round, i) =>
+      [...reported.slice(i + 1), ...(liars > 0 ? any : [])].map((other) => [round, other]),
     )
     if (liars > f) pairs.push(...any.map((round) => [round, round]))
     const distinct = new Map(pairs.map((pair) => [Math.max(...pair), pair]))
     return [...distinct.values()].map((pair): Receivable => ({
-      type: 'words',
-      words: pair.map((round) => ({ type: 'decided', round, value })),
+      type: 'reports',
+      reports: pair.map((round) => ({ type: 'decided', round, value })),
     }))
   })
 }
 
-/** All vectors of counts that do not exceed `most`. */
-function counts(most: readonly number[]): number[][] {
-  const [first, ...rest] = most
+/** All vectors of counts that do not exceed `limits`. */
+function counts(limits: readonly number[]): number[][] {
+  const [first, ...rest] = limits
   if (first === undefined) return [[]]
   return Array.from({ length: first + 1 }, (_, count) => counts(rest).map((others) => [count].concat(others))).flat()
 }
@@ -183,27 +186,27 @@ function repeated<T>(value: T, times: number): T[] {
   return Array.from({ length: times }, () => value)
 }
 
-// The results
+// Running the production class
 
-function asked(first: Bit): BenOrState {
+function proposing(first: Bit): BenOrState {
   return after(initialState(), 0, (benOr) => benOr.propose(first)).state
 }
 
-/** One state, or one for each side of the coin. */
-function outcomes(process: BenOrState, hearing: Receivable): BenOrState[] {
-  const [zero, one] = [shown(process, hearing, 0), shown(process, hearing, 1)]
+/** Returns the next state, or two if the participant tosses a coin. */
+function outcomes(process: BenOrState, input: Receivable): BenOrState[] {
+  const [zero, one] = [delivered(process, input, 0), delivered(process, input, 1)]
   return zero.tossed ? [zero.state, one.state] : [zero.state]
 }
 
-function shown(process: BenOrState, hearing: Receivable, coin: Bit): { state: BenOrState; tossed: boolean } {
-  if (hearing.type === 'words')
+function delivered(process: BenOrState, input: Receivable, coin: Bit): { state: BenOrState; tossed: boolean } {
+  if (input.type === 'reports')
     return after(process, coin, (benOr) => {
-      for (const [i, word] of hearing.words.entries()) benOr.receive(word, ids[i] ?? '')
+      for (const [i, decision] of input.reports.entries()) benOr.receive(decision, ids[i] ?? '')
     })
   const { round, waitsFor } = process
   const deciders: ByNode<Decided> = {}
-  for (const [i, word] of hearing.words.entries()) deciders[ids[i] ?? ''] = word
-  const votes = hearing.votes.map((value, i): [string, Choice] => [ids[hearing.words.length + i] ?? '', value])
+  for (const [i, decision] of input.reports.entries()) deciders[ids[i] ?? ''] = decision
+  const votes = input.votes.map((value, i): [string, Choice] => [ids[input.reports.length + i] ?? '', value])
   const [[from, value] = ['', '?' as const], ...before] = votes
   const exchange = { report: {}, proposal: {}, confirmation: {}, [waitsFor]: Object.fromEntries(before) }
   const last: Vote = { type: waitsFor, round, value }
@@ -234,17 +237,17 @@ function after(
     ids,
     options,
   )
-  // The handlers change the objects that they get.
+  // Copy the state, because the handlers modify it in place.
   benOr.state = { ...before, said: [...before.said], deciders: { ...before.deciders } }
   act(benOr)
   return { state: { ...benOr.state, heard: [], deciders: {} }, tossed }
 }
 
-function inWords({ round, waitsFor }: BenOrState, hearing: Receivable, next: BenOrState): string {
+function describeStep({ round, waitsFor }: BenOrState, input: Receivable, next: BenOrState): string {
   const { said, decided } = next
-  const [votes = [], words] = hearing.type === 'votes' ? [hearing.votes, hearing.words] : [undefined, hearing.words]
-  const told = words.map((word) => `${word.value} decided in round ${word.round}`)
-  const what = [votes.length === 0 ? '' : `${waitsFor} ${round}: ${votes.join(' ')}`, ...told]
+  const [votes = [], reports] = input.type === 'votes' ? [input.votes, input.reports] : [undefined, input.reports]
+  const reported = reports.map((decision) => `${decision.value} decided in round ${decision.round}`)
+  const what = [votes.length === 0 ? '' : `${waitsFor} ${round}: ${votes.join(' ')}`, ...reported]
     .filter(Boolean)
     .join(', ')
   if (decided !== undefined) return `hears ${what}, and decides ${decided.value}`
@@ -301,7 +304,7 @@ class ByzantineSpace extends ModelSpace<BenOrState, null, never> {
   }
 }
 
-/** The model for the command line. */
+/** The model for `synod explore`. */
 export const explorableByzantineBenOr: Explorable = describeModel({
   name: 'ben-or-byzantine',
   description:

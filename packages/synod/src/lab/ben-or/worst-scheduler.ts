@@ -15,7 +15,7 @@ import { ManualWorld, type UnderWay } from '../../testing/manual-world.ts'
 
 export type BenOrWorld = ManualWorld<BenOr, Message, Durable>
 
-/** Participants p1 to pn, whose own coins come from the seed. */
+/** Creates participants p1 to pn, whose private coins are derived from the seed. */
 export function benOrWorld(n: number, options: Partial<BenOrOptions> & Pick<BenOrOptions, 'f'>, seed = 1): BenOrWorld {
   const ids = Array.from({ length: n }, (_, i) => `p${i + 1}`)
   const stream = seeded(seed)
@@ -42,11 +42,11 @@ export function roundsAgainstTheWorst(n: number, options: Pick<BenOrOptions, 'f'
   for (const [i, id] of honest.entries()) world.ask(id, (benOr) => benOr.propose(i % 2 === 0 ? 0 : 1))
   for (let round = 1; ; round++) {
     for (const exchange of ['report', 'proposal'] as const) {
-      const votes = honest.map((from) => ({ from, value: saidBy(world, from, exchange, round) }))
+      const votes = honest.map((from) => ({ from, value: voteOf(world, from, exchange, round) }))
       const lie = exchange === 'report' ? other(leader(votes)) : '?'
       for (const from of world.ids.slice(n - liars)) votes.push({ from, value: lie })
       const shown = fewestFirst(votes).slice(0, enough)
-      for (const to of honest) show(world, to, exchange, round, shown)
+      for (const to of honest) deliverVotes(world, to, exchange, round, shown)
     }
     world.underWay.splice(0, world.underWay.length, ...world.underWay.filter(({ message }) => message.round > round))
     if (world.decided.length > 0) return round - 1
@@ -57,11 +57,11 @@ export function roundsAgainstTheWorst(n: number, options: Pick<BenOrOptions, 'f'
 export function expectedRounds(n: number, { f, faults }: Pick<BenOrOptions, 'f' | 'faults'>): number {
   if (faults === 'byzantine') return 2 ** (n - f - 1)
   let ends = 0
-  for (let heads = Math.floor(n / 2 + f) + 1; heads <= n; heads++) ends += chosenOf(n, heads)
+  for (let heads = Math.floor(n / 2 + f) + 1; heads <= n; heads++) ends += binomial(n, heads)
   return 2 ** n / (2 * ends)
 }
 
-function chosenOf(n: number, k: number): number {
+function binomial(n: number, k: number): number {
   let ways = 1
   for (let i = 1; i <= k; i++) ways = (ways * (n - k + i)) / i
   return ways
@@ -72,8 +72,8 @@ interface Ballot {
   readonly value: Choice
 }
 
-function saidBy(world: BenOrWorld, id: NodeId, exchange: Exchange, round: number): Choice {
-  return present(world.node(id).state.said[round - 1]?.[exchange], `${id} is in ${exchange} of round ${round}`)
+function voteOf(world: BenOrWorld, id: NodeId, exchange: Exchange, round: number): Choice {
+  return present(world.node(id).state.said[round - 1]?.[exchange], `${id} must have sent its ${exchange} in round ${round}`)
 }
 
 function leader(votes: readonly Ballot[]): Bit {
@@ -85,14 +85,14 @@ function other(value: Bit): Bit {
   return value === 0 ? 1 : 0
 }
 
-/** Votes without a value first, the leading value last. */
+/** Sorts the votes for the leading value last. */
 function fewestFirst(votes: readonly Ballot[]): Ballot[] {
   const leading = leader(votes)
   return votes.toSorted((a, b) => Number(a.value === leading) - Number(b.value === leading))
 }
 
 /** Delivers exactly these votes to one participant. The others stay in flight. */
-function show(world: BenOrWorld, to: NodeId, type: Exchange, round: number, votes: readonly Ballot[]): void {
+function deliverVotes(world: BenOrWorld, to: NodeId, type: Exchange, round: number, votes: readonly Ballot[]): void {
   for (const { from, value } of votes) world.ask(to, (benOr) => benOr.receive({ type, round, value }, from))
 }
 
@@ -116,7 +116,7 @@ export interface KeptApart {
 export function keepApart(seed: number, rounds: number): readonly KeptApart[] {
   const world = benOrWorld(3, { f: 1, coin: { type: 'common', seed, confirmed: false } })
   const [p1 = '', p2 = '', p3 = ''] = world.ids
-  const told: KeptApart[] = []
+  const results: KeptApart[] = []
   world.ask(p1, (benOr) => benOr.propose(0))
   world.ask(p2, (benOr) => benOr.propose(1))
   for (let round = 1; round <= rounds; round++) {
@@ -127,18 +127,18 @@ export function keepApart(seed: number, rounds: number): readonly KeptApart[] {
     const coin = commonCoin(seed, round)
     const against = other(coin)
     enter(world, p3, round, against)
-    const ally = saidBy(world, p1, 'report', round) === against ? p1 : p2
+    const ally = voteOf(world, p1, 'report', round) === against ? p1 : p2
     give('report', p3, p3)
     give('report', ally, p3)
     give('proposal', p3, p2)
     give('proposal', p2, p2)
-    // p3 has all but the last vote: one would make it adopt `against`, another one toss. The next coin determines which
-    // it gets.
+    // p3 needs one more vote, which makes it either adopt `against` or toss. The adversary chooses once it knows the
+    // next coin.
     const next = Object.fromEntries(world.ids.map((id) => [id, nextOf(world, id, round)]))
-    told.push({ round, coin, next })
-    assert(world.decided.length === 0, 'no process has decided')
+    results.push({ round, coin, next })
+    assert(world.decided.length === 0, 'no process may have decided')
   }
-  return told
+  return results
 }
 
 /**
@@ -149,9 +149,9 @@ function enter(world: BenOrWorld, p3: NodeId, round: number, value: Bit): void {
   if (round === 1) return world.ask(p3, (benOr) => benOr.propose(value))
   const [p1 = '', p2 = ''] = world.ids
   const before = round - 1
-  const isOfTheCoin = present(saidBy(world, p1, 'report', round), 'p1 has tossed') === value
+  const matchesCoin = present(voteOf(world, p1, 'report', round), 'p1 has tossed') === value
   deliver(world, 'proposal', before, p1, p3)
-  deliver(world, 'proposal', before, isOfTheCoin ? p2 : p3, p3)
+  deliver(world, 'proposal', before, matchesCoin ? p2 : p3, p3)
   // The late messages arrive now.
   world.deliverAll((one) => one.message.round < round)
 }
@@ -164,7 +164,7 @@ function nextOf(world: BenOrWorld, id: NodeId, round: number): Bit | undefined {
 function deliver(world: BenOrWorld, type: Exchange, round: number, from: NodeId, to: NodeId): void {
   const fits = (one: UnderWay<Message>): boolean =>
     one.from === from && one.to === to && one.message.type === type && one.message.round === round
-  world.deliver(present(world.underWay.find(fits), `a ${type} of ${from} to ${to} in round ${round} is under way`))
+  world.deliver(present(world.underWay.find(fits), `a ${type} from ${from} to ${to} in round ${round} must be in flight`))
 }
 
 /**
@@ -184,10 +184,10 @@ export function roundsWithConfirmation(n: number, f: number, seed: number): numb
       ['proposal', 1],
       ['confirmation', majority],
     ] as const) {
-      const votes = world.ids.map((from) => ({ from, value: saidBy(world, from, exchange, round) }))
+      const votes = world.ids.map((from) => ({ from, value: voteOf(world, from, exchange, round) }))
       const shown = fewestFirst(votes)
       for (const [i, to] of world.ids.entries())
-        show(world, to, exchange, round, i < seeing ? shown.slice(f) : shown.slice(0, n - f))
+        deliverVotes(world, to, exchange, round, i < seeing ? shown.slice(f) : shown.slice(0, n - f))
     }
     world.underWay.length = 0
     if (world.decided.length > 0) return round

@@ -3,7 +3,7 @@ import { search, type SearchReport } from '../../explorer/index.ts'
 import { explorableGenerals } from './generals-model.ts'
 
 // Goal: pitfalls J8 and J9: three generals cannot agree if one may be a traitor, by any rule; four can, by the paper's
-// rule. Method: production's class, and every choice of the traitors.
+// rule. Method: model-check the production class with every traitor behavior.
 
 function explored(bounds: Readonly<Record<string, number>>, order: 'breadth' | 'depth' = 'breadth'): SearchReport {
   return search(explorableGenerals.space(bounds), { stop: 'violation', order })
@@ -16,7 +16,7 @@ function broken({ findings }: SearchReport): string | undefined {
 test('three generals: each of the 256 pairs of rules fails, and so does the majority', () => {
   const found = Array.from({ length: 257 }, (_, rules) => broken(explored({ participants: 3, rules }, 'depth')))
   expect(found.filter((property) => property === undefined)).toEqual([])
-  // Lieutenants that always do the same agree, and do not obey.
+  // Lieutenants with the same constant rule agree (IC1), but disobey a loyal commander (IC2).
   expect(new Set(found)).toEqual(new Set(['IC1', 'IC2']))
 })
 

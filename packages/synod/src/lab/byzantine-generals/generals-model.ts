@@ -13,7 +13,7 @@ import {
   type SignedState,
 } from '../../protocols/byzantine-generals/index.ts'
 import { interactiveConsistency, type Incoming, type SigningEnvironment } from '../../protocols/lock-step/index.ts'
-import { choices, LockStepSpace, subsets, type LockStepModel, type Situation } from '../lock-step/lock-step-model.ts'
+import { choices, LockStepSpace, subsets, type LockStepModel, type TraitorView } from '../lock-step/lock-step-model.ts'
 import { signedValues, type ReadSignatures } from '../lock-step/signed-hearings.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 
@@ -23,7 +23,7 @@ export interface GeneralsBounds {
   readonly faults: number
   /** The actual number of traitors. */
   readonly traitors: number
-  /** The most messages of loyal generals that arrive after their round. */
+  /** The maximum number of loyal messages that arrive after their round. */
   readonly late: number
 }
 
@@ -40,7 +40,7 @@ function optionsOf({ faults }: GeneralsBounds): GeneralsOptions {
  */
 export type Rule = (fromCommander: Order, fromOther: Order) => Order
 
-/** All 16 possible rules for two orders, by number: a bit for each pair of orders. */
+/** Returns one of the 16 possible rules. The bits of `number` are its truth table. */
 export function ruleNumber(number: number): Rule {
   return (fromCommander, fromOther) => {
     const pair = (fromCommander === attack ? 2 : 0) + (fromOther === attack ? 1 : 0)
@@ -49,7 +49,7 @@ export function ruleNumber(number: number): Rule {
 }
 
 /** OM(m), but allowed with n ≤ 3m, to show that it fails. A lieutenant may have its own rule. */
-class AnyNumber extends OralMessages {
+class UncheckedOralMessages extends OralMessages {
   private readonly rule: Rule | undefined
 
   constructor(rule: Rule | undefined, ...parts: ConstructorParameters<typeof OralMessages>) {
@@ -64,13 +64,13 @@ class AnyNumber extends OralMessages {
   override decision(state: OralState): Order {
     const { order, heard } = state
     if (order !== undefined || this.rule === undefined) return super.decision(state)
-    const told = (length: number): Order =>
+    const orderAt = (length: number): Order =>
       Object.entries(heard).find(([path]) => path.split(' ').length === length)?.[1] ?? retreat
-    return this.rule(told(1), told(2))
+    return this.rule(orderAt(1), orderAt(2))
   }
 }
 
-/** `rules`: for the lieutenants b and c, instead of the paper's majority. */
+/** The model of OM(m). `rules` replace the paper's majority rule for lieutenants b and c. */
 export function oralModel(
   bounds: GeneralsBounds,
   rules: readonly Rule[] = [],
@@ -79,7 +79,7 @@ export function oralModel(
   const { traitors, late } = bounds
   const options = optionsOf(bounds)
   const make = (env: { readonly self: NodeId }): OralMessages =>
-    new AnyNumber(rules[nodes.indexOf(env.self) - 1], env, nodes, options)
+    new UncheckedOralMessages(rules[nodes.indexOf(env.self) - 1], env, nodes, options)
   return {
     nodes,
     sender: commander,
@@ -87,26 +87,26 @@ export function oralModel(
     traitors: subsets(nodes).filter(({ length }) => length === traitors),
     values: orders,
     late,
-    hearings: oralHearings(nodes),
+    deliveries: oralDeliveries(nodes),
     remember: () => null,
     properties: interactiveConsistency(commander),
-    inWords: ({ path, order }) => `${order} (${path.join(' → ')})`,
+    describeMessage: ({ path, order }) => `${order} (${path.join(' → ')})`,
   }
 }
 
 /** Each path that ends with a traitor delivers any order, or none. */
-function oralHearings(
+function oralDeliveries(
   nodes: readonly NodeId[],
-): (situation: Situation<OralMessage, null>) => Iterable<readonly Incoming<OralMessage>[]> {
-  return function* hearings({ round, to, traitors, told }) {
-    const lies = traitors.flatMap((from) =>
+): (view: TraitorView<OralMessage, null>) => Iterable<readonly Incoming<OralMessage>[]> {
+  return function* deliveries({ round, to, traitors, timely }) {
+    const forgeries = traitors.flatMap((from) =>
       pathsTo(nodes, from, to, round).map((path) =>
         [undefined, ...orders].map((order): Incoming<OralMessage> | undefined =>
           order === undefined ? undefined : { from, message: { path, order } },
         ),
       ),
     )
-    for (const chosen of choices(lies)) yield [...told, ...chosen.filter((one) => one !== undefined)]
+    for (const chosen of choices(forgeries)) yield [...timely, ...chosen.filter((one) => one !== undefined)]
   }
 }
 
@@ -154,8 +154,8 @@ export const explorableGenerals: Explorable = describeModel({
   },
   space: ({ participants: generals, faults, liars, signed, rules, late }) => {
     const bounds = { generals, faults, traitors: liars, late }
-    assert(liars < generals, 'a general is loyal')
-    assert(signed || faults <= 1, 'OM(2) takes seven generals, whose traitors have too many choices: --faults 1')
+    assert(liars < generals, 'at least one general must be loyal')
+    assert(signed || faults <= 1, 'OM(2) needs seven generals, which is too many to explore: use --faults 1')
     assert(rules === 0 || (generals === 3 && faults === 1 && !signed), '--rules is for three generals and OM(1)')
     if (signed) return new LockStepSpace(signedModel(bounds))
     const pair = rules === 0 ? [] : [ruleNumber((rules - 1) >>> 4), ruleNumber((rules - 1) & 15)]

@@ -16,7 +16,7 @@ import { whenever } from '../simulation/situations.ts'
 
 const instance = 'simulated'
 
-/** OM(m) in a simulated world, with fewer than a third of traitors. */
+/** The system under test for OM(m). Fewer than a third of the generals are traitors. */
 export const oralMessagesSubject: LockStepSubject<OralState, OralMessage> = lockStepSubject({
   name: 'byzantine-generals',
   codec: oralMessagesCodec,
@@ -37,7 +37,7 @@ export const oralMessagesSubject: LockStepSubject<OralState, OralMessage> = lock
   ],
 })
 
-/** SM(m) in a simulated world, with at least two loyal generals. */
+/** The system under test for SM(m). At least two generals are loyal. */
 export const signedMessagesSubject: LockStepSubject<SignedState, SignedMessage> = lockStepSubject({
   name: 'byzantine-generals-signed',
   codec: signedMessagesCodec,
@@ -46,7 +46,7 @@ export const signedMessagesSubject: LockStepSubject<SignedState, SignedMessage> 
   values: orders,
   make: (env, nodes, { sender, faults }) =>
     new SignedMessages(env, nodes, { commander: sender, traitors: faults, orders, instance }),
-  // only the traitor's own signature: valid if the traitor is the commander
+  // The message has only the traitor's signature, so it is valid only if the traitor is the commander.
   lie: (env, _, value) =>
     countersigned(env, { protocol: 'signed-messages', instance, sender: env.self }, { value, signatures: [] }),
   faults: [],

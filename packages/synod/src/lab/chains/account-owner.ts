@@ -1,17 +1,17 @@
 import { signPayment, type ChainBlock, type ChainNode, type Payment } from '../../chain/index.ts'
 import type { NodeId, Signs } from '../../core/index.ts'
 
-/** An order to the owner of a simulated account. */
+/** A request to pay from a simulated account. */
 export interface Give {
   /** The position of the receiver among the nodes. */
   readonly to: number
   readonly amount: number
 }
 
-/** How long a payment may wait for a block. */
+/** The number of blocks after which a pending payment expires. */
 const blocksToWait = 20
 
-/** The next payment from an account, as this node knows it. `payer`: by default the account with the name of the node. */
+/** Signs the account's next payment, according to this node's pool. `payer` defaults to the node's own account. */
 export function paymentOf<Block extends ChainBlock, Derived>(
   { env, chain, nodes }: ChainNode<Block, Derived>,
   signer: Signs,

@@ -23,7 +23,7 @@ import {
 import type { Give } from './account-owner.ts'
 import type { ChainEnvironment } from './chain-world.ts'
 
-/** A protocol whose blocks become final, and that has an account in the name of each node. */
+/** A protocol with finality, and with an account named after each node. */
 type ChainParticipant<State, Message, Durable> = Protocol<State, Message, Durable> & { give(order: Give): boolean }
 
 interface ChainOptions {

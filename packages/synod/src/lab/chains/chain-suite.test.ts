@@ -11,8 +11,8 @@ import { StakeWorld } from '../proof-of-stake/stake-world.ts'
 import { paymentOf } from './account-owner.ts'
 import type { ChainWorld } from './chain-world.ts'
 
-// Goal: what every block chain promises, whichever rule chooses its head. Method: nodes that pay, are cut off and lose their
-// power in an order that a seed draws; all is checked after each step.
+// Goal: check the guarantees that all blockchains share, whatever their fork choice rule. Method: a random sequence of
+// payments, partitions and power failures, with all checks after each step.
 
 const ids: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const reward = 50
@@ -23,14 +23,14 @@ interface Played {
   readonly payments: number
 }
 
-/** `grow`: time passes, and a block may be made. */
+/** `grow` advances time, which may produce a block. */
 function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B extends ChainBlock, V>(
   world: ChainWorld<P, M, D, B, V>,
   grow: (id: NodeId) => void,
   seed: number,
 ): Played {
   const stream = seeded(seed)
-  /** The ledger after each block, as the first node had it that came there. */
+  /** The ledger after each block, as computed by the first node that reached it. */
   const ledgers = new Map<string, string>()
   const heads = new Map<NodeId, readonly string[]>()
   let reorganizations = 0
@@ -96,7 +96,7 @@ const chains: Readonly<Record<string, (seed: number) => Played>> = {
 }
 
 describe.each(Object.entries(chains))('%s', (_, run) => {
-  test('undoing is exact, a block from the pool is valid, and a restart leaves a valid tip', () => {
+  test('rollback is exact, blocks built from the pool are valid, and a restart leaves a valid tip', () => {
     const runs = [1, 2, 3].map(run)
     expect(runs.reduce((sum, { reorganizations }) => sum + reorganizations, 0)).toBeGreaterThan(0)
     expect(runs.reduce((sum, { payments }) => sum + payments, 0)).toBeGreaterThan(0)

@@ -29,7 +29,7 @@ export class ChainWorld<
   readonly signatures: VirtualSignatures
   /** The time of day. */
   now: Milliseconds
-  /** For each node the group that it can talk to. */
+  /** The partition group of each node. */
   private readonly groups = new Map<NodeId, number>()
 
   /** `signatures` may be shared with another world that runs second copies of the same nodes. */
@@ -65,7 +65,7 @@ export class ChainWorld<
     this.groups.clear()
   }
 
-  /** Fires this timer at all nodes that have armed it, and delivers what follows. */
+  /** Fires this timer on every node that has set it, and delivers the resulting messages. */
   fireAll(timer: TimerName): void {
     for (const { env } of this.nodes)
       if (this.manual.timers(env.self).includes(timer)) this.manual.fire(env.self, timer)

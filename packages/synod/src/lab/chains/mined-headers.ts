@@ -4,7 +4,7 @@ import { readHeader, requiredBits, writeHeader } from '../../chain/bitcoin/index
 import type { AcceptedHeader, Header, HeaderTree, Network } from '../../chain/bitcoin/index.ts'
 import { targetOf } from '../../chain/index.ts'
 
-/** A network with the rules of another one, whose blocks take two hashes each. */
+/** Returns a copy of the network in which a block takes about two hashes to mine. */
 export function easilyMined(network: Network): Network {
   const limit = 0x207fffff
   return { ...network, limit, genesis: readHeader(mined({ ...network.genesis, bits: limit })) }
@@ -18,7 +18,7 @@ export function mineAfter(tree: HeaderTree, parent: AcceptedHeader, changes: Par
   return mined({ version: 4, previous, merkleRoot: '0'.repeat(64), time, bits, nonce: 0, ...changes })
 }
 
-/** The header with the first nonce that makes it proof of work. */
+/** Serializes the header with the first nonce that meets its target. */
 function mined(header: Header): Uint8Array {
   const hasher = new DoubleSha256()
   const target = hashOfText((targetOf(header.bits) ?? 0n).toString(16).padStart(64, '0'))

@@ -18,7 +18,7 @@ export const paymentInBlock: Situation<AnyChain> = whenever('a payment in a bloc
   Object.values(state.ledger.accounts).some(({ sequence }) => sequence > 0),
 )
 
-/** A block contains the proof that a producer has made two blocks for one slot. */
+/** A block contains evidence that a producer signed two blocks for one slot. */
 export const punishedBlocks: Situation<
   ParticipantNode<ChainNodeState<ChainBlock & { readonly equivocations: readonly Equivocation[] }, unknown>>
 > = whenever('a producer was caught with two blocks', ({ state }) =>

@@ -4,22 +4,23 @@ import { proofOfStakeBlocks, type Block } from '../../protocols/proof-of-stake/i
 import { StakeWorld } from '../proof-of-stake/stake-world.ts'
 import { spendAsProducer, spendAsValidator } from './two-blocks.ts'
 
-// Goal: a producer that makes two blocks for one slot is caught and punished once. Method: whole nodes in step.
+// Goal: a producer that signs two blocks for one slot is detected, and punished once. Method: complete nodes in
+// lockstep.
 
-test('pitfall N18: two blocks for one slot cheat merchants for ever, unless the proof ends it', () => {
+test('pitfall N18: a validator can double-spend by equivocating until it is slashed', () => {
   const [free, punished] = [false, true].map((punishment) => spendAsValidator({ slots: 60, punishment }))
   expect(free?.takenBack).toBeGreaterThan(2)
   expect(punished?.paid).toBe(1)
 })
 
-test('pitfall N18: a producer that was caught is elected no more', () => {
+test('pitfall N18: a producer that equivocated is not elected again', () => {
   const [free, punished] = [false, true].map((punishment) => spendAsProducer({ slots: 40, punishment }))
   expect(free).toEqual({ paid: 10, takenBack: 10 })
-  // Its successors begin once the block that contains the proof is irreversible.
+  // The new schedule takes effect once the block with the evidence is irreversible.
   expect(punished?.paid).toBe(2)
 })
 
-/** Another block for the slot of this one. */
+/** Signs a different block for the same slot. */
 function rivalOf(world: StakeWorld, { payments, ...block }: Block): Block {
   const signer = world.signatures.port(block.producer)
   const votes = block.votes.slice(0, -1)
@@ -31,7 +32,7 @@ function stakes(world: StakeWorld): Readonly<Record<string, number>> {
   return present(chain.tree.get(chain.head), 'the head is in the tree').stakes
 }
 
-test('a block for a slot that is long final is evidence too, and a node keeps it when it starts again', () => {
+test('a second block for a finalized slot is evidence too, and survives a restart', () => {
   const world = new StakeWorld(['a', 'b', 'c', 'd'])
   world.pass(30)
   const { state } = world.manual.node('a')

@@ -20,7 +20,7 @@ import { StakeWorld } from '../proof-of-stake/stake-world.ts'
 import type { ChainWorld } from './chain-world.ts'
 
 const nodes: readonly NodeId[] = ['a', 'b', 'c', 'd']
-/** The attacker, the merchant that it pays, and those that make the next blocks. */
+/** The attacker, the merchant that it pays, and the nodes that produce the next blocks. */
 const [attacker, merchant, others] = ['d', 'c', ['a', 'b']] as const
 /** Rewards can be spent immediately, so that the attacker never runs out of money. */
 const rules = { maturity: 0 }

@@ -3,9 +3,9 @@ import { ActorSpace, search, type Finding, type SearchReport, type System } from
 import { ChandraToueg, type ChandraTouegEnvironment, type Durable } from '../../protocols/chandra-toueg/index.ts'
 import { chandraTouegModel, type ChandraTouegBounds, type ChandraTouegPast } from './chandra-toueg-model.ts'
 
-// Goal: within small bounds, no order of events and no detector makes Chandra-Toueg break agreement, and without one of
-// its rules some do; pitfalls L8, L12: an adopted value is forgotten; half of the participants count as a majority.
-// Method: the production class, every order of everything, a detector that may suspect any process.
+// Goal: within small bounds, no order of events and no detector output violates agreement, but omitting a rule does:
+// forgetting an adopted value (pitfall L8), or treating half of the participants as a majority (L12). Method:
+// model-check the production class with a detector that may suspect any coordinator.
 
 type Model = System<ChandraToueg, ChandraTouegEnvironment, ChandraTouegPast>
 
@@ -23,12 +23,12 @@ function broken({ findings }: SearchReport): Finding | undefined {
   return findings.find(({ kind }) => kind === 'always')
 }
 
-describe('every order of events', () => {
+describe('an exhaustive search', () => {
   test.each<Partial<ChandraTouegBounds>>([
     { crashes: 1, rounds: 1, proposals: 1 },
     { servers: 2, suspicions: 2 },
     { servers: 2, suspicions: 1, crashes: 1, proposals: 1, lateDisk: true },
-  ])('breaks no promise, and what is left out of it is dead: %j', (bounds) => {
+  ])('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
     const [without, all] = [explored(bounds), explored(bounds, { prove: true })]
     for (const report of [without, all]) {
       expect(broken(report)).toBe(undefined)
@@ -38,7 +38,7 @@ describe('every order of events', () => {
   })
 })
 
-/** Half is enough: what it takes to get on with n = 2f. */
+/** A buggy variant whose quorum is one of two, as progress with n = 2f would require. */
 class HalfIsEnough extends ChandraToueg {
   protected override get quorum(): number {
     return 1
@@ -51,14 +51,14 @@ class Forgetful extends ChandraToueg {
   }
 }
 
-describe('one rule less is found, by the shortest way', () => {
-  test('with a quorum of half of them, two decide differently (L12)', () => {
+describe('omitting a rule yields a shortest counterexample', () => {
+  test('a quorum of half the processes violates agreement (L12)', () => {
     const finding = broken(explored({ servers: 2, suspicions: 1 }, {}, HalfIsEnough))
     expect(finding?.property).toBe('agreement')
     expect(finding?.path.length).toBeLessThan(12)
   })
 
-  test('a restart forgets what was taken over (L8)', () => {
+  test('a restart forgets the adopted estimate (L8)', () => {
     const finding = broken(explored({ suspicions: 1, crashes: 1 }, { steps: [] }, Forgetful))
     expect(finding?.property).toMatch(/agreement|counts what is durable/)
   })

@@ -22,18 +22,18 @@ import { nodeNames } from '../simulation/node-names.ts'
 /** The bounds of the exploration. */
 export interface ChandraTouegBounds {
   readonly servers: number
-  /** No process enters a later round. */
+  /** The highest round. */
   readonly rounds: number
   /** How many values are proposed, each once, at any process. */
   readonly proposals: number
   readonly crashes: number
-  /** How often a coordinator is suspected, by all processes together, whether or not it has crashed. */
+  /** The total number of times that a coordinator is suspected, rightly or wrongly. */
   readonly suspicions: number
   /** If true, a sync is a separate event. Otherwise records are durable immediately. */
   readonly lateDisk: boolean
 }
 
-/** All values that were ever decided, at any process. */
+/** The first value that any process decided, and any later disagreement. */
 export interface ChandraTouegPast {
   readonly decided?: number
   readonly broken?: string
@@ -42,8 +42,8 @@ export interface ChandraTouegPast {
 const suspicion = 'suspicion'
 
 /**
- * Suspects the present coordinator, rightly or wrongly, whenever the explorer wants. A property that holds with it
- * holds with any detector.
+ * Suspects the current coordinator, rightly or wrongly, whenever the model checker fires its timer. A property that
+ * holds with it holds with any detector.
  */
 class ArbitraryDetector extends Subprotocol<DetectorState> implements FailureDetector {
   private readonly env: SubprotocolEnvironment<DetectorMessage>
@@ -71,7 +71,7 @@ class ArbitraryDetector extends Subprotocol<DetectorState> implements FailureDet
     return undefined
   }
 
-  /** One suspicion at a time: the one before is withdrawn. */
+  /** Each suspicion replaces the previous one. */
   timeout(_timer: TimerName): void {
     Object.assign(this.state, { suspected: [this.coordinator()] })
     this.env.setTimer(suspicion, 0, 0)
@@ -165,7 +165,7 @@ const situational: ReadonlySet<string> = new Set(['counts what is durable'])
 /** These compare the states of one participant before and after an event. */
 const stepwise: ReadonlySet<string> = new Set(['monotonicity', 'one proposal a round'])
 
-/** Chandra-Toueg for the command line. */
+/** The model for `synod explore`. */
 export const explorableChandraToueg: Explorable = describeModel({
   name: 'chandra-toueg',
   description: 'Consensus with an unreliable failure detector (Chandra and Toueg 1996, figure 6)',

@@ -41,26 +41,26 @@ const pace: Milliseconds = 400
 const interval = { intervalMin: pace / 8, intervalMax: pace / 4 }
 const again = { againMin: pace / 4, againMax: pace / 2 }
 
-/** The settings that a seed draws. */
+/** The randomly generated detector settings. */
 export interface ChandraTouegSettings {
   readonly detector: 'heartbeat' | 'gossip'
-  /** The first timeout. A detector that still has to learn makes many mistakes at first. */
+  /** The initial timeout. A short one causes many false suspicions until the detector adapts. */
   readonly timeout: Milliseconds
 }
 
 /** The detectors of class ◊S. */
 function detectorOf({ detector, timeout }: ChandraTouegSettings): DetectorMaker {
-  const patience = { ...interval, timeout, growth: pace / 50, grace: pace / 400 }
+  const timing = { ...interval, timeout, growth: pace / 50, grace: pace / 400 }
   const gossip = { gossipMin: interval.intervalMin, gossipMax: interval.intervalMax }
   if (detector === 'heartbeat')
-    return (env, nodes, place) => new HeartbeatDetector(env, nodes, patience, () => place().output as HeartbeatState)
+    return (env, nodes, place) => new HeartbeatDetector(env, nodes, timing, () => place().output as HeartbeatState)
   return (env, nodes, place) => {
-    const ring = new RingDetector(env, nodes, patience, () => place().inner as RingState)
+    const ring = new RingDetector(env, nodes, timing, () => place().inner as RingState)
     return new GossipDetector(env, nodes, ring, gossip, () => place().output)
   }
 }
 
-/** Links may be silent for a tenth of the time allowed for progress, and that is four times the pace. */
+/** The delay bound exceeds the longest link outage, which is a tenth of the liveness timeout, or 4 × `pace`. */
 const perfect: DetectorMaker = (env, nodes, place) =>
   new PerfectDetector(env, nodes, { ...interval, delayMax: 6 * pace }, () => place().output)
 
@@ -83,7 +83,7 @@ function color(stream: RandomState): string {
 
 type Node = ParticipantNode<ChandraTouegState>
 
-/** Exported so that another class can be simulated in the same world. */
+/** Exported so that tests can simulate variants. */
 export const chandraTouegDescription: ProtocolDescription<AskedChandraToueg, Message, Durable> = {
   name: 'chandra-toueg',
   make: (env: ChandraTouegEnvironment, nodes: readonly NodeId[], settings: Json) =>
@@ -100,7 +100,7 @@ export const chandraTouegDescription: ProtocolDescription<AskedChandraToueg, Mes
   situations: situationsOf(),
 }
 
-/** Consensus over ◊S: from heartbeats, or from a ring with gossip. */
+/** Consensus with a ◊S detector, which uses either heartbeats or a ring with gossip. */
 export const chandraTouegSubject: Subject<Participant<AskedChandraToueg, Message, Durable>, Node> = withInvariants(
   describeProtocol(chandraTouegDescription),
 )
@@ -119,8 +119,8 @@ function withInvariants(
 }
 
 /**
- * The same paper's algorithm over S, with a detector of class P: processes crash, all but one may, and links lose and
- * repeat messages.
+ * The paper's algorithm for class S, run with a perfect detector. All processes but one may crash, and links lose and
+ * duplicate messages.
  */
 export const strongConsensusSubject: Subject<
   Participant<AskedStrongConsensus, StrongMessage, never>,

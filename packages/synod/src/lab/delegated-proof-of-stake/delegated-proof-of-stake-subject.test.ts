@@ -3,11 +3,11 @@ import { isThorough } from '../../../../../scripts/thorough.ts'
 import { drawPlan, simulate } from '../../simulator/index.ts'
 import { delegatedProofOfStakeSubject } from './delegated-proof-of-stake-subject.ts'
 
-// Goal: whatever happens to links, clocks, disks and machines, no height has two irreversible blocks, and producers go on.
-// Method: seeds of the swarm. In that of seed 4 a producer lost the block that it had sent, when only its height was on the
-// disk, and made another one that became irreversible.
+// Goal: despite network, clock, disk and machine faults, no height has two irreversible blocks, and the chain grows.
+// Method: random simulator runs. Seed 4 is a regression test: a producer that had persisted only a block's height lost
+// the block after sending it, and made a conflicting one irreversible.
 
-test('seeds of the swarm break nothing, and meet what is worth meeting', () => {
+test('random runs violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
   for (const seed of isThorough ? [1, 3, 4, 5, 11, 12, 35] : [4]) {
     const plan = drawPlan(delegatedProofOfStakeSubject, seed)

@@ -24,7 +24,7 @@ import { SimulatedProducer } from './simulated-producer.ts'
 
 type Node = ParticipantNode<DelegatedProofOfStakeState>
 
-/** Settings that a seed draws for delegated proof of stake, written into the plan. */
+/** The randomly generated settings for delegated proof of stake, which are stored in the plan. */
 export interface DelegatedProofOfStakeSettings extends LiarSettings {
   readonly delegatedProofOfStake: Partial<DelegatedProofOfStakeOptions>
 }
@@ -34,7 +34,7 @@ const newSchedule: Situation<Node> = whenever('another schedule', ({ state }) =>
   return Object.values(state.tree.entries).some((entry) => entry.schedule !== schedule && entry.height > 0)
 })
 
-/** Delegated proof of stake in a simulated world: `synod simulate delegated-proof-of-stake`. */
+/** The system under test for `synod simulate delegated-proof-of-stake`. */
 export const delegatedProofOfStakeSubject: Subject<
   Participant<SimulatedProducer, Message, Durable>,
   Node
@@ -50,7 +50,7 @@ export const delegatedProofOfStakeSubject: Subject<
   settings: drawSettings,
   invariants: delegatedProofOfStakeInvariants,
   situations: [reorganization, newSchedule, paymentInBlock, punishedBlocks],
-  // The holders may elect any of the nodes, so all of them are needed.
+  // The stakeholders may elect any of the nodes, so all of them are needed.
   quorum: (nodes) => nodes,
   liars: liarsOf,
   inputs: { favor: (stream) => Array.from({ length: 4 }, () => choose(stream, 5)) },

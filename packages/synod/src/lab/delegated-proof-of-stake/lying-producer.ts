@@ -10,16 +10,16 @@ export class LyingProducer extends SimulatedProducer {
   override take(block: Block): boolean {
     const isNew = !this.chain.tree.has(block.id)
     const isTaken = super.take(block)
-    if (isNew && isTaken && block.producer === this.env.self) this.contradict(block)
+    if (isNew && isTaken && block.producer === this.env.self) this.equivocate(block)
     return isTaken
   }
 
-  private contradict(block: Block): void {
+  private equivocate(block: Block): void {
     const { state, chain } = this
     const parents = new Set(state.open.map((id) => chain.tree.get(id)?.block.parent))
     const tips = state.open.filter((id) => id !== block.id && !parents.has(id))
     for (const parent of [block.parent, ...tips]) this.buildOn(parent, block)
-    // Its own blocks contain no evidence against it.
+    // Keep the evidence against this producer out of its own blocks.
     delete state.equivocations[this.env.self]
   }
 

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest'
 import { delegatedProofOfStakeBlocks } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { ProducerWorld } from './producer-world.ts'
 
-// Goal: whole nodes of delegated proof of stake do what the protocol promises. Method: producers in step, without faults but
-// those that a test makes.
+// Goal: complete delegated proof-of-stake nodes meet the protocol's guarantees. Method: producers in lockstep, with
+// only the faults that each test injects.
 
 const four = ['a', 'b', 'c', 'd']
 
-test('pitfall N20: a block leaves after the record of the heights that it confirms', () => {
+test('pitfall N20: a block is sent only after its confirmed heights are durable', () => {
   const world = new ProducerWorld(four, { disks: 'by hand' })
   const blocks = (): number => world.manual.underWay.filter(({ message }) => message.type === 'blocks').length
   world.now += 3000
@@ -18,7 +18,7 @@ test('pitfall N20: a block leaves after the record of the heights that it confir
   expect(blocks()).toBe(1)
 })
 
-test('pitfall N20: a producer that starts again on another branch confirms no height again', () => {
+test('pitfall N20: a producer that restarts on another branch confirms no height twice', () => {
   const world = new ProducerWorld(four)
   world.pass(8)
   world.partition(['a'], ['b', 'c', 'd'])
@@ -35,9 +35,9 @@ test('pitfall N20: a producer that starts again on another branch confirms no he
   expect(state.decided.length).toBeGreaterThan(16)
 })
 
-// With a slow disk it makes a second block beside the first one, which is on its way. Once it made another chain
-// irreversible than those that had the first block.
-test('pitfall N20: a producer that starts again knows all blocks that it has sent', () => {
+// With a slow disk, a producer can build a sibling of its previous block. If a restart lost either block, it could make
+// a different chain irreversible than its peers.
+test('pitfall N20: a restarted producer has every block that it sent', () => {
   const world = new ProducerWorld(four, { disks: 'by hand' })
   for (const slots of [1, 4]) {
     world.now += slots * 3000
@@ -96,7 +96,7 @@ test('a producer leaves its longer branch for one on which it was elected as the
   expect(a.decided.length).toBeGreaterThan(decided)
 })
 
-test('two of four make nothing irreversible, and all agree again', () => {
+test('two of four producers make no block irreversible, and all converge after the partition', () => {
   const world = new ProducerWorld(four)
   const final = (id: string): number => world.manual.node(id).state.decided.length
   world.partition(['a', 'b'], ['c', 'd'])

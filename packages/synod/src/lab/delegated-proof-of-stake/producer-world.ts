@@ -16,12 +16,12 @@ export interface ProducerWorldOptions extends ManualWorldOptions {
   readonly rules?: Partial<DelegatedProofOfStakeOptions>
 }
 
-/** Producers in step: each turn's block arrives before the next turn. */
+/** Producers in lockstep: each turn's block arrives before the next turn. */
 export class ProducerWorld extends ChainWorld<SimulatedProducer, Message, Durable, Block, Branch> {
   private readonly interval: number
   slot = 0
 
-  /** `schedule`: the first producers. Default: all nodes. */
+  /** `schedule` lists the initial producers. Default: all nodes. */
   constructor(nodes: readonly NodeId[], options: ProducerWorldOptions = {}) {
     const all = (amount: number): Record<NodeId, number> => Object.fromEntries(nodes.map((id) => [id, amount]))
     const { schedule = nodes } = options

@@ -3,8 +3,9 @@ import { isThorough } from '../../../../../scripts/thorough.ts'
 import { search } from '../../explorer/index.ts'
 import { explorableProducers } from './producers-model.ts'
 
-// Goal: two stages, and no height confirmed twice, keep honest producers on one branch; each alone does not. Method: all
-// orders in which they can hear of each other's blocks. `synod explore delegated-proof-of-stake` has more turns.
+// Goal: honest producers stay on one branch if they confirm in two stages and never confirm a height twice. Neither
+// rule suffices alone. Method: try every order in which blocks can arrive. `synod explore delegated-proof-of-stake`
+// runs more turns.
 
 function violated(stages: number, repeats: number, turns: number): string[] {
   return search(explorableProducers.space({ producers: 4, turns, stages, repeats }))
@@ -12,7 +13,7 @@ function violated(stages: number, repeats: number, turns: number): string[] {
     .filter((property) => property !== 'a block is irreversible')
 }
 
-test('pitfall N19: with both remedies one branch is irreversible', () => {
+test('pitfall N19: with both safeguards, only one branch becomes irreversible', () => {
   expect(violated(2, 0, 7)).toEqual([])
 })
 

@@ -8,11 +8,11 @@ export interface ProducersBounds extends SplitFlaws {
   readonly turns: number
 }
 
-/** A block by the number of its turn. */
+/** A block, identified by its turn. */
 interface TurnBlock {
   readonly parent: number
   readonly agreement: Agreement
-  /** The last block that is irreversible for a node which follows this one. */
+  /** The last irreversible block, for a node whose head is this block. */
   readonly final: number
 }
 
@@ -57,7 +57,7 @@ class Run {
     return names[turn % this.bounds.producers] ?? ''
   }
 
-  /** The earlier turns of the producer whose turn this is; 0: it begins with the first block of all. */
+  /** Returns the earlier turns of this turn's producer, and 0 for the genesis block. */
   private turnsOf(turn: number): number[] {
     return [0, ...this.blocks.keys()].filter(
       (earlier) => earlier === 0 || this.producerOf(earlier) === this.producerOf(turn),
@@ -88,7 +88,7 @@ class Run {
   }
 }
 
-/** Delegated proof of stake: all orders in which honest producers can hear of each other's blocks. */
+/** A model of delegated proof of stake, with every order in which honest producers can receive each other's blocks. */
 export function producersModel(bounds: ProducersBounds): Model<null, readonly number[], never> {
   return {
     initial: [{ processes: [], shared: [], messages: [] }],
@@ -119,7 +119,7 @@ export function producersModel(bounds: ProducersBounds): Model<null, readonly nu
   }
 }
 
-/** `synod explore delegated-proof-of-stake`. */
+/** The model for `synod explore`. */
 export const explorableProducers: Explorable = describeModel({
   name: 'delegated-proof-of-stake',
   description: 'Delegated proof of stake with honest producers and arbitrary message delays',

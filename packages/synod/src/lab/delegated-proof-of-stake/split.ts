@@ -19,14 +19,14 @@ interface Block extends TreeBlock, ProducedBlock {}
 export interface SplitFlaws {
   /** A proposed block counts as irreversible. */
   readonly oneStage?: boolean
-  /** A producer confirms again what it confirmed on another branch. */
+  /** A producer may confirm heights that it has already confirmed on another branch. */
   readonly confirmsAgain?: boolean
 }
 
 const producers: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const turns = 24
 
-/** One producer: what it knows, and the height of its last block on any branch. */
+/** One producer's block tree, and the greatest height that it has produced on any branch. */
 class Producer {
   lastProduced = 0
   irreversible = 'g'
@@ -50,7 +50,7 @@ class Producer {
     return present(this.tree.get(longestAboveIrreversible(blocks, this.irreversible)), 'the head is in the tree')
   }
 
-  hear(block: Block): void {
+  receive(block: Block): void {
     this.tree.add(block)
     const { head } = this
     const final = this.flaws.oneStage === true ? head.proposed : head.irreversible
@@ -73,17 +73,17 @@ class Producer {
  */
 export function producersSplit(flaws: SplitFlaws, stream: RandomState): boolean {
   const all = producers.map(() => new Producer(flaws))
-  const underWay: { readonly block: Block; readonly to: Producer; readonly at: number }[] = []
+  const inFlight: { readonly block: Block; readonly to: Producer; readonly at: number }[] = []
   for (let turn = 1; turn <= turns; turn++) {
-    const own = present(all[turn % all.length], 'the turn is of a producer')
+    const own = present(all[turn % all.length], 'every turn has a producer')
     const block = own.produce(String(turn), producers[turn % all.length] ?? '')
-    own.hear(block)
+    own.receive(block)
     for (const to of all) {
       if (to === own) continue
       const delay = choose(stream, 2) === 0 ? 0 : choose(stream, 6)
-      underWay.push({ block, to, at: turn + delay })
+      inFlight.push({ block, to, at: turn + delay })
     }
-    for (const one of underWay.filter(({ at }) => at === turn)) one.to.hear(one.block)
+    for (const one of inFlight.filter(({ at }) => at === turn)) one.to.receive(one.block)
   }
   const parents = new Map(all.flatMap(({ tree }) => tree.byArrival().map(({ block }) => [block.id, block.parent])))
   const descends = (id: string | undefined, from: string): boolean =>

@@ -3,7 +3,7 @@ import { search, type SearchReport } from '../../explorer/index.ts'
 import { explorableDolevStrong } from './dolev-strong-model.ts'
 
 // Goal: pitfall J3: f + 1 rounds are enough against everything that f traitors can send, and f rounds are not. Method:
-// production's class, and every choice of the traitors, for n = 3 to 5 and each f that leaves two honest nodes.
+// model-check the production class with every traitor behavior, for n = 3 to 5 and each f that leaves two honest nodes.
 
 function explored(bounds: Readonly<Record<string, number>>): SearchReport {
   return search(explorableDolevStrong.space(bounds), { stop: 'violation' })
@@ -19,18 +19,18 @@ const cases = [3, 4, 5].flatMap((n) => Array.from({ length: n - 2 }, (_, i) => [
 describe.each(cases)('n = %i, f = %i', (participants, faults) => {
   const bounds = { participants, faults, liars: faults }
 
-  test('f rounds: a disagreement', () => {
+  test('f rounds can violate agreement', () => {
     expect(broken(explored({ ...bounds, rounds: faults }))).toContain(disagreement)
   })
 
-  test('f + 1 rounds: none', () => {
+  test('f + 1 rounds violate no property', () => {
     const report = explored(bounds)
     expect(broken(report)).toEqual([])
     expect(report.complete).toBe(true)
   })
 })
 
-test('the sets of signatures that are left out make no difference', () => {
+test('trying every signature subset finds the same violations', () => {
   for (const [participants, faults, rounds] of [
     [3, 1, 1],
     [3, 1, 2],
@@ -42,7 +42,7 @@ test('the sets of signatures that are left out make no difference', () => {
   }
 })
 
-test('three values are no more dangerous than two', () => {
+test('three values violate no property either', () => {
   expect(broken(explored({ participants: 3, faults: 1, liars: 1, values: 3 }))).toEqual([])
 })
 

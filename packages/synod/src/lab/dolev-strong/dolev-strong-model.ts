@@ -12,17 +12,17 @@ export interface DolevStrongBounds {
   readonly faults: number
   /** The actual number of traitors. */
   readonly traitors: number
-  /** undefined: f + 1. */
+  /** Default: f + 1. */
   readonly rounds: number | undefined
   /** The number of possible values. */
   readonly values: number
-  /** The most messages of honest nodes that arrive after their round. */
+  /** The maximum number of honest messages that arrive after their round. */
   readonly late: number
   /** Whether traitors try every set of signatures, and not only those that make a difference. */
   readonly subsets: boolean
 }
 
-/** The same with another number of rounds. The paper proves that fewer are not enough. */
+/** A variant with any number of rounds. The paper proves that fewer than f + 1 are not enough. */
 class Shortened extends DolevStrong {
   override readonly rounds: number
 
@@ -34,7 +34,7 @@ class Shortened extends DolevStrong {
 
 export function dolevStrongModel(bounds: DolevStrongBounds): LockStepModel<DolevStrongState, Message, ReadSignatures> {
   const { participants, faults, traitors, rounds = faults + 1, late } = bounds
-  assert(traitors < participants, 'there is an honest node')
+  assert(traitors < participants, 'at least one node must be honest')
   const nodes = nodeNames(participants)
   const sender = 'a'
   const values = Array.from({ length: bounds.values }, (_, i) => String(i))
@@ -45,7 +45,7 @@ export function dolevStrongModel(bounds: DolevStrongBounds): LockStepModel<Dolev
     nodes,
     sender,
     make,
-    // the other nodes are interchangeable, so one choice of the faulty ones is enough
+    // All nodes but the sender are interchangeable, so try one set of traitors with the sender and one without.
     traitors:
       traitors === 0
         ? [[]]

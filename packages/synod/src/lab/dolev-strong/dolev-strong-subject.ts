@@ -11,7 +11,7 @@ import { onChange, whenever } from '../simulation/situations.ts'
 
 const instance = 'simulated'
 
-/** Dolev and Strong's broadcast in a simulated world. All nodes but one may crash or lie. */
+/** The system under test for Dolev-Strong broadcast. All nodes but one may crash or be Byzantine. */
 export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lockStepSubject({
   name: 'dolev-strong',
   codec: dolevStrongCodec,
@@ -19,7 +19,7 @@ export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lo
   faultsOf: (nodes) => nodes - 1,
   values: ['red', 'green', 'blue'],
   make: (env, nodes, { sender, faults }) => new DolevStrong(env, nodes, { instance, sender, faults }),
-  // only the liar's own signature: valid if the liar is the sender
+  // The message has only the faulty node's signature, so it is valid only if that node is the sender.
   lie: (env, _, value) =>
     countersigned(env, { protocol: 'dolev-strong', instance, sender: env.self }, { value, signatures: [] }),
   faults: ['crash'],

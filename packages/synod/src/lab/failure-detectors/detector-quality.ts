@@ -3,12 +3,12 @@ import type { Figure } from '../../simulator/index.ts'
 
 const hour = 3_600_000
 
-/** One process that watches another. */
+/** A monitoring process and the process that it monitors. */
 interface Pair {
   readonly by: NodeId
   readonly of: NodeId
   suspected: boolean
-  /** When the present suspicion began, if it is a mistake. */
+  /** The start of the current suspicion, if it is false. */
   mistakenSince: Milliseconds | undefined
 }
 
@@ -18,10 +18,10 @@ interface Pair {
  */
 export class DetectorQuality {
   private readonly pairs: readonly Pair[]
-  /** Since when each process has been down; undefined: it is up. */
+  /** The processes that are down, with the time at which each went down. */
   private readonly down = new Map<NodeId, Milliseconds>()
   /** Processes that have started at least once. One that has not started yet has not crashed. */
-  private readonly born = new Set<NodeId>()
+  private readonly started = new Set<NodeId>()
   private readonly detections = new Map<string, Milliseconds>()
   private readonly detectionTimes: number[] = []
   private readonly mistakeDurations: number[] = []
@@ -37,11 +37,11 @@ export class DetectorQuality {
     for (const id of nodes) this.down.set(id, 0)
   }
 
-  /** Called after an event at `at`. */
-  look(at: NodeId, now: Milliseconds, isUp: (id: NodeId) => boolean, suspects: (id: NodeId) => boolean): void {
+  /** Called after each event at node `at`. */
+  observe(at: NodeId, now: Milliseconds, isUp: (id: NodeId) => boolean, suspects: (id: NodeId) => boolean): void {
     this.count(now)
-    for (const id of new Set(this.pairs.map(({ of }) => of))) this.lookWhetherUp(id, now, isUp(id))
-    for (const pair of this.pairs) if (pair.by === at) this.lookAt(pair, now, suspects(pair.of))
+    for (const id of new Set(this.pairs.map(({ of }) => of))) this.observeStatus(id, now, isUp(id))
+    for (const pair of this.pairs) if (pair.by === at) this.observePair(pair, now, suspects(pair.of))
   }
 
   /** Adds the time since the last event, in which nothing has changed. */
@@ -51,12 +51,12 @@ export class DetectorQuality {
     this.last = now
   }
 
-  private lookWhetherUp(id: NodeId, now: Milliseconds, up: boolean): void {
+  private observeStatus(id: NodeId, now: Milliseconds, up: boolean): void {
     const since = this.down.get(id)
     if (up === (since === undefined)) return
     if (up) {
       this.down.delete(id)
-      this.born.add(id)
+      this.started.add(id)
     } else this.down.set(id, now)
     for (const pair of this.pairs) {
       if (pair.by === id) this.forget(pair)
@@ -67,7 +67,7 @@ export class DetectorQuality {
     }
   }
 
-  private lookAt(pair: Pair, now: Milliseconds, suspected: boolean): void {
+  private observePair(pair: Pair, now: Milliseconds, suspected: boolean): void {
     if (suspected === pair.suspected) return
     pair.suspected = suspected
     const since = this.down.get(pair.of)
@@ -75,7 +75,7 @@ export class DetectorQuality {
       this.detections.delete(nameOf(pair))
       this.endMistake(pair, now)
     } else if (since !== undefined) {
-      if (this.born.has(pair.of)) this.detections.set(nameOf(pair), now - since)
+      if (this.started.has(pair.of)) this.detections.set(nameOf(pair), now - since)
     } else {
       this.mistakes++
       pair.mistakenSince = now
@@ -87,14 +87,14 @@ export class DetectorQuality {
     pair.mistakenSince = undefined
   }
 
-  /** The suspicion lasted until its process returned. */
+  /** Records the detection time when the crashed process restarts, if it is still suspected. */
   private detected(pair: Pair): void {
     const time = this.detections.get(nameOf(pair))
     if (time !== undefined) this.detectionTimes.push(time)
     this.detections.delete(nameOf(pair))
   }
 
-  /** The watching process has crashed. */
+  /** Resets a pair when its monitoring process crashes or restarts. */
   private forget(pair: Pair): void {
     this.detections.delete(nameOf(pair))
     pair.suspected = false

@@ -39,19 +39,18 @@ export interface DetectorSettings {
 const pace: Milliseconds = 1000
 const interval = { intervalMin: pace / 20, intervalMax: pace / 10 }
 const arrivals = { expected: pace / 13, samples: 100, deviationMin: pace / 100, lookEvery: pace / 50 }
-/** From short to long. */
 const timeouts: readonly Milliseconds[] = [150, 300, 600, 1200]
 const thresholds: readonly number[] = [1, 3, 8, 12]
 
 /** The detectors that are compared, each with several timeouts. */
 export const detectorSettings: readonly AsJson<DetectorSettings>[] = [
   ...timeouts.flatMap((timeout): AsJson<DetectorSettings>[] => {
-    const patience = { ...interval, timeout, growth: timeout / 4, grace: pace / 100 }
+    const timing = { ...interval, timeout, growth: timeout / 4, grace: pace / 100 }
     const gossip = { gossipMin: interval.intervalMin, gossipMax: interval.intervalMax }
     return [
-      { name: `heartbeat ${timeout} ms`, options: { kind: 'heartbeat', ...patience } },
-      { name: `ring ${timeout} ms`, options: { kind: 'ring', ...patience } },
-      { name: `gossip ${timeout} ms`, options: { kind: 'gossip', ...patience, ...gossip } },
+      { name: `heartbeat ${timeout} ms`, options: { kind: 'heartbeat', ...timing } },
+      { name: `ring ${timeout} ms`, options: { kind: 'ring', ...timing } },
+      { name: `gossip ${timeout} ms`, options: { kind: 'gossip', ...timing, ...gossip } },
     ]
   }),
   ...thresholds.flatMap((threshold): AsJson<DetectorSettings>[] =>
@@ -88,8 +87,7 @@ const described = describeProtocol({
 })
 
 /**
- * Detector processes, each with a detector that the seed draws. Once the faults are over, the properties of its class
- * are checked.
+ * The system under test for a randomly chosen detector. The properties of its class are checked once the faults end.
  */
 export const detectorSubject: Subject<Simulated, Node> = watched(described)
 
@@ -114,14 +112,14 @@ export const perfectDetectorSubject: Subject<Simulated, Node> = watched(
   }),
 )
 
-/** Links may be silent for a tenth of the time allowed for progress, and that is four times the pace. */
+/** The delay bound exceeds the longest link outage, which is a tenth of the liveness timeout, or 4 × `pace`. */
 const perfectOptions: AsJson<DetectorOptions> = { kind: 'perfect', ...interval, delayMax: 6 * pace }
 
 /**
  * How long a property must hold to count as "eventually always". A φ detector with a low threshold is designed to be
  * wrong at times (once in ten heartbeats at φ = 1), so it only has to be right at one moment.
  */
-function forEver(options: DetectorOptions): Milliseconds {
+function stablePeriod(options: DetectorOptions): Milliseconds {
   return options.kind === 'accrual' && options.threshold < 8 ? 0 : 3 * pace
 }
 
@@ -130,27 +128,27 @@ function watched(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
   return {
     ...subject,
     play(plan, stage) {
-      const judge = new ClassJudge(plan, stage)
+      const checker = new ClassChecker(plan, stage)
       const play = subject.play(plan, stage)
       return Object.assign(play, {
-        invariants: [...play.invariants, { name: 'strong accuracy', watch: () => (node: Node) => judge.look(node) }],
-        settled: (core: readonly NodeId[]) => judge.settled(core, play),
+        invariants: [...play.invariants, { name: 'strong accuracy', watch: () => (node: Node) => checker.observe(node) }],
+        settled: (core: readonly NodeId[]) => checker.settled(core, play),
         waitsFor: (id: NodeId) =>
-          `suspects ${play.node(id) === undefined ? 'nobody yet' : judge.suspectedBy(id).join(', ') || 'nobody'}`,
-        figures: () => judge.quality.figures(judge.name),
+          `suspects ${play.node(id) === undefined ? 'nobody yet' : checker.suspectedBy(id).join(', ') || 'nobody'}`,
+        figures: () => checker.quality.figures(checker.name),
       })
     },
   }
 }
 
-class ClassJudge {
+class ClassChecker {
   readonly name: string
   readonly quality: DetectorQuality
   private readonly options: DetectorOptions
   private readonly plan: Plan
   private readonly stage: RunContext<Simulated>
   private readonly seen = new Map<NodeId, Node>()
-  /** Since when the properties of the class have held. */
+  /** The time since which the class's properties have held. */
   private since: Milliseconds | undefined
   private asked = false
 
@@ -169,11 +167,11 @@ class ClassJudge {
   }
 
   /** Called after every event. P must never be wrong; the others may be, and are measured. */
-  look(node: Node): string | undefined {
+  observe(node: Node): string | undefined {
     this.seen.set(node.id, node)
     // After `duration`, the liveness check cuts links, so suspicions are no longer mistakes.
     if (this.stage.now() <= this.plan.duration)
-      this.quality.look(
+      this.quality.observe(
         node.id,
         this.stage.now(),
         (id) => this.isUp(id),
@@ -191,7 +189,7 @@ class ClassJudge {
     const keeps = core.every((id) => play.node(id) !== undefined) && this.isComplete(core) && this.isAccurate(core)
     const now = this.stage.now()
     this.since = keeps ? (this.since ?? now) : undefined
-    return this.since !== undefined && now - this.since >= forEver(this.options)
+    return this.since !== undefined && now - this.since >= stablePeriod(this.options)
   }
 
   /**
@@ -215,7 +213,7 @@ class ClassJudge {
     })
   }
 
-  /** Whether no process of the core is suspected. All detectors here are even eventually strong. */
+  /** Whether no core process suspects another. All detectors here have at least eventual strong accuracy. */
   private isAccurate(core: readonly NodeId[]): boolean {
     return core.every((id) => !this.suspectedBy(id).some((other) => core.includes(other)))
   }

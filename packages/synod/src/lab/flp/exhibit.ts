@@ -3,7 +3,7 @@ import { flpSpace, termination } from './flp-model.ts'
 import { fairRun, keepBivalent, type FairRun } from './fair-run.ts'
 import { Valences, valenceText } from './valence.ts'
 
-/** A step of a path, as the explorer describes it. */
+/** A step of a path, as the model checker describes it. */
 export interface ToldStep {
   readonly event: string
   readonly alternative: number
@@ -11,18 +11,18 @@ export interface ToldStep {
 
 /** The results of the search for FLP's execution. */
 export interface Exhibit {
-  /** Lemma 2: all initial configurations, by the bits with which the participants begin. */
+  /** Lemma 2: the valence of each initial configuration, by its input bits. */
   readonly initial: readonly { readonly inputs: string; readonly valence: string }[]
-  /** The first bivalent one. */
+  /** The inputs of the first bivalent initial configuration. */
   readonly inputs: string
-  /** Two schedules from it that decide differently. */
+  /** Two schedules from that configuration that decide different values. */
   readonly witnesses: { readonly '0': readonly ToldStep[]; readonly '1': readonly ToldStep[] }
-  /** Lemma 3, from there: for each pending event, a schedule with it that leads to a bivalent configuration. */
+  /** Lemma 3: for each pending event, a schedule after which the event leads to a bivalent configuration. */
   readonly kept: readonly { readonly event: string; readonly before: readonly string[] }[]
   /** The theorem: a run in which each message is delivered, and no participant ever decides. */
   readonly run: FairRun
   readonly path: readonly ToldStep[]
-  /** The property that it violates. */
+  /** The property that the run violates. */
   readonly property: string
 }
 
@@ -74,7 +74,7 @@ function told({ space }: Valences, events: readonly number[]): ToldStep[] {
  * come first.
  */
 export interface ValenceTree {
-  /** How many events happened before it. */
+  /** The number of events before this stage. */
   readonly depth: number
   /** The waiting event. */
   readonly waiting: string

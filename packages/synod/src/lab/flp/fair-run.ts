@@ -4,21 +4,21 @@ import { isBivalent, isDelivery, type Configuration, type Next, type Valence, ty
 /** Lemma 3 for one event: after this schedule and the event, the configuration is bivalent. */
 export interface Kept {
   readonly event: number
-  /** Without the event itself. */
+  /** The schedule, excluding the event itself. */
   readonly before: readonly number[]
   readonly leads: Configuration
   readonly valence: Valence
 }
 
-/** The greatest length of a schedule before the event. */
+/** The maximum length of a schedule before the event. */
 const longest = 6
 /** How many configurations are tried for one event. */
-const most = 400
+const configurationsMax = 400
 
 /**
- * FLP's Lemma 3, by search: from a bivalent configuration, the shortest schedule without the event after which the
- * event leads to a bivalent one. undefined: none was found within the limits. Only events that can make a difference
- * are tried first: timers, and events at the same participant. All others could as well happen afterwards.
+ * Searches for a witness to FLP's Lemma 3: a short schedule from a bivalent configuration, after which `event` leads to
+ * another bivalent one. Returns undefined if there is none within the limits. Timers and events at the same participant
+ * are tried first, because all others commute with `event`.
  */
 export function keepBivalent(valences: Valences, from: Configuration, event: number): Kept | undefined {
   const { space } = valences
@@ -34,7 +34,7 @@ function keptBy(
 ): Kept | undefined {
   let level: readonly { readonly at: Configuration; readonly before: readonly number[] }[] = [{ at: from, before: [] }]
   const seen = new Set<string>([from.join()])
-  for (let length = 0; length <= longest && seen.size < most; length++) {
+  for (let length = 0; length <= longest && seen.size < configurationsMax; length++) {
     const longer: (typeof level)[number][] = []
     for (const { at, before } of level) {
       const possible = valences.successors(at)
@@ -59,9 +59,9 @@ function keptBy(
  */
 export interface FairRun {
   readonly events: readonly number[]
-  /** After how many events each stage ended. */
+  /** The number of events at the end of each stage. */
   readonly stages: readonly number[]
-  /** In how many stages the event alone would have led to a configuration that is not bivalent. */
+  /** The number of stages in which the event alone would have led to a univalent configuration. */
   readonly detours: number
   /** The longest time for which a message had to wait, in steps. */
   readonly longestWait: number
@@ -90,9 +90,9 @@ export function fairRun(valences: Valences, from: Configuration, steps: number):
   return { events, stages, detours, longestWait: waiting.longest }
 }
 
-/** Since when each event has been pending, the oldest first. */
+/** Tracks how long each event has been pending. */
 export class Waiting {
-  /** In the order in which they became possible. */
+  /** The step at which each event became enabled, oldest first. */
   private since = new Map<number, number>()
   longest = 0
 
@@ -118,6 +118,6 @@ export class Waiting {
 
   oldest(): number {
     const pending = [...this.since.keys()]
-    return present(pending.find(isDelivery) ?? pending[0], 'something can happen')
+    return present(pending.find(isDelivery) ?? pending[0], 'some event must be enabled')
   }
 }

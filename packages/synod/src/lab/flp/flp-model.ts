@@ -18,13 +18,13 @@ export interface FlpPast {
 
 export type FlpSpace = ActorSpace<Paxos, PaxosEnvironment, FlpPast>
 
-/** Decisions as properties that hold in some state of the space. */
+/** The names of the reachability properties for the two decisions. */
 export const decides = { '0': '0 is decided', '1': '1 is decided' } as const
 /** Violated while no participant has decided. FLP proves that this can last forever in a fair schedule. */
 export const termination = 'somebody has decided'
 
-/** Proposes as it starts. */
-class Asked extends Paxos {
+/** Proposes its input at startup. */
+class ProposesAtStart extends Paxos {
   private readonly input: string
 
   constructor(input: string, ...parts: ConstructorParameters<typeof Paxos>) {
@@ -48,7 +48,7 @@ export function flpSpace(inputs: string): FlpSpace {
   const nodes = nodeNames(inputs.length)
   const system: System<Paxos, PaxosEnvironment, FlpPast> = {
     nodes,
-    make: (env, self) => new Asked(inputs[nodes.indexOf(self)] ?? '0', env, nodes, options),
+    make: (env, self) => new ProposesAtStart(inputs[nodes.indexOf(self)] ?? '0', env, nodes, options),
     abilities: ['decide'],
     network: 'multiset',
     everyDelivery: true,

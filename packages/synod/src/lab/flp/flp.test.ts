@@ -6,8 +6,8 @@ import { flpSpace, termination } from './flp-model.ts'
 import { pictureOf } from './picture.ts'
 import { FlpScheduler, type SchedulerChoice } from './scheduler.ts'
 
-// Goal: what FLP proves for every protocol that survives a crash can be shown on this library's Paxos. Method: the
-// search, for a short run; its results are replayed with the production class.
+// Goal: FLP's impossibility result can be demonstrated on this library's Paxos. Method: search for a short run, and
+// replay the results with the production class.
 const steps = 120
 const found = exhibitFlp(3, steps)
 
@@ -20,23 +20,23 @@ function decidedAfter(path: readonly ToldStep[]): string[] {
   return space.properties.filter((_, i) => (decided & (1 << i)) !== 0).map(({ name }) => name)
 }
 
-test('Lemma 2: a bivalent initial configuration; who all begin with one bit can decide nothing else', () => {
+test('Lemma 2: mixed inputs give a bivalent initial configuration, and equal inputs a univalent one', () => {
   const valences = Object.fromEntries(found.initial.map(({ inputs, valence }) => [inputs, valence]))
   expect(valences).toMatchObject({ '000': '0-valent', '001': 'bivalent', '011': 'bivalent', '111': '1-valent' })
   expect(decidedAfter(found.witnesses['0'])).toEqual(['0 is decided'])
   expect(decidedAfter(found.witnesses['1'])).toEqual(['1 is decided'])
 })
 
-test('in each of both schedules somebody takes no steps, and could have crashed', () => {
+test('in both witness schedules, one process takes no steps and could have crashed', () => {
   for (const schedule of Object.values(found.witnesses))
     expect(new Set(schedule.map(({ event }) => event.slice(0, 1))).size).toBeLessThan(3)
 })
 
-test('Lemma 3: each pending event, nine messages and three timers, can happen and leave it open', () => {
+test('Lemma 3: each of the nine pending messages and three timers can lead to a bivalent configuration', () => {
   expect(found.kept).toHaveLength(12)
 })
 
-test('a thousand steps, written, fit into a report', () => {
+test('a replay file with a thousand steps fits into 64 kB', () => {
   // The messages repeat, with later rounds.
   const path = Array.from({ length: 1000 }, (_, i) => found.path[i % steps] ?? { event: '', alternative: 0 })
   const bounds = { participants: 3, steps: 1000 }
@@ -51,7 +51,7 @@ test('a run in which each message is delivered soon, and no process decides', ()
   expect(decidedAfter(found.path)).toEqual([termination])
 })
 
-test('the scheduler delivers what has waited longest, unless that would fix what is decided', () => {
+test('the scheduler delivers the oldest message, unless the result would be univalent', () => {
   const scheduler = new FlpScheduler(flpSpace(found.inputs), found.path.slice(0, 30))
   const choices = Array.from({ length: 30 }, (_, step) => {
     const thinking = scheduler.consider(step)
@@ -65,7 +65,7 @@ test('the scheduler delivers what has waited longest, unless that would fix what
   for (const choice of choices) expect(choice?.valence).toMatch(isDelayed(choice) ? /^[01]-valent$/ : /^bivalent$/)
 })
 
-test('where nothing else happens first, some events would fix what is decided; docs/images/flp.svg shows it', () => {
+test('docs/images/flp.svg shows a stage whose oldest event must be delayed', () => {
   const tree = firstDetour(found.inputs)
   const waiting = tree.steps[0]?.branches.find(({ event }) => event === tree.waiting)
   expect(waiting?.valence).toMatch(/^[01]-valent$/)

@@ -16,7 +16,7 @@ export function pictureOf({ depth, waiting, steps }: ValenceTree): string {
       lines.push(
         `<path d="M${left} ${here} V${y} H${x}" fill="none" stroke="${isTaken ? colors['bivalent'] : '#afb8c1'}" stroke-width="${isTaken ? 3 : 1}"/>`,
         dot(x, y, valence),
-        label(x + 14, y, `${inShort(event)}${event === waiting ? '  (has waited for the longest time)' : ''}`, isTaken),
+        label(x + 14, y, `${abbreviate(event)}${event === waiting ? '  (has waited for the longest time)' : ''}`, isTaken),
       )
     }
     y += rowHeight * 2
@@ -45,8 +45,8 @@ function label(x: number, y: number, text: string, isBold = false): string {
   return `<text x="${x}" y="${y + 4}"${isBold ? ' font-weight="bold"' : ''}>${escaped}</text>`
 }
 
-/** `b receives accept 1.a of a`: for a message its type, ballot and value. */
-function inShort(event: string): string {
+/** Abbreviates a delivery to the message's type, ballot and value, as in `b receives accept 1.a 0 from a`. */
+function abbreviate(event: string): string {
   const [, to = '', json = '', from = ''] = /^(\w+) receives (\{.*\}) from (\w+)$/.exec(event) ?? []
   if (json === '') return event
   const { type, ballot, value } = JSON.parse(json.replaceAll(/"bytes":<[^>]*>/g, '"bytes":0')) as {

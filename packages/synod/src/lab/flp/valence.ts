@@ -18,13 +18,12 @@ export interface Valence {
 
 /** How many schedules are tried before a configuration counts as univalent. */
 const tries = 18
-/** The greatest length of a schedule. */
+/** The maximum length of a schedule. */
 const stepsMax = 60
 
 /**
- * Finds which values can still be decided. Two schedules that decide differently, in each of which at most one
- * participant takes no steps, prove that a configuration is bivalent. That it is univalent is not proved: no second
- * schedule was found.
+ * Estimates valences. A configuration is proved bivalent by two schedules that decide differently, with at most one
+ * crash each. Univalence is not proved: it means only that no second schedule was found.
  */
 export class Valences {
   readonly space: FlpSpace
@@ -89,8 +88,8 @@ export class Valences {
    */
   private probe(from: Configuration, seed: number): { value: '0' | '1'; events: number[] } | undefined {
     const { nodes } = this
-    const favourite = nodes[seed % nodes.length] ?? ''
-    const crashed = [...nodes.filter((id) => id !== favourite), undefined][
+    const favored = nodes[seed % nodes.length] ?? ''
+    const crashed = [...nodes.filter((id) => id !== favored), undefined][
       Math.floor(seed / nodes.length) % nodes.length
     ]
     const stream = seeded(seed)
@@ -100,7 +99,7 @@ export class Valences {
       const value = this.decided(now)
       if (value !== undefined) return { value, events }
       const possible = this.successors(now).filter(({ event }) => this.space.actor(event) !== crashed)
-      const next = this.choose(possible, favourite, step === 0, stream)
+      const next = this.choose(possible, favored, step === 0, stream)
       if (next === undefined) return undefined
       events.push(next.event)
       now = next.leads
@@ -110,13 +109,13 @@ export class Valences {
 
   private choose(
     possible: readonly Next[],
-    favourite: NodeId,
+    favored: NodeId,
     isFirst: boolean,
     stream: RandomState,
   ): Next | undefined {
     const isTimer = ({ event }: Next): boolean => !isDelivery(event)
-    const isOwn = ({ event }: Next): boolean => this.space.eventText(event).includes(`"id":"${favourite}"`)
-    const timer = possible.find((next) => isTimer(next) && this.space.actor(next.event) === favourite)
+    const isOwn = ({ event }: Next): boolean => this.space.eventText(event).includes(`"id":"${favored}"`)
+    const timer = possible.find((next) => isTimer(next) && this.space.actor(next.event) === favored)
     if (isFirst && timer !== undefined) return timer
     const messages = possible.filter((next) => !isTimer(next))
     const own = messages.filter(isOwn)

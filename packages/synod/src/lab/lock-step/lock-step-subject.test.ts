@@ -3,10 +3,11 @@ import { drawPlan, simulate, type Plan, type SimulatedNode, type Subject } from 
 import { oralMessagesSubject, signedMessagesSubject } from '../byzantine-generals/generals-subject.ts'
 import { dolevStrongSubject } from '../dolev-strong/dolev-strong-subject.ts'
 
-// Goal: by timers, too, honest nodes agree as long as messages come in time, and pitfall J12: they do not where messages do not, though no node
-// is faulty. Method: seeds of the swarm; then the same world with a bound that is too small for it.
+// Goal: with timer-driven rounds, honest nodes agree as long as messages arrive in time. Otherwise they may disagree
+// even without a faulty node (pitfall J12). Method: random simulator runs, and then runs whose delay bound is too
+// small.
 
-/** What 20 seeds come to. */
+/** Runs 20 seeds, and returns the coverage goals that they reach. */
 function reached<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): ReadonlySet<string> {
   const situations = new Set<string>()
   for (let seed = 1; seed <= 20; seed++) {
@@ -17,11 +18,11 @@ function reached<Simulated extends SimulatedNode, Node>(subject: Subject<Simulat
   return situations
 }
 
-test('Dolev-Strong: the others agree, whichever nodes crash or lie', () => {
+test('Dolev-Strong: honest nodes agree despite crashes and Byzantine faults', () => {
   expect(reached(dolevStrongSubject)).toContain('the default is decided')
 })
 
-test('SM(m) and OM(m): whatever the traitors say, the others agree', () => {
+test('SM(m) and OM(m): loyal generals agree, whatever the traitors send', () => {
   expect(reached(signedMessagesSubject)).toContain('two orders are seen')
   expect(reached(oralMessagesSubject)).toContain('a lieutenant does not do what the commander told it')
 })
@@ -33,14 +34,14 @@ function quiet(seed: number, delayMax: number): Plan {
   return { ...plan, settings, latency: { kind: 'uniform', min: 1, max: 100 } }
 }
 
-test('a bound on delay that does not hold breaks agreement without any traitor', () => {
+test('exceeding the delay bound violates agreement without any traitor', () => {
   const broken = (delayMax: number): (string | undefined)[] =>
     Array.from({ length: 12 }, (_, seed) => simulate(dolevStrongSubject, quiet(seed, delayMax)).violation?.invariant)
   expect(new Set(broken(110))).toEqual(new Set([undefined]))
   expect(broken(20).filter((one) => one?.startsWith('IC') === true).length).toBeGreaterThan(0)
 })
 
-test('settings that the algorithm refuses are told, and end no process', () => {
+test('invalid settings are reported as a violation instead of throwing', () => {
   const { violation } = simulate(dolevStrongSubject, { ...quiet(1, 110), settings: { sender: 'a', faults: 9 } })
   expect(violation?.message).toContain('0 ≤ f < n')
 })

@@ -39,7 +39,7 @@ import {
 } from '../../simulator/index.ts'
 import type { SubjectDetails } from '../protocol-entry.ts'
 
-/** Settings that a seed draws, or a scenario fixes. */
+/** Settings that are generated from the seed, or fixed by a scenario. */
 export interface LockStepSettings extends Timing {
   /** The node that proposes the value. */
   readonly sender: NodeId
@@ -53,7 +53,7 @@ export const lockStepDetails: SubjectDetails = {
   settings: { sender: 'a', faults: 1, liars: ['a'], delayMax: 200, driftMax: 0 },
 }
 
-/** What a simulation needs to know of a synchronous algorithm with f + 1 rounds. */
+/** Describes a synchronous algorithm with f + 1 rounds to the simulator. */
 export interface LockStepDescription<State, Message> {
   readonly name: string
   readonly codec: Codec<LockStepMessage<Message>, Joined>
@@ -66,7 +66,7 @@ export interface LockStepDescription<State, Message> {
     nodes: readonly NodeId[],
     settings: LockStepSettings,
   ) => Synchronous<State, Message>
-  /** A liar's message instead of the correct one, signed at most by the liar. A liar may also send nothing. */
+  /** Returns the message that a Byzantine node sends in place of the correct one. It can sign only with its own key. */
   readonly lie: (env: SigningEnvironment, message: Message, value: Value) => Message
   readonly faults: readonly FaultType[]
   readonly properties: readonly FinalProperty<State>[]
@@ -78,11 +78,11 @@ type LockStepParticipant<State, Message> = Participant<LockStep<State, Message>,
 export type LockStepSubject<State, Message> = Subject<LockStepParticipant<State, Message>, Node<State, Message>>
 
 const pace: Milliseconds = 400
-/** In a campaign the slowest frame takes a fifth of the pace, and a sync some milliseconds. */
+/** In random runs, a frame takes at most a fifth of `pace`, and a sync a few milliseconds. */
 const bound: Timing = { delayMax: pace / 2, driftMax: 0 }
 const instance = 'simulated'
 
-/** A synchronous algorithm in a simulated world whose links keep the bound on delay. */
+/** Creates the system under test for a synchronous algorithm, on links that respect its delay bound. */
 export function lockStepSubject<State, Message>(
   description: LockStepDescription<State, Message>,
 ): LockStepSubject<State, Message> {
@@ -124,7 +124,7 @@ export function lockStepSubject<State, Message>(
           const isOver = stage.now() >= plan.duration
           // When the faults end, all links are cut for a while. The rounds must be over by then, or not have begun.
           const isInTime = isOver || stage.now() + longest < plan.duration
-          // the other nodes leave the sender time to begin
+          // Give the sender a chance to start the broadcast before any other node does.
           const isItsTurn = isOver || id === sender || !stage.world.isUp(sender)
           if (isInTime && isItsTurn && areConnected(stage)) submit(...operation)
           else operation[3]('rejected')
@@ -145,7 +145,7 @@ function settingsOf(settings: Json, nodes: readonly NodeId[], faultsOf: (nodes: 
   return { ...bound, sender: nodes[0] ?? '', faults: faultsOf(nodes.length), liars: [], ...given }
 }
 
-/** As many liars as the algorithm tolerates, or fewer. Often the sender is one of them, which is the worst case. */
+/** Chooses up to `faults` Byzantine nodes. They often include the sender, which is the worst case. */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[], faults: number): Json {
   const sender = pick(stream, nodes)
   const others = nodes.filter((id) => id !== sender)
@@ -163,20 +163,20 @@ function participant<State, Message>(
   signatures: VirtualSignatures,
 ): LockStep<State, Message> {
   const signing = { self: env.self, ...signatures.port(env.self) }
-  const isLiar = settings.liars.includes(env.self)
-  const said = isLiar ? lying(description, env, signing) : env.send.bind(env)
+  const isByzantine = settings.liars.includes(env.self)
+  const said = isByzantine ? byzantineSend(description, env, signing) : env.send.bind(env)
   const { delayMax, driftMax } = settings
   const world = overlay(env, {
     send: said,
-    // A liar's decision is not checked. The trace of a run shows JSON.
+    // A Byzantine node's decision is not checked. Other decisions are converted to JSON for the trace.
     decide: (index, term, command) =>
-      isLiar ? undefined : env.decide(index, term, command && jsonCommand(decodeUtf8(command.bytes))),
+      isByzantine ? undefined : env.decide(index, term, command && jsonCommand(decodeUtf8(command.bytes))),
   } satisfies Partial<typeof env>)
   return new LockStep(world, nodes, description.make(signing, nodes, settings), { instance, delayMax, driftMax })
 }
 
-/** Sends each node something else, or nothing, and sometimes for another round. */
-function lying<State, Message>(
+/** Returns a Byzantine `send`, which randomly drops a message, passes it on, or changes its value and round. */
+function byzantineSend<State, Message>(
   { lie, values }: LockStepDescription<State, Message>,
   env: LockStepEnvironment<Message>,
   signing: SigningEnvironment,

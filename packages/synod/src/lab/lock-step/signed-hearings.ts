@@ -7,7 +7,7 @@ import {
   type SignedValue,
   type Value,
 } from '../../protocols/lock-step/index.ts'
-import { choices, subsets, type LockStepModel, type Sent, type Situation } from './lock-step-model.ts'
+import { choices, subsets, type LockStepModel, type Sent, type TraitorView } from './lock-step-model.ts'
 
 /** The signatures of honest nodes that traitors have read, by value and signer. */
 export type ReadSignatures = Readonly<Record<Value, readonly SignatureOf[]>>
@@ -20,16 +20,16 @@ export interface SignedChoices {
   readonly subsets: boolean
 }
 
-/** What a model with signed values needs, to try everything that traitors can sign. */
+/** Returns the model functions that enumerate every message that the traitors can sign. */
 export function signedValues(
   choice: SignedChoices,
 ): Pick<LockStepModel<unknown, SignedValue, ReadSignatures>, 'hearings' | 'remember' | 'inWords'> {
   const { values } = choice
   return {
-    hearings: (situation) => hearings(situation, choice),
+    deliveries: (view) => deliveries(view, choice),
     remember: (memory = {}, sent) =>
       Object.fromEntries(values.map((value) => [value, read(memory[value] ?? [], sent, value)])),
-    inWords: ({ value, signatures }) => `${value} (signed ${signatures.map(({ signer }) => signer).join(', ')})`,
+    describeMessage: ({ value, signatures }) => `${value} (signed ${signatures.map(({ signer }) => signer).join(', ')})`,
   }
 }
 
@@ -44,21 +44,20 @@ function bySignerOrder(signatures: readonly SignatureOf[]): SignatureOf[] {
 }
 
 /**
- * Everything that a node may receive in a round. Of several messages with the same value only the first valid one
- * matters: either any message of the traitors comes first, or any of the honest nodes. Traitors cannot suppress the
- * messages of honest nodes.
+ * Enumerates the message lists that a node may receive in a round. Only the first valid message for each value matters,
+ * so each traitor message and each honest message is tried in first place. Traitors cannot suppress honest messages.
  */
-function* hearings(
-  situation: Situation<SignedValue, ReadSignatures>,
+function* deliveries(
+  view: TraitorView<SignedValue, ReadSignatures>,
   choice: SignedChoices,
 ): Iterable<readonly Incoming<SignedValue>[]> {
   const ways = choice.values.map((value) => {
-    const told = situation.told.filter(({ message }) => message.value === value)
-    const honest = told.length === 0 ? [[]] : rotations(told)
-    return [...honest, ...lies(situation, choice, value).map((lie) => [lie].concat(told))]
+    const timely = view.timely.filter(({ message }) => message.value === value)
+    const honest = timely.length === 0 ? [[]] : rotations(timely)
+    return [...honest, ...forgeries(view, choice, value).map((lie) => [lie].concat(timely))]
   })
   for (const chosen of choices(ways)) {
-    // if only some values count, those are the first ones
+    // A node may keep only the first two values, so the order matters if there are more.
     const some = chosen.filter((messages) => messages.length > 0)
     for (const order of some.length > 2 ? rotations(some) : [some]) yield order.flat()
   }
@@ -69,12 +68,12 @@ function rotations<T>(items: readonly T[]): T[][] {
 }
 
 /**
- * A value with all signatures that the traitors have, their own and those that they have read; and with one signature
- * too few. A node counts signatures, and forwards a value to all nodes that have not signed it, so no other choice
- * makes a difference.
+ * Returns the traitors' messages for a value: one with all signatures that they can make or have seen, and one with a
+ * signature too few. A node counts signatures, and forwards a value to all nodes that have not signed it, so no other
+ * choice makes a difference.
  */
-function lies(
-  { round, traitors, to, memory, signatures }: Situation<SignedValue, ReadSignatures>,
+function forgeries(
+  { round, traitors, to, memory, signatures }: TraitorView<SignedValue, ReadSignatures>,
   { scope, subsets: every }: SignedChoices,
   value: Value,
 ): Incoming<SignedValue>[] {

@@ -58,5 +58,5 @@ for (const subject of [raftSubject, multiPaxosSubject, pbftSubject] as unknown a
 
 test('a new leader does not renew a lease that its predecessor is about to expire', () => {
   const plan = withClients(drawPlan(raftSubject, 2342))
-  expect(simulate(raftSubject, { ...plan, duration: 23_000, clientTimeout: 0 }).violation).toBeUndefined()
+  expect(simulate(raftSubject, { ...plan, duration: 23_000, patience: 0 }).violation).toBeUndefined()
 })

@@ -9,7 +9,7 @@ export interface WatchedNode<State> {
   readonly incarnation: number
 }
 
-/** The nodes of a situation, as invariants see them. */
+/** The nodes of a global state, as invariants see them. */
 export function watchedNodes<State, History>({ nodes }: Situation<State, History>): readonly WatchedNode<State>[] {
   return nodes.map((node) => watched(node, 1))
 }
@@ -57,7 +57,7 @@ function watched<State>({ id, state, durable }: SituationNode<State>, incarnatio
   return { id, state, durable, incarnation }
 }
 
-/** Tests whether some node is in such a state. */
+/** Returns a test for whether any node's state satisfies the predicate. */
 export function anyNode<State>(is: (state: State) => boolean): (situation: Situation<State, unknown>) => boolean {
   return ({ nodes }) => nodes.some(({ state }) => is(state))
 }
@@ -67,7 +67,7 @@ export interface DecidedValues {
   readonly decided: readonly string[]
 }
 
-/** The history of a model whose only ability is `decide`. */
+/** The history variable for a model whose only output is `decide`. */
 export function decidedValues(textOf: (value: Command) => string): HistoryFold<DecidedValues> {
   return {
     initial: { decided: [] },

@@ -2,7 +2,7 @@ import type { Chosen, Explorable } from '../../explorer/index.ts'
 
 /** A row of a model's table in verify/state-counts.md. */
 export interface PublishedCount {
-  /** As on the command line. */
+  /** The bounds as command-line flags. */
   readonly bounds: string
   /** These bounds, with the defaults of the others. */
   readonly chosen: Chosen
@@ -11,7 +11,7 @@ export interface PublishedCount {
   readonly levels: number
 }
 
-/** All rows of the table of one of this library's models, from the text of that page. */
+/** Parses a model's table from the text of verify/state-counts.md. */
 export function publishedCounts(page: string, { name: model, parameters }: Explorable): readonly PublishedCount[] {
   const usual = parameters.map(({ name, fallback }) => [name, fallback] as const)
   const [table = ''] = page.slice(page.indexOf(`synod explore ${model} `)).split('\n```')

@@ -9,8 +9,8 @@ import {
 } from '../../protocols/paxos/index.ts'
 import { paxosModel, type PaxosBounds, type PaxosPast } from './paxos-model.ts'
 
-// Goal: within small bounds there is no order of events in which Paxos breaks a promise, and what makes it break one is
-// found by the shortest way there is. Method: the production class, every order of everything; then with one rule less.
+// Goal: within small bounds, no order of events violates a Paxos property, and an injected bug yields a shortest
+// counterexample. Method: model-check the production class, and then variants that each omit one rule.
 
 type Model = System<Paxos, PaxosEnvironment, PaxosPast>
 
@@ -34,13 +34,13 @@ function broken({ findings }: SearchReport): Finding | undefined {
   return findings.find(({ kind }) => kind === 'always')
 }
 
-describe('every order of events', () => {
+describe('an exhaustive search', () => {
   test.each<Partial<PaxosBounds>>([
     { crashes: 1 },
     { acceptedTo: 'everybody', retries: 0 },
     { acceptors: 2, crashes: 1, lateDisk: true },
     { acceptors: 2, proposers: 2, rounds: 1 },
-  ])('breaks no promise, and what is left out of it is dead: %j', (bounds) => {
+  ])('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
     const [without, all] = [explored(bounds), explored(bounds, { prove: true })]
     for (const report of [without, all]) {
       expect(broken(report)).toBe(undefined)
@@ -58,7 +58,7 @@ class Forgetful extends Paxos {
   }
 }
 
-/** What it asks of the world goes through `by` first. */
+/** A buggy variant that sends the matching messages without waiting for the disk. */
 function ahead(is: (message: Message) => boolean): Partial<Model> {
   return {
     make: (env) => {
@@ -71,10 +71,10 @@ function ahead(is: (message: Message) => boolean): Partial<Model> {
   }
 }
 
-describe('one rule less is found, by the shortest way', () => {
+describe('omitting a rule yields a shortest counterexample', () => {
   test.each<{ what: string; bounds: Partial<PaxosBounds>; change: Partial<Model>; property: string; steps: number }>([
     {
-      what: 'a restart forgets what was accepted',
+      what: 'a restart forgets the accepted proposal',
       bounds: { crashes: 1 },
       change: {
         make: (env) => new Forgetful(env, ['a', 'b', 'c'], { ...defaultPaxosOptions, acceptedTo: 'proposer' }),
@@ -83,14 +83,14 @@ describe('one rule less is found, by the shortest way', () => {
       steps: 7,
     },
     {
-      what: 'a promise leaves before it is durable (pitfall C1)',
+      what: 'a promise is sent before it is durable (pitfall C1)',
       bounds: { lateDisk: true },
       change: ahead(({ type }) => type === 'promise'),
       property: 'durable before sent',
       steps: 4,
     },
     {
-      what: 'an acceptance leaves before it is durable (pitfall C1)',
+      what: 'an acceptance is sent before it is durable (pitfall C1)',
       bounds: { lateDisk: true },
       change: ahead(({ type }) => type === 'accepted'),
       property: 'durable before sent',

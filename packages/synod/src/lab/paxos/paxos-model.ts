@@ -26,9 +26,9 @@ export interface PaxosBounds {
   readonly acceptors: number
   /** How many acceptors also propose, each a value of its own, once. */
   readonly proposers: number
-  /** No proposer begins a later round. */
+  /** The highest ballot round. */
   readonly rounds: number
-  /** How often a proposer tries again, all together. */
+  /** The total number of retries by all proposers. */
   readonly retries: number
   readonly crashes: number
   /** The size of a phase 2 quorum. Phase 1 uses the smallest size that intersects every phase 2 quorum. */
@@ -38,15 +38,15 @@ export interface PaxosBounds {
   readonly lateDisk: boolean
 }
 
-/** All values that were ever decided; the states show by how many participants. */
+/** All values that any participant has decided. */
 export interface PaxosPast {
   readonly decided: readonly string[]
 }
 
-/** The production class. */
+/** A model of the production class. */
 export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment, PaxosPast> {
   const { acceptors, proposers, rounds, retries, crashes, acceptQuorum, acceptedTo, lateDisk } = bounds
-  assert(proposers <= acceptors, 'each proposer is one of the acceptors')
+  assert(proposers <= acceptors, 'there cannot be more proposers than acceptors')
   const nodes = nodeNames(acceptors)
   const quorums = { accept: acceptQuorum, prepare: acceptors - acceptQuorum + 1 }
   return {
@@ -104,7 +104,7 @@ function twoBallots({ nodes }: Situation<PaxosState, PaxosPast>): boolean {
   return nodes.filter(({ state }) => state.attempt !== undefined).length > 1
 }
 
-/** Paxos for the command line. */
+/** The model for `synod explore`. */
 export const explorablePaxos: Explorable = describeModel({
   name: 'paxos',
   description: 'Single-decree Paxos, in which each node is proposer, acceptor and learner',

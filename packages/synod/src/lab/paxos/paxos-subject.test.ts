@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { drawPlan, simulate } from '../../simulator/index.ts'
 import { paxosSubject } from './paxos-subject.ts'
 
-// Goal: whatever happens to links, clocks, disks and machines, Paxos keeps its properties, and decides once the faults
-// are over. Method: seeds of the swarm; together they reach the situations that are worth testing.
+// Goal: Paxos is safe despite network, clock, disk and machine faults, and decides once they end. Method: random
+// simulator runs, which together must reach the coverage goals.
 
-test('90 seeds break nothing, and meet what is worth meeting', () => {
+test('90 seeds violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
   for (let seed = 1; seed <= 90; seed++) {
     const run = simulate(paxosSubject, drawPlan(paxosSubject, seed, { duration: 3000 }))

@@ -34,7 +34,7 @@ export interface PaxosSettings {
   readonly paxos: PaxosOptions
 }
 
-/** Single-decree Paxos in a simulated world: `synod simulate paxos`. */
+/** The system under test for `synod simulate paxos`. */
 export const paxosSubject: Subject<
   Participant<AskedPaxos, Message, Durable>,
   ParticipantNode<PaxosState>
@@ -58,7 +58,7 @@ export const paxosSubject: Subject<
     whenever('a proposer is refused', ({ state }) => state.refusals > 0),
     whenever('a value of another ballot is proposed', ({ state }) => isAdopted(state)),
     { name: 'an acceptor accepts twice', watch: acceptsTwice },
-    whenever('what was chosen is told again after a restart', isToldAgain),
+    whenever('what was chosen is told again after a restart', isDecidedAgain),
     whenever('a ballot of somebody without a wish', ({ state }) => isInquiry(state)),
   ],
 })
@@ -100,6 +100,6 @@ function acceptsTwice(): (node: ParticipantNode<PaxosState>) => boolean {
   }
 }
 
-function isToldAgain({ decided }: ParticipantNode<PaxosState>): boolean {
+function isDecidedAgain({ decided }: ParticipantNode<PaxosState>): boolean {
   return new Set(decided.map(({ incarnation }) => incarnation)).size > 1
 }

@@ -25,7 +25,7 @@ import { ConsentRun, newestOf, pbftAdministration } from './member-changes.ts'
 import { ObservedPbft } from './observed-pbft.ts'
 import { pbftSituations } from './situations.ts'
 
-/** Settings that a seed draws for PBFT and its members, written into the plan. */
+/** The randomly generated settings for PBFT and its members, which are stored in the plan. */
 export interface PbftSettings extends StoreSettings {
   readonly pbft: Partial<PbftOptions>
   /** The faulty replicas and their attacks. More than f of them can violate the guarantees. */

@@ -7,9 +7,9 @@ import { StakeWorld } from './stake-world.ts'
 
 const validators: readonly NodeId[] = ['a', 'b', 'c', 'd']
 /** The number of epochs after which an attack gives up. */
-const patience = 40
+const epochsMax = 40
 
-/** Whether two nodes call different blocks of the same height final. */
+/** Whether two nodes have finalized different blocks at the same height. */
 function contradict({ decided }: ProofOfStakeState, other: ProofOfStakeState): boolean {
   return decided.some((id, i) => other.decided[i] !== undefined && other.decided[i] !== id)
 }
@@ -19,7 +19,7 @@ function chainOf({ applied, tree }: ProofOfStakeState): readonly Block[] {
   return applied.map(({ id }) => present(tree.entries[id], 'the tree has the chain').block)
 }
 
-function show(world: StakeWorld, to: NodeId, blocks: readonly Block[]): void {
+function deliver(world: StakeWorld, to: NodeId, blocks: readonly Block[]): void {
   const wanted = present(blocks.at(-1), 'there are blocks to show').id
   world.manual.ask(to, (node) => node.receive({ type: 'blocks', blocks, wanted }, 'x'))
   world.exchange()
@@ -40,10 +40,10 @@ export function voteOnBothSides({ slashing }: { readonly slashing: boolean }): V
   const signatures = new VirtualSignatures()
   const sideOf = (honest: NodeId): StakeWorld => new StakeWorld(validators, { nodes: [honest, 'c', 'd'], signatures })
   const [one, other] = [sideOf('a'), sideOf('b')]
-  for (const side of [one, other]) side.passUntil(() => side.manual.node('c').state.decided.length > 4, patience)
+  for (const side of [one, other]) side.passUntil(() => side.manual.node('c').state.decided.length > 4, epochsMax)
   const [a, b] = [one.manual.node('a'), other.manual.node('b')]
   const splitsFinality = contradict(a.state, b.state)
-  show(one, 'a', chainOf(b.state))
+  deliver(one, 'a', chainOf(b.state))
   for (let slot = 0; slot < 4 * one.rules.slotsPerEpoch; slot++) {
     if (!slashing)
       for (const { state } of one.nodes)
@@ -70,21 +70,21 @@ export function rewritePast({ checkpoint }: { readonly checkpoint: boolean }): b
   const forged = new StakeWorld(validators, { nodes: ['b', 'c', 'd'], signatures })
   for (const world of [real, forged]) world.pass(epochs * world.rules.slotsPerEpoch)
   const rules = { absenceMax: checkpoint ? 4 : epochs }
-  const newcomer = new StakeWorld(validators, { nodes: ['new'], signatures, rules, slot: real.slot })
+  const newNode = new StakeWorld(validators, { nodes: ['new'], signatures, rules, slot: real.slot })
   const { state: truth } = real.manual.node('a')
-  const deceive = (): void => show(newcomer, 'new', chainOf(forged.manual.node('b').state))
+  const deceive = (): void => deliver(newNode, 'new', chainOf(forged.manual.node('b').state))
   deceive()
-  newcomer.manual.ask('new', (node) => void node.trust(truth.finalized))
+  newNode.manual.ask('new', (node) => void node.trust(truth.finalized))
   deceive()
-  show(newcomer, 'new', chainOf(truth))
-  newcomer.pass(1)
-  return contradict(newcomer.manual.node('new').state, truth)
+  deliver(newNode, 'new', chainOf(truth))
+  newNode.pass(1)
+  return contradict(newNode.manual.node('new').state, truth)
 }
 
 export interface Leak {
-  /** After how many epochs both halves have made another block final; undefined: never. */
+  /** The number of epochs until the halves finalize conflicting blocks, or undefined if they do not. */
   readonly epochs: number | undefined
-  /** The validators that the votes prove guilty. */
+  /** The validators with slashable votes. */
   readonly punished: readonly NodeId[]
 }
 
@@ -102,10 +102,10 @@ export function leakApart(quotient: number): Leak {
   const isApart = world.passUntil(() => {
     const [a, c] = states()
     return a !== undefined && c !== undefined && contradict(a, c)
-  }, 10 * patience)
+  }, 10 * epochsMax)
   const epochs = isApart ? world.epoch - begun : undefined
   world.heal()
-  show(world, 'a', chainOf(world.manual.node('c').state))
+  deliver(world, 'a', chainOf(world.manual.node('c').state))
   world.pass(world.rules.slotsPerEpoch)
   return { epochs, punished: Object.keys(world.manual.node('a').state.proofs) }
 }

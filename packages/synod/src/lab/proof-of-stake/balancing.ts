@@ -11,17 +11,17 @@ import type { NodeId } from '../../core/index.ts'
 export interface Balancing {
   /** The proposer boost: extra weight for a slot's first block, as a fraction of one slot's votes. */
   readonly boost: number
-  /** When to stop. */
+  /** The maximum number of slots to run. */
   readonly slotsMax: number
 }
 
 const slotsPerEpoch = 8
-/** In each slot seven honest validators of either half vote, and two of the attacker: an eighth of all. */
+/** In each slot, seven honest validators from each half vote, and two of the attacker's: an eighth of the total. */
 const honestOfHalf = 7
 
 const first = { epoch: 0, root: 'g' }
 
-/** What one half of the honest validators knows. */
+/** The blocks and votes that one half of the honest validators has seen. */
 interface View {
   readonly blocks: VotedBlock[]
   readonly votes: Record<NodeId, LatestVote>
@@ -34,7 +34,7 @@ interface View {
  * again. Returns the number of slots until the halves agree, or undefined if they never do.
  */
 export function balance({ boost, slotsMax }: Balancing): number | undefined {
-  const views: readonly [View, View] = [begun(), begun()]
+  const views: readonly [View, View] = [initialView(), initialView()]
   const stakes: Record<NodeId, number> = {}
   for (let slot = 1; slot <= slotsMax; slot++) {
     const epoch = 1 + Math.floor(slot / slotsPerEpoch)
@@ -46,12 +46,12 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
     const boosted = { root: block.id, weight: boost * 2 * (honestOfHalf + 1) }
     const cast: [NodeId, LatestVote][] = []
     const heads = sides.map((side) => {
-      // In the next epoch it changes sides, since a vote that stays where it was changes nothing.
+      // Each attacking validator switches sides every epoch, because repeating its vote would shift no weight.
       const own = `attacker ${slot % slotsPerEpoch} ${(side + epoch) % 2}`
       stakes[own] = 1
       const vote = { root: tipOf(views[side], side === 0 ? 'l' : 'r'), targetEpoch: epoch }
       cast.push([own, vote])
-      hear(views[side], own, vote)
+      receive(views[side], own, vote)
       const head = heaviestHead({ ...choiceOf(views[side], stakes), boost: boosted })
       for (let i = 0; i < honestOfHalf; i++) {
         const name = `honest ${slot % slotsPerEpoch} ${side} ${i}`
@@ -60,13 +60,13 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
       }
       return head
     })
-    for (const view of views) for (const [validator, vote] of cast) hear(view, validator, vote)
+    for (const view of views) for (const [validator, vote] of cast) receive(view, validator, vote)
     if (heads[0]?.charAt(0) === heads[1]?.charAt(0)) return slot
   }
   return undefined
 }
 
-function begun(): View {
+function initialView(): View {
   return { blocks: ['l0', 'r0'].map((id) => ({ id, parent: first.root, finalized: first })), votes: {} }
 }
 
@@ -74,11 +74,11 @@ function choiceOf({ blocks, votes }: View, stakes: Readonly<Record<NodeId, numbe
   return { blocks, votes, stakes, justified: first, finalized: first }
 }
 
-/** The newest block of a branch. All its blocks have its letter. */
+/** Returns a branch's newest block. Block IDs start with their branch's letter. */
 function tipOf({ blocks }: View, branch: string): BlockId {
   return blocks.findLast(({ id }) => id.startsWith(branch))?.id ?? first.root
 }
 
-function hear({ votes }: View, validator: NodeId, vote: LatestVote): void {
+function receive({ votes }: View, validator: NodeId, vote: LatestVote): void {
   votes[validator] = laterVote(votes[validator], vote)
 }

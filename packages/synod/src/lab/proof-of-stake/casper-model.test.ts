@@ -8,11 +8,11 @@ describe('Casper FFG in every order of votes', () => {
       .findings.map(({ property }) => property)
       .filter((property) => property !== 'a checkpoint is final')
 
-  test('fewer liars than a third make nothing final beside the chain', () => {
+  test('honest validators cannot finalize conflicting branches', () => {
     expect(violated(3, 0)).toEqual([])
   })
 
-  test('a third of the validators can, and every conflict proves them guilty', () => {
+  test('a Byzantine third can finalize conflicting branches, but is then slashable', () => {
     expect(violated(3, 1)).toEqual(['one branch is final'])
   })
 })
@@ -23,7 +23,10 @@ describe('Casper FFG in every order of votes', () => {
 test('pitfall N18: two final branches prove that a third of the stake can be slashed', () => {
   const sets = 1 << casperLinks.length
   const validators = 4
-  /** For each set of links: whether two branches are final if these have a supermajority, and whether its votes are an offence. */
+  /**
+   * Every set of links, as a bit mask. For each, precompute whether it finalizes two branches and whether it is
+   * slashable.
+   */
   const all = Array.from({ length: sets }, (_, set) => set)
   const conflicts = all.map((set) => {
     const support = casperLinks.map((_, i) => 3 * ((set >>> i) & 1))

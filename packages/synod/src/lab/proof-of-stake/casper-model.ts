@@ -1,7 +1,7 @@
 import { finalityOf, judgeVote, offenceOf, type Checkpoint, type Link, type Span } from '../../chain/index.ts'
 import { describeModel, integer, ModelSpace, type Explorable, type Model } from '../../explorer/index.ts'
 
-/** A validator, and the links that it has voted for: a bit for each of `links`. */
+/** A validator and its votes, as a bit mask over `casperLinks`. */
 interface Validator {
   readonly lies: boolean
   readonly votes: number
@@ -37,14 +37,14 @@ function isIn(votes: number, link: number): boolean {
   return ((votes >>> link) & 1) === 1
 }
 
-/** The branches of which a checkpoint is final, if this many of all validators have cast each vote. */
+/** Returns the branches with a finalized checkpoint, given the number of votes for each link. */
 export function finalBranches(support: readonly number[], validators: number): readonly string[] {
   const links = casperLinks.map((link, i) => ({ ...link, stake: support[i] ?? 0 }))
   const { finalized } = finalityOf(genesis, links, validators, isAncestor)
   return [...new Set(finalized.filter(({ epoch }) => epoch > 0).map(({ root }) => root.charAt(0)))]
 }
 
-/** Whether the votes together prove that their validator has broken a rule. */
+/** Whether one validator's votes violate a slashing condition. */
 export function isSlashable(votes: number): boolean {
   const cast = spans.filter((_, i) => isIn(votes, i))
   return cast.some((one) => cast.some((other) => offenceOf(one, other) !== undefined))
@@ -102,7 +102,7 @@ export function casperModel(validators: number, liars: number): Model<Validator,
   }
 }
 
-/** `synod explore casper`. */
+/** The model for `synod explore`. */
 export const explorableCasper: Explorable = describeModel({
   name: 'casper',
   description: 'Casper FFG finality, with two branches of two epochs and votes in any order',

@@ -11,12 +11,12 @@ export class LyingValidator extends SimulatedValidator {
   override take(block: Block): boolean {
     const isNew = !this.chain.tree.has(block.id)
     const isTaken = super.take(block)
-    if (isNew && isTaken && block.producer === this.env.self) this.contradict(block)
+    if (isNew && isTaken && block.producer === this.env.self) this.equivocate(block)
     return isTaken
   }
 
-  /** Another block for the same slot, which leaves out what the first one contains. */
-  private contradict(block: Block): void {
+  /** Publishes a second, empty block for the same slot. */
+  private equivocate(block: Block): void {
     const empty = { ...block, payments: [], votes: [], proofs: [], equivocations: [] }
     const other = proofOfStakeBlocks.sign(this.state.ledger.chain, empty, this.env)
     if (other.id === block.id || !super.take(other)) return
@@ -24,13 +24,13 @@ export class LyingValidator extends SimulatedValidator {
   }
 
   override timeout(timer: TimerName): void {
-    this.hideGuilt()
+    this.dropOwnEvidence()
     super.timeout(timer)
     if (timer === 'vote' && !this.state.awaitsCheckpoint) this.voteForAll()
   }
 
-  /** Its own blocks contain no evidence against it. */
-  private hideGuilt(): void {
+  /** Keeps the evidence against this validator out of its own blocks. */
+  private dropOwnEvidence(): void {
     const { state, env } = this
     delete state.proofs[env.self]
     delete state.equivocations[env.self]

@@ -4,8 +4,8 @@ import { drawPlan, simulate } from '../../simulator/index.ts'
 import { proofOfStakeSubject } from './proof-of-stake-subject.ts'
 import { rulesFor } from './stake-world.ts'
 
-// Goal: whatever happens to links, clocks, disks and machines, and whatever less than a third of the validators does, what is
-// final stays, no honest validator can be punished, and finality returns. Method: seeds of the swarm.
+// Goal: despite network, clock, disk and machine faults, and fewer than a third of Byzantine validators, finalized
+// blocks are never reverted, no honest validator is slashable, and finality resumes. Method: random simulator runs.
 
 test('random runs violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()

@@ -24,7 +24,7 @@ import { SimulatedValidator } from './simulated-validator.ts'
 
 type Node = ParticipantNode<ProofOfStakeState>
 
-/** Settings that a seed draws for proof of stake, written into the plan. */
+/** The randomly generated settings for proof of stake, which are stored in the plan. */
 export interface ProofOfStakeSettings extends LiarSettings {
   readonly proofOfStake: Partial<ProofOfStakeOptions>
 }
@@ -37,7 +37,7 @@ const punishedVotes: Situation<Node> = whenever('a validator lost its stake by i
   Object.values(state.tree.entries).some(({ block }) => block.proofs.length > 0),
 )
 
-/** Proof of stake in a simulated world: `synod simulate proof-of-stake`. */
+/** The system under test for `synod simulate proof-of-stake`. */
 export const proofOfStakeSubject: Subject<Participant<SimulatedValidator, Message, Durable>, Node> = chainSubject({
   name: 'proof-of-stake',
   make: (env, nodes, options: ProofOfStakeOptions, settings) =>
@@ -70,7 +70,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
     orphansMax: pick(stream, [1, 100]),
     poolMax: pick(stream, [3, 10_000]),
   }
-  // Two of four can make two branches final; then the votes must prove them guilty.
+  // Two of four validators can finalize conflicting branches. Their votes must then be slashable.
   const count = nodes.length < 4 ? 0 : pick(stream, [0, 0, 1, 1, 2])
   return { proofOfStake, liars: nodes.slice(0, count) }
 }

@@ -4,8 +4,8 @@ import { proofOfStakeBlocks } from '../../protocols/proof-of-stake/index.ts'
 import { VirtualSignatures } from '../../simulator/index.ts'
 import { StakeWorld } from './stake-world.ts'
 
-// Goal: whole nodes of proof of stake do what the protocol promises. Method: validators in step, without faults but those
-// that a test makes.
+// Goal: complete proof-of-stake nodes meet the protocol's guarantees. Method: validators in lockstep, with only the
+// faults that each test injects.
 
 const four = ['a', 'b', 'c', 'd']
 
@@ -20,7 +20,7 @@ test('all agree, and a block is final after two epochs of votes', () => {
   expect(decided).toEqual(Array.from({ length: 16 }, (_, i) => i + 1))
 })
 
-test('finality goes on without one of four, and waits for two', () => {
+test('finality continues without one of four validators, and stalls without two', () => {
   const world = new StakeWorld(four)
   const epoch = (id: string): number => world.manual.node(id).state.finalized.epoch
   world.partition(['a', 'b', 'c'], ['d'])
@@ -56,7 +56,7 @@ test('a validator restarts after it has signed an invalid block, and restores ea
 })
 
 describe('pitfall N3: the signing guard', () => {
-  test('no vote leaves ahead of its record, also when it is repeated', () => {
+  test('a vote is not sent or resent before it is durable', () => {
     const world = new StakeWorld(['a', 'b'], { slot: 9, disks: 'by hand' })
     const { manual } = world
     const votes = (): number =>
@@ -72,7 +72,7 @@ describe('pitfall N3: the signing guard', () => {
     expect(votes()).toBeGreaterThan(0)
   })
 
-  test('a validator that starts again contradicts no vote', () => {
+  test('a restarted validator casts no conflicting vote', () => {
     const world = new StakeWorld(four)
     for (let i = 0; i < 6; i++) {
       world.pass(3)
@@ -84,11 +84,11 @@ describe('pitfall N3: the signing guard', () => {
   })
 })
 
-describe('pitfall N8: validators that were caught', () => {
-  test('count for no head', () => {
+describe('pitfall N8: equivocating validators', () => {
+  test('have no weight in the fork choice', () => {
     const world = new StakeWorld(four, { nodes: ['a', 'b', 'c'] })
     world.pass(8)
-    // b and c run twice with one key each, and say something else there.
+    // Second instances of b and c use the same keys, and vote differently.
     const twins = new StakeWorld(four, { nodes: ['b', 'c'], signatures: world.signatures, slot: 8 })
     twins.pass(8)
     world.partition(['a'], ['b', 'c'])
@@ -104,7 +104,7 @@ describe('pitfall N8: validators that were caught', () => {
     expect(state.applied.map(({ id }) => id)).toContain(own)
   })
 
-  test('lose their stake by a block that contains the proof', () => {
+  test('are slashed by a block that contains the evidence', () => {
     const world = new StakeWorld(four)
     world.pass(8)
     const twin = new StakeWorld(four, { slot: 8, signatures: world.signatures, nodes: ['d'] })
@@ -118,7 +118,7 @@ describe('pitfall N8: validators that were caught', () => {
   })
 })
 
-test('pitfall N13: a vote for a far epoch costs no signature', () => {
+test('pitfall N13: a vote for a distant epoch is dropped without verifying its signature', () => {
   const world = new StakeWorld(four)
   world.pass(12)
   const node = world.manual.node('a')
@@ -132,7 +132,7 @@ test('pitfall N13: a vote for a far epoch costs no signature', () => {
   expect(verified).toBe(0)
 })
 
-test('pitfall N14: what contradicts a final block is forgotten', () => {
+test('pitfall N14: branches that conflict with a finalized block are pruned', () => {
   const world = new StakeWorld(four)
   world.pass(8)
   world.partition(['a', 'b', 'c'], ['d'])
@@ -148,7 +148,7 @@ test('pitfall N14: what contradicts a final block is forgotten', () => {
   expect(besides()).toBe(0)
 })
 
-test('a validator that was away neither votes nor makes blocks until it has the trusted checkpoint', () => {
+test('a validator that was offline neither votes nor proposes until it has the trusted checkpoint', () => {
   const signatures = new VirtualSignatures()
   const others = new StakeWorld(four, { nodes: ['b', 'c', 'd'], signatures })
   others.pass(40)

@@ -30,7 +30,7 @@ export function rulesFor(validators: readonly NodeId[], rules: Partial<ProofOfSt
   return { ...defaultProofOfStakeOptions, genesis, slotsPerEpoch, ...rules }
 }
 
-/** Validators in step: in each slot the leader's block arrives before the votes, and these before the next slot. */
+/** Validators in lockstep: each slot's block arrives before its votes, which arrive before the next slot. */
 export class StakeWorld extends ChainWorld<SimulatedValidator, Message, Durable, Block, Branch> {
   readonly rules: ProofOfStakeOptions
   slot: number

@@ -3,19 +3,19 @@ import { mostWork } from '../../protocols/proof-of-work/index.ts'
 import { RaceTree, type RacingEntry } from './race-tree.ts'
 
 export interface DelayedGrowth {
-  /** How many blocks all miners find on average while one travels to the others. */
+  /** The mean number of blocks that are mined during one propagation delay. */
   readonly blocksPerDelay: number
-  /** Miners of equal power. Each knows its own blocks at once. */
+  /** The number of miners, which have equal hash power. Each sees its own blocks immediately. */
   readonly miners: number
 }
 
-interface Travelling {
+interface InFlight {
   readonly entry: RacingEntry
   readonly arrives: number
 }
 
-/** How much older than the head a block must be to be forgotten. */
-const memory = 200
+/** The depth below the head at which blocks are pruned. */
+const pruneDepth = 200
 
 /**
  * Yields the height of the chain after each block that is found, in a network in which every block takes the same time
@@ -26,15 +26,15 @@ export function* delayedGrowth(
   stream: RandomState,
 ): Generator<number, never> {
   const all = new RaceTree()
-  /** What every miner knows, and what each of them knows of its own. */
+  /** The best block that has reached all miners. `own` holds each miner's latest block. */
   let known = all.head
   const own = new Map<number, RacingEntry>()
-  const travelling: Travelling[] = []
+  const inFlight: InFlight[] = []
   let now = 0
   for (let found = 1; ; found++) {
     now -= ln(1 - random(stream)) / blocksPerDelay
-    for (; (travelling[0]?.arrives ?? Infinity) <= now; travelling.shift())
-      if (travelling[0] !== undefined) known = mostWork(known, travelling[0].entry)
+    for (; (inFlight[0]?.arrives ?? Infinity) <= now; inFlight.shift())
+      if (inFlight[0] !== undefined) known = mostWork(known, inFlight[0].entry)
     const miner = choose(stream, miners)
     const parent = mostWork(known, own.get(miner) ?? known)
     const id = String(found)
@@ -42,13 +42,13 @@ export function* delayedGrowth(
     const entry = all.tree.get(id)
     if (entry === undefined) continue
     own.set(miner, entry)
-    travelling.push({ entry, arrives: now + 1 })
-    if (found % memory === 0) forgetOld(all)
+    inFlight.push({ entry, arrives: now + 1 })
+    if (found % pruneDepth === 0) pruneOld(all)
     yield all.head.height
   }
 }
 
-function forgetOld({ tree, head }: RaceTree): void {
+function pruneOld({ tree, head }: RaceTree): void {
   let generations = 0
-  for (const { block } of tree.ancestry(head.block.id)) if (++generations === memory) return tree.prune(block.id)
+  for (const { block } of tree.ancestry(head.block.id)) if (++generations === pruneDepth) return tree.prune(block.id)
 }

@@ -12,7 +12,7 @@ export interface DoubleSpendAttack {
 }
 
 /** The attacker gives up once its chance of success is below one in this number. */
-const hopeless = 1e5
+const oddsMax = 1e5
 
 /**
  * Simulates one double-spend attempt, and returns whether it succeeded. The attacker secretly mines a branch without
@@ -24,7 +24,7 @@ export function doubleSpendSucceeds(attempt: DoubleSpendAttack, stream: RandomSt
   let honest = 0
   let hidden = attack === 'one-block-in-advance' ? 1 : 0
   while (honest < confirmations || hidden <= honest) {
-    // Until a second branch is shown, a node has nothing to choose from. Most attempts end here.
+    // Most attempts end here, before a block tree is needed.
     if (honest - hidden > lead) return false
     if (random(stream) < share) hidden++
     else honest++
@@ -37,13 +37,13 @@ export function doubleSpendSucceeds(attempt: DoubleSpendAttack, stream: RandomSt
 
 const leads = new Map<number, number>()
 
-/** The lead of the others from which the attacker catches up with a probability of (q/p)ⁿ. */
+/** Returns the honest lead n at which the chance of catching up, (q/p)ⁿ, becomes negligible. */
 function tooFarBehind(share: number): number {
   const known = leads.get(share)
   if (known !== undefined) return known
   const odds = share / (1 - share)
   let lead = 0
-  for (let chance = 1; chance > 1 / hopeless && lead < 10_000; chance *= odds) lead++
+  for (let chance = 1; chance > 1 / oddsMax && lead < 10_000; chance *= odds) lead++
   leads.set(share, lead)
   return lead
 }

@@ -6,10 +6,10 @@ import { delayedGrowth } from './delayed-growth.ts'
 import { doubleSpendSucceeds } from './double-spend-race.ts'
 import { selfishRound } from './selfish-miner.ts'
 
-// Goal: attacks on the tree and the selection rule of production succeed as often as the papers say. Method: fixed seeds,
-// and intervals of 99.9 %. More samples: synod chain attack.
+// Goal: attacks on the production block tree and fork choice rule succeed as often as the papers predict. Method: fixed
+// seeds and 99.9% confidence intervals. `synod chain attack` takes more samples.
 
-describe('a double spend succeeds as often as the exact law says, not the approximation in §11', () => {
+describe("the double-spend rate matches the exact formula, not Nakamoto's approximation in §11", () => {
   const cases: [number, number, DoubleSpend][] = [
     [0.3, 2, 'get-ahead'],
     [0.3, 2, 'one-block-in-advance'],

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { drawPlan, simulate } from '../../simulator/index.ts'
 import { proofOfWorkSubject } from './proof-of-work-subject.ts'
 
-// Goal: whatever happens to links, clocks, disks and machines, each node follows most work with the ledger of that chain,
-// decides no height twice, and all end with one chain. Method: seeds of the swarm.
+// Goal: despite network, clock, disk and machine faults, each node follows the chain with the most work, has that
+// chain's ledger, and decides no height twice. All nodes converge on one chain. Method: random simulator runs.
 
-test('seeds of the swarm break nothing, and meet what is worth meeting', () => {
+test('random runs violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
   for (const seed of [25, 31, 40, 44, 51, 55]) {
     const run = simulate(proofOfWorkSubject, drawPlan(proofOfWorkSubject, seed))

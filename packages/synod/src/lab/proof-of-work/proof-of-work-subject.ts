@@ -26,27 +26,27 @@ import { virtualMining } from './virtual-mining.ts'
 type Node = ParticipantNode<ProofOfWorkState>
 type Miner = Participant<SimulatedMiner, Message, Durable>
 
-/** Settings that a seed draws for proof of work, written into the plan. */
+/** The randomly generated settings for proof of work, which are stored in the plan. */
 export interface ProofOfWorkSettings {
   readonly proofOfWork: Partial<ProofOfWorkOptions>
-  /** How many blocks all miners together find in `blockInterval`, at the first target. */
+  /** The total hash power, in blocks per `blockInterval` at the initial target. */
   readonly power: number
 }
 
 const blockInterval = 10_000
-/** So easy that a block costs 16 hashes on average. */
+/** A target at which a block takes 16 hashes on average. */
 const easyBits = 0x2010_0000
 const hashesPerBlock = 16
 const firstBalance = 100
 
-/** Proof of work in a simulated world: `synod simulate proof-of-work`. */
+/** The system under test for `synod simulate proof-of-work`. */
 export const proofOfWorkSubject: Subject<Miner, Node> = {
   ...describe(() => 0, []),
   play(plan, stage) {
     const options = optionsOf(plan.settings as Json, plan.nodes)
     const play = describe(stage.now, proofOfWorkInvariants(options)).play(plan, stage)
     const submit = play.submit.bind(play)
-    // No seed draws this input, which is for plans that people write.
+    // This input appears only in scenarios, never in generated plans.
     play.submit = (id, client, operation, answer) => {
       if (!isSelfish(operation)) return submit(id, client, operation, answer)
       const { member } = stage.world.node(id)
@@ -60,12 +60,12 @@ export const proofOfWorkSubject: Subject<Miner, Node> = {
   },
 }
 
-/** `{ "mineSelfishly": true }`: an order to the owner of a miner. */
+/** Whether the operation is `{ "mineSelfishly": true }`, which switches a miner to selfish mining. */
 export function isSelfish(operation: unknown): boolean {
   return typeof operation === 'object' && operation !== null && 'mineSelfishly' in operation
 }
 
-/** Describes one run, whose signatures are in one table. */
+/** Creates the subject for one run, with its own signature table. */
 function describe(now: () => Milliseconds, invariants: readonly Invariant<Node>[]): Subject<Miner, Node> {
   const signatures = new VirtualSignatures()
   return describeProtocol({
@@ -73,7 +73,7 @@ function describe(now: () => Milliseconds, invariants: readonly Invariant<Node>[
     make: (env: ParticipantEnvironment<Message, Durable>, nodes: readonly NodeId[], settings: Json) => {
       const options = optionsOf(settings, nodes)
       const { power } = settingsOf(settings)
-      // The clocks of people's machines differ by seconds.
+      // Real miners' clocks differ by seconds.
       const date = (): Milliseconds => options.genesis.time * 1000 + now() + 3000 * nodes.indexOf(env.self)
       const machine = { power: (power * hashesPerBlock) / (nodes.length * blockInterval), date }
       return new SimulatedMiner(

@@ -2,7 +2,7 @@ import { BlockTree, initialTree, type BlockId, type BlockTreeState, type TreeEnt
 import { present } from '../../core/index.ts'
 import { mostWork, type Branch } from '../../protocols/proof-of-work/index.ts'
 
-/** A block of which only its place in the tree matters, and the miner that found it. */
+/** A block reduced to its position in the tree and its miner. */
 export interface RacingBlock {
   readonly id: BlockId
   readonly parent: BlockId
@@ -42,7 +42,7 @@ export class RaceTree {
     this.head = present(this.tree.get(first.id), 'the tree begins with a block')
   }
 
-  /** Takes a block whose parent the node knows, and follows it if the rule says so. */
+  /** Adds a block whose parent is known, and updates the head. */
   add(block: RacingBlock): void {
     for (const entry of this.tree.add(block)) this.head = mostWork(this.head, entry)
   }

@@ -4,11 +4,11 @@ import { RaceTree, type RacingBlock } from './race-tree.ts'
 export interface SelfishMining {
   /** The attacker's fraction of the total hash power. */
   readonly share: number
-  /** The part of the honest miners that mine on the attacker's block when two blocks compete: the paper's γ. */
+  /** The fraction of the honest miners that mine on the attacker's block when two blocks compete: the paper's γ. */
   readonly followed: number
 }
 
-/** How many blocks the chain has got, and how many of them are the attacker's. */
+/** The number of the attacker's blocks in the chain, and the total. */
 export interface Revenue {
   readonly own: number
   readonly all: number
@@ -22,35 +22,35 @@ export interface Revenue {
 export function selfishRound({ share, followed }: SelfishMining, stream: RandomState): Revenue {
   const others = new RaceTree()
   const { id: start } = others.head.block
-  /** The attacker's blocks, and how many of them the others know. */
+  /** The attacker's blocks. The first `published` of them are public. */
   const own: RacingBlock[] = []
-  let shown = 0
-  const show = (count: number): void => {
-    for (const block of own.slice(shown, count)) others.add(block)
-    shown = Math.max(shown, count)
+  let published = 0
+  const publish = (count: number): void => {
+    for (const block of own.slice(published, count)) others.add(block)
+    published = Math.max(published, count)
   }
   for (let found = 1; ; found++) {
     const attackerFound = random(stream) < share
     if (attackerFound) {
       own.push({ id: `own ${own.length + 1}`, parent: own.at(-1)?.id ?? start, miner: 'attacker' })
-      // Two blocks competed, and this one decides it.
-      if (shown === own.length - 1 && others.head.height === shown && shown > 0) break
+      // The new block breaks a tie between two branches.
+      if (published === own.length - 1 && others.head.height === published && published > 0) break
       continue
     }
-    const competes = shown > 0 && own[shown - 1]?.id !== others.head.block.id
+    const competes = published > 0 && own[published - 1]?.id !== others.head.block.id
     const follows = competes && random(stream) < followed
-    const parent = (follows ? own[shown - 1]?.id : undefined) ?? others.head.block.id
+    const parent = (follows ? own[published - 1]?.id : undefined) ?? others.head.block.id
     others.add({ id: `honest ${found}`, parent, miner: 'honest' })
     const lead = own.length - others.head.height
-    // The others have won, or were one block behind: the attacker shows all it has.
+    // The round ends if the honest miners are ahead, or if they come within one block and the attacker publishes all.
     if (lead < 0) break
     if (lead === 1) {
-      show(own.length)
+      publish(own.length)
       break
     }
-    show(others.head.height)
+    publish(others.head.height)
   }
-  show(own.length)
+  publish(own.length)
   return revenueOf(others)
 }
 

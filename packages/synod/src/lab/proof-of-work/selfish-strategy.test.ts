@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { betrays, blocksToShow, type SelfishState } from './selfish-strategy.ts'
+import { revealsWithheld, blocksToPublish, type SelfishState } from './selfish-strategy.ts'
 
-// Goal: the simulated miner follows algorithm 1 of Eyal and Sirer. Method: a tree of two branches above one block, and what
-// it shows of its own.
+// Goal: the simulated miner follows algorithm 1 of Eyal and Sirer. Method: build two competing branches, and check
+// which blocks the miner publishes.
 
-/** `own` blocks of the miner a, of which the first `shown` are known, and `others` of b. */
+/** Miner a has `own` blocks, of which the first `shown` are public. Miner b has `others` blocks. */
 function raced(own: number, others: number, shown = 0): SelfishState {
   const branch = (producer: string, length: number): [string, object][] =>
     Array.from({ length }, (_, i) => {
@@ -21,19 +21,19 @@ function raced(own: number, others: number, shown = 0): SelfishState {
 }
 
 test.each([
-  ['keeps its first block', raced(1, 0), true, []],
-  ['keeps its second block', raced(2, 0), true, []],
-  ['shows its block when the others have found one too', raced(1, 1), false, ['a1']],
-  ['shows the next block at once when two have competed', raced(2, 1, 1), true, ['a2']],
-  ['shows both of two blocks when the others find their first', raced(2, 1), false, ['a1', 'a2']],
-  ['shows one of three', raced(3, 1), false, ['a1']],
-  ['shows all when only one is left of its lead', raced(3, 2, 1), false, ['a2', 'a3']],
+  ['withholds its first block', raced(1, 0), true, []],
+  ['withholds its second block', raced(2, 0), true, []],
+  ['publishes its block when the others have found one too', raced(1, 1), false, ['a1']],
+  ['publishes a block that breaks a tie', raced(2, 1, 1), true, ['a2']],
+  ['publishes both blocks when the others find their first', raced(2, 1), false, ['a1', 'a2']],
+  ['publishes one of three blocks when the others find their first', raced(3, 1), false, ['a1']],
+  ['publishes all blocks when its lead shrinks to one', raced(3, 2, 1), false, ['a2', 'a3']],
 ])('a selfish miner %s', (_, state, isOwn, shown) => {
-  expect(blocksToShow(state, 'a', isOwn).map(({ id }) => id)).toEqual(shown)
+  expect(blocksToPublish(state, 'a', isOwn).map(({ id }) => id)).toEqual(shown)
 })
 
-test('no message tells of a block that is kept back', () => {
+test('a message that would reveal a withheld block is detected', () => {
   const state = raced(2, 0, 1)
-  expect(betrays({ type: 'head', id: 'a1' }, state, 'a')).toBe(false)
-  expect(betrays({ type: 'head', id: 'a2' }, state, 'a')).toBe(true)
+  expect(revealsWithheld({ type: 'head', id: 'a1' }, state, 'a')).toBe(false)
+  expect(revealsWithheld({ type: 'head', id: 'a2' }, state, 'a')).toBe(true)
 })

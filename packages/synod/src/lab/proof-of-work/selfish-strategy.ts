@@ -2,9 +2,9 @@ import type { BlockId } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { Block, Message, ProofOfWorkState } from '../../protocols/proof-of-work/index.ts'
 
-/** The state of a miner that may keep its blocks to itself. */
+/** The state of a miner that may withhold blocks. */
 export interface SelfishState extends ProofOfWorkState {
-  /** Which of its own blocks a selfish miner has shown to the others; undefined: it is honest. */
+  /** The blocks that a selfish miner has published. Undefined for an honest miner. */
   shown?: BlockId[]
 }
 
@@ -16,7 +16,7 @@ export function withheldBlocks({ applied, tree, shown }: SelfishState, self: Nod
 }
 
 /** Whether a message would reveal a withheld block. */
-export function betrays(message: Message, state: SelfishState, self: NodeId): boolean {
+export function revealsWithheld(message: Message, state: SelfishState, self: NodeId): boolean {
   const withheld = new Set(withheldBlocks(state, self).map(({ id }) => id))
   if (message.type === 'head') return withheld.has(message.id)
   return message.type === 'blocks' && message.blocks.some(({ id }) => withheld.has(id))
@@ -33,11 +33,11 @@ export function publicHeight(state: SelfishState, self: NodeId): number {
  * Returns the blocks that a selfish miner publishes after a new block (Eyal and Sirer 2014, algorithm 1). `isOwn` is
  * true if it mined that block, and false if the public chain has grown.
  */
-export function blocksToShow(state: SelfishState, self: NodeId, isOwn: boolean): readonly Block[] {
+export function blocksToPublish(state: SelfishState, self: NodeId, isOwn: boolean): readonly Block[] {
   const withheld = withheldBlocks(state, self)
   const others = publicHeight(state, self)
   if (isOwn) {
-    // Two blocks competed, and this one decides it.
+    // Publish immediately if the new block breaks a tie between two branches.
     const isRace = Object.values(state.tree.entries).some(
       ({ height, block }) => height === others && block.id !== withheld[0]?.parent,
     )

@@ -7,7 +7,7 @@ import {
   type ProofOfWorkOptions,
 } from '../../protocols/proof-of-work/index.ts'
 import { paymentOf, type Give } from '../chains/account-owner.ts'
-import { betrays, blocksToShow, publicHeight, type SelfishState } from './selfish-strategy.ts'
+import { revealsWithheld, blocksToPublish, publicHeight, type SelfishState } from './selfish-strategy.ts'
 
 /** A payment order for hand-written plans. Sending one payer's orders to two nodes can cause a double spend. */
 interface Order extends Give {
@@ -28,7 +28,7 @@ export class SimulatedMiner extends ProofOfWork {
   ) {
     // The production code announces every new block, so the environment must filter out withheld ones.
     const sendAhead: typeof env.sendAhead = (to, message, ...rest) => {
-      if (!betrays(message, this.state, env.self)) env.sendAhead(to, message, ...rest)
+      if (!revealsWithheld(message, this.state, env.self)) env.sendAhead(to, message, ...rest)
     }
     super(overlay(env, { sendAhead }), nodes, options)
     this.signerOf = signerOf
@@ -43,7 +43,7 @@ export class SimulatedMiner extends ProofOfWork {
 
   override timeout(timer: TimerName): void {
     super.timeout(timer)
-    if (timer !== 'head') this.show(blocksToShow(this.state, this.env.self, true))
+    if (timer !== 'head') this.publish(blocksToPublish(this.state, this.env.self, true))
   }
 
   override receive(message: Message, from: NodeId): void {
@@ -51,10 +51,10 @@ export class SimulatedMiner extends ProofOfWork {
     const height = this.state.shown && publicHeight(this.state, self)
     super.receive(message, from)
     if (height !== undefined && publicHeight(this.state, self) > height)
-      this.show(blocksToShow(this.state, self, false))
+      this.publish(blocksToPublish(this.state, self, false))
   }
 
-  private show(blocks: readonly Block[]): void {
+  private publish(blocks: readonly Block[]): void {
     const last = blocks.at(-1)
     if (last === undefined) return
     this.state.shown?.push(...blocks.map(({ id }) => id))

@@ -10,7 +10,7 @@ import {
 } from '../../protocols/proof-of-work/index.ts'
 
 export interface Timewarp {
-  /** How often the target changes during the attack. */
+  /** The number of difficulty adjustments during the attack. */
   readonly periods: number
   readonly timedFrom: DifficultyRules['timedFrom']
 }
@@ -34,13 +34,13 @@ export function timewarp({ periods, timedFrom }: Timewarp): number {
     const isLast = (height + 1) % period === 0
     const time = isLast ? height * interval : medianTime(head, tree) + 1
     const [next] = tree.add(blockAt(height, time, nextBits(head, tree, rules)))
-    head = present(next, 'the block has its place')
+    head = present(next, 'the tree must accept the block')
   }
   const [target = 0n, before = 1n] = [targetOf(head.block.bits), targetOf(firstBits)]
   return Number((target * 1000n) / before) / 1000
 }
 
-/** Its work plays no part here. */
+/** Creates a block without proof of work, which this attack does not check. */
 function blockAt(height: number, time: number, bits: number): Block {
   return { id: String(height), parent: String(height - 1), time, bits, producer: '', payments: [], nonce: 0 }
 }

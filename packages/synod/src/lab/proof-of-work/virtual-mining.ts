@@ -4,7 +4,7 @@ import { hashOf, isSolved } from '../../protocols/proof-of-work/index.ts'
 
 /** A simulated miner's hardware. */
 export interface VirtualMachine {
-  /** How many hashes it tries in a millisecond. */
+  /** The hash rate, in hashes per millisecond. */
   readonly power: number
   readonly date: () => Milliseconds
 }
@@ -31,7 +31,7 @@ export function virtualMining(
       while (!isSolved(hashOf(header, nonce), target)) nonce++
       return nonce
     },
-    // The state shows the chain to those that watch a simulated node.
+    // No notification is needed, because observers read the chain from the node's state.
     adopt: () => undefined,
   }
 }

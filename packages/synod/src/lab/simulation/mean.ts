@@ -1,6 +1,6 @@
 export interface Mean {
   readonly average: number
-  /** Half the width of the confidence interval of 99.9 %, by the normal distribution. */
+  /** The half-width of the 99.9% confidence interval, using the normal approximation. */
   readonly margin: number
 }
 

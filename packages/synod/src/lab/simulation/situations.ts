@@ -3,12 +3,12 @@ import type { Situation } from '../../simulator/index.ts'
 
 // A situation is a coverage goal: a state that a campaign of runs should reach at least once.
 
-/** A situation that shows in the current state. `node` is the one that has just handled an event. */
+/** A coverage goal that tests the current state. `node` is the one that has just handled an event. */
 export function whenever<Node>(name: string, holds: (node: Node, nodes: readonly Node[]) => boolean): Situation<Node> {
   return { name, watch: () => holds }
 }
 
-/** A situation that shows in how an event changes a node. `see` picks the value that is compared before and after. */
+/** A coverage goal that tests how an event changes a node. `see` picks the value that is compared before and after. */
 export function onChange<Node extends { readonly id: NodeId }, Seen>(
   name: string,
   see: (node: Node) => Seen,
