@@ -1,15 +1,15 @@
 import { zeros } from './memory.ts'
 
-/** States that were found and are not looked up yet, one after the other. */
+/** A contiguous buffer of generated states that have not been looked up yet. */
 export class Batch {
   count = 0
   words: Int32Array = new Int32Array(1024)
-  /** Where each state ends. */
+  /** The end offset of each state. */
   ends: Int32Array = new Int32Array(64)
   /** The result of `Fingerprints` for each state. */
   numbers: Int32Array = new Int32Array(64)
   highs: Int32Array = new Int32Array(64)
-  /** The number of the state from which each one was found. */
+  /** The index of each state's parent. */
   parents: Int32Array = new Int32Array(64)
 
   clear(): void {

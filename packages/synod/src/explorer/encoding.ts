@@ -1,9 +1,5 @@
 import { assert } from '../core/index.ts'
 
-/**
- * States, messages and records consist of plain data, by the contract. Byte arrays are values: they are shared and
- * never changed.
- */
 
 /**
  * Returns a canonical text, which is equal only for equal values. Keys are sorted, and undefined fields are omitted.
@@ -24,7 +20,7 @@ export function encode(value: unknown): string {
   return `{${parts.join(',')}}`
 }
 
-/** A copy that may be changed. */
+/** Returns a deep copy of plain data. Byte arrays are shared, because the protocol contract makes them immutable. */
 export function copy<T>(value: T): T {
   return copied(value) as T
 }

@@ -9,7 +9,7 @@ export interface Parameter {
   readonly most: number
 }
 
-/** The value of each parameter; 0 and 1 mean no and yes for some of them. */
+/** The value of each parameter. Boolean parameters use 0 and 1. */
 export type Chosen = Readonly<Record<string, number>>
 
 /** A model with a name, for the command line. */

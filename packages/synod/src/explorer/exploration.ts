@@ -26,7 +26,7 @@ export class ExplorationUnreadable extends Error {
  */
 type WrittenEvent = readonly [form: number, alternative: number, ...numbers: number[]]
 
-/** The parts of a text between its numbers. */
+/** An event template: the parts of its text between the numbers. */
 type Form = readonly string[]
 
 interface Written extends Omit<Exploration, 'path'> {

@@ -8,14 +8,14 @@ import { zeros } from './memory.ts'
  */
 export class Fingerprints {
   private readonly seed: number
-  /** Three numbers for each state: two halves of the fingerprint, and 1 + its number; 0: empty. */
+  /** Triples of the fingerprint's two halves and the state's index plus 1, which is 0 in an empty slot. */
   private slots = new Int32Array(3 * 1024)
   private mask = 1023
   private count = 0
   /** The last hash. */
   private high = 0
   private low = 0
-  /** Written so that the engine does not optimize the early reads away. */
+  /** Stores the result of the prefetching reads, so that the JIT compiler cannot eliminate them. */
   protected read = 0
 
   /**
@@ -36,16 +36,16 @@ export class Fingerprints {
   }
 
   /**
-   * Returns the state's number, counted from 0, if it is new; otherwise the complement (`~`) of the number that it has.
-   * Throws `OutOfMemory`, and then stays as it was.
+   * Returns the index of a new state, or the complement (`~`) of a known state's index. If it throws `OutOfMemory`, the
+   * set is unchanged.
    */
   add(state: Int32Array): number {
-    this.makeRoom(1)
+    this.reserve(1)
     this.hash(state, 0, state.length)
     return this.place(this.high, this.low, true)
   }
 
-  /** The number of a state that was added; -1: it was not. */
+  /** Returns a state's index, or -1 if it is not in the set. */
   find(state: Int32Array): number {
     this.hash(state, 0, state.length)
     const found = this.place(this.high, this.low, false)
@@ -57,7 +57,7 @@ export class Fingerprints {
    * CPU cache, so all slots are read first, which lets the memory accesses overlap.
    */
   addAll(batch: Batch): void {
-    this.makeRoom(batch.count)
+    this.reserve(batch.count)
     const { slots, mask } = this
     let read = 0
     for (let i = 0; i < batch.count; i++) {
@@ -73,11 +73,11 @@ export class Fingerprints {
   }
 
   /** Grows the table above a load factor of 5/8, where probing becomes slow. */
-  private makeRoom(more: number): void {
+  private reserve(more: number): void {
     while (8 * (this.count + more) > 5 * (this.mask + 1)) this.grow()
   }
 
-  /** Hashes the words up to `to`, without zeros at the end, into `high` and `low`. */
+  /** Hashes the words up to `to`, ignoring trailing zeros, into `high` and `low`. */
   private hash(words: Int32Array, from: number, to: number): void {
     let end = to
     while (end > from && words[end - 1] === 0) end--
@@ -128,7 +128,7 @@ export class Fingerprints {
   }
 }
 
-/** The last step of MurmurHash3: each bit of the input changes half of the output's bits. */
+/** MurmurHash3's finalizer, in which each input bit flips about half of the output bits. */
 function finished(hash: number): number {
   let mixed = hash ^ (hash >>> 16)
   mixed = Math.imul(mixed, 0x85ebca6b)

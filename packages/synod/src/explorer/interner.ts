@@ -1,7 +1,7 @@
 import { present } from '../core/index.ts'
 import { encode } from './encoding.ts'
 
-/** Gives equal values the same number, counted from 0. There are thousands of values in millions of states. */
+/** Assigns IDs from 0, the same one to equal values. Millions of states share only thousands of values. */
 export class Interner<T> {
   private readonly numbers = new Map<string, number>()
   private readonly values: T[] = []
@@ -20,6 +20,6 @@ export class Interner<T> {
   }
 
   value(number: number): T {
-    return present(this.values[number], 'what has a number was interned')
+    return present(this.values[number], 'the ID must belong to an interned value')
   }
 }

@@ -9,7 +9,7 @@ export function zeros(count: number): Int32Array<ArrayBuffer> {
     return new Int32Array(count)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    throw new OutOfMemory(`no room for ${count} numbers more`, { cause: error })
+    throw new OutOfMemory(`could not allocate ${count} integers`, { cause: error })
   }
 }
 

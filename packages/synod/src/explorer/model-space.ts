@@ -5,7 +5,7 @@ import { encode } from './encoding.ts'
 import { Interner } from './interner.ts'
 import type { Change, Model, ModelProperty, ModelRenaming, ModelState } from './model.ts'
 import type { Happening, Scene, Shows } from './scene.ts'
-import { countable, type Property, type Space } from './space.ts'
+import { checkPropertyCount, type Property, type Space } from './space.ts'
 import { Symmetry, widened, type Renaming } from './symmetry.ts'
 
 const rules: Rules<Model<unknown, unknown, unknown>> = {
@@ -36,8 +36,8 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     checkProperties(model.properties ?? [], { always: ['broken'], sometimes: ['seen'] })
     this.model = model
     this.tests = model.properties ?? []
-    this.properties = countable(this.tests.map(({ name, kind }) => ({ name, kind })))
-    this.slots = present(model.initial[0], 'a model has an initial state').processes.length + 1
+    this.properties = checkPropertyCount(this.tests.map(({ name, kind }) => ({ name, kind })))
+    this.slots = present(model.initial[0], 'a model must have an initial state').processes.length + 1
     this.next = new Int32Array(this.slots)
     const renamings = model.symmetry?.map((renaming) => this.renaming(renaming))
     const symmetry = renamings && new Symmetry(this.slots, renamings)

@@ -13,23 +13,23 @@ export class Numbers {
   }
 
   push(value: number): void {
-    this.makeRoom(1)
-    const chunk = present(this.chunks[this.count >>> 16], 'a list that grows has a last chunk')
+    this.reserve(1)
+    const chunk = present(this.chunks[this.count >>> 16], 'the last chunk must be allocated')
     chunk[this.count & (chunkLength - 1)] = value
     this.count++
   }
 
   /** Reserves memory for `more` further integers. */
-  makeRoom(more: number): void {
+  reserve(more: number): void {
     while (this.chunks.length * chunkLength < this.count + more) this.chunks.push(zeros(chunkLength))
   }
 
   at(index: number): number {
-    return present(this.chunks[index >>> 16]?.[index & (chunkLength - 1)], 'the list has the number')
+    return present(this.chunks[index >>> 16]?.[index & (chunkLength - 1)], 'the index must be within the list')
   }
 
   set(index: number, value: number): void {
-    const chunk = present(this.chunks[index >>> 16], 'the list has the number')
+    const chunk = present(this.chunks[index >>> 16], 'the index must be within the list')
     chunk[index & (chunkLength - 1)] = value
   }
 }

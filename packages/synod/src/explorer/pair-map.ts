@@ -4,7 +4,7 @@ import { zeros } from './memory.ts'
  * Maps a pair of integers to a non-negative integer. It is read tens of millions of times, so it uses a typed array.
  */
 export class PairMap {
-  /** Three numbers for each entry: the two keys, and 1 + the value; 0: empty. */
+  /** Triples of the two keys and the value plus 1, which is 0 in an empty slot. */
   private slots = new Int32Array(3 * 256)
   private mask = 255
   private count = 0
@@ -13,7 +13,7 @@ export class PairMap {
     return this.count
   }
 
-  /** -1: there is no entry. */
+  /** Returns -1 if there is no entry. */
   get(a: number, b: number): number {
     const { slots, mask } = this
     for (let at = hash(a, b) & mask; ; at = (at + 1) & mask) {

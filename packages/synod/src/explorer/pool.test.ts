@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { Pool } from './pool.ts'
 
-// Goal: what is equal is one, and nothing else is. Method: values that differ by little, whole and in parts.
+// Goal: values are interned together exactly if they are equal. Method: values that differ slightly, also in nested
+// parts.
 
-test('equal values are one, down to the smallest', () => {
+test('equal values share one object, also when nested', () => {
   const pool = new Pool()
   const [one, other] = [
     { log: [{ term: 1 }], vote: 'a' },
@@ -15,7 +16,7 @@ test('equal values are one, down to the smallest', () => {
   expect(pool.one({ vote: 'a', log: [{ term: 1 }] }).value).toBe(one?.value)
 })
 
-test('what is undefined is as good as missing', () => {
+test('an undefined field equals a missing one', () => {
   const pool = new Pool()
   expect(pool.one({ a: 1, b: undefined }).text).toBe(pool.one({ a: 1 }).text)
 })

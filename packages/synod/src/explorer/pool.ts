@@ -1,6 +1,6 @@
 import { encode } from './encoding.ts'
 
-/** The one object for a value, and a short text that identifies it. */
+/** A value's canonical object, and a short string that identifies it. */
 interface Pooled {
   readonly value: unknown
   readonly text: string
@@ -26,7 +26,7 @@ export class Pool {
   private readonly known = new Map<string, Pooled>()
   private readonly shapes: Shape = { longer: new Map(), fields: undefined }
 
-  /** The object that is equal to this one, and a text that no other value has. */
+  /** Returns the value's canonical object, and a string that is unique to it. */
   one<T>(value: T): { readonly value: T; readonly text: string } {
     return this.pooled(value) as { value: T; text: string }
   }
@@ -61,7 +61,7 @@ export class Pool {
     return this.known.get(text) ?? this.enter(text, fields)
   }
 
-  /** The keys in sorted order, and as they are written. Computed once for each sequence of keys. */
+  /** Returns the keys sorted and quoted. The result is cached for each sequence of keys. */
   private sorted(keys: readonly string[]): readonly Field[] {
     let shape = this.shapes
     for (const key of keys) {

@@ -12,12 +12,12 @@ import { search } from './search/search.ts'
 import { searchWithSleepSets } from './search/sleep-sets.ts'
 import type { Space } from './space.ts'
 
-// Goal: what is left out of a search would have shown nothing. Method: each small model with and without it; and protocols
-// for which a reduction is wrong, which must be refused.
+// Goal: state space reductions hide no finding. Method: search small models with and without each reduction, and check
+// that an unsound reduction is rejected.
 
 type Make = () => Space
 
-describe('sleep sets come to the same states, ends and findings, by fewer transitions', () => {
+describe('sleep sets reach the same states, terminal states and findings with fewer transitions', () => {
   const models: readonly (readonly [string, Make])[] = [
     ['Paxos', () => new ActorSpace(paxosRegister({ clients: 2, servers: 3 }))],
     ['ABD', () => new ActorSpace(abdRegister({ clients: 2, servers: 2 }))],
@@ -35,7 +35,7 @@ describe('sleep sets come to the same states, ends and findings, by fewer transi
     expect(fewer.generated).toBeLessThan(all.generated)
   })
 
-  test('where what came last is part of the state, nothing commutes', () => {
+  test('nothing commutes if the last delivered message is part of the state', () => {
     const space = new ActorSpace(pingPong({ maxCount: 1, network: 'duplicating', lossy: false }))
     expect(space.independence).toBe(undefined)
   })
@@ -48,7 +48,7 @@ interface State {
   granted: NodeId[]
 }
 
-/** Every node may ask for votes once, and votes once. `prefers`: a node with a lower name gets a vote in any case. */
+/** Every node may ask for votes once, and votes once. With `prefers`, it always votes for a node with a lower name. */
 class Voter implements Protocol<State, Message, NodeId> {
   state: State = { vote: undefined, granted: [] }
   readonly env: Env
@@ -120,7 +120,7 @@ function votes(
 }
 
 describe('symmetry', () => {
-  test.each([{}, { crashes: 1 }, { losses: 2 }])('makes one of up to six states, and finds the same: %j', (bounds) => {
+  test.each([{}, { crashes: 1 }, { losses: 2 }])('merges up to six states into one, with the same findings: %j', (bounds) => {
     const all = search(new ActorSpace(votes(bounds)), { stop: 'never' })
     const one = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never' })
     expect(one.states).toBeLessThan(all.states / 4)
@@ -132,20 +132,20 @@ describe('symmetry', () => {
     expect(deep.states).toBe(one.states)
   })
 
-  test('is refused where a name is compared', () => {
+  test('is refused if a handler compares node names', () => {
     const run = (): unknown => search(new ActorSpace(votes({}, { prefers: true, symmetric: true })))
     expect(run).toThrow(NamesMatter)
-    // Ballots have the names of servers.
+    // Ballots contain server names.
     expect(() => search(new ActorSpace({ ...paxosRegister({ clients: 1, servers: 3 }), symmetric: true }))).toThrow(
       NamesMatter,
     )
   })
 })
 
-describe('dead messages', () => {
+describe('irrelevant messages', () => {
   const whoHasVoted: System<Voter, Env>['dead'] = ({ type }, _, { vote }) => type === 'ask' && vote !== undefined
 
-  test('are left out, without a trace', () => {
+  test('are pruned without losing any node state', () => {
     const all = new ActorSpace(votes({ crashes: 1 }, { dead: whoHasVoted, prove: true }))
     const fewer = new ActorSpace(votes({ crashes: 1 }, { dead: whoHasVoted }))
     const [full, short] = [search(all), search(fewer)]
@@ -153,13 +153,13 @@ describe('dead messages', () => {
     for (const what of ['node states', 'situations']) expect(fewer.statistics()[what]).toBe(all.statistics()[what])
   })
 
-  test('that have an effect are told', () => {
+  test('that have an effect are reported', () => {
     const system = votes({}, { dead: ({ type }) => type === 'yes', prove: true })
     expect(() => search(new ActorSpace(system))).toThrow(NotIrrelevant)
     expect(() => search(new ActorSpace(system))).toThrow('its delivery has an effect')
   })
 
-  test('that come to life again are told', () => {
+  test('that become relevant again are reported', () => {
     const rash: System<Voter, Env>['dead'] = ({ type }, _, { vote, granted }) =>
       type === 'ask' && vote !== undefined && granted.length === 0
     const run = (): unknown => search(new ActorSpace(votes({}, { dead: rash, prove: true })))
@@ -168,7 +168,7 @@ describe('dead messages', () => {
 })
 
 describe('durable before sent', () => {
-  test('holds what was said until the sync, which a crash may come before', () => {
+  test('holds messages until the sync, which keeps an election safe across a crash', () => {
     const space = new ActorSpace(votes({ crashes: 1 }))
     const events = new Set<string>()
     let state = new Int32Array(0)
@@ -179,7 +179,7 @@ describe('durable before sent', () => {
     expect(findings.find(({ kind }) => kind === 'always')).toBe(undefined)
   })
 
-  test('what is sent ahead elects two', () => {
+  test('sending before the sync can elect two nodes', () => {
     const hasty = votes(
       { crashes: 1 },
       { make: (env) => new Voter(Object.assign(Object.create(env) as Env, { send: env.sendAhead.bind(env) }), false) },
@@ -198,8 +198,8 @@ describe('durable before sent', () => {
   })
 })
 
-// Trap 2 of simulation-anchors, 3a: two servers may answer the same put, and in order the second answer is a delivery.
-describe('an answer enters the history when its client accepts it', () => {
+// Two servers may respond to the same put, and an ordered network delivers the second response too.
+describe('a response enters the history when its client accepts it', () => {
   test.each([
     ['accepted', undefined],
     ['delivered', 'linearizable'],

@@ -62,7 +62,7 @@ export interface Independence {
 }
 
 /** Each property has one bit. */
-const mostProperties = 32
+const propertiesMax = 32
 
 /** Returns the bit mask of the selected properties. */
 export function bitsOf({ properties }: Space, selects: (property: Property) => boolean): number {
@@ -70,7 +70,7 @@ export function bitsOf({ properties }: Space, selects: (property: Property) => b
 }
 
 /** Throws `RangeError` if there are too many for the bits. */
-export function countable<P>(properties: readonly P[]): readonly P[] {
-  if (properties.length <= mostProperties) return properties
-  throw new RangeError(`at most ${mostProperties} properties, not ${properties.length}`)
+export function checkPropertyCount<P>(properties: readonly P[]): readonly P[] {
+  if (properties.length <= propertiesMax) return properties
+  throw new RangeError(`at most ${propertiesMax} properties, not ${properties.length}`)
 }

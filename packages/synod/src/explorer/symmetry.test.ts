@@ -7,9 +7,9 @@ import { twoPhaseCommit } from './models/two-phase-commit.ts'
 import { search } from './search/search.ts'
 import { permutations } from './symmetry.ts'
 
-// Goal: states that differ only by names count as one, in whatever order they are found (trap 1 of simulation-anchors,
-// 3a). Method: the same orbits by breadth and by depth, and as many as counted without the explorer; and the error of a
-// representative that sorts by one field only, as a published checker had it.
+// Goal: states that differ only in node names are merged, regardless of the search order. Method: compare the orbit
+// counts of breadth-first search, depth-first search and an independent enumeration. Also reproduce a published
+// checker's order-dependent count, which comes from sorting by only one field.
 
 type World = ModelState<Manager, Transaction, Message>
 type Manager = 'working' | 'prepared' | 'committed' | 'aborted'
@@ -19,7 +19,7 @@ interface Transaction {
 }
 type Message = { readonly type: string; readonly manager?: number }
 
-test('permutations are all orders, the identity first', () => {
+test('permutations returns every order, starting with the identity', () => {
   expect(permutations(3)[0]).toEqual([0, 1, 2])
   expect(new Set(permutations(4).map(String)).size).toBe(24)
 })
@@ -31,20 +31,20 @@ describe('two-phase commit', () => {
     [3, 80],
     [4, 166],
     [5, 314],
-  ])('of %i managers has %i orbits, by breadth and by depth', (managers, orbits) => {
+  ])('with %i managers has %i orbits, breadth first and depth first', (managers, orbits) => {
     for (const order of ['breadth', 'depth'] as const) {
       const report = search(new ModelSpace(twoPhaseCommit(managers, true)), { order, stop: 'never' })
       expect(report.states, order).toBe(orbits)
     }
   })
 
-  test('orbits are as many as the whole graph has, counted one by one', () => {
+  test('has the same number of orbits when they are counted in the full graph', () => {
     const orbits = new Set<string>()
     walk(4, 'breadth', (world) => void orbits.add(least(world)), encode)
     expect(orbits.size).toBe(166)
   })
 
-  test('sorted by one field only it has 665 or 508 states, by the order of the search', () => {
+  test('has 665 or 508 states, depending on the search order, if states are sorted by only one field', () => {
     let states = 0
     walk(
       5,
@@ -64,12 +64,12 @@ describe('two-phase commit', () => {
   })
 })
 
-test('voting has the same orbits by depth', () => {
+test('the Voting specification has the same orbits depth first', () => {
   const model = lamportVoting({ acceptors: 3, values: 2, maxBallot: 1, symmetric: true })
   expect(search(new ModelSpace(model), { order: 'depth', stop: 'never' }).states).toBe(77)
 })
 
-/** A search in which two states with the same key are one, and the one that was found first goes on as it is. */
+/** A search that merges states with the same key, and expands the first one found without canonicalizing it. */
 function walk(
   managers: number,
   order: 'breadth' | 'depth',
@@ -99,7 +99,7 @@ function changed(world: World, { process, shared, sends = [] }: Change<Manager, 
   return { processes, shared: shared ?? world.shared, messages: sorted.map(([, message]) => message) }
 }
 
-/** Where each manager goes. */
+/** `order` maps each manager to its new index. */
 function renamed(world: World, order: readonly number[]): World {
   const to = (manager: number): number => order[manager] ?? manager
   const processes = world.processes.map((_, i) => world.processes[order.indexOf(i)] ?? 'working')

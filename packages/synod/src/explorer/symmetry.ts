@@ -1,10 +1,10 @@
 import { PairMap } from './pair-map.ts'
 
-/** One renaming of the participants, applied to the numbers of a state. */
+/** A permutation of the participants, applied to the interned IDs in a state. */
 export interface Renaming {
   /** The new slot of a value. */
   slot(slot: number): number
-  /** The new number of a slot's value. */
+  /** Returns the ID of a slot's value after renaming. */
   component(number: number, slot: number): number
   item(number: number): number
 }
@@ -17,7 +17,7 @@ export interface Renaming {
 export class Symmetry {
   private readonly slots: number
   private readonly renamings: readonly Renaming[]
-  /** Renamed values: by renaming and slot, and the value's number. */
+  /** Caches the IDs of renamed values, by renaming, slot and original ID. */
   private readonly components = new PairMap()
   private readonly items = new PairMap()
   private least = new Int32Array(0)
@@ -28,7 +28,7 @@ export class Symmetry {
     this.renamings = renamings
   }
 
-  /** The least of all renamings of a state. The array is used again at the next call. */
+  /** Returns the smallest renaming of a state. The next call reuses the array. */
   canonical(state: Int32Array): Int32Array {
     if (this.least.length < state.length) this.least = new Int32Array(state.length)
     this.least.set(state)
@@ -72,7 +72,7 @@ export class Symmetry {
     return renamed
   }
 
-  /** A renamed item may be one that no state had so far, with a new number. */
+  /** Sets an item's bit. Renaming can create a new item, so the arrays may have to grow. */
   private set(item: number): void {
     const word = this.slots + (item >>> 5)
     if (word >= this.renamed.length) {

@@ -4,7 +4,8 @@ import { search, type SearchReport } from '../search/search.ts'
 import { ActorSpace } from './actor-space.ts'
 import type { NetworkKind, System } from './system.ts'
 
-// Goal: what a network and a loss of power may do is explored, or named as left out. Method: nodes that count what arrives.
+// Goal: every behavior of the network and of a power failure is either explored or reported as excluded. Method: nodes
+// that record the messages they receive.
 
 type Env = Environment<string, number>
 interface State {
@@ -12,7 +13,7 @@ interface State {
   kept: number
 }
 
-/** Sends all its words at its first start, and persists as many numbers. */
+/** At its first start, node a sends all its words and persists one record for each. */
 class Talker implements Protocol<State, string, number> {
   state: State = { heard: [], kept: 0 }
   readonly env: Env
@@ -62,8 +63,8 @@ const heardOnce: System<Talker, Env>['properties'] = [
   },
 ]
 
-describe('a message that arrives twice', () => {
-  test.each<NetworkKind>(['set', 'multiset', 'ordered'])('is found where that is explored, in a %s', (network) => {
+describe('a duplicate delivery', () => {
+  test.each<NetworkKind>(['set', 'multiset', 'ordered'])('is explored if the bounds allow it, with the network kind %s', (network) => {
     const space = talking('b', ['hello'], { network, bounds: { duplicates: 1 }, properties: heardOnce })
     expect(broken(search(space))).toEqual([
       'b receives "hello" from a, and not for the last time',
@@ -72,19 +73,19 @@ describe('a message that arrives twice', () => {
     expect(space.leftOut()).not.toContain('messages that arrive twice')
   })
 
-  test('is named as left out where it is not', () => {
+  test('is otherwise reported as excluded', () => {
     const space = talking('b', ['hello'], { properties: heardOnce })
     expect(broken(search(space))).toBe(undefined)
     expect(space.leftOut()).toContain('messages that arrive twice')
   })
 })
 
-describe('a loss of power', () => {
+describe('a power failure', () => {
   test.each<[NetworkKind, readonly string[]]>([
     ['set', ['hello', 'again']],
     ['multiset', ['hello', 'hello']],
     ['ordered', ['hello', 'again']],
-  ])('takes all that a node has said to itself, in a %s', (network, words) => {
+  ])("loses a node's messages to itself, with the network kind %s", (network, words) => {
     const heardAfterwards: System<Talker, Env>['properties'] = [
       {
         kind: 'always',
@@ -97,7 +98,7 @@ describe('a loss of power', () => {
     expect(broken(search(space))).toBe(undefined)
   })
 
-  test('may keep any of the first records that were not yet synced', () => {
+  test('may keep any prefix of the unsynced records', () => {
     const kept = new Set<number>()
     const property = {
       kind: 'sometimes' as const,
@@ -112,14 +113,14 @@ describe('a loss of power', () => {
   })
 })
 
-test('bounds that are more than can be counted are refused', () => {
+test('bounds that overflow the budget are rejected', () => {
   expect(() => talking('b', [], { bounds: { crashes: 2 ** 16, losses: 2 ** 16 } })).toThrow(RangeError)
 })
 
-describe('a search that begins with a run that has happened', () => {
+describe('a search with a fixed prefix of events', () => {
   const words = ['hello', 'again']
 
-  test('looks from there, and says what it leaves out', () => {
+  test('starts after the prefix, and reports other runs as excluded', () => {
     const [all, near] = [
       talking('b', words, { properties: heardOnce }),
       talking('b', words, { properties: heardOnce, before: [['b receives', 'again']] }),
@@ -130,13 +131,13 @@ describe('a search that begins with a run that has happened', () => {
     expect(all.leftOut().join()).not.toContain('runs that begin')
   })
 
-  test('refuses one that cannot happen', () => {
+  test('rejects an impossible prefix', () => {
     const space = talking('b', words, {
       before: [
         ['b receives', 'again'],
         ['b receives', 'again'],
       ],
     })
-    expect(() => search(space)).toThrow('b receives … again can happen')
+    expect(() => search(space)).toThrow('no possible event matches b receives … again')
   })
 })

@@ -111,7 +111,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
       this.expand(state, (next, event) => {
         if (found === undefined && words.every((word) => this.eventText(event).includes(word))) found = next.slice()
       })
-      return present(found, `\`before\`: ${words.join(' … ')} can happen`)
+      return present(found, `\`before\`: no possible event matches ${words.join(' … ')}`)
     }, begun)
   }
 
@@ -148,7 +148,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   }
 
   judge(state: Int32Array, open: number): number {
-    const sent = this.checker.readsNetwork(open) ? this.underWay(state) : []
+    const sent = this.checker.readsNetwork(open) ? this.inFlight(state) : []
     return this.checker.check(state, open, sent)
   }
 
@@ -173,7 +173,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     if ((event & 3) === 0) return eventText.delivery(transitions.envelopes.value(number))
     if ((event & 3) === 1) return eventText.loss(transitions.envelopes.value(number))
     if ((event & 3) === 3) return eventText.duplicate(transitions.envelopes.value(number))
-    const { slot, event: own } = transitions.ownEvent(number)
+    const { slot, event: own } = transitions.localEvent(number)
     return eventText.own(this.system.nodes[slot] ?? '', own, this.system.bounds?.inputs ?? [])
   }
 
@@ -186,40 +186,40 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
   scene(state: Int32Array): Scene {
     const nodes = this.system.nodes.map((_, slot) => this.transitions.view(state[slot] ?? 0))
-    return { nodes, messages: this.underWay(state) }
+    return { nodes, messages: this.inFlight(state) }
   }
 
   /** Returns the node on which an event happens, or undefined for the loss of a message. */
   actor(event: number): NodeId | undefined {
     const { transitions, system } = this
     if ((event & 3) === 1) return undefined
-    const slot = (event & 3) === 0 ? transitions.envelopes.to(event >>> 2) : transitions.ownEvent(event >>> 2).slot
+    const slot = (event & 3) === 0 ? transitions.envelopes.to(event >>> 2) : transitions.localEvent(event >>> 2).slot
     return system.nodes[slot]
   }
 
   stateText(state: Int32Array): string {
     const images = this.system.nodes.map((id, slot) => `${id} ${encode(this.transitions.image(state[slot] ?? 0))}`)
-    const sent = this.underWay(state).map(({ from, to, message }) => `${from} to ${to} ${encode(message)}`)
+    const sent = this.inFlight(state).map(({ from, to, message }) => `${from} to ${to} ${encode(message)}`)
     return [...images, ...sent].join('\n')
   }
 
   leftOut(): readonly string[] {
     const { transitions } = this
     const { bounds = {}, before = [] } = this.system
-    const told = transitions.budget.leftOut()
+    const excluded = transitions.budget.leftOut()
     if (before.length > 0)
-      told.push(`runs that begin otherwise than: ${before.map((words) => words.join(' … ')).join('; ')}`)
-    if (this.beyond > 0) told.push(`${this.beyond} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
-    if (bounds.crashes === undefined || bounds.crashes === 0) told.push('crashes')
-    if (this.system.recovers === false) told.push('restarts')
-    if (bounds.losses === undefined && hasLiveness(this.system)) told.push('losses')
+      excluded.push(`runs that begin otherwise than: ${before.map((words) => words.join(' … ')).join('; ')}`)
+    if (this.beyond > 0) excluded.push(`${this.beyond} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
+    if (bounds.crashes === undefined || bounds.crashes === 0) excluded.push('crashes')
+    if (this.system.recovers === false) excluded.push('restarts')
+    if (bounds.losses === undefined && hasLiveness(this.system)) excluded.push('losses')
     else if (bounds.losses === undefined)
-      told.push('losses, but for this: a message that is never delivered is as good as lost')
+      excluded.push('losses, but for this: a message that is never delivered is as good as lost')
     if (this.system.network !== 'duplicating' && transitions.budget.duplicate === undefined)
-      told.push('messages that arrive twice')
-    if (bounds.firesText !== undefined) told.push(bounds.firesText)
-    if (this.system.sync === 'at once') told.push('disks that are late: what is persisted is durable at once')
-    return told
+      excluded.push('messages that arrive twice')
+    if (bounds.firesText !== undefined) excluded.push(bounds.firesText)
+    if (this.system.sync === 'at once') excluded.push('disks that are late: what is persisted is durable at once')
+    return excluded
   }
 
   statistics(): Readonly<Record<string, number>> {
@@ -249,7 +249,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   private happen(state: Int32Array, slot: number, visit: (next: Int32Array, event: number) => void): void {
     const { transitions, budgetSlot } = this
     const component = state[slot] ?? 0
-    const own = transitions.ownEvents(component)
+    const own = transitions.localEvents(component)
     for (let i = 0; i < own.length; i++) {
       const happening = own[i]
       if (happening === undefined) continue
@@ -341,8 +341,8 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   }
 
   private fold(history: HistoryFold<History>, before: number, outputs: number): number {
-    const [told, past] = [this.transitions.outputs.value(outputs), this.histories.value(before)]
-    const record = (renamed: <T>(value: T) => T): History => renamed(told).reduce(history.record, renamed(past))
+    const [calls, past] = [this.transitions.outputs.value(outputs), this.histories.value(before)]
+    const record = (renamed: <T>(value: T) => T): History => renamed(calls).reduce(history.record, renamed(past))
     const recorded = record((value) => value)
     this.compareHistories(recorded, record)
     const after = this.histories.number(recorded)
@@ -351,13 +351,13 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   }
 
   /** Checks that the history of renamed nodes is the renamed history. */
-  private compareHistories(told: History, under: (renamed: <T>(value: T) => T) => History): void {
+  private compareHistories(history: History, under: (renamed: <T>(value: T) => T) => History): void {
     for (const names of this.transitions.renamings)
-      if (encode(under((value) => names.in(value))) !== encode(names.in(told)))
+      if (encode(under((value) => names.in(value))) !== encode(names.in(history)))
         throw new NamesMatter('symmetry cannot be used: the history depends on node names')
   }
 
-  /** All orders of the nodes. */
+  /** Builds the symmetry reduction over all permutations of the nodes. */
   private symmetryOf({ network }: System<P, Env, History>): Symmetry {
     if (network !== 'set' && network !== 'multiset')
       throw new RangeError(`symmetry requires a set or multiset network, not ${network}`)
@@ -376,7 +376,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     return new Symmetry(this.bits, renamings)
   }
 
-  private underWay(state: Int32Array): Envelope<MessageOf<P>>[] {
+  private inFlight(state: Int32Array): Envelope<MessageOf<P>>[] {
     const list: number[] = []
     const count = this.network.ready(state, list)
     return list.slice(0, count).map((envelope) => this.transitions.envelopes.value(envelope))

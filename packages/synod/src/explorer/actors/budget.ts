@@ -7,18 +7,18 @@ export interface Cost {
   readonly shift: number
   readonly mask: number
   readonly limit: number
-  /** How often the event was left out because the budget was used up. */
+  /** The number of times that the event was skipped because its budget was used up. */
   refused: number
 }
 
 /** The budget is stored in a signed 32-bit integer. */
-const mostBits = 31
+const bitsMax = 31
 
 type Counted = Pick<Bounds<Participant>, 'crashes' | 'losses' | 'duplicates' | 'timeouts'> & {
   readonly inputs?: readonly unknown[]
 }
 
-/** How often each kind of event may happen, at all nodes together. */
+/** Limits the total number of events of each kind, across all nodes. */
 export class Budget {
   readonly crash: Cost | undefined
   readonly loss: Cost | undefined
@@ -68,8 +68,8 @@ export class Budget {
     const shift = this.bits
     const bits = 32 - Math.clz32(limit)
     this.bits += bits
-    if (this.bits > mostBits)
-      throw new RangeError(`the bounds are too large: their counters must fit in ${mostBits} bits together`)
+    if (this.bits > bitsMax)
+      throw new RangeError(`the bounds are too large: their counters must fit in ${bitsMax} bits together`)
     return { what: `${what} than ${limit}`, shift, mask: 2 ** bits - 1, limit, refused: 0 }
   }
 }

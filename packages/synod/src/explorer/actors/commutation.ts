@@ -3,10 +3,10 @@ import type { Cost } from './budget.ts'
 import type { EnvironmentOf, Participant, System } from './system.ts'
 import type { Transition, Transitions } from './transitions.ts'
 
-/** The effects of an event that another one can notice. */
+/** The effects of an event that can interfere with another event. */
 interface Effect {
   readonly slot: number
-  /** The envelope that it takes from the network; -1: none. */
+  /** The envelope that the event removes from the network, or -1. */
   readonly envelope: number
   readonly cost: Cost | undefined
   readonly transitions: readonly Transition[]
@@ -14,7 +14,7 @@ interface Effect {
 
 /**
  * Two events commute if they happen at different nodes and share nothing else: not the history, not the budget, and not
- * a message that one takes and the other sends (equal messages are one).
+ * a message that one consumes and the other sends (a set network merges identical messages).
  */
 export function commutation<P extends Participant, Env extends EnvironmentOf<P>, History>(
   system: System<P, Env, History>,
@@ -26,7 +26,7 @@ export function commutation<P extends Participant, Env extends EnvironmentOf<P>,
   const effectOf = (event: number, state: Int32Array): Effect => {
     const number = event >>> 2
     if ((event & 3) === 2) {
-      const { slot, cost } = transitions.ownEvent(number)
+      const { slot, cost } = transitions.localEvent(number)
       return { slot, envelope: -1, cost, transitions: transitions.happening(state[slot] ?? 0, number) }
     }
     const slot = envelopes.to(number)
@@ -38,7 +38,7 @@ export function commutation<P extends Participant, Env extends EnvironmentOf<P>,
       transitions: isLoss ? [] : transitions.delivery(state[slot] ?? 0, number),
     }
   }
-  const speaks = ({ transitions: all }: Effect): boolean =>
+  const hasOutputs = ({ transitions: all }: Effect): boolean =>
     system.history !== undefined && all.some(({ outputs }) => outputs >= 0)
   const sends = ({ transitions: all }: Effect, envelope: number): boolean =>
     system.network === 'set' && all.some((one) => one.sends.includes(envelope))
@@ -46,7 +46,7 @@ export function commutation<P extends Participant, Env extends EnvironmentOf<P>,
     commute(event, other, state) {
       const [a, b] = [effectOf(event, state), effectOf(other, state)]
       if (a.slot === b.slot || (a.cost !== undefined && a.cost === b.cost)) return false
-      return !(speaks(a) && speaks(b)) && !sends(a, b.envelope) && !sends(b, a.envelope)
+      return !(hasOutputs(a) && hasOutputs(b)) && !sends(a, b.envelope) && !sends(b, a.envelope)
     },
   }
 }

@@ -7,7 +7,7 @@ import type { Envelope } from './system.ts'
 
 const none: readonly number[] = []
 
-/** All envelopes that were ever sent, by number, with their destinations. */
+/** Interns all envelopes that were ever sent, with their senders and receivers. */
 export class Directory<Message> implements Envelopes {
   private readonly nodes: readonly NodeId[]
   private readonly numbers = new Interner<Envelope<Message>>()
@@ -16,7 +16,7 @@ export class Directory<Message> implements Envelopes {
   private readonly next: number[] = []
   private readonly copies: boolean[] = []
   private readonly pairs: number[][] = []
-  /** For a copy: the envelope of which it is one more. */
+  /** For each copy, the envelope that it duplicates. */
   private readonly originals: number[] = []
 
   constructor(nodes: readonly NodeId[]) {
@@ -54,7 +54,7 @@ export class Directory<Message> implements Envelopes {
     return copy
   }
 
-  /** The number of the same envelope under other names. */
+  /** Returns the envelope's ID after renaming the nodes. */
   renamed(envelope: number, names: Names): number {
     const original = this.originals[envelope]
     if (original !== undefined) return this.anotherCopy(this.renamed(original, names))

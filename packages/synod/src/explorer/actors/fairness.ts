@@ -10,8 +10,8 @@ export function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<
   component: number,
   spent: number,
 ): number[] {
-  const others = transitions.ownEvents(component).filter(({ number, cost }) => {
-    const { type } = transitions.ownEvent(number).event
+  const others = transitions.localEvents(component).filter(({ number, cost }) => {
+    const { type } = transitions.localEvent(number).event
     if (type === 'input') return cost !== undefined && transitions.budget.affords(spent, cost)
     return type === 'sync' || type === 'restart'
   })

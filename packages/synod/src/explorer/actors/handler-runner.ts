@@ -60,7 +60,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     if (event.type === 'restart') return this.handled(this.awake(image.durable), event)
     if (image.phase === 'down') return []
     if (event.type === 'crash') return this.powerLost(image)
-    if (event.type === 'sync') return [this.judged(image, { ...this.synced(image), outputs: [] }, event)]
+    if (event.type === 'sync') return [this.checked(image, { ...this.synced(image), outputs: [] }, event)]
     return this.handled(image, event)
   }
 
@@ -105,7 +105,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     do {
       outcomes.push(this.run(image, event, coins))
       coins = this.environment.coins
-    } while (turnLast(coins))
+    } while (nextCombination(coins))
     return outcomes
   }
 
@@ -123,11 +123,11 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     const after: Up<P> = { ...environment.taken(), phase: 'up', state: node.state, durable: image.durable }
     const { image: settled, sends } = this.system.sync === 'at once' ? this.synced(after) : { image: after, sends: [] }
     const outcome = { image: settled, sends: [...environment.sent, ...sends], outputs: environment.outputs }
-    return this.judged(image, outcome, event)
+    return this.checked(image, outcome, event)
   }
 
   /** Checks the properties between the states before and after the event. */
-  private judged(image: Up<P>, outcome: OutcomeOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P> {
+  private checked(image: Up<P>, outcome: OutcomeOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P> {
     const before = { ...this.view(image), up: event.type !== 'restart' }
     const after = this.view(outcome.image)
     for (const { name, broken } of this.system.steps ?? []) {
@@ -169,7 +169,7 @@ interface Coin {
 }
 
 /** Advances to the next combination, like an odometer. Returns false after the last one. */
-function turnLast(coins: Coin[]): boolean {
+function nextCombination(coins: Coin[]): boolean {
   for (let last = coins.pop(); last !== undefined; last = coins.pop()) {
     const chosen = last.chosen + 1
     if (chosen >= last.alternatives) continue

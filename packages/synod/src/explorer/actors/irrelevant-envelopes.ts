@@ -1,9 +1,9 @@
 import { encode } from '../encoding.ts'
-import { underAllNames } from './names.ts'
+import { underAllRenamings } from './names.ts'
 import type { EnvironmentOf, Participant, StateOf, System } from './system.ts'
 import type { Transition, Transitions } from './transitions.ts'
 
-/** For each image of a node, the messages that can no longer matter to it: bits as in a state. */
+/** For each node image, a bit set of the envelopes that can no longer affect it. */
 export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>
   private readonly transitions: Transitions<P, Env, History>
@@ -25,8 +25,8 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
   drop(state: Int32Array, before: number, transition: Transition): void {
     const { size } = this.transitions.envelopes
     let newlyIrrelevant = transition.newlyIrrelevant
-    if (newlyIrrelevant === undefined || newlyIrrelevant.looked !== size) {
-      newlyIrrelevant = { looked: size, words: this.newlyIrrelevant(before, transition.component) }
+    if (newlyIrrelevant === undefined || newlyIrrelevant.examined !== size) {
+      newlyIrrelevant = { examined: size, words: this.newlyIrrelevant(before, transition.component) }
       transition.newlyIrrelevant = newlyIrrelevant
     }
     const { words } = newlyIrrelevant
@@ -54,11 +54,11 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
 
   private mask(component: number): Int32Array {
     const { size } = this.transitions.envelopes
-    const looked = this.examined[component] ?? 0
-    if (looked === size) return this.masks[component] ?? new Int32Array(0)
+    const examined = this.examined[component] ?? 0
+    if (examined === size) return this.masks[component] ?? new Int32Array(0)
     const mask = new Int32Array((size + 31) >>> 5)
     mask.set(this.masks[component] ?? new Int32Array(0))
-    for (let envelope = looked; envelope < size; envelope++)
+    for (let envelope = examined; envelope < size; envelope++)
       if (this.isIrrelevant(component, envelope))
         mask[envelope >>> 5] = (mask[envelope >>> 5] ?? 0) | (1 << (envelope & 31))
     this.masks[component] = mask
@@ -72,13 +72,13 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
     const { from, to, message } = transitions.envelopes.value(envelope)
     const view = transitions.view(component)
     if (view.id !== to || system.dead === undefined) return false
-    const says = (state: StateOf<P>): boolean =>
-      underAllNames(
+    const isDeadIn = (state: StateOf<P>): boolean =>
+      underAllRenamings(
         '`irrelevant`',
         transitions.renamings,
         (renamed) => system.dead?.(renamed(message), renamed(from), renamed(state), renamed(to)) === true,
       )
-    return says(view.state) && ((system.bounds?.crashes ?? 0) === 0 || says(view.durable))
+    return isDeadIn(view.state) && ((system.bounds?.crashes ?? 0) === 0 || isDeadIn(view.durable))
   }
 }
 

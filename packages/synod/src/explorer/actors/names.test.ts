@@ -5,9 +5,8 @@ import { ActorSpace } from './actor-space.ts'
 import { NamesMatter } from './names.ts'
 import type { System } from './system.ts'
 
-// Goal: symmetry hides no violation. Method: nodes that toss a coin and send the result, with histories, properties and
-// bounds in which the order of a list or a name matters: a violation that is found without symmetry is found with it,
-// or symmetry is refused.
+// Goal: symmetry reduction hides no violation. Method: nodes toss a coin, with histories, properties and bounds that
+// depend on list order or node names. The reduced search must either find the same violations or throw.
 
 interface Env extends Environment<never, never> {
   decide(): void
@@ -71,7 +70,7 @@ function explored(change: Partial<Tossing>): SearchReport {
   return search(new ActorSpace({ ...tossing, ...change }), { stop: 'never' })
 }
 
-test('a list of nodes is in the order of what happened, which symmetry keeps', () => {
+test('symmetry reduction preserves the order of node lists', () => {
   const [all, one] = [explored({ properties: orderly }), explored({ properties: orderly, symmetric: true })]
   for (const { findings } of [all, one]) expect(findings.map(({ path }) => path.length)).toEqual([2])
   expect(one.states).toBeLessThan(all.states)
@@ -80,19 +79,19 @@ test('a list of nodes is in the order of what happened, which symmetry keeps', (
 describe('symmetry is refused', () => {
   const initial: Past = { latestFirst: [] }
   test.each<[string, Partial<Tossing>]>([
-    ['where a property depends on names', { properties: [first(({ latestFirst: [node] }) => node === 'b')] }],
+    ['if a property depends on names', { properties: [first(({ latestFirst: [node] }) => node === 'b')] }],
     [
-      'where a property of all nodes depends on their order',
+      'if a property depends on the order of the nodes',
       { properties: [{ kind: 'sometimes', name: 'first', seen: ({ nodes: [node] }) => node?.state.coin === 1 }] },
     ],
     [
-      'where the history records only some of the nodes',
+      'if the history records only some of the nodes',
       { history: { initial, record: (past, { node }) => (node === 'a' ? past : { latestFirst: [node] }) } },
     ],
-    ['where the history begins with a name', { history: { initial: { latestFirst: ['a'] }, record: (past) => past } }],
-    ['where a bound depends on names', { bounds: { within: ({ seen }) => !seen.includes('a') }, make: watching }],
-    ['where a timer fires for some', { bounds: { fires: (_, { seen }) => seen[0] !== 'a' }, make: watching }],
-    ['where what is declared a set is not sorted', { sets: ['latestFirst'] }],
+    ['if the initial history contains a name', { history: { initial: { latestFirst: ['a'] }, record: (past) => past } }],
+    ['if a bound depends on names', { bounds: { within: ({ seen }) => !seen.includes('a') }, make: watching }],
+    ['if a timer fires only on some nodes', { bounds: { fires: (_, { seen }) => seen[0] !== 'a' }, make: watching }],
+    ['if a field that is declared a set is not sorted', { sets: ['latestFirst'] }],
   ])('%s', (_, change) => {
     expect(() => explored(change)).not.toThrow()
     expect(() => explored({ ...change, symmetric: true })).toThrow(NamesMatter)
@@ -103,7 +102,7 @@ function first(broken: (past: Past) => boolean): NonNullable<Tossing['properties
   return { kind: 'always', name: 'first', brokenHistory: (past) => (broken(past) ? 'broken' : undefined) }
 }
 
-/** A node that knows its own name from the beginning. */
+/** Creates a node whose state contains its own name. */
 function watching(env: Env, self: NodeId): Tosser {
   const node = new Tosser(env)
   node.start = () => {

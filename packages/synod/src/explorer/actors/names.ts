@@ -8,7 +8,7 @@ export class Names {
   private readonly order: readonly number[]
   private readonly sets: readonly string[]
 
-  /** `order`: the slot to which the node of each slot moves. `sets`: fields that list nodes in the order of their names. */
+  /** `order` maps each slot to its new slot. `sets` names the fields that hold sorted lists of nodes. */
   constructor(nodes: readonly NodeId[], order: readonly number[], sets: readonly string[]) {
     this.nodes = nodes
     this.order = order
@@ -59,16 +59,16 @@ export class NamesMatter extends Error {
 }
 
 /** Checks that a result is the same under every renaming. Throws `NamesMatter`. */
-export function underAllNames(
+export function underAllRenamings(
   what: string,
   renamings: readonly Names[],
-  answer: (renamed: <T>(value: T) => T) => boolean,
+  evaluate: (renamed: <T>(value: T) => T) => boolean,
 ): boolean {
-  const told = answer((value) => value)
+  const result = evaluate((value) => value)
   for (const names of renamings)
-    if (answer((value) => names.in(value)) !== told)
+    if (evaluate((value) => names.in(value)) !== result)
       throw new NamesMatter(`symmetry cannot be used: ${what} depends on node names`)
-  return told
+  return result
 }
 
 /** Equal outcomes give equal texts, in whatever order messages were sent. */

@@ -3,7 +3,7 @@ import { PairMap } from '../pair-map.ts'
 import { widened } from '../symmetry.ts'
 import type { NetworkKind } from './system.ts'
 
-/** The part of a state that belongs to a network: it begins at this slot, and its bits at this number. */
+/** A network's position in a state: the index of its first slot, and that of its first word of bits. */
 export interface Place {
   readonly slot: number
   readonly bits: number
@@ -11,13 +11,13 @@ export interface Place {
 
 /** The part of a state that holds the messages in flight. Envelopes are referred to by ID. */
 export interface Network {
-  /** How many slots it needs. */
+  /** The number of slots that the network needs. */
   readonly slots: number
-  /** Whether a delivery without any effect is a transition: it lets the next message through. */
+  /** Whether a delivery without any effect is a transition, because it unblocks the next message in its queue. */
   readonly countsAll: boolean
   /** Writes the envelopes that may be delivered to `list`, in order, and returns their number. */
   ready(state: Int32Array, list: number[]): number
-  /** Returns the array, or a wider one. */
+  /** Adds an envelope. Returns `state`, or a longer copy if it had to grow. */
   put(state: Int32Array, envelope: number): Int32Array
   deliver(state: Int32Array, envelope: number): void
   lose(state: Int32Array, envelope: number): void
@@ -25,16 +25,16 @@ export interface Network {
   losePair(state: Int32Array, pair: number): void
 }
 
-/** What networks need to know of the envelopes. */
+/** The envelope lookups that networks need. */
 export interface Envelopes {
-  /** The number of one more copy of the same envelope, which is created if necessary. */
+  /** Returns the ID of the envelope's next copy, creating it if necessary. */
   anotherCopy(envelope: number): number
-  /** -1: no copy was ever needed. */
+  /** Returns the ID of the envelope's next copy, or -1 if it has none. */
   copyOf(envelope: number): number
   isCopy(envelope: number): boolean
-  /** The number of its queue. */
+  /** Returns the index of the envelope's sender and receiver pair. */
   pair(envelope: number): number
-  /** All envelopes of a queue: bits as in a state. */
+  /** Returns a bit set of all envelopes of a pair. */
   between(pair: number): readonly number[]
 }
 
@@ -143,7 +143,7 @@ class MultisetNetwork extends SetNetwork {
   }
 }
 
-/** A slot for each pair of nodes, with the number of its queue. */
+/** Uses one slot for each pair of nodes, which holds the ID of its interned queue. */
 class OrderedNetwork implements Network {
   readonly slots: number
   readonly countsAll = true
@@ -157,7 +157,7 @@ class OrderedNetwork implements Network {
     this.place = place
     this.envelopes = envelopes
     this.slots = pairs
-    // An empty queue has number 0, as a new state has.
+    // The empty queue must have ID 0, because new states are zero-filled.
     this.queues.number([])
   }
 

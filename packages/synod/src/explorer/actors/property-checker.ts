@@ -3,7 +3,7 @@ import { Fingerprints } from '../fingerprints.ts'
 import type { Interner } from '../interner.ts'
 import { OutOfMemory } from '../memory.ts'
 import { Numbers } from '../numbers.ts'
-import { countable, type Property } from '../space.ts'
+import { checkPropertyCount, type Property } from '../space.ts'
 import { NamesMatter, type Names } from './names.ts'
 import { failedAssertion } from './handler-runner.ts'
 import type {
@@ -33,11 +33,11 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private readonly transitions: Transitions<P, Env, History>
   private readonly histories: Interner<History>
   private readonly seen = new Fingerprints()
-  /** There is no memory for more results: further combinations are checked each time. */
+  /** Set when the cache runs out of memory. All later states are checked without it. */
   private isFull = false
   /** Caches, for each combination and each history, which of the properties that were then open it decides. */
   private readonly ofSituations = new Numbers()
-  private readonly lookedAt = new Numbers()
+  private readonly checkedMasks = new Numbers()
   private readonly ofHistories: number[] = []
   private readonly situation: Int32Array
   private readonly initial: History
@@ -45,7 +45,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private readonly ofHistory: number
   private readonly ofSituation: number
   private readonly allNames: readonly (Names | undefined)[]
-  /** The nodes under each of the other names, by component. */
+  /** Caches the renamed node views, by renaming and component. */
   private readonly views: SituationNode<StateOf<P>>[][] = []
 
   constructor(
@@ -55,7 +55,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   ) {
     this.tests = system.properties ?? []
     this.failures = [failedAssertion, ...(system.steps ?? []).map(({ name }) => name)]
-    this.properties = countable([
+    this.properties = checkPropertyCount([
       ...this.failures.map((name) => ({ name, kind: 'always', builtIn: true }) as const),
       ...this.tests.map(({ name, kind }) => ({ name, kind })),
     ])
@@ -71,7 +71,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     this.ofSituation = bits('seen') | bits('broken') | bits('holds')
   }
 
-  /** How many combinations there were. */
+  /** The number of distinct combinations of nodes and history. */
   get situations(): number {
     return this.seen.size
   }
@@ -119,22 +119,22 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   }
 
   private checkSituation(state: Int32Array, open: number): number {
-    const { situation, ofSituations, lookedAt } = this
+    const { situation, ofSituations, checkedMasks } = this
     for (let slot = 0; slot < situation.length; slot++) situation[slot] = state[slot] ?? 0
     if (this.isFull) return this.decideSituation(state, open)
     try {
-      // Before the check, so that a remembered combination has certainly been checked.
-      ofSituations.makeRoom(1)
-      lookedAt.makeRoom(1)
+      // Reserve memory first, so that a combination is never recorded without its result.
+      ofSituations.reserve(1)
+      checkedMasks.reserve(1)
       const index = this.seen.add(situation)
-      if (index < 0 && (open & this.ofSituation & ~lookedAt.at(~index)) === 0) return ofSituations.at(~index)
+      if (index < 0 && (open & this.ofSituation & ~checkedMasks.at(~index)) === 0) return ofSituations.at(~index)
       const decided = this.decideSituation(state, open)
       if (index < 0) {
         ofSituations.set(~index, decided)
-        lookedAt.set(~index, open)
+        checkedMasks.set(~index, open)
       } else {
         ofSituations.push(decided)
-        lookedAt.push(open)
+        checkedMasks.push(open)
       }
       return decided
     } catch (error) {
@@ -147,14 +147,14 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private decideSituation(state: Int32Array, open: number): number {
     const situations = this.allNames.map((names) => this.decoded(state, names))
     return this.decided(open & this.ofSituation, (test, names) => {
-      const decoded = present(situations[this.allNames.indexOf(names)], 'the situation is decoded under all names')
+      const decoded = present(situations[this.allNames.indexOf(names)], 'the state must be decoded for every renaming')
       if ('broken' in test) return violationOf(test.broken(decoded), 'the property', test.name) !== undefined
       if ('holds' in test) return notPromise(test.holds(decoded), 'the property', test.name)
       return 'seen' in test && notPromise(test.seen(decoded), 'the property', test.name)
     })
   }
 
-  /** The results must be the same under all names. Throws `NamesMatter`. */
+  /** Returns the decided properties as a bit mask. Throws `NamesMatter` if a renaming changes the result. */
   private decided(among: number, decides: (test: Test<P, History>, names: Names | undefined) => boolean): number {
     let bits = 0
     for (const [i, test] of this.tests.entries()) {

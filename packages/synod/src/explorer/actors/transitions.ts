@@ -8,7 +8,7 @@ import { permutations } from '../symmetry.ts'
 import { Budget, type Cost } from './budget.ts'
 import { Directory } from './directory.ts'
 import type { Image, NodeEvent } from './image.ts'
-import { Names, NamesMatter, outcomesText, underAllNames } from './names.ts'
+import { Names, NamesMatter, outcomesText, underAllRenamings } from './names.ts'
 import { HandlerRunner } from './handler-runner.ts'
 import type {
   DurableOf,
@@ -23,33 +23,33 @@ import type {
 
 type ImageOf<P extends Participant> = Image<StateOf<P>, MessageOf<P>, DurableOf<P>>
 
-/** `looked`: for how many envelopes this was computed. `words`: words of bits, each after its position. */
+/** A sparse bit set: `words` alternates positions and words. It covers the first `examined` envelopes. */
 export interface NewlyIrrelevant {
-  readonly looked: number
+  readonly examined: number
   readonly words: readonly number[]
 }
 
-/** One outcome of an event at a node, as numbers. */
+/** One outcome of an event at a node, as interned IDs. */
 export interface Transition {
   /** The node's next image. */
   readonly component: number
   /** The sent envelopes. */
   readonly sends: readonly number[]
-  /** What the history may record; -1: nothing. */
+  /** The ID of the outputs for the history, or -1 if there are none. */
   readonly outputs: number
   /** The event had no effect. */
   readonly idle: boolean
   /** The transition leads beyond the bounds. */
   readonly beyond: boolean
-  /** The messages that become irrelevant by it; undefined: not computed yet. */
+  /** The messages that this transition makes irrelevant. Computed on demand. */
   newlyIrrelevant: NewlyIrrelevant | undefined
 }
 
 /** A local event: any event on one node other than the delivery of a message in flight. */
-export interface OwnEvent<Message> {
+export interface LocalEvent<Message> {
   readonly slot: number
   readonly event: NodeEvent<Message>
-  /** Undefined: it may happen any number of times. */
+  /** Undefined if the event may happen any number of times. */
   readonly cost: Cost | undefined
 }
 
@@ -76,15 +76,15 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   /** Some node has failed in some state. */
   anyFailed = false
   readonly budget: Budget
-  /** All renamings but the identity, if nodes may exchange their names. */
+  /** All renamings except the identity. Empty without symmetry reduction. */
   readonly renamings: readonly Names[]
   private readonly system: System<P, Env, History>
   private readonly runners: readonly HandlerRunner<P, Env, History>[]
   private readonly components = new Interner<Component<P>>()
   private readonly images = new Pool()
   private readonly views: SituationNode<StateOf<P>>[] = []
-  private readonly own = new Interner<OwnEvent<MessageOf<P>>>()
-  private readonly ownOf: (readonly Happening[])[] = []
+  private readonly own = new Interner<LocalEvent<MessageOf<P>>>()
+  private readonly localEventsOf: (readonly Happening[])[] = []
   private readonly memo = new PairMap()
   private readonly results: (readonly Transition[])[] = [[]]
 
@@ -146,18 +146,18 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   }
 
   /** Returns a node's possible local events. */
-  ownEvents(component: number): readonly Happening[] {
-    return (this.ownOf[component] ??= this.eventsAt(component))
+  localEvents(component: number): readonly Happening[] {
+    return (this.localEventsOf[component] ??= this.eventsAt(component))
   }
 
-  /** The results of such an event. */
+  /** Returns the transitions of a local event. */
   of(own: Happening, component: number): readonly Transition[] {
     if (own.transitions === undefined) own.transitions = this.happening(component, own.number)
     else this.lookups++
     return own.transitions
   }
 
-  ownEvent(own: number): OwnEvent<MessageOf<P>> {
+  localEvent(own: number): LocalEvent<MessageOf<P>> {
     return this.own.value(own)
   }
 
@@ -165,16 +165,16 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   timeouts(component: number): number[] {
     const { slot, image } = this.components.value(component)
     if (image.phase !== 'up') return []
-    return image.timers.map((timer) => this.ownNumber(slot, { type: 'timeout', timer }, this.budget.timer(timer)))
+    return image.timers.map((timer) => this.localEventId(slot, { type: 'timeout', timer }, this.budget.timer(timer)))
   }
 
-  private ownNumber(slot: number, event: NodeEvent<MessageOf<P>>, cost: Cost | undefined): number {
+  private localEventId(slot: number, event: NodeEvent<MessageOf<P>>, cost: Cost | undefined): number {
     return this.own.number({ slot, event, cost }, encode([slot, event]))
   }
 
   /** The results of the first start. */
   firstStarts(slot: number): readonly Transition[] {
-    const number = this.ownNumber(slot, { type: 'restart' }, undefined)
+    const number = this.localEventId(slot, { type: 'restart' }, undefined)
     return this.happening(this.neverStarted(slot), number)
   }
 
@@ -220,7 +220,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   }
 
   private isWithin(state: StateOf<P>, within: (state: StateOf<P>) => boolean): boolean {
-    return underAllNames('`within`', this.renamings, (renamed) =>
+    return underAllRenamings('`within`', this.renamings, (renamed) =>
       notPromise(within(renamed(state)), 'the bound', 'within'),
     )
   }
@@ -228,7 +228,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   private mayFire(timer: TimerName, state: StateOf<P>): boolean {
     const { fires } = this.system.bounds ?? {}
     if (fires === undefined) return true
-    return underAllNames('`fires`', this.renamings, (renamed) =>
+    return underAllRenamings('`fires`', this.renamings, (renamed) =>
       notPromise(fires(renamed(timer), renamed(state)), 'the bound', 'fires'),
     )
   }
@@ -238,7 +238,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     const { inputs = [] } = this.system.bounds ?? {}
     const { recovers = true, byzantine = {} } = this.system
     const { budget } = this
-    const events: Omit<OwnEvent<MessageOf<P>>, 'slot'>[] = []
+    const events: Omit<LocalEvent<MessageOf<P>>, 'slot'>[] = []
     if (image.phase === 'down' && recovers) events.push({ event: { type: 'restart' }, cost: undefined })
     if (image.phase === 'up') {
       if (image.unsynced.length > 0) events.push({ event: { type: 'sync' }, cost: undefined })
@@ -251,16 +251,16 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
         for (const message of messages) events.push({ event: { type: 'deliver', from, message }, cost: undefined })
     }
     return events.map(({ event, cost }) => ({
-      number: this.ownNumber(slot, event, cost),
+      number: this.localEventId(slot, event, cost),
       cost,
       transitions: undefined,
     }))
   }
 
   private runner(slot: number): HandlerRunner<P, Env, History> {
-    const stage = this.runners[slot]
-    if (stage === undefined) throw new RangeError(`there is no node ${slot}`)
-    return stage
+    const runner = this.runners[slot]
+    if (runner === undefined) throw new RangeError(`there is no node ${slot}`)
+    return runner
   }
 
   private node(slot: number): NodeId {

@@ -1,7 +1,7 @@
 import type { Model, ModelState } from '../model.ts'
 import { majorities, upTo } from './quorums.ts'
 
-/** The last ballot in which the acceptor voted, and the value; -1 and none: it has not voted. */
+/** The acceptor's last vote. Its ballot is -1 if the acceptor has not voted. */
 interface Vote {
   readonly ballot: number
   readonly value: number | undefined
@@ -23,13 +23,13 @@ type State = ModelState<Acceptor, null, Message>
 export interface LamportPaxosBounds {
   readonly acceptors: number
   readonly values: number
-  /** Ballots are 0 to this. */
+  /** The highest ballot, counting from 0. */
   readonly maxBallot: number
 }
 
 /**
- * Lamport's specification of Paxos ("Paxos" in the examples of TLA+). Leaders are not modelled: a 1a may be sent at any
- * time, and a 2a once in each ballot. Messages are sent once and stay; each may be received never, once or many times.
+ * Lamport's specification of Paxos ("Paxos" in the TLA+ examples). Leaders are not modeled: a 1a may be sent at any
+ * time, and a 2a once in each ballot. Sent messages are never removed, so each may be received any number of times.
  */
 export function lamportPaxos({ acceptors, values, maxBallot }: LamportPaxosBounds): Model<Acceptor, null, Message> {
   const ballots = upTo(maxBallot)
@@ -72,8 +72,8 @@ function answer(state: State, message: Message, take: Parameters<Model<Acceptor,
 }
 
 /**
- * In how many ways the condition of phase 2a holds for a value: for each quorum, the number of its highest votes that
- * are for the value. TLC counts a successor for each.
+ * Counts the witnesses of phase 2a's precondition for a value, because TLC generates a successor for each. A quorum
+ * contributes its highest votes for the value, or one witness if it has not voted.
  */
 function waysToPropose({ messages }: State, ballot: number, value: number, quorums: readonly number[][]): number {
   const promises = messages.filter((message) => message.type === '1b' && message.ballot === ballot)

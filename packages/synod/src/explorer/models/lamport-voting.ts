@@ -9,7 +9,7 @@ interface Vote {
 
 interface Acceptor {
   readonly maxBal: number
-  /** Sorted by ballot: there is at most one in each. */
+  /** Sorted by ballot, with at most one vote per ballot. */
   readonly votes: readonly Vote[]
 }
 
@@ -18,9 +18,9 @@ type State = ModelState<Acceptor, null, never>
 export interface VotingBounds {
   readonly acceptors: number
   readonly values: number
-  /** Ballots are 0 to this. */
+  /** The highest ballot, counting from 0. */
   readonly maxBallot: number
-  /** Acceptors and values are renamed. */
+  /** Enables symmetry reduction over acceptors and values. */
   readonly symmetric?: boolean
 }
 
@@ -76,8 +76,8 @@ function isChosen({ processes }: State, quorums: readonly number[][], ballot: nu
 }
 
 /**
- * Whether a quorum shows that the value is safe: all of its acceptors have entered the ballot, and there is a lower one
- * (-1: none) in which one of them voted for the value, if it is a ballot, and after which none of them voted.
+ * Whether a quorum shows that the value is safe. All its acceptors must have entered the ballot. If any has voted in a
+ * lower ballot, the highest such vote must be for this value.
  */
 function showsSafe({ processes }: State, quorum: readonly number[], ballot: number, value: number): boolean {
   const members = processes.filter((_, i) => quorum.includes(i))
@@ -91,16 +91,16 @@ function showsSafe({ processes }: State, quorum: readonly number[], ballot: numb
 
 function renamings(acceptors: number, values: number): ModelRenaming<Acceptor, null, never>[] {
   const all = permutations(acceptors).flatMap((order) =>
-    permutations(values).map((dye): ModelRenaming<Acceptor, null, never> => ({
+    permutations(values).map((valueOrder): ModelRenaming<Acceptor, null, never> => ({
       number: (acceptor) => order[acceptor] ?? acceptor,
       process: ({ maxBal, votes }) => ({
         maxBal,
-        votes: votes.map(({ ballot, value }) => ({ ballot, value: dye[value] ?? value })),
+        votes: votes.map(({ ballot, value }) => ({ ballot, value: valueOrder[value] ?? value })),
       }),
       shared: (shared) => shared,
       message: (message) => message,
     })),
   )
-  // The first of each is the identity.
+  // The first renaming is the identity.
   return all.slice(1)
 }

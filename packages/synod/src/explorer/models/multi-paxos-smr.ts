@@ -58,13 +58,13 @@ export interface MultiPaxosBounds {
   readonly replicas: number
   readonly writes: number
   readonly reads: number
-  /** Ballots are 1 to this. */
+  /** The highest ballot, counting from 1. */
   readonly maxBallot: number
 }
 
 /**
- * MultiPaxos-SMR from the examples of TLA+: a replicated register whose clients send each command once. Replicas are
- * renamed; a leader takes all replies at once; a ballot has one prepare.
+ * MultiPaxos-SMR from the TLA+ examples: a replicated register whose clients send each command once. It uses symmetry
+ * reduction over the replicas. A leader handles all replies in one step, and each ballot is prepared once.
  */
 export function multiPaxosSmr({
   replicas,
@@ -203,8 +203,8 @@ function handlePrepareReplies({ processes, messages }: State, i: number, majorit
   if (replies.length < majority) return undefined
   const instances = replica.instances.map((one, slot): Instance => {
     const command = highestVoted(replies.flatMap((votes) => votes[slot] ?? []))
-    const goesOn = one.status === 'preparing' || (one.status === 'empty' && command !== undefined)
-    return { ...one, status: goesOn ? 'accepting' : one.status, command }
+    const continues = one.status === 'preparing' || (one.status === 'empty' && command !== undefined)
+    return { ...one, status: continues ? 'accepting' : one.status, command }
   })
   return {
     process: [i, { ...replica, balPrepared: ballot, instances }],
@@ -253,7 +253,7 @@ function handleAcceptReplies({ processes, shared, messages }: State, i: number, 
   return { ...change, shared: { pending, observed }, sends: [{ type: 'commitNotice', upTo: slot + 1 }] }
 }
 
-/** Each client sees every event once. */
+/** Appends an event, unless it was already observed. */
 function observing(observed: readonly Observed[], event: Observed): readonly Observed[] {
   const text = JSON.stringify(event)
   return observed.some((one) => JSON.stringify(one) === text) ? observed : [...observed, event]

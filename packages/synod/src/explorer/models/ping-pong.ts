@@ -38,7 +38,7 @@ export class PingPong implements Protocol<State, Message, never> {
 }
 
 export interface PingPongBounds {
-  /** The greatest count. */
+  /** The highest count. */
   readonly maxCount: number
   readonly network: NetworkKind
   readonly lossy: boolean

@@ -6,14 +6,14 @@ import { search } from '../search/search.ts'
 import { publishedSpace, type Published } from './published.ts'
 import { srikanthToueg } from './srikanth-toueg.ts'
 
-// Goal: the explorer visits each state once and forgets none. Method: the numbers of states, transitions and levels that
-// other checkers have published for models of which the descriptions are exact (simulation-anchors, 3a and 3b).
+// Goal: the model checker visits every state exactly once. Method: compare its counts of states, transitions and levels
+// with those that other checkers published for the same models.
 
 const file = join(import.meta.dirname, '../../../testdata/state-counts/counts.json')
 const rows = (JSON.parse(readFileSync(file, 'utf8')) as Published[]).filter(({ reproduced }) => reproduced !== false)
 
-/** More than a second each, or gigabytes: `npm run explore:counts` has them. */
-const byHand = [
+/** These take over a second or gigabytes of memory, so only `npm run explore:counts` runs them. */
+const large = [
   'own-2pc-7',
   'own-single-copy-4c1s',
   'own-abd-2c3s',
@@ -22,10 +22,10 @@ const byHand = [
   'own-paxos-3c3s',
   'tlc-multipaxos-smr-small',
 ]
-/** Their states depend on the order of a search that takes more than one state for the same: symmetry.test.ts. */
-const trap = 'stateright-2pc-5-symmetry'
+/** This published count depends on the search order. See symmetry.test.ts. */
+const orderDependent = 'stateright-2pc-5-symmetry'
 
-/** `true`: each figure; otherwise those that are named. */
+/** `reproduced` is true if all figures were confirmed, or else names those that were. */
 function isReproduced({ reproduced }: Published, figure: 'generated' | 'depth'): boolean {
   return reproduced === true || (typeof reproduced === 'string' && reproduced.includes(figure))
 }
@@ -35,7 +35,7 @@ test('there are 35 rows', () => {
 })
 
 describe('as published', () => {
-  test.each(rows.filter(({ id }) => ![...byHand, trap].includes(id)))('$id: $distinct states', (row) => {
+  test.each(rows.filter(({ id }) => ![...large, orderDependent].includes(id)))('$id: $distinct states', (row) => {
     const { space, options } = publishedSpace(row)
     const { states, generated, depth } = search(space, options)
     expect(states).toBe(row.distinct)
@@ -44,13 +44,13 @@ describe('as published', () => {
       expect(generated, 'generated').toBe(row.generated)
   })
 
-  test('the whole graph of the two single copies, of which the search stops early', () => {
+  test('two single-copy registers have 62 states if the search does not stop early', () => {
     const { space } = publishedSpace({ ...rows[0], id: '', ...singleCopies })
     expect(search(space, { stop: 'never' }).states).toBe(62)
   })
 })
 
-test('with one liar more than the thresholds are made for, a broadcast is forged', () => {
+test('one Byzantine participant more than the thresholds tolerate can forge a broadcast', () => {
   const space = new ModelSpace(srikanthToueg({ participants: 4, faults: 1, liars: 2, isSent: false }))
   expect(JSON.stringify(search(space))).toContain('has accepted what the sender never sent')
 })

@@ -30,7 +30,7 @@ const names: Readonly<Record<string, string>> = {
   'srikanth-toueg-broadcast-no-initial': 'srikanth-toueg',
 }
 
-/** The space of such a row, and how its publisher searched it. */
+/** Returns a row's state space, and the search options that its publisher used. */
 export function publishedSpace(row: Published): { readonly space: Space; readonly options: SearchOptions } {
   if (row.id === 'stateright-single-copy-2c2s') {
     const system = { ...singleCopyRegister({ clients: 2, servers: 2 }), deliveryOrder: bySourceAndDestination }
@@ -45,25 +45,25 @@ export function publishedSpace(row: Published): { readonly space: Space; readonl
 }
 
 function chosenBy({ model, parameters, network = '', symmetry = 'none' }: Published): Chosen {
-  const whole = (name: string): number => Number(parameters[name])
-  // `0..2` and `1..2`: all ballots.
+  const integer = (name: string): number => Number(parameters[name])
+  // Ballots are given as a range, such as `0..2` or `1..2`.
   const ballots = String(parameters['ballots'] ?? '').split('..')[1]
   return {
-    clients: whole('clients'),
-    servers: whole('servers'),
+    clients: integer('clients'),
+    servers: integer('servers'),
     ordered: network.startsWith('ordered') ? 1 : 0,
-    managers: whole('resourceManagers'),
-    acceptors: whole('acceptors'),
-    values: whole('values'),
-    replicas: whole('replicas'),
-    writes: whole('writes'),
-    reads: whole('reads'),
-    participants: whole('n'),
-    faults: whole('t'),
-    liars: whole('f'),
+    managers: integer('resourceManagers'),
+    acceptors: integer('acceptors'),
+    values: integer('values'),
+    replicas: integer('replicas'),
+    writes: integer('writes'),
+    reads: integer('reads'),
+    participants: integer('n'),
+    faults: integer('t'),
+    liars: integer('f'),
     broadcast: model.endsWith('-no-initial') ? 0 : 1,
-    'max-ballot': ballots === undefined ? whole('maxBallot') : Number(ballots),
-    'max-count': whole('maxNat'),
+    'max-ballot': ballots === undefined ? integer('maxBallot') : Number(ballots),
+    'max-count': integer('maxNat'),
     duplicating: network.includes('unordered duplicating') ? 1 : 0,
     lossy: network.includes('lossy') ? 1 : 0,
     symmetry: symmetry.startsWith('full') ? 1 : 0,

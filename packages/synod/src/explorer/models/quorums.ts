@@ -7,7 +7,7 @@ export function subsets(count: number, size: number, from = 0): number[][] {
   return found
 }
 
-/** All majorities of the least size. */
+/** All minimal majorities. */
 export function majorities(count: number): number[][] {
   return subsets(count, Math.floor(count / 2) + 1)
 }

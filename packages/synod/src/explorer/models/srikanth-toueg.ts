@@ -5,22 +5,24 @@ export interface BroadcastBounds {
   /** The number of Byzantine participants that the thresholds tolerate. `liars` is the actual number. */
   readonly faults: number
   readonly liars: number
-  /** Whether the sender broadcasts. It may lie too, so its message reaches any set of the participants. */
+  /**
+   * Whether the sender broadcasts. It may be Byzantine too, so its message can reach any subset of the participants.
+   */
   readonly isSent: boolean
 }
 
 interface Participant {
   readonly phase: 'idle' | 'asked' | 'echoed' | 'accepted'
-  /** The participants whose echo it has, in ascending order. */
+  /** The participants whose echoes it has received, in ascending order. */
   readonly heard: readonly number[]
 }
 
-/** The liars are shared state, and each message is the number of the participant that has echoed. */
+/** The shared state lists the Byzantine participants. Each message is an echo, represented by its sender's index. */
 type State = ModelState<Participant, readonly number[], number>
 
 /**
- * Reliable broadcast without signatures (Srikanth and Toueg 1987, Figure 7), with the states of `bcastByz` in the examples
- * of TLA+. A liar takes no steps: any participant may have its echo at any time.
+ * Reliable broadcast without signatures (Srikanth and Toueg 1987, Figure 7), with the states of `bcastByz` in the TLA+
+ * examples. A Byzantine participant takes no steps: any other may receive its echo at any time.
  */
 export function srikanthToueg(bounds: BroadcastBounds): Model<Participant, readonly number[], number> {
   const everyone = Array.from({ length: bounds.participants }, (_, i) => i)

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, inject, test } from 'vitest'
 import type { Published } from './published.ts'
 
-// Goal: the numbers of states that the tests and `npm run explore:counts` hold the explorer to are those that others published.
+// Goal: the state counts that the tests and `npm run explore:counts` expect match the published ones.
 
 const own = join(import.meta.dirname, '../../../testdata/state-counts/counts.json')
 const theirs = join(inject('published')['state-counts'] ?? '', 'state-counts/counts.json')

@@ -14,7 +14,10 @@ type Message = { readonly type: 'prepared'; readonly manager: number } | { reado
 
 type State = ModelState<Manager, Transaction, Message>
 
-/** Two-phase commit, as Gray and Lamport specify it ("Consensus on Transaction Commit", 2006): messages are sent once and stay. */
+/**
+ * Two-phase commit, as Gray and Lamport specify it ("Consensus on Transaction Commit", 2006). Messages are never
+ * removed.
+ */
 export function twoPhaseCommit(managers: number, symmetric = false): Model<Manager, Transaction, Message> {
   const ids = Array.from({ length: managers }, (_, i) => i)
   const processes = ids.map((): Manager => 'working')
@@ -31,8 +34,8 @@ export function twoPhaseCommit(managers: number, symmetric = false): Model<Manag
         take('the transaction manager aborts', { shared: { ...tm, state: 'aborted' }, sends: [{ type: 'abort' }] })
       }
       for (const [i, rm] of rms.entries()) {
-        const hasToldSo = messages.some((message) => message.type === 'prepared' && message.manager === i)
-        if (tm.state === 'init' && hasToldSo) {
+        const hasSentPrepared = messages.some((message) => message.type === 'prepared' && message.manager === i)
+        if (tm.state === 'init' && hasSentPrepared) {
           const prepared = [...new Set([...tm.prepared, i])].toSorted((a, b) => a - b)
           take(`the transaction manager hears that ${i} is prepared`, { shared: { ...tm, prepared } })
         }

@@ -46,7 +46,7 @@ export function checkLiveness(space: Space, known: Fingerprints, parents: Number
     for (const edge of loop) {
       const [wanted, target] = [graph.event(edge), graph.target(edge)]
       const step = stepTo(space, at, (next, event) => event === wanted && known.find(next) === target)
-      path.push(step.told)
+      path.push(step.described)
       at = step.next
     }
     const ending = loop.length === 0 ? 'nothing more has to happen' : 'the remaining events can repeat forever'

@@ -5,10 +5,10 @@ import { replay } from './path.ts'
 import { randomWalk } from './random-walk.ts'
 import { search } from './search.ts'
 
-// Goal: what is found can be gone to again. Method: models of which the state that breaks something is reached from one
-// of several initial states only, or under names that the search has exchanged; each path is replayed.
+// Goal: every counterexample can be replayed. Method: models whose violation is reachable from only one of several
+// initial states, or is found under symmetry reduction.
 
-/** Counts to 3, from one of several numbers; those below 0 stand. */
+/** Counts up to 3 from each initial value. Negative values never change. */
 function counting(...from: readonly number[]): Model<number, null, never> {
   return {
     initial: from.map((start) => ({ processes: [start], shared: null, messages: [] })),
@@ -24,7 +24,7 @@ function counting(...from: readonly number[]): Model<number, null, never> {
 test.each([
   ['searched', search],
   ['walked at random', (space: ModelSpace<number, null, never>) => randomWalk(space, { walks: 20 })],
-] as const)('a path has the initial state that it begins at: %s', (_, explore) => {
+] as const)('a path records its initial state: %s', (_, explore) => {
   const space = new ModelSpace(counting(-1, 1))
   const [finding] = explore(space).findings
   expect(finding?.start.number).toBe(1)
@@ -35,7 +35,7 @@ test.each([
   expect(replay(space, 2, []).at).toBe('start')
 })
 
-test('a path of a search under symmetry keeps to the names that it began with', () => {
+test('a path that is found under symmetry reduction uses consistent node names', () => {
   const exchanged = (process: number): number => 1 - process
   const race: Model<number, null, never> = {
     initial: [{ processes: [0, 0], shared: null, messages: [] }],

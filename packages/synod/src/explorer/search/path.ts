@@ -44,8 +44,8 @@ export interface Path {
 }
 
 /**
- * A path is kept as a list of parents. The event of each step is found again by trying all of them. States that differ
- * only by names have one number, but a path keeps the names with which it began.
+ * Reconstructs a path from parent links, finding each step's event by trying all successors. Symmetric states share one
+ * index, but the path keeps the node names of its initial state.
  */
 export function pathTo(space: Space, index: number, parents: Numbers, known: Fingerprints): Path {
   const indexes = [index]
@@ -54,11 +54,11 @@ export function pathTo(space: Space, index: number, parents: Numbers, known: Fin
   const { representative = (state) => state } = space
   const isNumbered = (state: Int32Array, wanted: number): boolean => known.find(representative(state)) === wanted
   const first = initials(space).findIndex((start) => isNumbered(start, indexes[0] ?? 0))
-  let { state, told: start } = startAt(space, first)
+  let { state, described: start } = startAt(space, first)
   const steps: Step[] = []
   for (const wanted of indexes.slice(1)) {
     const step = stepTo(space, state, (next) => isNumbered(next, wanted))
-    steps.push(step.told)
+    steps.push(step.described)
     state = step.next
   }
   return { start, steps, state }
@@ -72,18 +72,18 @@ export function initials(space: Space): Int32Array[] {
 }
 
 /** An initial state, as the beginning of a path. */
-export function startAt(space: Space, number: number): { readonly told: Start; readonly state: Int32Array } {
+export function startAt(space: Space, number: number): { readonly described: Start; readonly state: Int32Array } {
   const state = present(initials(space)[number], 'a path begins at an initial state')
-  return { told: { number, state: space.stateText(state) }, state }
+  return { described: { number, state: space.stateText(state) }, state }
 }
 
-/** The first successor with this event and alternative. */
+/** Returns the first successor that `isWanted` accepts. */
 export function stepTo(
   space: Space,
   state: Int32Array,
   isWanted: (next: Int32Array, event: number) => boolean,
-): { told: Step; next: Int32Array } {
-  let found: { told: Step; next: Int32Array } | undefined
+): { described: Step; next: Int32Array } {
+  let found: { described: Step; next: Int32Array } | undefined
   const seen: Record<string, number> = {}
   space.successors(widened(space, state), (next, event) => {
     if (found !== undefined) return
@@ -91,7 +91,7 @@ export function stepTo(
     const alternative = seen[text] ?? 0
     seen[text] = alternative + 1
     if (!isWanted(next, event)) return
-    found = { told: { event: text, alternative, state: space.stateText(next) }, next: next.slice() }
+    found = { described: { event: text, alternative, state: space.stateText(next) }, next: next.slice() }
   })
   assert(found !== undefined, 'each step of a path is a transition')
   return found

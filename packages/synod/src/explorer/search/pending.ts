@@ -3,7 +3,7 @@ import { zeros } from '../memory.ts'
 
 const chunkWords = 1 << 16
 
-/** A part of the queue; the words between `from` and `to` wait. */
+/** A part of the queue. The words from `from` to `to` are in use. */
 interface Chunk {
   readonly words: Int32Array
   from: number
@@ -29,7 +29,7 @@ export class Pending {
   push(state: Int32Array, index: number, from: number = 0, to: number = state.length): void {
     let length = to - from
     while (length > 0 && state[from + length - 1] === 0) length--
-    const chunk = this.room(length + 3)
+    const chunk = this.chunkWithSpace(length + 3)
     const { words } = chunk
     let at = chunk.to
     words[at++] = length
@@ -40,9 +40,9 @@ export class Pending {
     this.count++
   }
 
-  /** Takes the oldest state: fills `state`, which is wide enough for each, and returns its number. */
+  /** Removes the oldest state, copies it into `state`, which must be long enough, and returns its index. */
   shift(state: Int32Array): number {
-    const chunk = present(this.chunks[this.first], 'a state waits')
+    const chunk = present(this.chunks[this.first], 'the queue must not be empty')
     const length = chunk.words[chunk.from] ?? 0
     const index = read(chunk.words, chunk.from, length, state)
     chunk.from += length + 3
@@ -51,12 +51,12 @@ export class Pending {
     return index
   }
 
-  /** Takes the newest state. */
+  /** Like `shift`, for the newest state. */
   pop(state: Int32Array): number {
-    const last = present(this.chunks.at(-1), 'a state waits')
-    // The memory was reserved for states that did not come.
+    const last = present(this.chunks.at(-1), 'the queue must not be empty')
+    // The last chunk may have been reserved but never used.
     if (last.from === last.to) this.chunks.pop()
-    const chunk = present(this.chunks.at(-1), 'a state waits')
+    const chunk = present(this.chunks.at(-1), 'the queue must not be empty')
     const length = chunk.words[chunk.to - 1] ?? 0
     chunk.to -= length + 3
     const index = read(chunk.words, chunk.to, length, state)
@@ -69,28 +69,28 @@ export class Pending {
    * Reserves memory for `states` more states with `words` words in total. Throws `OutOfMemory` without losing any
    * entry.
    */
-  makeRoom(words: number, states: number): void {
-    this.room(words + 3 * states)
+  reserve(words: number, states: number): void {
+    this.chunkWithSpace(words + 3 * states)
   }
 
-  private room(words: number): Chunk {
+  private chunkWithSpace(words: number): Chunk {
     const last = this.chunks.at(-1)
     if (last !== undefined && last.to + words <= last.words.length) return last
-    const chunk = { words: this.emptied(words), from: 0, to: 0 }
+    const chunk = { words: this.allocate(words), from: 0, to: 0 }
     if (last !== undefined && last.from === last.to) this.chunks.pop()
     this.chunks.push(chunk)
     return chunk
   }
 
-  /** Uses an old chunk again, which saves garbage collections. */
-  private emptied(words: number): Int32Array {
+  /** Reuses the spare chunk if possible, which reduces garbage collection. */
+  private allocate(words: number): Int32Array {
     const { spare } = this
     if (words > chunkWords || spare === undefined) return zeros(Math.max(chunkWords, words))
     this.spare = undefined
     return spare
   }
 
-  /** Releases chunks that are done; the list of them is shortened only now and then. */
+  /** Releases the first chunk. Released chunks are removed from the list in batches. */
   private dropFirst(): void {
     const words = this.chunks[this.first]?.words
     if (words?.length === chunkWords) this.spare = words

@@ -6,7 +6,7 @@ import type { Space } from '../space.ts'
 import { unchecked } from './liveness.ts'
 import { initials, startAt, stepTo, widened, type Finding, type Step } from './path.ts'
 import { commonRules, searchAdvice } from './search-rules.ts'
-import { Decided, finding, toItsEnd } from './search.ts'
+import { Decided, finding, runToEnd } from './search.ts'
 import type { Searching, SearchOptions, SearchReport } from './search.ts'
 
 /** Options for `randomWalk`. */
@@ -26,7 +26,7 @@ const rules: Rules<WalkOptions> = { walks: aPositiveNumber, steps: aNonNegativeN
  * `steps` events. The first violation ends the search.
  */
 export function randomWalk(space: Space, options: WalkOptions = {}): SearchReport {
-  return toItsEnd(walking(space, options))
+  return runToEnd(walking(space, options))
 }
 
 /** Like `randomWalk`, but yields its progress so that the caller can stop it. */
@@ -65,7 +65,7 @@ class Walker {
     this.decided = new Decided(space)
   }
 
-  /** One more walk. Throws `OutOfMemory`, and then keeps what it found. */
+  /** Runs one walk. If it throws `OutOfMemory`, the findings so far are kept. */
   walk(steps: number): void {
     const { space, stream } = this
     if (this.starts.length === 0) this.starts = initials(space)
@@ -82,7 +82,7 @@ class Walker {
       }
       const chosen = choose(stream, next.length)
       choices.push(chosen)
-      state = present(next[chosen], 'it is one of them')
+      state = present(next[chosen], 'the chosen successor must exist')
     }
   }
 
@@ -93,7 +93,7 @@ class Walker {
     // The last state is checked even if there is no memory for it.
     this.isBroken = decided.examine(state, 0, 'violation')
     while (findings.length < decided.indexes.length)
-      findings.push(told(space, decided.indexes[findings.length]?.[0] ?? 0, start, choices))
+      findings.push(described(space, decided.indexes[findings.length]?.[0] ?? 0, start, choices))
     this.known.add(representative(state))
   }
 
@@ -107,15 +107,15 @@ class Walker {
 }
 
 /** Repeats the walk, and describes each step. */
-function told(space: Space, property: number, start: number, choices: readonly number[]): Finding {
+function described(space: Space, property: number, start: number, choices: readonly number[]): Finding {
   const begin = startAt(space, start)
   const steps: Step[] = []
   let { state } = begin
   for (const choice of choices) {
     let at = 0
     const step = stepTo(space, state, () => at++ === choice)
-    steps.push(step.told)
+    steps.push(step.described)
     state = step.next
   }
-  return finding(space, property, { start: begin.told, steps, state: widened(space, state) })
+  return finding(space, property, { start: begin.described, steps, state: widened(space, state) })
 }

@@ -10,23 +10,23 @@ import { randomWalk } from './random-walk.ts'
 import { searchingWithSleepSets, searchWithSleepSets } from './sleep-sets.ts'
 
 // Goal: a search that ends early reports that, and claims nothing about states that it did not check. Method: limits on
-// the number of states, an engine without memory, and a caller that stops it.
+// the number of states, failing allocations, and a caller that stops it.
 
 afterEach(() => void vi.unstubAllGlobals())
 
-describe('beyond the most states', () => {
+describe('at the state limit', () => {
   const twoCopies = (): Space => new ActorSpace(singleCopyRegister({ clients: 2, servers: 2 }))
 
   test.each<[string, (maxStates: number) => SearchReport]>([
     ['breadth first', (maxStates) => search(twoCopies(), { maxStates })],
     ['depth first', (maxStates) => search(twoCopies(), { maxStates, order: 'depth' })],
     ['with sleep sets', (maxStates) => searchWithSleepSets(twoCopies(), { maxStates })],
-  ])('each state that is counted was judged, %s', (_, explore) => {
+  ])('every counted state has been checked, %s', (_, explore) => {
     const whole = search(twoCopies(), { stop: 'never' }).states
     for (let maxStates = 1; maxStates < whole; maxStates++) {
       const { states, findings, pending } = explore(maxStates)
       const isBroken = findings.some(({ kind }) => kind === 'always')
-      // The whole graph has no violation in fewer states than the shortest way to one.
+      // A search that has not reached the violation must report unexpanded states.
       if (!isBroken) expect(pending, `${maxStates} of ${states}`).toBeGreaterThan(0)
     }
     const found = search(twoCopies(), { maxStates: 24 }).findings.filter(({ kind }) => kind === 'always')
@@ -34,9 +34,9 @@ describe('beyond the most states', () => {
   })
 })
 
-describe('no room for more states', () => {
-  /** As an engine is that can have arrays of so many numbers at most. */
-  function roomFor(most: number): void {
+describe('running out of memory', () => {
+  /** Makes the allocation of longer arrays fail. */
+  function limitArrayLength(most: number): void {
     const Narrow = new Proxy(Int32Array, {
       construct(array, [length]: [number]) {
         if (length > most) throw new RangeError('Array buffer allocation failed')
@@ -51,20 +51,20 @@ describe('no room for more states', () => {
     ['depth first', (space) => search(space, { order: 'depth' })],
     ['with sleep sets', (space) => searchWithSleepSets(space)],
     ['at random', (space) => randomWalk(space, { walks: 100_000 })],
-  ])('ends the search with what it has seen, %s', (how, explore) => {
-    roomFor(65_536)
+  ])('ends the search with a partial report, %s', (how, explore) => {
+    limitArrayLength(65_536)
     const { states, outOfMemory, complete, pending, findings } = explore(
       new ActorSpace(paxosRegister({ clients: 2, servers: 3 })),
     )
     expect({ outOfMemory, complete }).toEqual({ outOfMemory: true, complete: false })
     expect(states).toBeGreaterThan(1000)
     expect(states).toBeLessThan(16_668)
-    // Walks leave more than they could count.
+    // Random walks do not count pending states.
     expect(pending > 0).toBe(how !== 'at random')
     expect(findings.filter(({ kind }) => kind === 'always')).toEqual([])
   })
 
-  test('an error of the model is none of these', () => {
+  test('is not confused with a RangeError from the model', () => {
     const model: Model<number, null, never> = {
       initial: [{ processes: [0], shared: null, messages: [] }],
       actions: () => {
@@ -78,16 +78,16 @@ describe('no room for more states', () => {
 test.each([
   ['breadth first', searching],
   ['with sleep sets', searchingWithSleepSets],
-] as const)('a caller that has seen enough gets what was seen, %s', (_, begin) => {
-  const goingOn = begin(new ActorSpace(paxosRegister({ clients: 2, servers: 3 })))
-  const { value: progress, done } = goingOn.next()
+] as const)('a caller that stops the search gets a partial report, %s', (_, begin) => {
+  const run = begin(new ActorSpace(paxosRegister({ clients: 2, servers: 3 })))
+  const { value: progress, done } = run.next()
   expect(done).toBe(false)
-  const { value: report } = goingOn.next(false)
+  const { value: report } = run.next(false)
   expect(report).toMatchObject({ states: progress.states, outOfMemory: false })
   expect('complete' in report && report.complete).toBe(false)
 })
 
-test('more properties than can be told apart are refused', () => {
+test('more than 32 properties are rejected', () => {
   const properties = Array.from({ length: 33 }, (_, i) => ({
     kind: 'always' as const,
     name: `${i}`,

@@ -62,23 +62,23 @@ export interface Progress {
   readonly depth: number
 }
 
-/** Yields the progress; the search goes on unless the caller passes `false`. */
+/** Yields progress reports. The caller can stop the search by passing `false` to `next`. */
 export type Searching = Generator<Progress, SearchReport, boolean | undefined>
 
-/** How many states are expanded between two reports of progress. */
+/** The number of states that are expanded between progress reports. */
 export const statesPerProgress: number = 1 << 12
 
 /** The number of states to look up in one batch, which lets their memory accesses overlap. */
-const enough = 32
+const batchSize = 32
 
 /** Visits every reachable state once, and checks the properties in each. By default it stops at the first violation. */
 export function search(space: Space, options: SearchOptions = {}): SearchReport {
-  return toItsEnd(searching(space, options))
+  return runToEnd(searching(space, options))
 }
 
-export function toItsEnd(goingOn: Searching): SearchReport {
+export function runToEnd(run: Searching): SearchReport {
   for (;;) {
-    const { done, value } = goingOn.next()
+    const { done, value } = run.next()
     if (done === true) return value
   }
 }
@@ -91,29 +91,29 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
   const decided = new Decided(space)
   const { known, pending } = frontier
   let isDecided = false
-  let goesOn = frontier.begin()
-  for (let expanded = 1; pending.size > 0 && goesOn && !isDecided; expanded++) {
+  let continues = frontier.begin()
+  for (let expanded = 1; pending.size > 0 && continues && !isDecided; expanded++) {
     const index = frontier.take()
     isDecided = decided.examine(frontier.state, index, stop)
     if (isDecided) break
-    goesOn = frontier.expand(index, maxStates) && known.size <= maxStates
-    if (!goesOn || expanded % statesPerProgress !== 0) continue
-    goesOn = frontier.settle() && (yield { states: known.size, depth: frontier.depth }) !== false
+    continues = frontier.expand(index, maxStates) && known.size <= maxStates
+    if (!continues || expanded % statesPerProgress !== 0) continue
+    continues = frontier.settle() && (yield { states: known.size, depth: frontier.depth }) !== false
   }
-  goesOn = frontier.settle() && goesOn
+  continues = frontier.settle() && continues
   // One more state is pending if there was no memory for its successors.
   const left = pending.size + (frontier.outOfMemory ? 1 : 0)
   const { depth } = frontier
   // Unexpanded states are checked too, so that no counted state has an unreported violation.
-  for (let judged = 1; pending.size > 0 && !isDecided && !goesOn; judged++) {
+  for (let checked = 1; pending.size > 0 && !isDecided && !continues; checked++) {
     const index = frontier.take()
     isDecided = decided.examine(frontier.state, index, stop)
-    if (judged % statesPerProgress === 0) yield { states: known.size, depth }
+    if (checked % statesPerProgress === 0) yield { states: known.size, depth }
   }
   const findings = decided.indexes.map(([property, index]) =>
     finding(space, property, pathTo(space, index, frontier.parents, known)),
   )
-  const complete = goesOn && !isDecided
+  const complete = continues && !isDecided
   let liveness = unchecked(space)
   if (complete && !findings.some(({ kind }) => kind === 'always'))
     frontier.outOfMemory = !withinMemory(() => void (liveness = checkLiveness(space, known, frontier.parents)))
@@ -188,11 +188,11 @@ class Frontier {
     if (this.generated === before) this.ends++
     // The found states are looked up at once if the next step depends on which of them are new.
     const isAwaited = this.order === 'depth' || pending.size === 0 || index + 1 >= this.levelEnd
-    const isDue = batch.count >= enough || known.size + batch.count > maxStates
+    const isDue = batch.count >= batchSize || known.size + batch.count > maxStates
     return isAwaited || isDue || this.outOfMemory ? this.settle() : true
   }
 
-  /** Looks up the found states, and keeps the new ones for expansion. False: there was no memory for them. */
+  /** Looks up the found states, and keeps the new ones for expansion. Returns false if memory ran out. */
   settle(): boolean {
     if (this.batch.count > 0) this.outOfMemory = !withinMemory(() => this.enter()) || this.outOfMemory
     return !this.outOfMemory
@@ -200,9 +200,9 @@ class Frontier {
 
   private enter(): void {
     const { batch, known, parents, pending } = this
-    // Every known state also has a place among the pending ones.
-    parents.makeRoom(batch.count)
-    pending.makeRoom(batch.from(batch.count), batch.count)
+    // Reserve memory first, so that no state becomes known without being queued.
+    parents.reserve(batch.count)
+    pending.reserve(batch.from(batch.count), batch.count)
     known.addAll(batch)
     for (let i = 0; i < batch.count; i++) {
       const index = batch.numbers[i] ?? 0
@@ -222,7 +222,7 @@ export function finding(space: Space, property: number, { start, steps, state }:
 
 /** The decided properties, each with the first state that decides it. */
 export class Decided {
-  /** Property and state. */
+  /** Pairs of a property's index and a state's index. */
   readonly indexes: (readonly [number, number])[] = []
   private readonly space: Space
   private open: number

@@ -8,10 +8,10 @@ import { unchecked } from './liveness.ts'
 import { pathTo } from './path.ts'
 import { Pending } from './pending.ts'
 import { commonRules, searchAdvice } from './search-rules.ts'
-import { statesPerProgress, Decided, finding, toItsEnd } from './search.ts'
+import { statesPerProgress, Decided, finding, runToEnd } from './search.ts'
 import type { Searching, SearchOptions, SearchReport } from './search.ts'
 
-/** Events, sorted. */
+/** A sorted list of event IDs. */
 type Events = readonly number[]
 
 /** Options for `searchWithSleepSets`. */
@@ -24,7 +24,7 @@ const rules: Rules<SleepOptions> = { stop: oneOf('violation', 'never'), ...commo
  * only one of their orders (sleep sets, Godefroid 1996). Its counterexamples may not be the shortest.
  */
 export function searchWithSleepSets(space: Space, options: SleepOptions = {}): SearchReport {
-  return toItsEnd(searchingWithSleepSets(space, options))
+  return runToEnd(searchingWithSleepSets(space, options))
 }
 
 /**
@@ -45,7 +45,9 @@ class SleepSearch {
   private readonly sets = new Interner<Events>()
   /** The sleeping events of each state. */
   private readonly asleep = new Numbers()
-  /** For each pending state: its set of sleeping events, and the set of events to expand; -1: all others. */
+  /**
+   * Two set IDs for each pending state: its sleeping events, and the events to expand, or -1 for all that are awake.
+   */
   private readonly tasks: number[] = []
   private generated = 0
   private ends = 0
@@ -53,15 +55,15 @@ class SleepSearch {
   constructor(space: Space, seed: number | undefined) {
     this.space = space
     this.known = new Fingerprints(seed)
-    this.independence = present(space.independence, 'it is known which events of the space commute')
+    this.independence = present(space.independence, 'sleep sets require a space that defines `independence`')
   }
 
   *run(stop: 'violation' | 'never', maxStates: number): Searching {
     const { space, known, pending, parents } = this
     const decided = new Decided(space)
     const none = this.sets.number([])
-    let hasRoom = withinMemory(() => space.starts((state) => this.reach(state, -1, none)))
-    let goesOn = hasRoom
+    let hasMemory = withinMemory(() => space.starts((state) => this.reach(state, -1, none)))
+    let continues = hasMemory
     let isDecided = false
     let left = 0
     let state = new Int32Array(space.width)
@@ -72,13 +74,13 @@ class SleepSearch {
       const sleeping = this.sets.value(this.tasks.pop() ?? none)
       // A found state is checked even if it is not expanded any more.
       isDecided = only < 0 && decided.examine(state, index, stop)
-      goesOn &&= known.size <= maxStates
-      if (goesOn && !isDecided) {
+      continues &&= known.size <= maxStates
+      if (continues && !isDecided) {
         const woken = only < 0 ? undefined : this.sets.value(only)
-        hasRoom = withinMemory(() => this.expand(state, index, sleeping, woken))
-        goesOn = hasRoom
-      } else if (!goesOn && only < 0) left++
-      if (taken % statesPerProgress === 0) goesOn = (yield { states: known.size, depth: 0 }) !== false && goesOn
+        hasMemory = withinMemory(() => this.expand(state, index, sleeping, woken))
+        continues = hasMemory
+      } else if (!continues && only < 0) left++
+      if (taken % statesPerProgress === 0) continues = (yield { states: known.size, depth: 0 }) !== false && continues
     }
     const findings = decided.indexes.map(([property, index]) =>
       finding(space, property, pathTo(space, index, parents, known)),
@@ -88,10 +90,10 @@ class SleepSearch {
       generated: this.generated,
       depth: 0,
       ends: this.ends,
-      outOfMemory: !hasRoom,
-      complete: goesOn && !isDecided,
+      outOfMemory: !hasMemory,
+      complete: continues && !isDecided,
       // One more state is pending if there was no memory for its successors.
-      pending: left + pending.size + (hasRoom ? 0 : 1),
+      pending: left + pending.size + (hasMemory ? 0 : 1),
       findings,
       unproven: unchecked(space).unproven,
       bytes: known.bytes,

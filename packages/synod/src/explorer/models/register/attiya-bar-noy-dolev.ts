@@ -2,10 +2,7 @@ import type { NodeId, Protocol } from '../../../core/index.ts'
 import { nothing, type RegisterEnvironment, type RegisterMessage } from './messages.ts'
 import { registerSystem, type RegisterBounds, type RegisterSystem } from './register-system.ts'
 
-/**
- * The version of a value: a time, and the server that wrote it. Of two with the same time, the one of the higher server
- * counts.
- */
+/** A value's version: a logical clock, and the writing server, which breaks ties. */
 interface Sequence {
   readonly clock: number
   readonly server: NodeId
@@ -26,7 +23,7 @@ type Message = RegisterMessage<Internal>
 
 /** The operation that a server carries out for a client. */
 type Phase =
-  /** Asks for the present version. `write`: undefined for a read. */
+  /** Queries the current version. `write` is undefined for a read. */
   | {
       readonly phase: 1
       readonly request: number
@@ -34,7 +31,7 @@ type Phase =
       readonly write: string | undefined
       readonly answers: Readonly<Record<NodeId, Versioned>>
     }
-  /** Sends the version that counts from now on. `read`: undefined for a write. */
+  /** Propagates the chosen version. `read` is undefined for a write. */
   | {
       readonly phase: 2
       readonly request: number
@@ -98,7 +95,7 @@ export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
     }
   }
 
-  /** Begins an operation. A server carries out one at a time, and does not answer others meanwhile. */
+  /** Begins an operation. A server runs one at a time, and ignores further requests meanwhile. */
   private begin(request: number, client: NodeId, write: string | undefined): void {
     const { state, env } = this
     if (state.phase !== undefined) return

@@ -2,19 +2,19 @@ import type { NodeId, Protocol } from '../../../core/index.ts'
 import { nameOf, type ClientMessage, type RegisterEnvironment } from './messages.ts'
 
 export interface ClientState {
-  /** The request that is not answered yet. */
+  /** The request in flight. */
   awaiting: number | undefined
   /** How many operations the client has begun. */
   operations: number
 }
 
 /**
- * When a client's answer enters the history. `accepted`: when the client waits for it. `delivered`: whenever it
- * arrives; if two servers answer the same request, that gives a wrong history for a correct protocol.
+ * When a response enters the history: only if the client is waiting for it (`accepted`), or whenever it arrives
+ * (`delivered`). The latter reports a false violation if two servers respond to one request.
  */
 export type AnswerCounts = 'accepted' | 'delivered'
 
-/** Puts a value, then gets it, each at another server. */
+/** Puts a value at one server, and then reads from the next. */
 export class RegisterClient implements Protocol<ClientState, ClientMessage, never> {
   state: ClientState = { awaiting: undefined, operations: 0 }
   private readonly env: RegisterEnvironment<never>

@@ -17,7 +17,7 @@ interface Finished extends InFlight {
 /** The clients' history. It has no times, only which operations had finished before others began. */
 export interface RegisterHistory {
   readonly clients: Readonly<Record<NodeId, ClientHistory>>
-  /** An answer without an invocation. */
+  /** Set after a response without an invocation. */
   readonly invalid?: true
 }
 
@@ -49,8 +49,7 @@ function answered(history: RegisterHistory, client: NodeId, answer: Answer): Reg
 }
 
 /**
- * Whether one order of the operations explains all answers. It tries the next operation of each client once those
- * before it are placed. An operation in flight may have happened or not.
+ * Whether some order of the operations explains all responses. An operation in flight may or may not have taken effect.
  */
 export function isLinearizable({ clients, invalid }: RegisterHistory): boolean {
   if (invalid === true) return false
@@ -76,14 +75,11 @@ interface Call {
   readonly put: string | undefined
   readonly seen: string | undefined
   readonly mayBeLeftOut: boolean
-  /** By client. */
+  /** For each client, the number of its operations that precede this one. */
   readonly after: readonly number[]
 }
 
-/**
- * Whether the operations that are not placed yet can follow on a register with `value`. `placed` has a number for each
- * client.
- */
+/** Whether the remaining operations can be linearized from `value`. `placed` counts each client's placed operations. */
 function canPlace(calls: readonly (readonly Call[])[], placed: number[], value: string): boolean {
   let isOver = true
   for (const [client, own] of calls.entries()) {

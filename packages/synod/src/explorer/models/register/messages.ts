@@ -1,6 +1,6 @@
 import type { Environment, NodeId } from '../../../core/index.ts'
 
-/** The messages between clients and a register; `Internal`: those between its servers. */
+/** The messages between clients and servers. `Internal` adds those between servers. */
 export type RegisterMessage<Internal> =
   | { readonly type: 'put'; readonly request: number; readonly value: string }
   | { readonly type: 'get'; readonly request: number }
@@ -10,17 +10,17 @@ export type RegisterMessage<Internal> =
 
 export type ClientMessage = RegisterMessage<never>
 
-/** What a client did or saw, as the history records it. */
+/** A client's operation, as the history records it. */
 export interface Operation {
-  /** Undefined: the operation is a get. */
+  /** Undefined for a get. */
   readonly put?: string
 }
 export interface Answer {
-  /** Undefined: the operation is a put. */
+  /** Undefined for a put. */
   readonly value?: string
 }
 
-/** The two ends of an operation at its client. */
+/** Records a client's invocations and responses. */
 export interface Observes {
   invoked(operation: Operation): void
   answered(answer: Answer): void
@@ -31,7 +31,7 @@ export type RegisterEnvironment<Internal> = Environment<RegisterMessage<Internal
 /** The content of a register before the first put. */
 export const nothing = '-'
 
-/** Names whose text order is the order of the numbers. */
+/** Returns a node's name. Names sort in the order of their numbers. */
 export function nameOf(number: number): NodeId {
   return String.fromCharCode('a'.charCodeAt(0) + number)
 }

@@ -33,7 +33,7 @@ interface State {
   ballot: Ballot
   // On leaders.
   proposal: Proposal | undefined
-  /** What each server that prepared had accepted; null: nothing. */
+  /** The accepted proposal that each server reported with its promise, or null if it had none. */
   prepares: Record<NodeId, Accepted | null>
   /** Sorted. */
   accepts: NodeId[]
@@ -71,7 +71,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     const { state, env } = this
     if (state.decided) {
       if (message.type !== 'get') return
-      const { value } = present(state.accepted, 'what is decided is accepted').proposal
+      const { value } = present(state.accepted, 'a decided server must have an accepted proposal').proposal
       return env.send(from, { type: 'getOk', request: message.request, value })
     }
     switch (message.type) {
