@@ -116,7 +116,7 @@ describe('a Byzantine node', () => {
     expect(heardFromA('forge').flat()).toContainEqual(expect.stringMatching(/ [01]$/))
   })
 
-  test('with a twin tells each node one of two consistent stories', () => {
+  test('with a twin sends each node one of two values, consistently', () => {
     for (const heard of heardFromA('twins')) {
       expect(heard).toHaveLength(honest.length)
       expect(new Set(heard.map((line) => line.split(' ')[2])).size).toBe(2)

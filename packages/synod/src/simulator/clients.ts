@@ -17,7 +17,7 @@ export interface ClientObserver {
   ended(operation: ClientOperation, how: keyof OutcomeCounts): void
 }
 
-interface UnderWay {
+interface InFlight {
   readonly operation: ClientOperation
   readonly client: string
   readonly node: NodeId
@@ -28,21 +28,21 @@ interface UnderWay {
 export class Clients<Simulated extends SimulatedNode, Node> {
   private readonly world: World<Simulated>
   private readonly play: SubjectRun<Simulated, Node>
-  private readonly patience: Milliseconds
+  private readonly timeout: Milliseconds
   private readonly observer: Partial<ClientObserver>
-  private readonly busy = new Map<string, UnderWay>()
+  private readonly busy = new Map<string, InFlight>()
   private readonly queues = new Map<string, ClientOperation[]>()
   readonly outcomes: OutcomeCounts = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
 
   constructor(
     world: World<Simulated>,
     play: SubjectRun<Simulated, Node>,
-    patience: Milliseconds,
+    timeout: Milliseconds,
     observer: Partial<ClientObserver> = {},
   ) {
     this.world = world
     this.play = play
-    this.patience = patience
+    this.timeout = timeout
     this.observer = observer
   }
 
@@ -71,45 +71,45 @@ export class Clients<Simulated extends SimulatedNode, Node> {
     else queue.push(operation)
   }
 
-  private send(whole: ClientOperation): void {
-    const { client, node: id, operation } = whole
+  private send(planned: ClientOperation): void {
+    const { client, node: id, operation } = planned
     const { world } = this
-    this.observer.asked?.(whole)
+    this.observer.asked?.(planned)
     const node = world.node(id)
     if (node.member === undefined || node.halted !== undefined) {
       this.outcomes.unsent++
-      this.observer.ended?.(whole, 'unsent')
+      this.observer.ended?.(planned, 'unsent')
       return this.askNext(client)
     }
     const { life } = node
-    const underWay = { operation: whole, client, node: id, life }
-    this.busy.set(client, underWay)
+    const inFlight = { operation: planned, client, node: id, life }
+    this.busy.set(client, inFlight)
     let answered = false
     world.enter(node, life, traced.operation, 0, () => {
       // The machine may have been paused for longer than the client's timeout.
-      if (this.busy.get(client) !== underWay) return
-      this.play.submit(id, client, operation, (how, said = '') => {
-        if (this.busy.get(client) !== underWay || answered) return
+      if (this.busy.get(client) !== inFlight) return
+      this.play.submit(id, client, operation, (how, response = '') => {
+        if (this.busy.get(client) !== inFlight || answered) return
         answered = true
-        world.trace.event(traced.answer, world.now, node.number, sumOf(`${how} ${said}`))
+        world.trace.event(traced.answer, world.now, node.number, hashOf(`${how} ${response}`))
         this.finish(client, how)
       })
     })
-    world.schedule.after(this.patience, () => {
-      if (this.busy.get(client) === underWay) this.abandon(client)
+    world.schedule.after(this.timeout, () => {
+      if (this.busy.get(client) === inFlight) this.abandon(client)
     })
   }
 
   /** If the node has crashed, closes its clients' connections. */
-  look(node: VirtualNode<Simulated>): void {
+  checkNode(node: VirtualNode<Simulated>): void {
     if (node.member !== undefined && node.halted === undefined) return
-    for (const [client, underWay] of this.busy) {
-      if (underWay.node === node.id) this.world.schedule.after(1, () => this.lost(client, underWay))
+    for (const [client, inFlight] of this.busy) {
+      if (inFlight.node === node.id) this.world.schedule.after(1, () => this.lost(client, inFlight))
     }
   }
 
-  private lost(client: string, underWay: UnderWay): void {
-    if (this.busy.get(client) === underWay) this.abandon(client)
+  private lost(client: string, inFlight: InFlight): void {
+    if (this.busy.get(client) === inFlight) this.abandon(client)
   }
 
   private abandon(client: string): void {
@@ -119,8 +119,8 @@ export class Clients<Simulated extends SimulatedNode, Node> {
 
   private finish(client: string, how: Answer): void {
     this.outcomes[how]++
-    const underWay = this.busy.get(client)
-    if (underWay !== undefined) this.observer.ended?.(underWay.operation, how)
+    const inFlight = this.busy.get(client)
+    if (inFlight !== undefined) this.observer.ended?.(inFlight.operation, how)
     this.busy.delete(client)
     this.askNext(client)
   }
@@ -133,7 +133,7 @@ export class Clients<Simulated extends SimulatedNode, Node> {
 }
 
 /** FNV-1a over the text's UTF-16 units. */
-function sumOf(text: string): number {
+function hashOf(text: string): number {
   let sum = 0x811c9dc5
   for (let i = 0; i < text.length; i++) sum = Math.imul(sum ^ text.charCodeAt(i), 0x01000193)
   return sum >>> 0

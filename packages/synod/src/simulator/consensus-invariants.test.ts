@@ -4,7 +4,7 @@ import { agreement, integrity, jsonCommand, validity, type Decision, type Json, 
 
 // Goal: each consensus invariant reports exactly the violations of its property. Method: one decision at a time.
 
-class Told implements ParticipantNode<undefined> {
+class FakeNode implements ParticipantNode<undefined> {
   readonly id: string
   readonly state = undefined
   readonly durable = undefined
@@ -24,41 +24,41 @@ class Told implements ParticipantNode<undefined> {
 }
 
 /** What the invariant reports after each step; a step returns the node at which it happened. */
-function watched(invariant: Invariant<ParticipantNode<unknown>>, nodes: Told[], steps: (() => Told)[]): unknown[] {
+function watched(invariant: Invariant<ParticipantNode<unknown>>, nodes: FakeNode[], steps: (() => FakeNode)[]): unknown[] {
   const watch = invariant.watch()
   return steps.map((step) => watch(step(), nodes))
 }
 
 describe('agreement', () => {
   test('holds if all nodes decide the same value at each index', () => {
-    const [a, b] = [new Told('a'), new Told('b')]
+    const [a, b] = [new FakeNode('a'), new FakeNode('b')]
     const steps = [() => a.decide('x'), () => b.decide('x'), () => b.decide('y', 2), () => a.decide('y', 2)]
     expect(watched(agreement, [a, b], steps)).toEqual([undefined, undefined, undefined, undefined])
   })
 
   test('is violated by a different value, or by a no-op in place of a value', () => {
     for (const other of ['y', undefined]) {
-      const [a, b] = [new Told('a'), new Told('b')]
-      const [, said] = watched(agreement, [a, b], [() => a.decide('x'), () => b.decide(other)])
-      expect(said).toBe(`a decided "x", and b decided ${other === undefined ? 'nothing' : '"y"'}`)
+      const [a, b] = [new FakeNode('a'), new FakeNode('b')]
+      const [, violation] = watched(agreement, [a, b], [() => a.decide('x'), () => b.decide(other)])
+      expect(violation).toBe(`a decided "x", and b decided ${other === undefined ? 'nothing' : '"y"'}`)
     }
   })
 
   test('includes the decisions of nodes that have since crashed', () => {
-    const [a, b] = [new Told('a'), new Told('b')]
-    const [, said] = watched(agreement, [b], [() => a.decide('x'), () => b.decide('y')])
-    expect(said).toBe('a decided "x", and b decided "y"')
+    const [a, b] = [new FakeNode('a'), new FakeNode('b')]
+    const [, violation] = watched(agreement, [b], [() => a.decide('x'), () => b.decide('y')])
+    expect(violation).toBe('a decided "x", and b decided "y"')
   })
 })
 
 describe('integrity', () => {
   test('is violated by deciding twice without a restart, even the same value', () => {
-    const a = new Told('a')
+    const a = new FakeNode('a')
     expect(watched(integrity, [a], [() => a.decide('x').decide('x')])).toEqual(['a decided twice without a restart'])
   })
 
   test('allows only the same decision after a restart', () => {
-    const a = new Told('a')
+    const a = new FakeNode('a')
     const again = (value: Json) => () => {
       a.incarnation++
       return a.decide(value)
@@ -73,7 +73,7 @@ describe('integrity', () => {
 
 describe('validity', () => {
   test('holds for a value that a client proposed, whichever node decides it', () => {
-    const [a, b] = [new Told('a'), new Told('b')]
+    const [a, b] = [new FakeNode('a'), new FakeNode('b')]
     a.inputs.push({ method: 'propose', argument: { color: 'red' } })
     expect(watched(validity, [a, b], [() => b.decide({ color: 'red' }), () => b.decide(undefined, 2)])).toEqual([
       undefined,
@@ -82,7 +82,7 @@ describe('validity', () => {
   })
 
   test('is violated by a value that nobody proposed', () => {
-    const a = new Told('a')
+    const a = new FakeNode('a')
     a.inputs.push({ method: 'propose', argument: 'x' })
     expect(watched(validity, [a], [() => a.decide('z', 3)])).toEqual(['a decided "z" at 3, which no process proposed'])
   })

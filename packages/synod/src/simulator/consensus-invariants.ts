@@ -4,16 +4,16 @@ import type { Decision, ParticipantNode } from './observed-participant.ts'
 
 type AnyNode = ParticipantNode<unknown>
 
-/** Calls `look` once for each decision of a run. */
+/** Calls `check` once for each decision of a run. */
 function eachDecision(
-  look: (decision: Decision, node: AnyNode, nodes: readonly AnyNode[]) => string | undefined,
+  check: (decision: Decision, node: AnyNode, nodes: readonly AnyNode[]) => string | undefined,
 ): ReturnType<Invariant<AnyNode>['watch']> {
   const seen = new Map<NodeId, number>()
   return (node, nodes) => {
     for (let next = seen.get(node.id) ?? 0; next < node.decided.length; next++) {
       seen.set(node.id, next + 1)
       const decision = node.decided[next]
-      const broken = decision === undefined ? undefined : look(decision, node, nodes)
+      const broken = decision === undefined ? undefined : check(decision, node, nodes)
       if (broken !== undefined) return broken
     }
     return undefined
@@ -32,7 +32,7 @@ export const agreement: Invariant<AnyNode> = {
       const before = first.get(index)
       if (before === undefined) first.set(index, { id, command })
       if (before === undefined || before.id === id || same(before.command, command)) return undefined
-      return `${before.id} decided ${inWords(before.command)}, and ${id} decided ${inWords(command)}${where(index)}`
+      return `${before.id} decided ${commandText(before.command)}, and ${id} decided ${commandText(command)}${where(index)}`
     })
   },
 }
@@ -50,7 +50,7 @@ export const integrity: Invariant<AnyNode> = {
       decided.set(index, decision)
       if (before?.incarnation === incarnation) return `${id} decided twice without a restart${where(index)}`
       if (before === undefined || same(before.command, command)) return undefined
-      return `${id} decided ${inWords(before.command)}, and after a restart ${inWords(command)}${where(index)}`
+      return `${id} decided ${commandText(before.command)}, and after a restart ${commandText(command)}${where(index)}`
     })
   },
 }
@@ -63,7 +63,7 @@ export const validity: Invariant<AnyNode> = {
       if (command === undefined) return undefined
       const decided = JSON.stringify(jsonOf(command))
       const proposed = nodes.some(({ inputs }) => inputs.some(({ argument }) => JSON.stringify(argument) === decided))
-      return proposed ? undefined : `${id} decided ${inWords(command)}${where(index)}, which no process proposed`
+      return proposed ? undefined : `${id} decided ${commandText(command)}${where(index)}, which no process proposed`
     }),
 }
 
@@ -78,7 +78,7 @@ function same(a: Command | undefined, b: Command | undefined): boolean {
   return a.bytes.length === b.bytes.length && a.bytes.every((byte, i) => byte === b.bytes[i])
 }
 
-function inWords(command: Command | undefined): string {
+function commandText(command: Command | undefined): string {
   if (command === undefined) return 'nothing'
   return JSON.stringify(jsonOf(command)) ?? `${command.bytes.length} bytes with checksum ${command.checksum}`
 }

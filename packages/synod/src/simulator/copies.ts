@@ -12,7 +12,7 @@ export class Copies {
 
   of(bytes: Uint8Array): Uint8Array {
     if (bytes.length <= smallBytes) return bytes.slice()
-    const copy = this.room(bytes.length)
+    const copy = this.allocate(bytes.length)
     copy.set(bytes)
     return copy
   }
@@ -23,7 +23,7 @@ export class Copies {
     if (first !== undefined && parts.length === 1) return this.of(first)
     let length = 0
     for (const part of parts) length += part.length
-    const all = this.room(length)
+    const all = this.allocate(length)
     let at = 0
     for (const part of parts) {
       all.set(part, at)
@@ -32,7 +32,7 @@ export class Copies {
     return all
   }
 
-  private room(length: number): Uint8Array {
+  private allocate(length: number): Uint8Array {
     if (length > pieceBytes / 8) return new Uint8Array(length)
     if (this.used + length > pieceBytes) {
       this.piece = new Uint8Array(pieceBytes)

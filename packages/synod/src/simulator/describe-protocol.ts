@@ -206,7 +206,7 @@ function inputsOf<P extends Protocol<unknown, Message, Durable>, Message, Durabl
   return new Map(Object.entries<unknown>(description.inputs ?? {}) as [string, Draw][])
 }
 
-/** `{ "propose": 7 }`: the method and its argument; an empty object if the protocol has no inputs. */
+/** Generates an input as a method and its argument, such as `{ "propose": 7 }`. It is empty if there are no inputs. */
 function drawInput<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
   stream: RandomState,
@@ -347,7 +347,7 @@ class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Message, Dur
     return this.overlap.overlapped(!this.isSettled(honest))
   }
 
-  /** The smallest core that is allowed; the seed chooses its nodes. */
+  /** Returns a minimal core, whose nodes depend on the seed. */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const { nodes, seed } = this.plan
     const { byzantine } = this.description

@@ -19,7 +19,7 @@ interface Message {
 }
 type Env = ParticipantEnvironment<Message, never>
 
-abstract class Circle {
+abstract class Loop {
   state: { rounds: number } = { rounds: 0 }
   readonly env: Env
   readonly nodes: readonly NodeId[]
@@ -53,30 +53,30 @@ abstract class Circle {
 }
 
 /** Keeps setting a zero-length timer. */
-class Restless extends Circle {
+class TimerLoop extends Loop {
   override round(): void {
     this.env.setTimer('again', 0, 0)
   }
 }
 
 /** Keeps sending messages to itself. */
-class Soliloquist extends Circle {
+class SelfMessageLoop extends Loop {
   override round(): void {
     this.env.send(this.env.self, { type: 'again' })
   }
 }
 
 /** Keeps sending messages to the other nodes, over links without latency. */
-class Chatterer extends Circle {
+class PeerMessageLoop extends Loop {
   override round(): void {
     for (const id of this.nodes) if (id !== this.env.self) this.env.send(id, { type: 'again' })
   }
 }
 
 test.each([
-  ['timers that take no time', Restless],
-  ['messages to itself', Soliloquist],
-  ['messages that take no time', Chatterer],
+  ['timers that take no time', TimerLoop],
+  ['messages to itself', SelfMessageLoop],
+  ['messages that take no time', PeerMessageLoop],
 ])('an endless loop of %s is a violation, which is shrunk and replayed', (_, Protocol) => {
   const subject = describeProtocol({
     name: 'circle',

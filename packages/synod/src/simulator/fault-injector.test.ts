@@ -5,7 +5,7 @@ import type { VirtualNode } from './virtual/virtual-node.ts'
 import { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
-/** It does nothing at all. */
+/** A process that does nothing. */
 const idle: SimulatedNode = {
   codec: { protocol: 'none' },
   diskId: '0',
@@ -23,16 +23,16 @@ const idle: SimulatedNode = {
 // Goal: a node is not brought down while its last write is misdirected and no later write reveals that, because
 // acknowledged data would be lost undetectably. Method: a disk in that state, temporarily or permanently.
 test.each([
-  ['falls once something was written behind it', 60, 3],
-  ['does not fall, if nothing is until it would be up again', Infinity, 1],
+  ['goes down after a later write reveals it', 60, 3],
+  ['stays up if no write reveals it before the fault ends', Infinity, 1],
 ])('a node with an undetectable misdirected write %s', (_, until, lives) => {
   const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-  const inflictor = new FaultInjector(world, 1000)
+  const injector = new FaultInjector(world, 1000)
   world.start('a')
   const node = world.node('a')
   node.disk.unwitnessed = { name: 'journal-0000000001', saved: false }
   if (until < Infinity) world.schedule.at(until, () => (node.disk.unwitnessed = undefined))
-  inflictor.schedule({ type: 'crash', at: 10, for: 200, node: 'a' })
+  injector.schedule({ type: 'crash', at: 10, for: 200, node: 'a' })
   world.run(500)
   expect(node.member).toBe(idle)
   expect(node.life).toBe(lives)
@@ -52,38 +52,38 @@ test('no sync fails while a misdirected write is undetectable, because that woul
 // Goal: a fault is counted only if it took effect. Method: each fault that brings a node down, on a node that does not
 // go down in time, and on one that goes down later.
 test.each([
-  ['that never falls', Infinity, 0],
-  ['that falls later', 60, 1],
+  ['that never goes down', Infinity, 0],
+  ['that goes down later', 60, 1],
 ])('a fault that should bring down a node %s is counted only if it did', (_, until, times) => {
-  const fallers = [
+  const crashes = [
     { type: 'crash', node: 'a' },
     { type: 'powerCut', node: 'a', operations: 0 },
     { type: 'wipe', node: 'a' },
     { type: 'blackout', except: [] },
   ] as const
-  for (const faller of fallers) {
+  for (const crash of crashes) {
     const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-    const inflictor = new FaultInjector(world, 1000)
+    const injector = new FaultInjector(world, 1000)
     world.start('a')
     const { disk } = world.node('a')
     disk.unwitnessed = { name: 'journal-0000000001', saved: false }
     if (until < Infinity) world.schedule.at(until, () => (disk.unwitnessed = undefined))
-    inflictor.schedule({ ...faller, at: 10, for: 200 })
+    injector.schedule({ ...crash, at: 10, for: 200 })
     world.run(500)
-    expect(world.fired.get(faller.type) ?? 0, faller.type).toBe(times)
-    expect(disk.suffered.has('wipe')).toBe(times === 1 && faller.type === 'wipe')
+    expect(world.fired.get(crash.type) ?? 0, crash.type).toBe(times)
+    expect(disk.suffered.has('wipe')).toBe(times === 1 && crash.type === 'wipe')
   }
 })
 
 test('an unreadable block is placed in written data, and counts when it is read', () => {
   const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-  const inflictor = new FaultInjector(world, 1000)
+  const injector = new FaultInjector(world, 1000)
   world.start('a')
   const { disk } = world.node('a')
   disk.write('journal-1', 0, new Uint8Array(100_000))
   disk.write('journal-1', 8191, Uint8Array.of(1))
   disk.write('identity', 0, Uint8Array.of(1))
-  inflictor.schedule({ type: 'unreadable', at: 10, for: 1, node: 'a', blocks: 20 })
+  injector.schedule({ type: 'unreadable', at: 10, for: 1, node: 'a', blocks: 20 })
   world.run(500)
   expect(world.fired.get('unreadable')).toBeUndefined()
   const outcomes = new Map<string, unknown>()
@@ -99,9 +99,9 @@ test('an unreadable block is placed in written data, and counts when it is read'
 
 test('a blackout counts once', () => {
   const world = new World({ seed: 1, nodes: ['a', 'b', 'c'], member: () => idle })
-  const inflictor = new FaultInjector(world, 1000)
+  const injector = new FaultInjector(world, 1000)
   for (const id of ['a', 'b', 'c']) world.start(id)
-  inflictor.schedule({ type: 'blackout', at: 10, for: 200, except: ['b'] })
+  injector.schedule({ type: 'blackout', at: 10, for: 200, except: ['b'] })
   world.run(500)
   expect(world.fired.get('blackout')).toBe(1)
 })
@@ -115,13 +115,13 @@ describe('with two overlapping faults of type', () => {
   ]
   const cases: {
     name: string
-    spells: readonly [Fault, Fault]
+    overlapping: readonly [Fault, Fault]
     see: (node: VirtualNode<SimulatedNode>) => unknown
     seen: unknown[]
   }[] = [
     {
       name: 'slow, the slower one counts',
-      spells: [
+      overlapping: [
         { type: 'slow', ...first, turn: 5 },
         { type: 'slow', ...second, turn: 3 },
       ],
@@ -130,7 +130,7 @@ describe('with two overlapping faults of type', () => {
     },
     {
       name: 'stall, neither ends the other',
-      spells: [
+      overlapping: [
         { type: 'stall', ...first },
         { type: 'stall', ...second },
       ],
@@ -139,7 +139,7 @@ describe('with two overlapping faults of type', () => {
     },
     {
       name: 'failingSync, neither ends the other',
-      spells: [
+      overlapping: [
         { type: 'failingSync', ...first },
         { type: 'failingSync', ...second },
       ],
@@ -148,7 +148,7 @@ describe('with two overlapping faults of type', () => {
     },
     {
       name: 'fullDisk, the smaller one counts',
-      spells: [
+      overlapping: [
         { type: 'fullDisk', ...first, spare: 100 },
         { type: 'fullDisk', ...second, spare: 200 },
       ],
@@ -157,7 +157,7 @@ describe('with two overlapping faults of type', () => {
     },
     {
       name: 'noDescriptors',
-      spells: [
+      overlapping: [
         { type: 'noDescriptors', ...first },
         { type: 'noDescriptors', ...second },
       ],
@@ -166,7 +166,7 @@ describe('with two overlapping faults of type', () => {
     },
     {
       name: 'slowDisk, the slower one counts',
-      spells: [
+      overlapping: [
         { type: 'slowDisk', ...first, syncTime: 70 },
         { type: 'slowDisk', ...second, syncTime: 20 },
       ],
@@ -175,7 +175,7 @@ describe('with two overlapping faults of type', () => {
     },
     {
       name: 'stalledDisk, the later end counts',
-      spells: [
+      overlapping: [
         { type: 'stalledDisk', ...first },
         { type: 'stalledDisk', ...second },
       ],
@@ -184,7 +184,7 @@ describe('with two overlapping faults of type', () => {
     },
     {
       name: 'misdirectedWrite, each has a write of its own',
-      spells: [
+      overlapping: [
         { type: 'misdirectedWrite', ...first },
         { type: 'misdirectedWrite', ...second },
       ],
@@ -192,11 +192,11 @@ describe('with two overlapping faults of type', () => {
       seen: [undefined, 1, 2, 1, 0],
     },
   ]
-  test.each(cases)('$name', ({ spells, see, seen }) => {
+  test.each(cases)('$name', ({ overlapping, see, seen }) => {
     const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-    const inflictor = new FaultInjector(world, 1000)
+    const injector = new FaultInjector(world, 1000)
     world.start('a')
-    for (const spell of spells) inflictor.schedule(spell)
+    for (const fault of overlapping) injector.schedule(fault)
     const found = [5, 20, 40, 100, 250].map((at) => {
       world.run(at - world.now)
       return see(world.node('a'))
@@ -206,10 +206,10 @@ describe('with two overlapping faults of type', () => {
 
   test('drift, the clock that is farther off counts', () => {
     const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-    const inflictor = new FaultInjector(world, 1000)
+    const injector = new FaultInjector(world, 1000)
     world.start('a')
-    inflictor.schedule({ type: 'drift', ...first, rate: 0.5 })
-    inflictor.schedule({ type: 'drift', ...second, rate: 1.25 })
+    injector.schedule({ type: 'drift', ...first, rate: 0.5 })
+    injector.schedule({ type: 'drift', ...second, rate: 1.25 })
     const { clock } = world.node('a')
     const rates = [5, 20, 40, 100, 250].map((at) => {
       world.run(at - world.now)

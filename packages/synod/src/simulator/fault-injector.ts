@@ -33,7 +33,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     this.subject = subject
     this.world = world
     this.end = end
-    world.onDisk = (node) => this.diskWorked(node)
+    world.onDisk = (node) => this.onDiskOperation(node)
   }
 
   isDown(id: NodeId): boolean {
@@ -140,7 +140,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
           // A failed sync stops the process, so like a crash it waits until a misdirected write is detectable. See
           // `down`.
           disk.faults.failsSync = length > 0 ? (name) => isData(name) && disk.unwitnessed === undefined : undefined
-          if (length === 0) this.startAgain(node)
+          if (length === 0) this.restartIfHalted(node)
         })
       case 'noDescriptors':
         return this.refuseDescriptors(fault, node)
@@ -206,31 +206,31 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   private refuseDescriptors(fault: HeldOnNode, node: VirtualNode<Simulated>): void {
     this.hold(fault, ({ length }) => {
       node.disk.faults.noDescriptors = length > 0
-      if (length === 0) this.startAgain(node)
+      if (length === 0) this.restartIfHalted(node)
     })
   }
 
   /** Restarts a member that halted because of its disk, as an operator would. */
-  private startAgain({ id, halted }: VirtualNode<Simulated>): void {
+  private restartIfHalted({ id, halted }: VirtualNode<Simulated>): void {
     if (halted?.code === 'disk' && !this.isDown(id)) this.world.start(id)
   }
 
   /** Faults of one type may overlap on a node. Whenever one begins or ends, `change` is called with all active ones. */
   private hold<Held extends HeldOnNode>(fault: Held, change: (held: readonly Held[]) => void): void {
-    const isOfItsKind = (other: HeldOnNode): other is Held => other.type === fault.type && other.node === fault.node
+    const isSameKind = (other: HeldOnNode): other is Held => other.type === fault.type && other.node === fault.node
     this.held.add(fault)
-    change([...this.held].filter(isOfItsKind))
+    change([...this.held].filter(isSameKind))
     this.after(fault, () => {
       this.held.delete(fault)
-      change([...this.held].filter(isOfItsKind))
+      change([...this.held].filter(isSameKind))
     })
   }
 
-  private impairLinks(fault: Extract<Fault, { links: readonly string[] }>, trouble: LinkImpairment): void {
+  private impairLinks(fault: Extract<Fault, { links: readonly string[] }>, impairment: LinkImpairment): void {
     const links = fault.links.filter((name) => this.world.hasLink(name)).map((name) => this.world.link(name))
-    for (const link of links) link.impair(trouble)
+    for (const link of links) link.impair(impairment)
     this.after(fault, () => {
-      for (const link of links) link.restore(trouble)
+      for (const link of links) link.restore(impairment)
     })
   }
 
@@ -243,16 +243,16 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   }
 
   /** A node is down until the last fault that keeps it down is over. */
-  private down(id: NodeId, fault: { at: Milliseconds; for: Milliseconds }, fell: () => void): void {
+  private down(id: NodeId, fault: { at: Milliseconds; for: Milliseconds }, stop: () => void): void {
     const { world } = this
     if (world.node(id).disk.unwitnessed !== undefined && !this.isDown(id)) {
       // A misdirected write with no later write looks like a torn write during recovery, although the node may have
       // acknowledged it. No protocol can survive that, so wait.
-      if (world.now < this.endOf(fault)) world.schedule.after(witnessAfter, () => this.down(id, fault, fell))
+      if (world.now < this.endOf(fault)) world.schedule.after(witnessAfter, () => this.down(id, fault, stop))
       return
     }
     this.downs.set(id, (this.downs.get(id) ?? 0) + 1)
-    fell()
+    stop()
     this.after(fault, () => {
       const left = present(this.downs.get(id), `${id} is down`) - 1
       this.downs.set(id, left)
@@ -260,7 +260,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     })
   }
 
-  private diskWorked(node: VirtualNode<Simulated>): void {
+  private onDiskOperation(node: VirtualNode<Simulated>): void {
     const waiting = this.armed.get(node.id)
     if (waiting === undefined) return
     const due = waiting.filter(({ operations }) => operations <= node.operations)

@@ -138,10 +138,10 @@ test('having no working node is a violation, unless the plan removed too many', 
 
 test('faults that keep nodes out of the core are not counted as planned faults', () => {
   const subject = described(MajorityAsker)
-  const spell = { at: 1, for: 4999 }
+  const period = { at: 1, for: 4999 }
   const idle: Fault[] = [
-    { type: 'partition', shape: 'random', ...spell, links: [] },
-    { type: 'loss', ...spell, links: ['a>b'], share: 0 },
+    { type: 'partition', shape: 'random', ...period, links: [] },
+    { type: 'loss', ...period, links: ['a>b'], share: 0 },
   ]
   for (const seed of seeds) {
     const { progress, silent, violation } = simulate(subject, planOf(subject, seed, { faults: idle, operations: [] }))

@@ -9,7 +9,7 @@ export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
   readonly play: SubjectRun<Simulated, Node>
   readonly patience: Milliseconds
   /** Whether an admin operation is still waiting for its response. */
-  underWay(): boolean
+  isAdminPending(): boolean
   /** Runs the world. Returns whether `done` returned true. */
   advance(duration: Milliseconds, done: () => boolean): boolean
   violation(message: string): void
@@ -26,25 +26,25 @@ export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
  * All links are cut until the core is chosen, so that the whole cluster cannot make the progress beforehand. A core
  * always exists, unless the plan itself has permanently removed too many nodes.
  */
-export function demandProgress<Simulated extends SimulatedNode, Node>(
-  demand: ProgressCheck<Simulated, Node>,
+export function checkProgress<Simulated extends SimulatedNode, Node>(
+  context: ProgressCheck<Simulated, Node>,
 ): { readonly core: readonly NodeId[]; readonly took: Milliseconds } | undefined {
-  const { world, play, patience } = demand
+  const { world, play, patience } = context
   for (const node of world.nodes.values()) {
     if (node.halted?.code === 'disk') world.start(node.id)
   }
   world.bottlenecks.limitRoundTrips(play.roundTripMax ?? Infinity)
-  const silence = new TotalPartition(world)
+  const partition = new TotalPartition(world)
   // Nodes that have just started must read their disks before we know what they hold.
-  demand.advance(patience / 10, () => false)
+  context.advance(patience / 10, () => false)
   // The core cannot be chosen while an admin operation may still change the membership.
-  if (demand.underWay()) {
-    if (!demand.advance(patience, () => !demand.underWay())) {
-      demand.violation(`a running node did not respond to an admin operation within ${patience} ms`)
+  if (context.isAdminPending()) {
+    if (!context.advance(patience, () => !context.isAdminPending())) {
+      context.violation(`a running node did not respond to an admin operation within ${patience} ms`)
       return undefined
     }
-    // The last messages arrive.
-    demand.advance(patience / 40, () => false)
+    // Let the messages in flight arrive.
+    context.advance(patience / 40, () => false)
   }
   // A disk that was wiped never holds its old data again.
   const lasting = [...world.nodes.values()].filter(({ disk }) => !disk.suffered.has('wipe'))
@@ -54,22 +54,22 @@ export function demandProgress<Simulated extends SimulatedNode, Node>(
     const missing = lasting.filter(({ id, life }) => life > 0 && !play.takesPart(id))
     const waits = missing.filter(({ id }) => !play.mayBeMissing(id)).map(({ id }) => `${id} ${play.waitsFor(id)}`)
     if (waits.length > 0)
-      demand.violation(`no quorum can make progress ${patience / 10} ms after all faults ended: ${waits.join('; ')}`)
+      context.violation(`no quorum can make progress ${patience / 10} ms after all faults ended: ${waits.join('; ')}`)
     return undefined
   }
   // Machines that were never started do not count.
   const outside = [...world.nodes.values()].flatMap(({ id, life }) => (life === 0 || core.includes(id) ? [] : [id]))
-  const troubles = outside.map((id) => `${id} ${keepFaulty(demand, id, core)}`)
-  silence.end()
+  const faults = outside.map((id) => `${id} ${keepFaulty(context, id, core)}`)
+  partition.end()
   const began = world.now
   const bound = patience + (play.catchUpTime?.(core) ?? 0)
   // `settled` is checked only after events, so schedule at least one.
   world.schedule.after(0, () => undefined)
-  if (demand.advance(bound, () => play.settled(core))) return { core, took: world.now - began }
+  if (context.advance(bound, () => play.settled(core))) return { core, took: world.now - began }
   const waits = core.map((id) => `${id} ${play.waitsFor(id)}`)
-  demand.violation(
+  context.violation(
     `nodes ${core.join(', ')} made no progress within ${bound} ms, although all links between them are up` +
-      `${outside.length === 0 ? '' : ` (other nodes: ${troubles.join('; ')})`}: ${waits.join('; ')}`,
+      `${outside.length === 0 ? '' : ` (other nodes: ${faults.join('; ')})`}: ${waits.join('; ')}`,
   )
   return undefined
 }
@@ -78,38 +78,38 @@ export function demandProgress<Simulated extends SimulatedNode, Node>(
 class TotalPartition<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
   private readonly links: readonly string[]
-  private readonly trouble: LinkImpairment = { cut: true }
+  private readonly impairment: LinkImpairment = { cut: true }
 
   constructor(world: World<Simulated>) {
     this.world = world
     const ids = [...world.nodes.keys()]
     this.links = ids.flatMap((from) => ids.filter((to) => to !== from).map((to) => `${from}>${to}`))
-    for (const link of this.links) world.link(link).impair(this.trouble)
+    for (const link of this.links) world.link(link).impair(this.impairment)
   }
 
   end(): void {
-    for (const link of this.links) this.world.link(link).restore(this.trouble)
+    for (const link of this.links) this.world.link(link).restore(this.impairment)
   }
 }
 
 /** Gives a node outside the core a random lasting fault, and returns its description. */
 function keepFaulty<Simulated extends SimulatedNode, Node>(
-  demand: ProgressCheck<Simulated, Node>,
+  context: ProgressCheck<Simulated, Node>,
   id: NodeId,
   core: readonly NodeId[],
 ): string {
-  const { world } = demand
+  const { world } = context
   const stream = world.draws.for(`what stays wrong with ${id}`)
-  const impose = (links: readonly string[], trouble: LinkImpairment): void => {
+  const impose = (links: readonly string[], impairment: LinkImpairment): void => {
     for (const link of links) {
-      world.link(link).impair(trouble)
-      demand.onHeal(() => world.link(link).restore(trouble))
+      world.link(link).impair(impairment)
+      context.onHeal(() => world.link(link).restore(impairment))
     }
   }
   const [away, towards] = [core.map((other) => `${id}>${other}`), core.map((other) => `${other}>${id}`)]
   switch (choose(stream, 5)) {
     case 0:
-      if (world.isUp(id)) demand.onHeal(() => world.start(id))
+      if (world.isUp(id)) context.onHeal(() => world.start(id))
       if (world.node(id).member !== undefined) world.kill(id)
       return 'is dead'
     case 1:

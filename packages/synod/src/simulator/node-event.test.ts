@@ -24,7 +24,7 @@ function idleWorld(): World<SimulatedNode> {
 }
 
 /** Schedules an event for each of these times, and returns which ones ran, and when. */
-function happenings(world: World<SimulatedNode>, times: readonly number[]): (readonly [what: number, at: number])[] {
+function scheduleEvents(world: World<SimulatedNode>, times: readonly number[]): (readonly [what: number, at: number])[] {
   const node = world.node('a')
   const { life } = node
   const happened: (readonly [number, number])[] = []
@@ -37,7 +37,7 @@ function happenings(world: World<SimulatedNode>, times: readonly number[]): (rea
 test('a slow node handles events one at a time, in order of arrival', () => {
   const world = idleWorld()
   world.node('a').turnTime = 10
-  const happened = happenings(world, [1, 2, 3, 11, 40])
+  const happened = scheduleEvents(world, [1, 2, 3, 11, 40])
   world.run(100)
   expect(happened).toEqual([
     [0, 1],
@@ -52,7 +52,7 @@ test('a slow node handles events one at a time, in order of arrival', () => {
 test('a paused node handles queued events when it resumes, even if the pause was extended', () => {
   const world = idleWorld()
   const node = world.node('a')
-  const happened = happenings(world, [1, 2, 60])
+  const happened = scheduleEvents(world, [1, 2, 60])
   node.stalled = true
   node.busyUntil = 30
   world.schedule.at(20, () => (node.busyUntil = 50))
@@ -68,7 +68,7 @@ test('a paused node handles queued events when it resumes, even if the pause was
 test('events queued at a killed node are dropped, even after a restart', () => {
   const world = idleWorld()
   world.node('a').busyUntil = 30
-  const happened = happenings(world, [1, 2])
+  const happened = scheduleEvents(world, [1, 2])
   world.run(10)
   world.kill('a')
   world.start('a')
@@ -79,10 +79,10 @@ test('events queued at a killed node are dropped, even after a restart', () => {
 test('events queued at a halted node do not block it after a restart', () => {
   const world = idleWorld()
   world.node('a').busyUntil = 30
-  happenings(world, [1])
+  scheduleEvents(world, [1])
   world.run(10)
   world.start('a')
-  const happened = happenings(world, [12])
+  const happened = scheduleEvents(world, [12])
   world.run(100)
   expect(happened).toEqual([[0, 30]])
 })

@@ -13,10 +13,10 @@ export class LocalEvent<Simulated extends SimulatedNode> extends NodeEvent<Simul
     life: number,
     kind: number,
     detail: number,
-    errand: () => void,
+    run: () => void,
   ) {
     super(target, node, life, kind, detail)
-    this.run = errand
+    this.run = run
   }
 
   override call(): void {

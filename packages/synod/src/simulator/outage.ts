@@ -159,7 +159,7 @@ class Outage<Simulated extends SimulatedNode> {
     return false
   }
 
-  /** `earlier`: the index that the majority had applied long enough ago for every member to notice. */
+  /** `earlier` is an index that the majority applied long enough ago for every member to have noticed. */
   private checkReports(earlier: number): boolean {
     const { service } = this
     const silent = [...this.faulty].flatMap(([id, { type }]) => {

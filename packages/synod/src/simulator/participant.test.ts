@@ -164,7 +164,7 @@ describe("a participant's message", () => {
     expect(firstBroken(gossip(Forgetful, { invariants: [isDurable] }), 60)).toBe(isDurable.name)
   })
 
-  test('is durable when its own sync has ended, and not when that of another record has', () => {
+  test("becomes durable with its own sync, not with an earlier record's", () => {
     const { world, ask, node } = worldOf(gossip())
     world.node('a').disk.faults.syncTime = 20
     const durable: (readonly string[] | undefined)[] = []
@@ -205,7 +205,7 @@ describe('a restarted participant', () => {
     expect(stateOf('a').heard).not.toEqual([])
   })
 
-  test('does not go on when records that were synced are gone', () => {
+  test('halts if synced records are lost', () => {
     const { world, ask } = worldOf(gossip())
     for (const word of ['one', 'two', 'three']) {
       ask('a', { say: word })
@@ -218,7 +218,7 @@ describe('a restarted participant', () => {
     expect(world.node('a').halted).toMatchObject({ code: 'corrupt' })
   })
 
-  test('has decided nothing in the moment in which its machine lost its power', () => {
+  test('reports no decision from the event in which it lost power', () => {
     const { world, ask, node } = worldOf(gossip())
     let synced = false
     world.onDisk = (machine, operation) => {

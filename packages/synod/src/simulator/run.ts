@@ -2,7 +2,7 @@ import { notPromise, violationOf, type Milliseconds, type NodeId, type Watch } f
 import { Administrator } from './administrator.ts'
 import { Clients, type ClientObserver, type OutcomeCounts } from './clients.ts'
 import { FaultInjector } from './fault-injector.ts'
-import { demandProgress } from './liveness.ts'
+import { checkProgress } from './liveness.ts'
 import { runOutage } from './outage.ts'
 import type { Plan } from './plan/plan.ts'
 import { EndlessInstant } from './plan/schedule.ts'
@@ -160,7 +160,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.play = subject.play(plan, {
       world: this.world,
       now: () => this.world.now,
-      violation: (invariant, message) => this.broke(invariant, message),
+      violation: (invariant, message) => this.fail(invariant, message),
       beat: () => this.beat?.(),
     })
     this.watches = this.play.invariants.map(({ name, watch }) => ({ name, watch: watch() }))
@@ -182,7 +182,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       for (const id of plan.nodes) world.start(id)
     })
     for (const fault of plan.faults) this.faultInjector.schedule(fault)
-    for (const errand of plan.errands) this.administrator.expect(errand)
+    for (const operation of plan.errands) this.administrator.expect(operation)
     this.clients.expect(plan.operations)
   }
 
@@ -252,13 +252,13 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
   private liveness(): Outcome['progress'] {
     const { world, play, administrator, plan } = this
-    return demandProgress({
+    return checkProgress({
       world,
       play,
-      underWay: () => administrator.isWaiting,
+      isAdminPending: () => administrator.isWaiting,
       patience: plan.patience,
       advance: (duration, done) => this.playUntil(world.now + duration, done),
-      violation: (message) => this.broke('progress', message),
+      violation: (message) => this.fail('progress', message),
       onHeal: (remove) => this.heals.push(remove),
     })
   }
@@ -277,7 +277,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
         pace,
         patience,
         advance: (duration, done) => !this.isOver && this.playUntil(world.now + duration, done),
-        violation: (invariant, message) => this.broke(invariant, message),
+        violation: (invariant, message) => this.fail(invariant, message),
       })
     })
     return minority
@@ -288,28 +288,28 @@ export class Run<Simulated extends SimulatedNode, Node> {
     try {
       step()
     } catch (error) {
-      if (error instanceof EndlessInstant) return this.broke('time goes on', error.message)
+      if (error instanceof EndlessInstant) return this.fail('time goes on', error.message)
       const message = error instanceof Error ? error.message : String(error)
       // Run-specific details follow a colon or begin with a digit. Dropping them gives a name that survives shrinking.
       const [claim = message] = message.split(/[:\d]/, 1)
-      this.broke(`assertion: ${claim.trim()}`, message)
+      this.fail(`assertion: ${claim.trim()}`, message)
     }
   }
 
-  private broke(invariant: string, message: string): void {
+  private fail(invariant: string, message: string): void {
     const { world } = this
     this.violation ??= { invariant, message, at: world.now, event: world.trace.count }
   }
 
   private check(at: VirtualNode<Simulated>): void {
     const { id } = at
-    this.clients.look(at)
+    this.clients.checkNode(at)
     const isUp = at.member !== undefined && at.halted === undefined
     if (this.violation !== undefined || !isUp) this.observer.changed?.(id, isUp ? this.play.node(id) : undefined)
     if (this.violation !== undefined) return
     if (at.halted !== undefined) {
       const { code, message } = at.halted
-      if (!this.play.mayHalt(id, code)) this.broke('no halt without a cause', `${id} stopped by itself: ${message}`)
+      if (!this.play.mayHalt(id, code)) this.fail('no halt without a cause', `${id} stopped by itself: ${message}`)
       if (code === 'reverted') this.faultInjector.supervise(at)
       return
     }
@@ -321,7 +321,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     if (!this.nodes.includes(node)) this.nodes.push(node)
     for (const { name, watch } of this.watches) {
       const broken = violationOf(watch(node, this.nodes), 'the invariant', name)
-      if (broken !== undefined) return this.broke(name, broken)
+      if (broken !== undefined) return this.fail(name, broken)
     }
     for (const situation of this.unreached) {
       if (!notPromise(situation.watch(node, this.nodes), 'the coverage goal', situation.name)) continue

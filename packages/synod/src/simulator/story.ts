@@ -14,11 +14,11 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   plan: Plan,
 ): string[] {
-  const told: { readonly at: Milliseconds; readonly text: string }[] = [
+  const events: { readonly at: Milliseconds; readonly text: string }[] = [
     ...plan.faults.map((fault) => ({ at: fault.at, text: `fault: ${faultText(fault, plan.nodes)}` })),
-    ...plan.errands.map((errand) => ({
-      at: errand.at,
-      text: `administrator ${adminOperationText(errand, (operation) => described(subject.administration, operation))}`,
+    ...plan.errands.map((admin) => ({
+      at: admin.at,
+      text: `administrator ${adminOperationText(admin, (operation) => described(subject.administration, operation))}`,
     })),
     ...plan.operations.map(({ at, client, node, operation }) => ({
       at,
@@ -26,18 +26,18 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
     })),
   ]
   const { violation, simulated } = simulate(subject, plan, {
-    log: (at, id, _level, message, fields) => told.push({ at, text: `${id} ${logText(message, fields)}` }),
+    log: (at, id, _level, message, fields) => events.push({ at, text: `${id} ${logText(message, fields)}` }),
   })
-  if (violation === undefined) told.push({ at: simulated, text: 'no violation' })
-  else told.push({ at: violation.at, text: `"${violation.invariant}" is violated: ${violation.message}` })
-  const fates = [
+  if (violation === undefined) events.push({ at: simulated, text: 'no violation' })
+  else events.push({ at: violation.at, text: `"${violation.invariant}" is violated: ${violation.message}` })
+  const conditions = [
     ...(plan.bottlenecks ?? []).map(bottleneckText),
     ...plan.deviations.map(deviationText),
     ...(plan.outage ?? []).map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
   ]
   // A planned event comes before its effects at the same time.
-  const lines = told.filter(({ at }) => at <= simulated).toSorted((a, b) => a.at - b.at)
-  return [...fates, ...lines.map(({ at, text }) => `${at.toFixed(1).padStart(9)} ms  ${text}`)]
+  const lines = events.filter(({ at }) => at <= simulated).toSorted((a, b) => a.at - b.at)
+  return [...conditions, ...lines.map(({ at, text }) => `${at.toFixed(1).padStart(9)} ms  ${text}`)]
 }
 
 function described(administration: Administration | undefined, operation: unknown): string {

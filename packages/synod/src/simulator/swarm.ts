@@ -3,7 +3,7 @@ import { addedNodesOf, drawAdminOperations, drawClientOfAddedNodes, type AddedNo
 import { drawBottlenecks } from './plan/bottlenecks.ts'
 import { between, chance, Draws, exponential, pick, shuffled, within, type Duration } from './plan/draws.ts'
 import {
-  hardOnDisks,
+  destructiveFaults,
   lastingFaultTypes,
   lossyNodes,
   partitionShapes,
@@ -70,8 +70,8 @@ export const faultTypes = Object.keys(kinds) as FaultType[]
  */
 const needsPower: ReadonlySet<FaultType> = new Set(['powerCut'])
 const needsMembers: ReadonlySet<FaultType> = new Set(['flapping', 'truncation', 'revert'])
-const ofDisks: ReadonlySet<FaultType> = new Set([
-  ...hardOnDisks,
+const diskFaults: ReadonlySet<FaultType> = new Set([
+  ...destructiveFaults,
   'powerCut',
   'blackout',
   'failingSync',
@@ -102,19 +102,19 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const fastSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
   const { runsMembers = false } = subject
   const drawn = without === 'all' ? [] : drawFaults(subject, draws, nodes, duration)
-  const whole = drawn.filter(
+  const applicable = drawn.filter(
     ({ type }) => runsMembers || !needsMembers.has(type) || (type === 'flapping' && fastSettings !== undefined),
   )
   // The administrator's operations are the same whichever faults are left out.
   const errands =
     without === 'all' || without.includes('errands')
       ? []
-      : drawAdminOperations(subject, draws, nodes, duration, lossyNodes(whole))
-  const newcomers = addedNodesOf(errands)
-  const faults = [...whole, ...drawFaultsOfNewcomers(draws, whole, nodes, newcomers, { pace: subject.pace, duration })]
+      : drawAdminOperations(subject, draws, nodes, duration, lossyNodes(applicable))
+  const addedNodes = addedNodesOf(errands)
+  const faults = [...applicable, ...drawFaultsOfAddedNodes(draws, applicable, nodes, addedNodes, { pace: subject.pace, duration })]
   const outage = subject.outages === true && without !== 'all' ? drawOutage(draws, size, without) : []
   const hasBottlenecks = runsMembers && without !== 'all' && !without.includes('bottlenecks')
-  const added = newcomers.map(({ id }) => id)
+  const added = addedNodes.map(({ id }) => id)
   const plan: Plan = {
     protocol: subject.name,
     seed,
@@ -135,7 +135,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     ),
     operations: byTime([
       ...drawOperations(subject, draws, nodes, duration, options.load),
-      ...drawClientOfAddedNodes(subject, draws, newcomers, duration),
+      ...drawClientOfAddedNodes(subject, draws, addedNodes, duration),
     ]),
     faults: byTime(
       faults.filter(({ type }) => !without.includes(type) && (subject.faults ?? faultTypes).includes(type)),
@@ -217,8 +217,8 @@ function drawFaults<Simulated extends SimulatedNode, Node>(
   for (const type of faultTypes) {
     // Drawn for each kind, even if there is no node that it could hit.
     const wanted = chance(mix, 0.4)
-    const candidates = hardOnDisks.has(type) ? frail : needsPower.has(type) ? others : nodes
-    if (!wanted || candidates.length === 0 || (ofDisks.has(type) && !subject.durable)) continue
+    const candidates = destructiveFaults.has(type) ? frail : needsPower.has(type) ? others : nodes
+    if (!wanted || candidates.length === 0 || (diskFaults.has(type) && !subject.durable)) continue
     const stream = draws.for(`swarm: ${type}`)
     const every = (60 * subject.pace) / (kinds[type] * intensity)
     for (let at = exponential(stream) * every; at < duration; at += exponential(stream) * every) {
@@ -229,25 +229,25 @@ function drawFaults<Simulated extends SimulatedNode, Node>(
 }
 
 /** Gives added nodes the same types of faults as the rest of the run, except those that destroy durable data. */
-function drawFaultsOfNewcomers(
+function drawFaultsOfAddedNodes(
   draws: Draws,
   faults: readonly Fault[],
   nodes: readonly NodeId[],
-  newcomers: readonly AddedNode[],
+  addedNodes: readonly AddedNode[],
   { pace, duration }: { readonly pace: Milliseconds; readonly duration: Milliseconds },
 ): Fault[] {
   const drawn: Fault[] = []
-  if (newcomers.length === 0) return drawn
+  if (addedNodes.length === 0) return drawn
   for (const type of new Set(faults.map((fault) => fault.type))) {
     // A blackout hits all nodes anyway.
-    if (hardOnDisks.has(type) || type === 'blackout') continue
+    if (destructiveFaults.has(type) || type === 'blackout') continue
     const stream = draws.for(`swarm: ${type} with newcomers`)
     const every = (60 * pace) / (kinds[type] * between(stream, 0.3, 2))
     for (let at = exponential(stream) * every; at < duration; at += exponential(stream) * every) {
-      const there = newcomers.filter(({ from }) => from < at).map(({ id }) => id)
-      if (there.length === 0) continue
+      const started = addedNodes.filter(({ from }) => from < at).map(({ id }) => id)
+      if (started.length === 0) continue
       drawn.push(
-        ...drawFault(stream, type, Math.round(at), { nodes: [...nodes, ...there], candidates: there, frail: [], pace }),
+        ...drawFault(stream, type, Math.round(at), { nodes: [...nodes, ...started], candidates: started, frail: [], pace }),
       )
     }
   }
@@ -271,9 +271,9 @@ function drawFault(
   at: Milliseconds,
   { nodes, candidates, frail, pace }: FaultContext,
 ): Fault[] {
-  const spell = { at, for: Math.round(pace * (0.1 + 3 * exponential(stream))) }
+  const period = { at, for: Math.round(pace * (0.1 + 3 * exponential(stream))) }
   const node = pick(stream, candidates)
-  const onNode = { ...spell, node }
+  const onNode = { ...period, node }
   const onSomeLinks = (fault: (links: readonly string[]) => Fault): Fault[] => {
     const links = someLinks(stream, nodes)
     return links.length === 0 ? [] : [fault(links)]
@@ -282,23 +282,23 @@ function drawFault(
     case 'partition': {
       if (nodes.length < 2) return []
       const [shape, links] = drawPartition(stream, nodes)
-      return links.length === 0 ? [] : [{ type, ...spell, shape, links }]
+      return links.length === 0 ? [] : [{ type, ...period, shape, links }]
     }
     case 'loss':
     case 'duplication':
     case 'corruption':
-      return onSomeLinks((links) => ({ type, ...spell, share: Math.round(between(stream, 1, 40)) / 100, links }))
+      return onSomeLinks((links) => ({ type, ...period, share: Math.round(between(stream, 1, 40)) / 100, links }))
     case 'reordering':
-      return onSomeLinks((links) => ({ type, ...spell, links }))
+      return onSomeLinks((links) => ({ type, ...period, links }))
     case 'latency':
       return onSomeLinks((links) => ({
         type,
-        ...spell,
+        ...period,
         latency: { kind: 'exponential', min: 0.1, mean: rounded(pace * between(stream, 0.02, 0.5)) },
         links,
       }))
     case 'flapping':
-      return onSomeLinks((links) => ({ type, ...spell, every: rounded(pace * between(stream, 0.06, 1)), links }))
+      return onSomeLinks((links) => ({ type, ...period, every: rounded(pace * between(stream, 0.06, 1)), links }))
     case 'drift':
       return [{ type, ...onNode, rate: Math.round(1000 * between(stream, 0.8, 1.25)) / 1000 }]
     case 'jump':
@@ -316,7 +316,7 @@ function drawFault(
     case 'slowDisk':
       return [{ type, ...onNode, syncTime: rounded(pace * between(stream, 0.02, 2)) }]
     case 'blackout':
-      return [{ type, ...spell, except: frail }]
+      return [{ type, ...period, except: frail }]
     case 'revert':
       return [{ type, ...onNode, age: Math.round(pace * 8 * exponential(stream)) }]
     case 'truncation':
@@ -331,7 +331,7 @@ function drawFault(
   }
 }
 
-/** One link, all links from or to one node, or all there are; none in a world of one node. */
+/** Picks one link, all links of one node, or all links. A single node has none. */
 function someLinks(stream: RandomState, nodes: readonly NodeId[]): string[] {
   const all = nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => `${from}>${to}`))
   if (all.length === 0) return []
@@ -341,7 +341,7 @@ function someLinks(stream: RandomState, nodes: readonly NodeId[]): string[] {
   return pick(stream, [[one], near, all])
 }
 
-/** All links between different groups. A node in no group is alone. */
+/** Returns all links between different groups. */
 function linksBetween(groups: readonly (readonly NodeId[])[]): string[] {
   return groups.flatMap((group, i) =>
     groups.flatMap((other, j) => (i === j ? [] : group.flatMap((from) => other.map((to) => `${from}>${to}`)))),

@@ -26,11 +26,11 @@ test.each([
     [traced.frame, 2.5, 1, 78],
     'in the second a message arrives at b at 2.5 ms, with different contents',
   ],
-] as const)('%s is named', (_, other, said) => {
+] as const)('%s is named', (_, other, expected) => {
   const first = steps([traced.start, 0, 0, 1], [traced.frame, 2.5, 1, 77], [traced.end, 3, 1, 2])
   const second = steps([traced.start, 0, 0, 1], [...other], [traced.end, 3, 1, 2])
   expect(firstDifference(first, second, nodes)).toBe(
-    `event 2 differs: in the first run a message arrives at b at 2.5 ms, ${said}`,
+    `event 2 differs: in the first run a message arrives at b at 2.5 ms, ${expected}`,
   )
 })
 

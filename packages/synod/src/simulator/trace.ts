@@ -82,14 +82,14 @@ export function firstDifference(
   for (let event = 0; event < length; event++) {
     const [first, second] = [a[event], b[event]]
     if (first !== undefined && second !== undefined && first.hash === second.hash) continue
-    const [one, other] = [inWords(first, nodes), inWords(second, nodes)]
+    const [one, other] = [stepText(first, nodes), stepText(second, nodes)]
     const same = one === other ? ', with different contents' : ''
     return `event ${event + 1} differs: in the first run ${one}, in the second ${other}${same}`
   }
   return undefined
 }
 
-const kindsInWords: Readonly<Record<number, string>> = {
+const kindTexts: Readonly<Record<number, string>> = {
   [traced.start]: 'a process starts or handles a handshake at',
   [traced.end]: 'a process ends at',
   [traced.frame]: 'a message arrives at',
@@ -101,8 +101,8 @@ const kindsInWords: Readonly<Record<number, string>> = {
   [traced.closed]: 'a connection closes at',
 }
 
-function inWords(step: TraceStep | undefined, nodes: readonly NodeId[]): string {
+function stepText(step: TraceStep | undefined, nodes: readonly NodeId[]): string {
   if (step === undefined) return 'nothing more happens'
   const { kind, at, node } = step
-  return `${kindsInWords[kind] ?? `an event of kind ${kind} happens at`} ${nodes[node] ?? `node ${node}`} at ${at} ms`
+  return `${kindTexts[kind] ?? `an event of kind ${kind} happens at`} ${nodes[node] ?? `node ${node}`} at ${at} ms`
 }

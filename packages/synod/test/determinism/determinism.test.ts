@@ -5,14 +5,14 @@ import type { Durable, Message } from '../../../../examples/paxos.ts'
 import { tracedRun, tracedRuns } from './runs.ts'
 import { isThorough } from '../../../../scripts/thorough.ts'
 
-// Goal: a plan always gives the same run, and whatever changes a run is found and named. Method: run everything twice,
-// and run a protocol that uses the platform's random numbers, which is forbidden.
+// Goal: a plan always gives the same run, and any nondeterminism is located. Method: run everything twice, and run a
+// protocol that uses the platform's random numbers, which is forbidden.
 
-/** `npm run test:thorough` plays more. */
+/** `npm run test:thorough` runs more seeds. */
 const seeds = isThorough ? 8 : 3
 const runs = tracedRuns(seeds)
 
-test('the same plans are the same runs, event by event', () => {
+test('the same plan produces the same events', () => {
   const second = tracedRuns(seeds)
   for (const [i, { name, nodes, steps, hash, violation }] of runs.entries()) {
     expect(firstDifference(steps, second[i]?.steps ?? [], nodes), name).toBe(undefined)
@@ -20,13 +20,13 @@ test('the same plans are the same runs, event by event', () => {
   }
 })
 
-test('these runs are worth comparing', () => {
+test('the compared runs are distinct and nontrivial, and include a violation', () => {
   expect(new Set(runs.map(({ hash }) => hash)).size).toBe(runs.length)
   for (const { name, steps } of runs) expect(steps.length, name).toBeGreaterThan(50)
   expect(runs.filter(({ violation }) => violation !== undefined).map(({ violation }) => violation)).not.toEqual([])
 })
 
-test('what leaks into a run is found, at the node where it did', () => {
+test('nondeterminism is traced to the node where it occurred', () => {
   let leaky = false
   class Leaky extends MendedPaxos {
     override timeout(): void {
@@ -42,7 +42,7 @@ test('what leaks into a run is found, at the node where it did', () => {
   const plan: Plan = {
     ...drawPlan(subject, 1, { nodes: 3, duration: 5000, without: 'all' }),
     operations: [{ at: 500, client: 'client', node: 'b', operation: { propose: 'red' } }],
-    // no message of b arrives, so b repeats its requests
+    // None of b's messages arrive, so b retries.
     faults: [{ type: 'partition', shape: 'mute', at: 100, for: 4000, links: ['b>a', 'b>c'] }],
   }
   const orderly = tracedRun(subject, plan)

@@ -1,12 +1,12 @@
 import { catalogue, search } from 'synod/explorer'
 import { explorableRaft } from 'synod/testing'
 
-/** Raft has few enough states with these; the other models have with their defaults. */
+/** Smaller bounds for Raft. The other models are small enough with their defaults. */
 const bounds: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   raft: { servers: 2, rounds: 2, proposals: 0, 'pre-vote': 1, 'check-quorum': 1 },
 }
 
-/** A worker's answer: the number of states of a model. */
+/** The worker's result for one model. */
 export interface Explored {
   readonly model: string
   readonly states: number
@@ -21,8 +21,7 @@ export function explored(name: string): Explored {
   return { model: name, states, generated }
 }
 
-// Defined only on a page. The types of a page's worker are not known here, and Node.js and the page itself do not use
-// this.
+// Browser globals, which are declared here because this project has no DOM types.
 declare const document: unknown
 declare const postMessage: ((answer: readonly Explored[]) => void) | undefined
 /** The worker's name: the models that it explores, separated by commas. */

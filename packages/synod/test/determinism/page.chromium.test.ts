@@ -8,12 +8,12 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest'
 import { explored, type Explored } from './explorer-worker.ts'
 import { tracedRuns, type TracedRun } from './runs.ts'
 
-// Goal: what is for every platform loads on a page, and comes to the same there as on a server. Method: the modules,
-// bundled for a page, in Chromium; and the same modules here.
+// Goal: the portable modules load in a browser, and give the same results as on Node.js. Method: bundle them, run them
+// in Chromium, and compare with the same modules in this process.
 
 declare module 'vitest' {
   export interface ProvidedContext {
-    /** Where Chromium is. */
+    /** The path to Chromium. */
     readonly chromium: string
   }
 }
@@ -54,13 +54,13 @@ beforeAll(async () => {
 
 afterAll(async () => browser.close())
 
-/** The code by its path. A module that asks for one of Node.js, where the bundler would put a stand-in, is an error. */
+/** Returns the bundled code by path. Importing a Node.js built-in is an error, instead of being stubbed. */
 async function bundled(input: Readonly<Record<string, string>>): Promise<ReadonlyMap<string, string>> {
   const pure = {
     name: 'pure',
     enforce: 'pre' as const,
     resolveId(source: string, importer: string | undefined) {
-      if (isBuiltin(source)) throw new Error(`${importer} asks for ${source}`)
+      if (isBuiltin(source)) throw new Error(`${importer} imports ${source}`)
     },
   }
   const { output } = (await build({
@@ -88,7 +88,7 @@ test.each(entries.map(nameOf))('%s loads', async (name) => {
   expect(await page.evaluate<string[]>(`import('/${name}.js').then(Object.keys)`)).not.toEqual([])
 })
 
-test('the same plans are the same runs, event by event', async () => {
+test('a plan produces the same events in Chromium and Node.js', async () => {
   const there = `import('/runs.js').then(({ tracedRuns }) => tracedRuns(${seeds}))`
   const results = await page.evaluate<TracedRun[]>(`${there}.then((runs) => runs.map(({ steps, ...rest }) => rest))`)
   const here = tracedRuns(seeds)
@@ -101,7 +101,7 @@ test('the same plans are the same runs, event by event', async () => {
   expect(results.map(({ violation }) => violation)).toEqual(here.map(({ violation }) => violation))
 })
 
-test('a worker of the page comes to the same states of a model', async () => {
+test('the model checker finds the same states in a web worker', async () => {
   const models = ['paxos-register', 'raft']
   const asked = `new Promise((resolve, reject) => {
     const worker = new Worker('/worker.js', { type: 'module', name: '${models.join()}' })

@@ -5,7 +5,7 @@ import { subject as paxos } from '../../../../examples/paxos.ts'
 
 /** One run, as plain data that another platform can compare with its own. */
 export interface TracedRun {
-  /** `raft, seed 3`. */
+  /** For example, `raft, seed 3`. */
   readonly name: string
   readonly nodes: Plan['nodes']
   readonly hash: string

@@ -5,10 +5,9 @@ import { explorableChandraToueg } from '../../src/lab/chandra-toueg/chandra-toue
 import { explorablePaxos } from '../../src/lab/paxos/paxos-model.ts'
 import { explorableRaft } from '../../src/lab/raft/raft-model.ts'
 
-// Goal: a search with sleep sets misses nothing. Method: of each model with nodes some small bounds, with what makes events
-// depend on each other: crashes, late disks, coins, timers that may fire so often, messages that arrive twice. A search
-// takes no transition that does not exist; so where it comes to as many states as the full one, they are the same, and so are
-// the situations in them. Violations are held against each other by name.
+// Goal: a search with sleep sets misses nothing. Method: search each actor model with small bounds that make events
+// interact: crashes, delayed syncs, random choices, bounded timers and duplicates. A search takes only real
+// transitions, so an equal number of states implies the same states. Violations are compared by name.
 
 type Bounds = readonly [name: string, chosen: Readonly<Record<string, number>>]
 
@@ -61,7 +60,7 @@ function explored(
   return { ...report, situations: { nodes, messages, histories, situations }, decided }
 }
 
-describe('sleep sets come to the same states, situations and violations, by fewer transitions', () => {
+describe('sleep sets reach the same states and violations with fewer transitions', () => {
   test.each(bounds)('%s %j', (name, chosen) => {
     const [all, fewer] = [explored(name, chosen, search), explored(name, chosen, searchWithSleepSets)]
     expect(fewer.states).toBe(all.states)
@@ -72,7 +71,7 @@ describe('sleep sets come to the same states, situations and violations, by fewe
     expect(fewer.generated).toBeLessThanOrEqual(all.generated)
   })
 
-  test('which every model with nodes is held against', () => {
+  test('every model that supports them is covered', () => {
     const ofNodes = models.filter(({ parameters, space }) => {
       const usual = parameters.map((one) => [one.name, one.fallback] as const)
       return space(Object.fromEntries(usual)).independence !== undefined

@@ -5,8 +5,8 @@ import { search } from '../../src/explorer/index.ts'
 import { ownModels } from '../../src/lab/registry.ts'
 import { publishedCounts } from '../../src/lab/model-checking/published-counts.ts'
 
-// Goal: the numbers of states in verify/state-counts.md for this library's models are those that a search finds. Method:
-// all rows that take a moment; `npm run explore:counts` checks the others.
+// Goal: the state counts in verify/state-counts.md match those of a search. Method: search the small rows here. `npm
+// run explore:counts` checks the others.
 const page = readFileSync(join(import.meta.dirname, '../../../../verify/state-counts.md'), 'utf8')
 
 /** Rows with fewer states than this are searched. The default suits a model whose states are expensive. */
@@ -29,7 +29,7 @@ test('every row of the page belongs to a registered model', () => {
 
 for (const model of ownModels) {
   const most = statesMaxOf[model.name] ?? statesMax
-  // Under symmetry each state costs as much as there are ways to exchange the names.
+  // With symmetry reduction, each state costs one evaluation per permutation.
   const quick = publishedCounts(page, model).filter(
     ({ bounds, states }) => states < (bounds.includes('--symmetry') ? most / 6 : most),
   )

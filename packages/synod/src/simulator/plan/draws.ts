@@ -90,7 +90,7 @@ export function chance(stream: RandomState, probability: number): boolean {
 }
 
 export function pick<T>(stream: RandomState, items: readonly T[]): T {
-  return present(items[choose(stream, items.length)], 'there is something to choose from')
+  return present(items[choose(stream, items.length)], 'the list to pick from must not be empty')
 }
 
 export function shuffled<T>(stream: RandomState, items: readonly T[]): T[] {

@@ -109,7 +109,7 @@ export interface LastingFault {
 export type FaultName = FaultType | 'tornWrite' | 'lostWrite' | 'skew'
 
 /** Faults that destroy durable data. They are injected only on nodes that the subject allows to lose data. */
-export const hardOnDisks: ReadonlySet<FaultType> = new Set([
+export const destructiveFaults: ReadonlySet<FaultType> = new Set([
   'wipe',
   'bitFlip',
   'misdirectedWrite',
@@ -120,5 +120,5 @@ export const hardOnDisks: ReadonlySet<FaultType> = new Set([
 
 /** Returns the nodes on which these faults may destroy durable data. */
 export function lossyNodes(faults: readonly Fault[]): NodeId[] {
-  return [...new Set(faults.flatMap((fault) => ('node' in fault && hardOnDisks.has(fault.type) ? [fault.node] : [])))]
+  return [...new Set(faults.flatMap((fault) => ('node' in fault && destructiveFaults.has(fault.type) ? [fault.node] : [])))]
 }

@@ -3,34 +3,34 @@ import type { Fault } from './faults.ts'
 import { adminOperationText, deviationText, durationText, faultText } from './plan-text.ts'
 
 const nodes = ['a', 'b', 'c']
-const spell = { at: 1, for: 2500 }
+const period = { at: 1, for: 2500 }
 
 describe('plan events are described in words', () => {
   const cases: [Fault, string][] = [
     [
-      { type: 'powerCut', ...spell, for: 300, node: 'b', operations: 4 },
+      { type: 'powerCut', ...period, for: 300, node: 'b', operations: 4 },
       'power cut at b, for 300 ms, after 4 disk operations',
     ],
-    [{ type: 'powerCut', ...spell, node: 'b', operations: 0 }, 'power cut at b, for 2,500 ms'],
+    [{ type: 'powerCut', ...period, node: 'b', operations: 0 }, 'power cut at b, for 2,500 ms'],
     [
-      { type: 'partition', ...spell, shape: 'mute', links: ['a>b', 'a>c'] },
+      { type: 'partition', ...period, shape: 'mute', links: ['a>b', 'a>c'] },
       'partition (mute) of a → b, a → c, for 2,500 ms',
     ],
     [
-      { type: 'partition', ...spell, shape: 'isolated', links: ['b>a', 'a>b', 'c>b'] },
+      { type: 'partition', ...period, shape: 'isolated', links: ['b>a', 'a>b', 'c>b'] },
       'partition (isolated) of a – b, c → b, for 2,500 ms',
     ],
     [
-      { type: 'loss', ...spell, share: 0.07, links: ['a>b', 'b>a', 'a>c', 'c>a', 'b>c', 'c>b'] },
+      { type: 'loss', ...period, share: 0.07, links: ['a>b', 'b>a', 'a>c', 'c>a', 'b>c', 'c>b'] },
       '7 % of messages lost on all links, for 2,500 ms',
     ],
     [
-      { type: 'blackout', ...spell, except: ['c'] },
+      { type: 'blackout', ...period, except: ['c'] },
       'power cut everywhere, for 2,500 ms; c stopped without losing data',
     ],
     [{ type: 'jump', at: 1, node: 'a', by: 1200 }, "a's clock jumps forward by 1,200 ms"],
-    [{ type: 'unreadable', ...spell, node: 'a', blocks: 2 }, "2 blocks on a's disk cannot be read, for 2,500 ms"],
-    [{ type: 'bitFlip', ...spell, node: 'a', flips: 1 }, "1 byte flipped on a's disk, for 2,500 ms"],
+    [{ type: 'unreadable', ...period, node: 'a', blocks: 2 }, "2 blocks on a's disk cannot be read, for 2,500 ms"],
+    [{ type: 'bitFlip', ...period, node: 'a', flips: 1 }, "1 byte flipped on a's disk, for 2,500 ms"],
   ]
   test.each(cases)('%o', (fault, text) => expect(faultText(fault, nodes)).toBe(text))
 

@@ -104,7 +104,7 @@ export function deviationText({ link, frame, fate }: Plan['deviations'][number])
   return `message ${frame} on ${linksText([link], [])} is ${words[fate]}`
 }
 
-/** `2 to 5 ms`, from a plan's duration. */
+/** Describes a random duration: `2 to 5 ms`. */
 export function durationText(duration: Duration): string {
   switch (duration.kind) {
     case 'uniform':
@@ -116,7 +116,7 @@ export function durationText(duration: Duration): string {
   }
 }
 
-/** `a – b` for both directions, `a → b` for one; `all links` between the nodes. */
+/** Describes links: `a – b` for both directions, `a → b` for one, or `all links`. */
 function linksText(links: readonly string[], nodes: Plan['nodes']): string {
   const all = new Set(links)
   if (all.size > 2 && all.size === nodes.length * (nodes.length - 1)) return 'all links'
@@ -133,14 +133,14 @@ function percent(share: number): string {
   return `${Math.round(100 * share)} %`
 }
 
-/** With a comma between thousands: `1,200`, `0.25`. */
+/** Formats a number with thousands separators: `1,200`, `0.25`. */
 export function grouped(value: number, decimals = 0): string {
   const [whole = '', fraction] = value.toFixed(decimals).split('.')
   const text = whole.replaceAll(/\B(?=(\d{3})+$)/g, ',')
   return fraction === undefined ? text : `${text}.${fraction}`
 }
 
-/** `1 run`, `12 runs`. */
+/** Formats a count with its noun: `1 run`, `12 runs`. */
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${grouped(count)} ${count === 1 ? one : many}`
 }

@@ -134,9 +134,9 @@ export function readArtefact(text: string): Artefact {
     )
   }
   const { plan, violation, trace } = found
-  const isTold =
+  const isValidViolation =
     isRecord(violation) && [violation['invariant'], violation['message']].every((one) => typeof one === 'string')
-  if (violation !== undefined && !isTold)
+  if (violation !== undefined && !isValidViolation)
     throw new ArtefactUnreadable('violation should have an invariant and a message')
   if (typeof trace !== 'string') throw new ArtefactUnreadable('trace should be a string')
   if (!isRecord(plan)) throw new ArtefactUnreadable('the file has no plan')

@@ -35,7 +35,7 @@ export class EndlessInstant extends Error {
   }
 }
 
-/** The scheduled events, by time and then in the order in which they were scheduled: a binary heap. */
+/** The event queue: a binary heap, ordered by time and then by the order of scheduling. */
 export class Schedule {
   now: Milliseconds = 0
   private readonly heap: ScheduledEvent[] = []

@@ -74,16 +74,16 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
   shrink(plan: Plan): Shrunk | undefined {
     if (!this.fails(plan)) return undefined
-    this.cutShort()
-    this.leaveOut()
+    this.truncate()
+    this.removeEvents()
     this.removeJitter()
     // Without jitter, more events may have become removable.
-    this.leaveOut()
+    this.removeEvents()
     this.round()
     return this.best && { ...this.best, stoppedEarly: this.stoppedEarly }
   }
 
-  private leaveOut(): void {
+  private removeEvents(): void {
     for (let before = Infinity; this.size < before && !this.enough();) {
       before = this.size
       this.withoutKinds()
@@ -97,7 +97,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
       }
       this.fixDeviations()
       this.closeGaps()
-      this.cutShort()
+      this.truncate()
     }
   }
 
@@ -119,14 +119,14 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
    * race that is now random, so short runs are tried with a few more seeds.
    */
   private fails(smaller: Plan): boolean {
-    const plan = this.best === undefined ? smaller : withoutStrangers(smaller, this.plan)
+    const plan = this.best === undefined ? smaller : withoutOrphanedNodes(smaller, this.plan)
     // With fewer nodes, the same faulty nodes may exceed what the protocol tolerates. That failure would not be a bug.
     if (this.best !== undefined && !this.isSurvivable(plan) && this.isSurvivable(this.plan)) return false
     const events = this.best?.outcome.trace.count ?? Infinity
     const seeds = events < 3000 ? 8 : events < 16_000 ? 4 : 1
     for (let more = 0; more < seeds; more++) {
       if (this.best !== undefined && this.enough()) return false
-      if (this.broke(more === 0 ? plan : { ...plan, seed: plan.seed + more * 1_000_003 })) return true
+      if (this.violates(more === 0 ? plan : { ...plan, seed: plan.seed + more * 1_000_003 })) return true
     }
     return false
   }
@@ -138,7 +138,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     return lossyNodes(faults).length <= this.subject.frail(nodes.length)
   }
 
-  private broke(plan: Plan): boolean {
+  private violates(plan: Plan): boolean {
     this.runs++
     // If the failure came before the end, the checks at the end are not needed.
     const unjudged = this.best !== undefined && !this.best.outcome.judged
@@ -155,7 +155,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   }
 
   /** Removes everything after the failure. A safety violation needs no liveness check. */
-  private cutShort(): void {
+  private truncate(): void {
     const { plan } = this
     const end = this.best?.outcome.violation.at ?? plan.duration
     if (end < plan.duration) {
@@ -190,7 +190,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
   private withoutNodes(): void {
     const { nodes } = this.plan
-    for (const gone of newcomersOf(this.plan).toReversed()) this.fails(withoutNode(this.plan, gone))
+    for (const gone of addedNodeIds(this.plan).toReversed()) this.fails(withoutNode(this.plan, gone))
     for (const gone of nodes.toReversed()) {
       if (this.plan.nodes.length === 1) return
       this.fails(withoutNode(this.plan, gone))
@@ -213,7 +213,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     const all = (): readonly unknown[] => this.plan[name] ?? []
     const size = Math.ceil(all().length / parts)
     if (size === 0) return
-    // From the end, since late events are needed least.
+    // Start from the end, because late events are the least likely to matter.
     for (let end = all().length; end > 0 && !this.enough(); end = Math.min(end - size, all().length)) {
       this.with({ [name]: [...all().slice(0, Math.max(0, end - size)), ...all().slice(end)] })
     }
@@ -282,21 +282,21 @@ function roundTimes(event: { at: Milliseconds; for?: Milliseconds }): { at: Mill
     : { at: coarse(event.at), for: Math.max(100, coarse(event.for)) }
 }
 
-function newcomersOf({ errands }: Plan): NodeId[] {
+function addedNodeIds({ errands }: Plan): NodeId[] {
   return errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))
 }
 
 /** Nodes that a removed operation would have added never exist, so their events are removed too. */
-function withoutStrangers(plan: Plan, before: Plan): Plan {
-  const left = newcomersOf(plan)
-  const next = newcomersOf(before)
+function withoutOrphanedNodes(plan: Plan, before: Plan): Plan {
+  const left = addedNodeIds(plan)
+  const next = addedNodeIds(before)
     .filter((id) => !left.includes(id))
     .reduce(withoutNode, plan)
-  return newcomersOf(next).length === left.length ? next : withoutStrangers(next, before)
+  return addedNodeIds(next).length === left.length ? next : withoutOrphanedNodes(next, before)
 }
 
 function withoutNode(plan: Plan, gone: NodeId): Plan {
-  const others = [...plan.nodes, ...newcomersOf(plan)].filter((id) => id !== gone)
+  const others = [...plan.nodes, ...addedNodeIds(plan)].filter((id) => id !== gone)
   const touches = (link: string): boolean => link.split('>').includes(gone)
   const faults = plan.faults.flatMap((fault): Fault[] => {
     if ('node' in fault) return fault.node === gone ? [] : [fault]
@@ -311,9 +311,9 @@ function withoutNode(plan: Plan, gone: NodeId): Plan {
     skew: Object.fromEntries(Object.entries(plan.skew).filter(([id]) => id !== gone)),
     faults,
     operations: plan.operations.filter(({ node }) => node !== gone),
-    errands: plan.errands.flatMap((errand) => {
-      const nodes = errand.nodes.filter((id) => id !== gone)
-      return nodes.length === 0 || errand.newcomers.some(({ id }) => id === gone) ? [] : [{ ...errand, nodes }]
+    errands: plan.errands.flatMap((operation) => {
+      const nodes = operation.nodes.filter((id) => id !== gone)
+      return nodes.length === 0 || operation.newcomers.some(({ id }) => id === gone) ? [] : [{ ...operation, nodes }]
     }),
     deviations: plan.deviations.filter(({ link }) => !touches(link)),
     ...(plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, others) }),

@@ -19,7 +19,7 @@ export class VirtualClock implements Clock {
   private wakings = 0
   private computesUntil: Milliseconds = 0
 
-  /** `skew`: the time that the clock shows at the world's beginning. `onAlarm` is called when the alarm is due. */
+  /** `skew` is the clock's initial reading. `onAlarm` is called when the alarm is due. */
   constructor(schedule: Schedule, skew: Milliseconds, onAlarm: () => void) {
     this.schedule = schedule
     this.shown = skew

@@ -39,7 +39,7 @@ describe('a sync', () => {
   })
 })
 
-test('that fails marks its pages clean, so no later sync writes them, as on Linux', () => {
+test('a failed sync marks its pages clean, so no later sync writes them, as on Linux', () => {
   const { disk, later } = diskOf()
   const sync = (fails: boolean): void => {
     disk.faults.failsSync = () => fails
@@ -106,7 +106,7 @@ describe('an unreadable block', () => {
 
   test('is unchanged by a misdirected partial write, which does not fail', () => {
     const { read, disk } = spoiled(true)
-    // None of the last few is behind the first sector.
+    // Keep the recent writes in the first sector, so that a misdirected write can land in any other.
     for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
     disk.faults.misdirects = [{ writes: 50, of: () => true }]
     for (let i = 0; i < 50; i++) expect(disk.write('journal-1', 0, Uint8Array.of(2))).toBeUndefined()
@@ -118,7 +118,7 @@ describe('an unreadable block', () => {
     const { read, disk } = spoiled(true)
     const part = (): unknown => disk.write('journal-1', block + 1, Uint8Array.of(1))
     expect(part()).toMatchObject({ code: 'io' })
-    // The process has not written over it yet, as it should have.
+    // The process has not tried a full overwrite yet, so this failure is its own fault.
     expect(disk.hasRefusedMissed).toBe(false)
     for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
     disk.faults.misdirects = [{ writes: 1, of: () => true }]
@@ -161,8 +161,8 @@ describe('a misdirected write', () => {
     { what: 'the first sector', sector: 0, length: 10, lands: [1, 2, 3] },
     { what: 'one in the middle', sector: 1, length: 10, lands: [0, 2, 3] },
     { what: 'the last sector', sector: 3, length: 10, lands: [0, 1, 2] },
-    { what: 'more than a sector, where all of it has room', sector: 1, length: 600, lands: [0, 2] },
-  ])('to $what can land in any other sector of the file', ({ sector, length, lands }) => {
+    { what: 'two sectors', sector: 1, length: 600, lands: [0, 2] },
+  ])('to $what can land anywhere else in the file where it fits', ({ sector, length, lands }) => {
     expect(landings(sector, length)).toEqual(new Set(lands))
   })
 

@@ -1,6 +1,6 @@
 import { choose, DiskError, present, type Disk, type RandomState } from '../../core/index.ts'
 import { Copies } from '../copies.ts'
-import { hardOnDisks, type FaultName } from '../plan/faults.ts'
+import { destructiveFaults, type FaultName } from '../plan/faults.ts'
 
 const sectorBytes = 512
 /** The unit that becomes unreadable: a page of the page cache, which is read as a whole before a part of it is written. */
@@ -205,7 +205,7 @@ export class VirtualDisk implements Disk {
   sync(name: string, done: (error: DiskError | undefined) => void): void {
     const inode = this.names.get(name)
     const last = inode?.writes.at(-1)
-    const astray = this.unwitnessed?.name === name ? this.unwitnessed : undefined
+    const misdirected = this.unwitnessed?.name === name ? this.unwitnessed : undefined
     this.world.schedule('sync', () => {
       if (inode === undefined) return done(this.notFound('sync', name))
       if (!this.opens(inode)) return done(noDescriptor('sync', name))
@@ -226,7 +226,7 @@ export class VirtualDisk implements Disk {
         if (count === inode.writes.length) inode.writes = []
         else inode.writes.splice(0, count)
       }
-      if (astray !== undefined) astray.saved = true
+      if (misdirected !== undefined) misdirected.saved = true
       this.world.happened('sync')
       done(undefined)
     })
@@ -341,7 +341,7 @@ export class VirtualDisk implements Disk {
 
   /** Whether a fault has damaged durable data. Power failures do not count, because they lose only unsynced data. */
   get isDamaged(): boolean {
-    for (const fault of hardOnDisks) if (this.suffered.has(fault)) return true
+    for (const fault of destructiveFaults) if (this.suffered.has(fault)) return true
     return false
   }
 
@@ -368,7 +368,7 @@ export class VirtualDisk implements Disk {
     if (places.length === 0) return offset
     misdirects.writes--
     this.suffer('misdirectedWrite')
-    return present(places[choose(this.world.random, places.length)], 'one of them')
+    return present(places[choose(this.world.random, places.length)], 'the chosen offset must exist')
   }
 
   /** Whether any of these bytes is in a block that cannot be read. */
@@ -483,7 +483,7 @@ function kindOf(name: string): string {
   return name.split('-', 1).join()
 }
 
-/** Whether none of the last few writes was meant to go there. */
+/** Whether the range overlaps none of the last few writes. */
 function isClear({ recent }: Inode, offset: number, length: number): boolean {
   return recent.every((last) => offset + length <= last.offset || offset >= last.offset + last.bytes.length)
 }
@@ -511,7 +511,7 @@ function zeros(length: number): Uint8Array {
   return blank.subarray(0, length)
 }
 
-function meets({ offset, bytes }: { readonly offset: number; readonly bytes: Uint8Array }, sector: number): boolean {
+function touches({ offset, bytes }: { readonly offset: number; readonly bytes: Uint8Array }, sector: number): boolean {
   return offset < (sector + 1) * sectorBytes && offset + bytes.length > sector * sectorBytes
 }
 
@@ -526,9 +526,9 @@ function tear(inode: Inode, surviving: (writes: number) => number, happened: (fa
   }
   for (const sector of [...sectors].toSorted((a, b) => a - b)) {
     const survivors = surviving(inode.writes.length)
-    const lost = inode.writes.slice(survivors).some((write) => meets(write, sector))
+    const lost = inode.writes.slice(survivors).some((write) => touches(write, sector))
     if (lost)
-      happened(inode.writes.slice(0, survivors).some((write) => meets(write, sector)) ? 'tornWrite' : 'lostWrite')
+      happened(inode.writes.slice(0, survivors).some((write) => touches(write, sector)) ? 'tornWrite' : 'lostWrite')
     for (const { offset, bytes } of inode.writes.slice(0, survivors)) {
       const from = Math.max(offset, sector * sectorBytes)
       const to = Math.min(offset + bytes.length, (sector + 1) * sectorBytes)

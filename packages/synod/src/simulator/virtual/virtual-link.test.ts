@@ -14,7 +14,7 @@ interface Sent {
 }
 
 /** Sends `count` frames, one per millisecond. */
-function send(count: number, trouble: LinkImpairment | undefined, planned: readonly Deviation[] = []) {
+function send(count: number, impairment: LinkImpairment | undefined, planned: readonly Deviation[] = []) {
   const arrived: Sent[] = []
   const fired = new Map<FaultName, number>()
   const deviations: Deviation[] = []
@@ -26,7 +26,7 @@ function send(count: number, trouble: LinkImpairment | undefined, planned: reado
       if (fate !== undefined) deviations.push({ link: link.name, frame: number, fate })
     },
   })
-  if (trouble !== undefined) link.impair(trouble)
+  if (impairment !== undefined) link.impair(impairment)
   for (const deviation of planned) link.planned.set(deviation.frame, deviation.fate)
   for (; number < count; number++) link.send(number, frame.slice())
   return { arrived, fired, deviations, link }
@@ -73,7 +73,7 @@ describe('a link', () => {
   test('with two faults applies the worse of each kind until both end', () => {
     const { link } = send(0, undefined)
     const [one, other]: LinkImpairment[] = [{ cut: true }, { cut: true, loss: 1 }]
-    if (one === undefined || other === undefined) throw new TypeError('two troubles')
+    if (one === undefined || other === undefined) throw new TypeError('two impairments')
     link.impair(one)
     link.impair(other)
     link.restore(one)
