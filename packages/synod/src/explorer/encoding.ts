@@ -1,6 +1,5 @@
 import { assert } from '../core/index.ts'
 
-
 /**
  * Returns a canonical text, which is equal only for equal values. Keys are sorted, and undefined fields are omitted.
  */

@@ -36,7 +36,11 @@ describe('an invalid file is rejected', () => {
   const text = writeExploration(exploration)
   test.each([
     ['a simulator replay file', '{"synod":"artefact"}', 'it does not begin with'],
-    ['an older version', '{"format": "synod exploration 1"}', 'it has format version 1, but this release uses version 2'],
+    [
+      'an older version',
+      '{"format": "synod exploration 1"}',
+      'it has format version 1, but this release uses version 2',
+    ],
     ['a newer version', text.replace('"version":2', '"version":3'), 'it has format version 3'],
     ['a truncated file', text.slice(0, 100), 'not JSON'],
     ['a missing path', text.replace('"path"', '"way"'), 'are missing'],

@@ -120,17 +120,21 @@ function votes(
 }
 
 describe('symmetry', () => {
-  test.each([{}, { crashes: 1 }, { losses: 2 }])('merges up to six states into one, with the same findings: %j', (bounds) => {
-    const all = search(new ActorSpace(votes(bounds)), { stop: 'never' })
-    const one = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never' })
-    expect(one.states).toBeLessThan(all.states / 4)
-    expect(one.states).toBeGreaterThanOrEqual(all.states / 6)
-    expect(one.depth).toBe(all.depth)
-    const lengths = ({ findings }: typeof all): unknown => findings.map(({ property, path }) => [property, path.length])
-    expect(lengths(one)).toEqual(lengths(all))
-    const deep = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never', order: 'depth' })
-    expect(deep.states).toBe(one.states)
-  })
+  test.each([{}, { crashes: 1 }, { losses: 2 }])(
+    'merges up to six states into one, with the same findings: %j',
+    (bounds) => {
+      const all = search(new ActorSpace(votes(bounds)), { stop: 'never' })
+      const one = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never' })
+      expect(one.states).toBeLessThan(all.states / 4)
+      expect(one.states).toBeGreaterThanOrEqual(all.states / 6)
+      expect(one.depth).toBe(all.depth)
+      const lengths = ({ findings }: typeof all): unknown =>
+        findings.map(({ property, path }) => [property, path.length])
+      expect(lengths(one)).toEqual(lengths(all))
+      const deep = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never', order: 'depth' })
+      expect(deep.states).toBe(one.states)
+    },
+  )
 
   test('is refused if a handler compares node names', () => {
     const run = (): unknown => search(new ActorSpace(votes({}, { prefers: true, symmetric: true })))

@@ -52,7 +52,9 @@ function isLinearizable<Operation, Result, State>(
 ): boolean {
   const all = candidates.map((_, i) => i)
   // Bit sets for each call: the required calls that precede it, and all calls that follow it.
-  const before = all.map((i) => bits(all.filter((k) => candidates[k]?.isRequired === true && precedes(candidates, k, i))))
+  const before = all.map((i) =>
+    bits(all.filter((k) => candidates[k]?.isRequired === true && precedes(candidates, k, i))),
+  )
   const behind = all.map((i) => bits(all.filter((k) => precedes(candidates, i, k))))
   const needed = bits(all.filter((i) => candidates[i]?.isRequired === true))
   const deadEnds = new Set<string>()
@@ -248,7 +250,10 @@ function isSame(a: Call, b: Call): boolean {
 
 const seeds = Number(process.env['SEEDS'] ?? 700)
 
-function testAgainstDefinition<Operation, Result, State>(name: string, workload: Workload<Operation, Result, State>): void {
+function testAgainstDefinition<Operation, Result, State>(
+  name: string,
+  workload: Workload<Operation, Result, State>,
+): void {
   test(`verdicts and explanations for ${name} match the definition`, { timeout: 60_000 + 50 * seeds }, () => {
     const seen = { linearizable: 0, 'not-linearizable': 0 }
     for (let seed = 1; seed <= seeds; seed++) {

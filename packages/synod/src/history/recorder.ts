@@ -66,7 +66,8 @@ export class Recorder<Operation, Result> {
   }
 
   private record(event: HistoryEvent<Operation, Result>): void {
-    if (event.time < this.now) assert(false, `recorder: time must not decrease, but went from ${this.now} to ${event.time}`)
+    if (event.time < this.now)
+      assert(false, `recorder: time must not decrease, but went from ${this.now} to ${event.time}`)
     this.now = event.time
     this.events.push(event)
   }

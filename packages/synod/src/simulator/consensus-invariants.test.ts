@@ -24,7 +24,11 @@ class FakeNode implements ParticipantNode<undefined> {
 }
 
 /** What the invariant reports after each step; a step returns the node at which it happened. */
-function watched(invariant: Invariant<ParticipantNode<unknown>>, nodes: FakeNode[], steps: (() => FakeNode)[]): unknown[] {
+function watched(
+  invariant: Invariant<ParticipantNode<unknown>>,
+  nodes: FakeNode[],
+  steps: (() => FakeNode)[],
+): unknown[] {
   const watch = invariant.watch()
   return steps.map((step) => watch(step(), nodes))
 }

@@ -16,7 +16,8 @@ export function jsonCodec<Message, Durable>(): Codec<Message, Durable> {
   }
   const read: Codec<unknown, unknown>['readMessage'] = (input) => {
     const found = input.u8()
-    if (found !== version) throw new Malformed(`the JSON encoding has version ${found}, but this release reads version ${version}`)
+    if (found !== version)
+      throw new Malformed(`the JSON encoding has version ${found}, but this release reads version ${version}`)
     return parsed(input.text())
   }
   return {
@@ -45,12 +46,18 @@ function assertPlain(value: unknown, path: string): void {
     case 'boolean':
       return
     case 'number':
-      return assert(Number.isFinite(value) && !Object.is(value, -0), `JSON cannot encode NaN, Infinity or -0${at(path)}`)
+      return assert(
+        Number.isFinite(value) && !Object.is(value, -0),
+        `JSON cannot encode NaN, Infinity or -0${at(path)}`,
+      )
     case 'object': {
       if (value === null) return
       if (Array.isArray(value)) return value.forEach((item, i) => assertPlain(item, `${path}[${i}]`))
       const prototype: unknown = Object.getPrototypeOf(value)
-      assert(prototype === Object.prototype || prototype === null, `JSON cannot encode the value${at(path)}: use a plain object or an array`)
+      assert(
+        prototype === Object.prototype || prototype === null,
+        `JSON cannot encode the value${at(path)}: use a plain object or an array`,
+      )
       for (const [name, field] of Object.entries(value)) if (field !== undefined) assertPlain(field, `${path}.${name}`)
       return
     }

@@ -24,7 +24,10 @@ function idleWorld(): World<SimulatedNode> {
 }
 
 /** Schedules an event for each of these times, and returns which ones ran, and when. */
-function scheduleEvents(world: World<SimulatedNode>, times: readonly number[]): (readonly [what: number, at: number])[] {
+function scheduleEvents(
+  world: World<SimulatedNode>,
+  times: readonly number[],
+): (readonly [what: number, at: number])[] {
   const node = world.node('a')
   const { life } = node
   const happened: (readonly [number, number])[] = []

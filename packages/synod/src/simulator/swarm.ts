@@ -111,7 +111,10 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
       ? []
       : drawAdminOperations(subject, draws, nodes, duration, lossyNodes(applicable))
   const addedNodes = addedNodesOf(errands)
-  const faults = [...applicable, ...drawFaultsOfAddedNodes(draws, applicable, nodes, addedNodes, { pace: subject.pace, duration })]
+  const faults = [
+    ...applicable,
+    ...drawFaultsOfAddedNodes(draws, applicable, nodes, addedNodes, { pace: subject.pace, duration }),
+  ]
   const outage = subject.outages === true && without !== 'all' ? drawOutage(draws, size, without) : []
   const hasBottlenecks = runsMembers && without !== 'all' && !without.includes('bottlenecks')
   const added = addedNodes.map(({ id }) => id)
@@ -247,7 +250,12 @@ function drawFaultsOfAddedNodes(
       const started = addedNodes.filter(({ from }) => from < at).map(({ id }) => id)
       if (started.length === 0) continue
       drawn.push(
-        ...drawFault(stream, type, Math.round(at), { nodes: [...nodes, ...started], candidates: started, frail: [], pace }),
+        ...drawFault(stream, type, Math.round(at), {
+          nodes: [...nodes, ...started],
+          candidates: started,
+          frail: [],
+          pace,
+        }),
       )
     }
   }

@@ -64,14 +64,17 @@ const heardOnce: System<Talker, Env>['properties'] = [
 ]
 
 describe('a duplicate delivery', () => {
-  test.each<NetworkKind>(['set', 'multiset', 'ordered'])('is explored if the bounds allow it, with the network kind %s', (network) => {
-    const space = talking('b', ['hello'], { network, bounds: { duplicates: 1 }, properties: heardOnce })
-    expect(broken(search(space))).toEqual([
-      'b receives "hello" from a, and not for the last time',
-      'b receives "hello" from a',
-    ])
-    expect(space.leftOut()).not.toContain('messages that arrive twice')
-  })
+  test.each<NetworkKind>(['set', 'multiset', 'ordered'])(
+    'is explored if the bounds allow it, with the network kind %s',
+    (network) => {
+      const space = talking('b', ['hello'], { network, bounds: { duplicates: 1 }, properties: heardOnce })
+      expect(broken(search(space))).toEqual([
+        'b receives "hello" from a, and not for the last time',
+        'b receives "hello" from a',
+      ])
+      expect(space.leftOut()).not.toContain('messages that arrive twice')
+    },
+  )
 
   test('is otherwise reported as excluded', () => {
     const space = talking('b', ['hello'], { properties: heardOnce })

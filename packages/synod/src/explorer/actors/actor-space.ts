@@ -8,14 +8,13 @@ import { Symmetry } from '../symmetry.ts'
 import type { Cost } from './budget.ts'
 import { checkSystem, hasLiveness } from './check-system.ts'
 import { commutation } from './commutation.ts'
-import { dueLocalEvents } from './fairness.ts'
+import type { NodeEvent } from './image.ts'
+import { IrrelevanceCheck, IrrelevantEnvelopes } from './irrelevant-envelopes.ts'
+import { NamesMatter } from './names.ts'
 import { createNetwork, type Network } from './network.ts'
 import { PropertyChecker } from './property-checker.ts'
-import { IrrelevanceCheck, IrrelevantEnvelopes } from './irrelevant-envelopes.ts'
 import type { Envelope, EnvironmentOf, HistoryFold, MessageOf, Participant, System } from './system.ts'
-import { NamesMatter } from './names.ts'
 import { Transitions, type Transition } from './transitions.ts'
-import { eventText } from './words.ts'
 
 /**
  * A state has a slot for each node, one for the history and one for the used part of the bounds, followed by the
@@ -209,7 +208,8 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const excluded = transitions.budget.leftOut()
     if (before.length > 0)
       excluded.push(`runs that begin otherwise than: ${before.map((words) => words.join(' … ')).join('; ')}`)
-    if (this.beyond > 0) excluded.push(`${this.beyond} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
+    if (this.beyond > 0)
+      excluded.push(`${this.beyond} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
     if (bounds.crashes === undefined || bounds.crashes === 0) excluded.push('crashes')
     if (this.system.recovers === false) excluded.push('restarts')
     if (bounds.losses === undefined && hasLiveness(this.system)) excluded.push('losses')
@@ -381,4 +381,47 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const count = this.network.ready(state, list)
     return list.slice(0, count).map((envelope) => this.transitions.envelopes.value(envelope))
   }
+}
+
+/**
+ * Returns the local events of a node that a fair run cannot postpone forever. A timeout is due even if the bounds
+ * exclude it, so that a run which ends at a bound is not mistaken for a deadlock. `spent` is the used budget.
+ */
+function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, History>(
+  transitions: Transitions<P, Env, History>,
+  component: number,
+  spent: number,
+): number[] {
+  const others = transitions.localEvents(component).filter(({ number, cost }) => {
+    const { type } = transitions.localEvent(number).event
+    if (type === 'input') return cost !== undefined && transitions.budget.affords(spent, cost)
+    return type === 'sync' || type === 'restart'
+  })
+  // An event that may have no effect can happen forever without leaving the state.
+  return [...transitions.timeouts(component), ...others.map(({ number }) => number)].filter(
+    (own) => !transitions.happening(component, own).some(({ idle }) => idle),
+  )
+}
+
+/** The texts of events. Replay files identify events by these texts, so they must not change. */
+const eventText = {
+  delivery: ({ from, to, message }: Envelope<unknown>): string => `${to} receives ${encode(message)} from ${from}`,
+  duplicate: (envelope: Envelope<unknown>): string => `${eventText.delivery(envelope)}, and not for the last time`,
+  loss: ({ from, to, message }: Envelope<unknown>): string => `${encode(message)} from ${from} to ${to} is lost`,
+  own: (node: NodeId, event: NodeEvent<unknown>, inputs: readonly { readonly name: string }[]): string => {
+    switch (event.type) {
+      case 'timeout':
+        return `${node}: the timer ${event.timer} fires`
+      case 'input':
+        return `${node} is asked to ${inputs[event.input]?.name ?? ''}`
+      case 'sync':
+        return `${node}: what was written is durable`
+      case 'crash':
+        return `${node} crashes`
+      case 'restart':
+        return `${node} starts`
+      case 'deliver':
+        return eventText.delivery({ from: event.from, to: node, message: event.message })
+    }
+  },
 }

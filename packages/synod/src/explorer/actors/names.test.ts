@@ -88,7 +88,10 @@ describe('symmetry is refused', () => {
       'if the history records only some of the nodes',
       { history: { initial, record: (past, { node }) => (node === 'a' ? past : { latestFirst: [node] }) } },
     ],
-    ['if the initial history contains a name', { history: { initial: { latestFirst: ['a'] }, record: (past) => past } }],
+    [
+      'if the initial history contains a name',
+      { history: { initial: { latestFirst: ['a'] }, record: (past) => past } },
+    ],
     ['if a bound depends on names', { bounds: { within: ({ seen }) => !seen.includes('a') }, make: watching }],
     ['if a timer fires only on some nodes', { bounds: { fires: (_, { seen }) => seen[0] !== 'a' }, make: watching }],
     ['if a field that is declared a set is not sorted', { sets: ['latestFirst'] }],

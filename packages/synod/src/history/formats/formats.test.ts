@@ -101,7 +101,11 @@ describe("Synod's JSON lines", () => {
       lines: [header, '{"type":"fail"}'],
       says: /^line 2: expected an event with the type invoke, ok/,
     },
-    { name: 'a type inherited from Object.prototype', lines: [header, '{"type":"constructor"}'], says: /^line 2: expected an event/ },
+    {
+      name: 'a type inherited from Object.prototype',
+      lines: [header, '{"type":"constructor"}'],
+      says: /^line 2: expected an event/,
+    },
     {
       name: 'a non-numeric time',
       lines: [header, invoke.replace('1', '"1"')],

@@ -144,8 +144,7 @@ class EventReader {
       this.waiting.set(event.client, { line: line.number, result })
       return
     }
-    if (call === undefined)
-      throw malformed(line.number, `a call by ${event.client} before its response`, line.text)
+    if (call === undefined) throw malformed(line.number, `a call by ${event.client} before its response`, line.text)
     this.waiting.delete(event.client)
     if (event.type !== 'ok' || call.result.accepts(event.result)) return
     const expected = `a response to the call in line ${call.line}, with the result: ${call.result.expected}`

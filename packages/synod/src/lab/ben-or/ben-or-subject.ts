@@ -1,4 +1,4 @@
-import { choose, type NodeId, type RandomState } from '../../core/index.ts'
+import { choose, overlay, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   BenOr,
   benOrCodec,
@@ -20,7 +20,6 @@ import {
   type Subject,
 } from '../../simulator/index.ts'
 import { whenever } from '../simulation/situations.ts'
-import { byzantineEnvironment } from './lying-participant.ts'
 
 export interface BenOrSettings {
   readonly benOr: Partial<BenOrOptions>
@@ -36,7 +35,11 @@ export const benOrSubject: Subject<
   name: 'ben-or',
   make: (env: BenOrEnvironment, nodes: readonly NodeId[], settings: Json) => {
     const { liars } = settingsOf(settings)
-    return new BenOr(liars.includes(env.self) ? byzantineEnvironment(env) : env, nodes, optionsOf(settings, nodes.length))
+    return new BenOr(
+      liars.includes(env.self) ? byzantineEnvironment(env) : env,
+      nodes,
+      optionsOf(settings, nodes.length),
+    )
   },
   codec: benOrCodec,
   sizes: [1, 2, 3, 3, 4, 5, 6, 7],
@@ -80,4 +83,24 @@ function isAdopted({ said }: BenOrState): boolean {
     const next = said[i + 1]?.report
     return proposal === '?' && next !== undefined && report !== undefined && next !== report
   })
+}
+
+/**
+ * The environment of a Byzantine participant. It replaces each vote, for each receiver, by another one or by nothing,
+ * at random. Messages to itself and its records stay honest, so that it keeps following the protocol.
+ */
+function byzantineEnvironment(env: BenOrEnvironment): BenOrEnvironment {
+  const tamper = (to: string, message: Message, send: (said: Message) => void): void => {
+    if (to === env.self || message.type === 'missing') return send(message)
+    const [zero, one, nothing] = [0, 1, 2]
+    const lie = env.choose(message.type === 'report' ? 3 : 4)
+    if (lie === nothing) return undefined
+    if (message.type === 'decided')
+      return send({ ...message, value: lie === zero ? 0 : 1, round: 1 + env.choose(1000) })
+    send({ ...message, value: lie === zero ? 0 : lie === one ? 1 : '?' })
+  }
+  return overlay(env, {
+    send: (to, message) => tamper(to, message, (said) => env.send(to, said)),
+    sendAhead: (to, message) => tamper(to, message, (said) => env.sendAhead(to, said)),
+  } satisfies Partial<typeof env>)
 }

@@ -37,16 +37,13 @@ test('two Byzantine participants can violate agreement', () => {
   expect(broken[0]?.path).toHaveLength(2)
 })
 
-test.each([1, 2])(
-  'message-by-message runs reach only configurations of the model: %i start with 1',
-  (ones) => {
-    const known = configurations({ ...small, ones })
-    const seen = new Set<string>()
-    for (let seed = 1; seed <= 500; seed++) for (const one of configurationsOfARun(ones, seed)) seen.add(one)
-    expect([...seen].filter((one) => !known.has(one))).toEqual([])
-    expect(seen.size).toBeGreaterThan(40)
-  },
-)
+test.each([1, 2])('message-by-message runs reach only configurations of the model: %i start with 1', (ones) => {
+  const known = configurations({ ...small, ones })
+  const seen = new Set<string>()
+  for (let seed = 1; seed <= 500; seed++) for (const one of configurationsOfARun(ones, seed)) seen.add(one)
+  expect([...seen].filter((one) => !known.has(one))).toEqual([])
+  expect(seen.size).toBeGreaterThan(40)
+})
 
 /** Encodes the participants' votes and decisions, regardless of their order. */
 function configuration(states: readonly BenOrState[]): string {

@@ -73,7 +73,10 @@ interface Ballot {
 }
 
 function voteOf(world: BenOrWorld, id: NodeId, exchange: Exchange, round: number): Choice {
-  return present(world.node(id).state.said[round - 1]?.[exchange], `${id} must have sent its ${exchange} in round ${round}`)
+  return present(
+    world.node(id).state.said[round - 1]?.[exchange],
+    `${id} must have sent its ${exchange} in round ${round}`,
+  )
 }
 
 function leader(votes: readonly Ballot[]): Bit {
@@ -164,7 +167,9 @@ function nextOf(world: BenOrWorld, id: NodeId, round: number): Bit | undefined {
 function deliver(world: BenOrWorld, type: Exchange, round: number, from: NodeId, to: NodeId): void {
   const fits = (one: UnderWay<Message>): boolean =>
     one.from === from && one.to === to && one.message.type === type && one.message.round === round
-  world.deliver(present(world.underWay.find(fits), `a ${type} from ${from} to ${to} in round ${round} must be in flight`))
+  world.deliver(
+    present(world.underWay.find(fits), `a ${type} from ${from} to ${to} in round ${round} must be in flight`),
+  )
 }
 
 /**

@@ -14,7 +14,7 @@ import {
 } from '../../protocols/byzantine-generals/index.ts'
 import { interactiveConsistency, type Incoming, type SigningEnvironment } from '../../protocols/lock-step/index.ts'
 import { choices, LockStepSpace, subsets, type LockStepModel, type TraitorView } from '../lock-step/lock-step-model.ts'
-import { signedValues, type ReadSignatures } from '../lock-step/signed-hearings.ts'
+import { signedValues, type ReadSignatures } from '../lock-step/signed-deliveries.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 
 export interface GeneralsBounds {

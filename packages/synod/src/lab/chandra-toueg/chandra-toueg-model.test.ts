@@ -52,13 +52,13 @@ class Forgetful extends ChandraToueg {
 }
 
 describe('omitting a rule yields a shortest counterexample', () => {
-  test('a quorum of half the processes violates agreement (L12)', () => {
+  test('pitfall L12: a quorum of half the processes violates agreement', () => {
     const finding = broken(explored({ servers: 2, suspicions: 1 }, {}, HalfIsEnough))
     expect(finding?.property).toBe('agreement')
     expect(finding?.path.length).toBeLessThan(12)
   })
 
-  test('a restart forgets the adopted estimate (L8)', () => {
+  test('pitfall L8: a restart forgets the adopted estimate', () => {
     const finding = broken(explored({ suspicions: 1, crashes: 1 }, { steps: [] }, Forgetful))
     expect(finding?.property).toMatch(/agreement|counts what is durable/)
   })

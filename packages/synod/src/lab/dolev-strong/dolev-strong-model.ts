@@ -3,7 +3,7 @@ import { describeModel, integer, toggle, type Explorable } from '../../explorer/
 import { DolevStrong, sameExtracted, type DolevStrongState, type Message } from '../../protocols/dolev-strong/index.ts'
 import { interactiveConsistency, type Scope, type SigningEnvironment } from '../../protocols/lock-step/index.ts'
 import { LockStepSpace, type LockStepModel } from '../lock-step/lock-step-model.ts'
-import { signedValues, type ReadSignatures } from '../lock-step/signed-hearings.ts'
+import { signedValues, type ReadSignatures } from '../lock-step/signed-deliveries.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 
 export interface DolevStrongBounds {

@@ -131,7 +131,10 @@ function watched(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
       const checker = new ClassChecker(plan, stage)
       const play = subject.play(plan, stage)
       return Object.assign(play, {
-        invariants: [...play.invariants, { name: 'strong accuracy', watch: () => (node: Node) => checker.observe(node) }],
+        invariants: [
+          ...play.invariants,
+          { name: 'strong accuracy', watch: () => (node: Node) => checker.observe(node) },
+        ],
         settled: (core: readonly NodeId[]) => checker.settled(core, play),
         waitsFor: (id: NodeId) =>
           `suspects ${play.node(id) === undefined ? 'nobody yet' : checker.suspectedBy(id).join(', ') || 'nobody'}`,

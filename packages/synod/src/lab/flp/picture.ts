@@ -16,7 +16,12 @@ export function pictureOf({ depth, waiting, steps }: ValenceTree): string {
       lines.push(
         `<path d="M${left} ${here} V${y} H${x}" fill="none" stroke="${isTaken ? colors['bivalent'] : '#afb8c1'}" stroke-width="${isTaken ? 3 : 1}"/>`,
         dot(x, y, valence),
-        label(x + 14, y, `${abbreviate(event)}${event === waiting ? '  (has waited for the longest time)' : ''}`, isTaken),
+        label(
+          x + 14,
+          y,
+          `${abbreviate(event)}${event === waiting ? '  (has waited for the longest time)' : ''}`,
+          isTaken,
+        ),
       )
     }
     y += rowHeight * 2

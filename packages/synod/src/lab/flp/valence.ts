@@ -89,9 +89,7 @@ export class Valences {
   private probe(from: Configuration, seed: number): { value: '0' | '1'; events: number[] } | undefined {
     const { nodes } = this
     const favored = nodes[seed % nodes.length] ?? ''
-    const crashed = [...nodes.filter((id) => id !== favored), undefined][
-      Math.floor(seed / nodes.length) % nodes.length
-    ]
+    const crashed = [...nodes.filter((id) => id !== favored), undefined][Math.floor(seed / nodes.length) % nodes.length]
     const stream = seeded(seed)
     const events: number[] = []
     let now = from
@@ -107,12 +105,7 @@ export class Valences {
     return undefined
   }
 
-  private choose(
-    possible: readonly Next[],
-    favored: NodeId,
-    isFirst: boolean,
-    stream: RandomState,
-  ): Next | undefined {
+  private choose(possible: readonly Next[], favored: NodeId, isFirst: boolean, stream: RandomState): Next | undefined {
     const isTimer = ({ event }: Next): boolean => !isDelivery(event)
     const isOwn = ({ event }: Next): boolean => this.space.eventText(event).includes(`"id":"${favored}"`)
     const timer = possible.find((next) => isTimer(next) && this.space.actor(next.event) === favored)

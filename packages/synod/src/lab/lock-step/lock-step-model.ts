@@ -81,7 +81,9 @@ export function lockStepModel<State, Message, Memory>(
       const next = processes.findIndex((nodeState, i) => i > (turn ?? -1) && nodeState !== null)
       if (turn === undefined) {
         const sent = processes.flatMap((nodeState, i) =>
-          nodeState === null ? [] : sentBy(nodes[i] ?? '', round, nodeState, present(algorithms[i], 'each node has an algorithm')),
+          nodeState === null
+            ? []
+            : sentBy(nodes[i] ?? '', round, nodeState, present(algorithms[i], 'each node has an algorithm')),
         )
         const memory = parts.remember(shared.memory, sent)
         const liars = nodes.filter((_, i) => processes[i] === null)
@@ -180,7 +182,7 @@ export function choices<T>(lists: readonly (readonly T[])[]): T[][] {
   return lists.reduce<T[][]>((all, list) => all.flatMap((some) => list.map((item) => [...some, item])), [[]])
 }
 
-type Describes<Message> = Pick<LockStepModel<unknown, Message, unknown>, 'inWords'>
+type Describes<Message> = Pick<LockStepModel<unknown, Message, unknown>, 'describeMessage'>
 
 function describeSends<Message>({ describeMessage }: Describes<Message>, sent: readonly Sent<Message>[]): string {
   if (sent.length === 0) return 'no honest node sends anything'
@@ -203,7 +205,11 @@ function describeDelivery<Message>(
 }
 
 /** A state space that also lists what the model leaves out. */
-export class LockStepSpace<State, Message, Memory> extends ModelSpace<NodeState<State>, Progress<Message, Memory>, never> {
+export class LockStepSpace<State, Message, Memory> extends ModelSpace<
+  NodeState<State>,
+  Progress<Message, Memory>,
+  never
+> {
   constructor(parts: LockStepModel<State, Message, Memory>) {
     super(lockStepModel(parts))
   }

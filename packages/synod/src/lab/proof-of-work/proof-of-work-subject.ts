@@ -3,6 +3,7 @@ import {
   defaultProofOfWorkOptions,
   proofOfWorkCodec,
   proofOfWorkInvariants,
+  brokenDecisions,
   type Durable,
   type Message,
   type ProofOfWorkOptions,
@@ -18,9 +19,11 @@ import {
   type ParticipantEnvironment,
   type ParticipantNode,
   type Subject,
+  type Situation,
 } from '../../simulator/index.ts'
+import { blockIds, paymentInBlock } from '../chains/situations.ts'
+import { onChange, whenever } from '../simulation/situations.ts'
 import { SimulatedMiner } from './simulated-miner.ts'
-import { proofOfWorkSituations } from './situations.ts'
 import { virtualMining } from './virtual-mining.ts'
 
 type Node = ParticipantNode<ProofOfWorkState>
@@ -38,6 +41,22 @@ const blockInterval = 10_000
 const easyBits = 0x2010_0000
 const hashesPerBlock = 16
 const firstBalance = 100
+
+/** The coverage goals for proof of work. */
+const proofOfWorkSituations: readonly Situation<ParticipantNode<ProofOfWorkState>>[] = [
+  onChange(
+    'a reorganization three blocks deep',
+    blockIds,
+    (before, after) => before.length > 2 && after[before.length - 3] !== before.at(-3),
+  ),
+  whenever('a decided block left the chain', ({ state }) => brokenDecisions(state) > 0),
+  whenever('another target', ({ state }) =>
+    Object.values(state.tree.entries).some(
+      ({ block }) => block.bits !== state.tree.entries[state.ledger.chain]?.block.bits,
+    ),
+  ),
+  paymentInBlock,
+]
 
 /** The system under test for `synod simulate proof-of-work`. */
 export const proofOfWorkSubject: Subject<Miner, Node> = {

@@ -120,5 +120,7 @@ export const destructiveFaults: ReadonlySet<FaultType> = new Set([
 
 /** Returns the nodes on which these faults may destroy durable data. */
 export function lossyNodes(faults: readonly Fault[]): NodeId[] {
-  return [...new Set(faults.flatMap((fault) => ('node' in fault && destructiveFaults.has(fault.type) ? [fault.node] : [])))]
+  return [
+    ...new Set(faults.flatMap((fault) => ('node' in fault && destructiveFaults.has(fault.type) ? [fault.node] : []))),
+  ]
 }

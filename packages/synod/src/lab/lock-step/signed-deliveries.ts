@@ -23,13 +23,14 @@ export interface SignedChoices {
 /** Returns the model functions that enumerate every message that the traitors can sign. */
 export function signedValues(
   choice: SignedChoices,
-): Pick<LockStepModel<unknown, SignedValue, ReadSignatures>, 'hearings' | 'remember' | 'inWords'> {
+): Pick<LockStepModel<unknown, SignedValue, ReadSignatures>, 'deliveries' | 'remember' | 'describeMessage'> {
   const { values } = choice
   return {
     deliveries: (view) => deliveries(view, choice),
     remember: (memory = {}, sent) =>
       Object.fromEntries(values.map((value) => [value, read(memory[value] ?? [], sent, value)])),
-    describeMessage: ({ value, signatures }) => `${value} (signed ${signatures.map(({ signer }) => signer).join(', ')})`,
+    describeMessage: ({ value, signatures }) =>
+      `${value} (signed ${signatures.map(({ signer }) => signer).join(', ')})`,
   }
 }
 
