@@ -3,9 +3,9 @@ import { ActorSpace, search, type Finding, type SearchReport, type System } from
 import { ChandraToueg, type ChandraTouegEnvironment, type Durable } from '../../protocols/chandra-toueg/index.ts'
 import { chandraTouegModel, type ChandraTouegBounds, type ChandraTouegPast } from './chandra-toueg-model.ts'
 
-// Goal: within small bounds, no order of events and no detector output violates agreement, but omitting a rule does:
-// forgetting an adopted value (pitfall L8), or treating half of the participants as a majority (L12). Method:
-// model-check the production class with a detector that may suspect any coordinator.
+// Goal: within small bounds, no order of events and no detector output violates agreement, but omitting a rule does.
+// It covers pitfalls L8, L12: forgetting an adopted value, and treating half of the participants as a majority.
+// Method: model-check the production class with a detector that may suspect any coordinator.
 
 type Model = System<ChandraToueg, ChandraTouegEnvironment, ChandraTouegPast>
 

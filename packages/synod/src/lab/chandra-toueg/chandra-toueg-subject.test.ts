@@ -58,7 +58,7 @@ describe.each([
   [4, 2],
   [5, 2],
   [5, 3],
-])('of %d processes %d crash', (n, f) => {
+])('pitfall L12: of %d processes %d crash', (n, f) => {
   test(`with ◊S ${n > 2 * f ? 'the others decide' : 'no process ever decides'}`, () => {
     const plan = crashing(drawPlan(crashStop, 1, { nodes: n, without: 'all', duration: 5000 }), f)
     const { violation } = simulate(crashStop, plan)
