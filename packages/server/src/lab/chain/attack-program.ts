@@ -144,12 +144,12 @@ Example:
     .action(async (options: SplitOptions) => done(await (await import('./stake-attacks.ts')).split(options)))
 }
 
-function count(name: string, fallback: number, least: number, greatest: number, description: string): Setting {
+function count(name: string, fallback: number, min: number, max: number, description: string): Setting {
   return {
     flag: `--${name}`,
     argument: 'count',
     fallback,
-    parse: whole(least, greatest),
+    parse: whole(min, max),
     description,
     environment: false,
   }
@@ -181,13 +181,13 @@ function share(fallback: number): Setting {
   }
 }
 
-function sample(unit: string, fallback: number, least = 1000): Setting[] {
+function sample(unit: string, fallback: number, min = 1000): Setting[] {
   return [
     {
       flag: `--${unit}`,
       argument: 'count',
       fallback,
-      parse: whole(least, 1_000_000_000),
+      parse: whole(min, 1_000_000_000),
       description: `Number of ${unit} to simulate; more give a more precise result`,
       environment: false,
     },
@@ -202,11 +202,11 @@ function sample(unit: string, fallback: number, least = 1000): Setting[] {
   ]
 }
 
-function between(least: number, greatest: number): (text: string) => number {
+function between(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
-    if (text.trim() === '' || !(value >= least && value <= greatest))
-      throw new InvalidArgumentError(`Expected a number from ${least} to ${greatest}.`)
+    if (text.trim() === '' || !(value >= min && value <= max))
+      throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`)
     return value
   }
 }

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextTick } from 'node:timers/promises'
 import { seeded } from 'synod/internal/core'
 import type { RandomState } from 'synod/internal/core'
 import {
@@ -109,7 +109,7 @@ function isOwnAttack(value: unknown): value is OwnAttack {
 /** Samples are split into this many groups, and the margin is computed from the group means. */
 const groups = 100
 /** The number of samples between yields to the event loop, which lets the progress line update. */
-const perTurn = 500
+const samplesPerTick = 500
 
 /** Averages `count` results of `draw`, and shows the progress. */
 async function measure(count: number, unit: string, draw: () => number): Promise<Mean> {
@@ -122,7 +122,7 @@ async function measure(count: number, unit: string, draw: () => number): Promise
       let sum = 0
       for (let i = 0; i < perGroup; i++) {
         sum += draw()
-        if (++done % perTurn === 0) await nextTurn()
+        if (++done % samplesPerTick === 0) await nextTick()
       }
       means.push(sum / perGroup)
     }

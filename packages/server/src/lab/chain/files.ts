@@ -18,7 +18,7 @@ export async function readChainFile(file: string): Promise<Uint8Array> {
   const bytes = file === '-' ? await readStandardBytes(limit) : readBytes(file, name, limit)
   if (/^[\s0-9a-fx,;|"'[\]]+$/i.test(beginning(bytes))) return fromDigits(bytes, name)
   if (file !== '-') undoXor(bytes, join(dirname(file), 'xor.dat'))
-  refuseOthers(name, bytes)
+  rejectUnsupported(name, bytes)
   return bytes
 }
 
@@ -71,7 +71,7 @@ function beginning(bytes: Uint8Array): string {
 /** How compressed files begin: gzip, bzip2, xz, Zstandard, zip. */
 const compressed = ['1f8b', '425a68', 'fd377a58', '28b52ffd', '504b0304']
 
-function refuseOthers(file: string, bytes: Uint8Array): void {
+function rejectUnsupported(file: string, bytes: Uint8Array): void {
   if (bytes.length === 0) throw new UsageError(`${file} is empty`)
   const begin = Buffer.from(bytes.subarray(0, 4)).toString('hex')
   if (compressed.some((mark) => begin.startsWith(mark))) throw new UsageError(`${file} is compressed: unpack it first`)

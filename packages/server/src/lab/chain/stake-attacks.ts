@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextTick } from 'node:timers/promises'
 import { seeded } from 'synod/internal/core'
 import { counted, grouped } from 'synod/internal/simulator'
 import { spendAsProducer, spendAsValidator } from 'synod/internal/lab'
@@ -108,7 +108,7 @@ export async function split({ runs, seed }: SplitOptions): Promise<number> {
     const progress = new ProgressLine(() => `${grouped(done)} of ${grouped(runs)} runs`)
     for (; done < runs; done++) {
       if (producersSplit(flaws, stream)) splits++
-      if (done % 50 === 0) await nextTurn()
+      if (done % 50 === 0) await nextTick()
     }
     progress.end()
     row(name, grouped(splits))

@@ -67,7 +67,7 @@ describe('a payment', () => {
     })
   })
 
-  test('is found in a block of an obfuscated file, by the key beside it', async () => {
+  test('is found in an obfuscated block file, using the xor.dat beside it', async () => {
     const block = Buffer.concat([second, Buffer.of(1), payment])
     const mark = Buffer.from('fabfb5da00000000', 'hex')
     mark.writeUInt32LE(block.length, 4)
@@ -103,7 +103,7 @@ describe('files with gaps', () => {
     expect((await verify(path, '--proof', proof)).stderr).toContain('It may be in a gap: the files lack heights 2\n')
   })
 
-  test('do not call a payment absent if its block is not linked to the chain', async () => {
+  test('do not report a payment as absent if its block is not linked to the chain', async () => {
     const genesis = file('genesis', writeHeader(tree.network.genesis))
     const block = file('block', Buffer.concat([second, Buffer.of(1), payment]))
     const { code, stderr } = await verify(genesis, block, '--transaction', id)
@@ -113,7 +113,7 @@ describe('files with gaps', () => {
     expect(code).toBe(2)
   })
 
-  test('do not call a payment absent from headers', async () => {
+  test('do not report a payment as absent if only headers were searched', async () => {
     const block = file('block', Buffer.concat([second, Buffer.of(1), payment]))
     const { stderr } = await verify(headers, block, '--transaction', '0'.repeat(64))
     expect(stderr).toContain('is in none of the full blocks, and headers do not contain transactions')
@@ -126,7 +126,7 @@ test('a file above the size limit is refused before it is read', async () => {
   expect(await verify(path)).toMatchObject({ code: 2, stderr: expect.stringContaining('more than 2000 MB') as string })
 })
 
-test('digits are read in the encoding of any shell', async () => {
+test('hexadecimal input may be UTF-8 or UTF-16', async () => {
   const digits = `\uFEFF${first.toString('hex')}\r\n${second.toString('hex')}\r\n`
   for (const encoding of ['utf8', 'utf16le'] as const) {
     const { stdout } = await verify(file(encoding, Buffer.from(digits, encoding)))
@@ -134,13 +134,13 @@ test('digits are read in the encoding of any shell', async () => {
   }
 })
 
-test('digits are read with what other programs put between them', async () => {
+test('hexadecimal input may contain separators and 0x prefixes', async () => {
   const digits = [first, second].map((header) => header.toString('hex'))
   for (const text of [JSON.stringify(digits), digits.map((one) => `0x${one}`).join('\n'), digits.join(';\n')])
     expect((await verify(file('list', text))).stdout).toMatch(/^2 blocks after regtest's genesis/)
 })
 
-describe('says what is wrong:', () => {
+describe('reports invalid input:', () => {
   const gap = file('gap.dat', Buffer.concat([first, third]))
 
   test.each([

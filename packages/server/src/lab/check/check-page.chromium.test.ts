@@ -7,12 +7,12 @@ import type { Browser, Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest'
 import { runHere } from '../../../test/fixtures/processes.ts'
 
-// Goal: a reader of the picture sees its subject at once, and reaches everything by pointer and by keyboard. Method:
-// the page that the command writes, in a real browser, on a screen as small as a telephone's and on a large one.
+// Opens the generated timeline in a real browser, at phone and desktop sizes. The violation must be visible at once,
+// and every operation reachable by pointer and by keyboard.
 
 declare module 'vitest' {
   export interface ProvidedContext {
-    /** Where Chromium is. */
+    /** The path of the Chromium executable. */
     readonly chromium: string
   }
 }
@@ -32,7 +32,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-/** The page, as it is when it has been loaded. It asks for nothing else, and nothing in it fails. */
+/** Opens the page. The test fails if the page makes a request, throws or logs anything. */
 async function open(width: number, height: number): Promise<Page> {
   const page = await browser.newPage({ viewport: { width, height } })
   const url = pathToFileURL(file).href
@@ -58,8 +58,8 @@ const seen = `(() => {
   return covering === undefined ? label : label + ' is behind ' + (covering?.outerHTML.slice(0, 60) ?? 'the edge')
 })()`
 
-/** Describes the position of the keyboard, to check that it is visible. */
-async function inSight(page: Page): Promise<string> {
+/** Returns the focused operation's label, and checks that the operation is visible. */
+async function focusedLabel(page: Page): Promise<string> {
   const said = await page.evaluate<string>(seen)
   expect(said).not.toContain('is behind')
   return said
@@ -68,12 +68,12 @@ async function inSight(page: Page): Promise<string> {
 async function press(page: Page, ...keys: readonly string[]): Promise<string> {
   for (const key of keys) {
     await page.keyboard.press(key)
-    await inSight(page)
+    await focusedLabel(page)
   }
-  return inSight(page)
+  return focusedLabel(page)
 }
 
-/** By Tab, from the top of the page. */
+/** Presses Tab until an operation has the focus. */
 async function tabToCalls(page: Page): Promise<void> {
   for (let tabs = 0; tabs < 10; tabs++) {
     await page.keyboard.press('Tab')
@@ -88,18 +88,18 @@ describe.each([
   [375, 700],
   [1280, 800],
 ])('at %d x %d', (width, height) => {
-  test('the operation that cannot be placed is in sight at once, and so is wherever the keyboard goes', async () => {
+  test('the violating operation is visible at once, and the keyboard focus stays visible', async () => {
     const page = await open(width, height)
-    expect(await inSight(page)).toBe(blocked)
+    expect(await focusedLabel(page)).toBe(blocked)
     await tabToCalls(page)
-    expect(await inSight(page)).toBe(blocked)
+    expect(await focusedLabel(page)).toBe(blocked)
     expect(await press(page, 'ArrowDown')).toMatch(/^client 2,/)
     const around = ['ArrowDown', 'ArrowDown', 'ArrowLeft', 'Home', 'End', 'ArrowRight', 'ArrowLeft']
     await press(page, ...around, ...Array.from({ length: 14 }, () => 'ArrowUp'))
     expect(await press(page, ...around, 'Home')).toMatch(/^client 3,/)
   })
 
-  test('Enter pins, the panel then stays with it, and Escape lets go', async () => {
+  test('Enter pins an operation in the panel, and Escape unpins it', async () => {
     const page = await open(width, height)
     const panel = page.locator('.tip .title')
     const pinned = page.locator('.call[aria-pressed="true"]')
@@ -140,7 +140,7 @@ describe.each([
   })
 })
 
-test('operations of one client that meet at an instant stand side by side, also where they take no time', async () => {
+test("a client's back-to-back operations do not overlap, even with zero duration", async () => {
   const moments = [
     [1, 5],
     [5, 5],

@@ -9,8 +9,8 @@ import { main, run, runHere, Running, synod } from '../../../test/fixtures/proce
 import type { Picture } from '../picture/page.ts'
 import { checkFile } from './check.ts'
 
-// Goal: `synod check` reports the verdict by its exit code, explains errors, and writes a page with the picture that no
-// text of a history can break. Method: the command itself, on recorded clients and on small histories.
+// Goal: `synod check` reports the verdict by its exit code, explains errors, and writes a timeline that is safe from
+// markup in the history. Method: run the command on recorded and on small histories.
 
 const histories = join(import.meta.dirname, '../../../../synod/testdata/histories')
 const good = join(histories, 'register-right.jsonl')
@@ -44,7 +44,7 @@ describe('the exit code is the verdict', () => {
     })
   })
 
-  test('1: not linearizable, with the window, the proof, and how to get a picture', async () => {
+  test('1: not linearizable, with the proof and the command for a timeline', async () => {
     const { code, stdout } = await runHere(['check', bad])
     expect(code).toBe(1)
     expect(stdout).toContain('No order explains read → null by client 1')
@@ -58,7 +58,7 @@ describe('the exit code is the verdict', () => {
     expect(stdout).toMatch(/^unknown: the memory limit was reached/)
   })
 
-  test('of several histories, the worst one', async () => {
+  test('the worst verdict of several histories', async () => {
     const both = join(folder(), 'both.jsonl')
     writeFileSync(both, badAndGood)
     const { code, stdout } = await runHere(['check', both])
@@ -83,7 +83,7 @@ describe('the exit code is the verdict', () => {
   ])('2: $args', async ({ args, says }) => {
     const { code, stdout, stderr } = await runHere(['check', ...args])
     expect(stderr).toMatch(says)
-    // Nothing was searched for.
+    // The search did not start.
     expect(stdout).toBe('')
     expect(code).toBe(2)
   })
@@ -223,7 +223,7 @@ function picturesOf(page: string): Picture[] {
   return JSON.parse(data ?? '') as Picture[]
 }
 
-describe('the picture', () => {
+describe('the timeline', () => {
   test('is one file that fetches nothing', async () => {
     const path = join(folder(), 'page.html')
     expect((await runHere(['check', bad, '--html', path])).code).toBe(1)

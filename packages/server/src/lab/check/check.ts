@@ -37,15 +37,15 @@ export async function checkFile(file: string, options: CheckOptions): Promise<nu
   // The exit code is the result, even if the rest of the output is not read.
   reader.needed = false
   try {
-    return await judgeFile(file, options)
+    return await checkHistories(file, options)
   } catch (error) {
     if (error instanceof CommandError) throw error
     throw new UsageError(`no verdict for ${file}: ${messageOf(error)}`, { cause: error })
   }
 }
 
-async function judgeFile(file: string, options: CheckOptions): Promise<number> {
-  if (options.html !== undefined) checkPlace(options.html, file)
+async function checkHistories(file: string, options: CheckOptions): Promise<number> {
+  if (options.html !== undefined) checkOutputPath(options.html, file)
   const name = file === '-' ? 'standard input' : basename(file)
   const bytes = file === '-' ? await readStandardBytes(inputLimit) : readBytes(file, file, inputLimit)
   const free = freeHeapBytes() - heapNeeded(bytes)
@@ -56,21 +56,21 @@ async function judgeFile(file: string, options: CheckOptions): Promise<number> {
   const histories = read(decodeText(bytes, file === '-' ? name : file), file)
   const wanted = options.maxMemory === undefined ? searchBytesDefault : options.maxMemory * 1_000_000
   const limits = limitsOf(options, Math.min(wanted, free))
-  const judged = histories.map((history) => judge(history, name, options, limits, file))
-  for (const one of judged) {
+  const checked = histories.map((history) => checkHistory(history, name, options, limits, file))
+  for (const one of checked) {
     if (options.json === true) printJson(asJson(one, file))
     else printLine(histories.length === 1 ? one.text : `${one.heading}\n${one.text}\n`)
   }
-  if (free < wanted && judged.some(({ verdict }) => verdict.outcome === 'unknown' && verdict.limit === 'memory')) {
+  if (free < wanted && checked.some(({ verdict }) => verdict.outcome === 'unknown' && verdict.limit === 'memory')) {
     const megabytes = Math.floor(free / 1_000_000)
     printError(
       `synod: undecided: the heap leaves only ${megabytes} MB for the search: ${largerHeapAdvice(wanted - free)}`,
     )
   }
-  if (options.html !== undefined) writePage(options.html, name, judged)
-  else if (options.json !== true && judged.some(({ verdict }) => verdict.outcome === 'not-linearizable'))
-    printLine(`\n${pictureHint(file, options)}`)
-  const outcomes = new Set(judged.map(({ verdict }) => verdict.outcome))
+  if (options.html !== undefined) writePage(options.html, name, checked)
+  else if (options.json !== true && checked.some(({ verdict }) => verdict.outcome === 'not-linearizable'))
+    printLine(`\n${timelineHint(file, options)}`)
+  const outcomes = new Set(checked.map(({ verdict }) => verdict.outcome))
   return codes[(['not-linearizable', 'unknown'] as const).find((one) => outcomes.has(one)) ?? 'linearizable']
 }
 
@@ -87,21 +87,21 @@ function heapNeeded(bytes: Uint8Array): number {
   return sum
 }
 
-/** Throws `UsageError`. Called first, so that an unwritable place is reported before a search that may take minutes. */
-function checkPlace(html: string, file: string): void {
+/** Throws `UsageError`. Called first, so that an unwritable path is reported before a search that may take minutes. */
+function checkOutputPath(html: string, file: string): void {
   checkWritable(html)
   if (file === '-' || !existsSync(html) || !existsSync(file) || realpathSync(html) !== realpathSync(file)) return
   throw new UsageError(`--html ${html} is the history itself: choose another file`)
 }
 
 /** Standard input cannot be read a second time. */
-function pictureHint(file: string, { model }: CheckOptions): string {
+function timelineHint(file: string, { model }: CheckOptions): string {
   if (file === '-') return 'With --html history.html, the same command also writes an interactive timeline.'
-  const judgedBy = model === undefined ? '' : `--model ${quoted(model)} `
-  return `For an interactive timeline, run: ${invocation()} check ${quoted(file)} ${judgedBy}--html history.html`
+  const modelFlag = model === undefined ? '' : `--model ${quoted(model)} `
+  return `For an interactive timeline, run: ${invocation()} check ${quoted(file)} ${modelFlag}--html history.html`
 }
 
-interface Judged extends Picture {
+interface CheckedHistory extends Picture {
   readonly verdict: Verdict
   readonly explanation: Explanation | undefined
   readonly name: string | undefined
@@ -111,13 +111,19 @@ interface Judged extends Picture {
 
 const noDrawing: Picture['drawing'] = { lanes: [], calls: [], partials: [], states: [], operations: 0 }
 
-function judge(history: History, file: string, options: CheckOptions, limits: Limits, path: string): Judged {
+function checkHistory(
+  history: History,
+  file: string,
+  options: CheckOptions,
+  limits: Limits,
+  path: string,
+): CheckedHistory {
   const where = history.name === undefined ? path : `${path}: ${printable(history.name)}`
   if (history.events.length === 0)
     throw new UsageError(`${where}: there is nothing to check: the history has no events`)
-  const model = readable(where, () => modelOf(history, options.model))
+  const model = withUsageErrors(where, () => modelOf(history, options.model))
   const began = performance.now()
-  const verdict = readable(where, () => check(history, model, limits))
+  const verdict = withUsageErrors(where, () => check(history, model, limits))
   const milliseconds = performance.now() - began
   const explanation = verdict.outcome === 'not-linearizable' ? explain(verdict, model, limits) : undefined
   const sign = { linearizable: '✓', 'not-linearizable': '✗', unknown: '?' }[verdict.outcome]
@@ -139,11 +145,11 @@ function limitsOf({ timeout }: CheckOptions, bytes: number): Limits {
 }
 
 function read(content: string, file: string): readonly History[] {
-  return readable(file, () => parseHistories(content))
+  return withUsageErrors(file, () => parseHistories(content))
 }
 
 /** Reports a malformed history as a usage error, without a stack trace. */
-function readable<T>(file: string, run: () => T): T {
+function withUsageErrors<T>(file: string, run: () => T): T {
   try {
     return run()
   } catch (error) {
@@ -152,7 +158,7 @@ function readable<T>(file: string, run: () => T): T {
   }
 }
 
-function asJson({ verdict, explanation, name, model, milliseconds }: Judged, file: string): object {
+function asJson({ verdict, explanation, name, model, milliseconds }: CheckedHistory, file: string): object {
   const { outcome, steps, bytes, partitions, operations } = verdict
   return {
     file,
@@ -170,8 +176,8 @@ function asJson({ verdict, explanation, name, model, milliseconds }: Judged, fil
 }
 
 /** The verdict and its exit code stay valid if the timeline cannot be written. */
-function writePage(path: string, name: string, judged: readonly Judged[]): void {
-  const pictures = judged.map(({ heading, text, outcome, drawing }) => ({ heading, text, outcome, drawing }))
+function writePage(path: string, name: string, checked: readonly CheckedHistory[]): void {
+  const pictures = checked.map(({ heading, text, outcome, drawing }) => ({ heading, text, outcome, drawing }))
   try {
     writeFileSync(path, checkPage(name, pictures))
   } catch (error) {

@@ -11,7 +11,7 @@ import { readText } from '../../config/input.ts'
 import { checkWritable } from '../../cli/check-writable.ts'
 
 /** Throws `UsageError` unless the file is new or is a model checker replay file, of any version. */
-export function checkPlace(file: string): void {
+export function checkOutputPath(file: string): void {
   if (existsSync(file) && !isExploration(readText(file)))
     throw new UsageError(
       `${file} is not overwritten, because it is not a replay file from synod explore: choose another --artefact`,

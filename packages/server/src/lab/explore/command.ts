@@ -16,8 +16,8 @@ import { exitCodes, UsageError } from '../../config/exit.ts'
 import { Interruption } from '../../cli/interruption.ts'
 import { printJson, printLine } from '../../cli/output.ts'
 import { ProgressLine } from '../../cli/progress-line.ts'
-import { againText } from './again.ts'
-import { checkPlace, readExplorationFile, writeExplorationFile } from './artefact.ts'
+import { replayHint } from './replay-hint.ts'
+import { checkOutputPath, readExplorationFile, writeExplorationFile } from './artefact.ts'
 import { exploreFlp } from './flp.ts'
 import { listText } from './help.ts'
 import { chosenBy, modelNamed, spaceOf } from './models.ts'
@@ -36,13 +36,13 @@ export async function explore(name: string | undefined, options: ExploreOptions)
   const model = modelNamed(name)
   const chosen = chosenBy(model, options)
   const artefact = options.artefact ?? `./synod-explore-${name}.json`
-  checkPlace(artefact)
+  checkOutputPath(artefact)
   if (model === explorableFlp && options.sleepSets === true)
     throw new UsageError('--sleep-sets is not supported for flp, which has its own search')
   if (model === explorableFlp) return exploreFlp(chosen, artefact, options)
   const space = spaceOf(model, chosen)
   const began = performance.now()
-  const { report, interrupted } = await ended(explored(name, space, options))
+  const { report, interrupted } = await runSearch(startSearch(name, space, options))
   const seconds = (performance.now() - began) / 1000
   const violation = report.findings.find(({ kind }) => kind === 'always')
   if (violation !== undefined) writeExplorationFile(artefact, explorationOf(name, chosen, violation))
@@ -54,7 +54,7 @@ export async function explore(name: string | undefined, options: ExploreOptions)
 }
 
 /** Throws `UsageError` if the model cannot be explored with these options. */
-function explored(model: string, space: Space, options: ExploreOptions): Searching {
+function startSearch(model: string, space: Space, options: ExploreOptions): Searching {
   const { order, maxStates, seed, walks, all = false, sleepSets = false } = options
   const limits = { ...(maxStates !== undefined && { maxStates }), ...(seed !== undefined && { seed }) }
   const stop = all ? 'never' : 'violation'
@@ -62,7 +62,7 @@ function explored(model: string, space: Space, options: ExploreOptions): Searchi
   if (sleepSets) {
     if (order === 'breadth' || order === 'random')
       throw new UsageError(`--sleep-sets searches depth first, so it cannot be combined with --order ${order}`)
-    if (space.independence === undefined) throw new UsageError(nothingCommutes(model))
+    if (space.independence === undefined) throw new UsageError(sleepSetsUnsupported(model))
     return searchingWithSleepSets(space, { ...limits, stop })
   }
   if (order !== 'random') return searching(space, { ...limits, order: order ?? 'breadth', stop })
@@ -71,7 +71,7 @@ function explored(model: string, space: Space, options: ExploreOptions): Searchi
   return walking(space, { ...limits, ...(walks !== undefined && { walks }) })
 }
 
-function nothingCommutes(model: string): string {
+function sleepSetsUnsupported(model: string): string {
   return (
     `--sleep-sets cannot be used, because it is unknown which events of ${model} commute. It works for models of nodes ` +
     'and messages, but not for abstract specifications, --symmetry 1 or --duplicating 1'
@@ -79,14 +79,14 @@ function nothingCommutes(model: string): string {
 }
 
 /** Runs until no state is left or the user stops it, and reports the progress. */
-async function ended(goingOn: Searching): Promise<{ readonly report: SearchReport; readonly interrupted: boolean }> {
+async function runSearch(search: Searching): Promise<{ readonly report: SearchReport; readonly interrupted: boolean }> {
   const began = performance.now()
   let progress: Progress = { states: 0, depth: 0 }
   const line = new ProgressLine(() => progressText(progress, (performance.now() - began) / 1000))
   const interruption = new Interruption()
   try {
     for (;;) {
-      const { done, value } = goingOn.next(!interruption.happened)
+      const { done, value } = search.next(!interruption.happened)
       if (done === true) return { report: value, interrupted: interruption.happened }
       progress = value
       // Lets signals and timers run in between.
@@ -131,7 +131,7 @@ function printReport(
   const violation = report.findings.find(({ kind }) => kind === 'always')
   if (violation === undefined || artefact === undefined) return printLine(verdict(report))
   printViolation(violation)
-  printLine(againText(artefact))
+  printLine(replayHint(artefact))
 }
 
 /** Many readers take the last line for the whole result, so it must not claim more than was searched. */

@@ -15,26 +15,26 @@ beforeAll(() => {
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-interface Said {
+interface Output {
   readonly code: number
   readonly out: string
   readonly error: string
 }
 
-function synod(...words: readonly string[]): Promise<Said> {
+function synod(...words: readonly string[]): Promise<Output> {
   return command('explore', ...words)
 }
 
-async function command(...words: readonly string[]): Promise<Said> {
-  const said = { out: '', error: '' }
+async function command(...words: readonly string[]): Promise<Output> {
+  const output = { out: '', error: '' }
   const listen = (stream: NodeJS.WriteStream, to: 'out' | 'error'): { mockRestore(): void } =>
     vi.spyOn(stream, 'write').mockImplementation((text) => {
-      said[to] += String(text)
+      output[to] += String(text)
       return true
     })
   const spies = [listen(process.stdout, 'out'), listen(process.stderr, 'error')]
   try {
-    return { code: await run(['node', 'synod', ...words], {}), ...said }
+    return { code: await run(['node', 'synod', ...words], {}), ...output }
   } finally {
     for (const spy of spies) spy.mockRestore()
   }

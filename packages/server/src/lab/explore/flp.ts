@@ -1,7 +1,7 @@
 import { exhibitFlp, explorableFlp, type Exhibit } from 'synod/internal/lab/flp'
 import { exitCodes } from '../../config/exit.ts'
 import { printJson, printLine } from '../../cli/output.ts'
-import { againText } from './again.ts'
+import { replayHint } from './replay-hint.ts'
 import { writeExplorationFile } from './artefact.ts'
 import { pathLines, readable } from './readable.ts'
 import type { ExploreOptions } from './settings.ts'
@@ -53,5 +53,5 @@ function printFound(found: Exhibit, seconds: number, artefact: string): void {
   printLine(
     `In ${run.detours} stages, delivering the message at once would have fixed the decision, so other events came first.`,
   )
-  printLine(againText(artefact))
+  printLine(replayHint(artefact))
 }

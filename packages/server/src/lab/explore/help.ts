@@ -37,8 +37,8 @@ export function addModels(command: Command, argv: readonly string[]): void {
 
 function addAllModels(command: Command): void {
   const settings = [...boundNames].map((bound) => {
-    const takers = models.filter(({ parameters }) => parameters.some(({ name }) => name === bound))
-    return boundSetting(bound, `Bound for ${takers.map(({ name }) => name).join(', ')}`)
+    const withBound = models.filter(({ parameters }) => parameters.some(({ name }) => name === bound))
+    return boundSetting(bound, `Bound for ${withBound.map(({ name }) => name).join(', ')}`)
   })
   const hint =
     "Run `synod explore` to list the models, and `synod explore MODEL --help` to see\nwhat one model's bounds mean."

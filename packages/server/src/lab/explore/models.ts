@@ -42,9 +42,9 @@ export function modelNamed(name: string): Explorable {
 export function chosenBy(model: Explorable, options: ExploreOptions): Chosen {
   const given = [...boundNames].filter((name) => options[camelCased(name)] !== undefined)
   const takes = model.parameters.map(({ name }) => `--${name}`)
-  const strange = given.find((name) => !takes.includes(`--${name}`))
-  if (strange !== undefined)
-    throw new UsageError(`${model.name} has no option --${strange}. Its bounds are ${takes.join(', ')}`)
+  const unknown = given.find((name) => !takes.includes(`--${name}`))
+  if (unknown !== undefined)
+    throw new UsageError(`${model.name} has no option --${unknown}. Its bounds are ${takes.join(', ')}`)
   return Object.fromEntries(
     model.parameters.map(({ name, fallback, least, most }) => {
       const value = Number(options[camelCased(name)] ?? fallback)

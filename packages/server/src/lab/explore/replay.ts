@@ -20,13 +20,13 @@ interface Ending {
 
 /** Replays a counterexample against the current code. Returns the exit code. */
 export function replayExploration(exploration: Exploration, { json = false, quiet = false }: ReplayOutput): number {
-  const ending = followed(exploration)
+  const ending = replayPath(exploration)
   if (json) printJson(asJson(exploration, ending))
   else printReplay(exploration, ending, quiet)
   return ending.broken === undefined ? exitCodes.ok : exitCodes.failed
 }
 
-function followed({ model, bounds, property, start, path }: Exploration): Ending {
+function replayPath({ model, bounds, property, start, path }: Exploration): Ending {
   const space = spaceOf(modelNamed(model), bounds)
   const index = space.properties.findIndex(({ name }) => name === property)
   if (index < 0) throw new UsageError(`${model} has no property "${property}"`)

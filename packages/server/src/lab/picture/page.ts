@@ -59,7 +59,7 @@ class Chart {
     this.names = child(this.scroller, 'div', 'names')
     this.svg = svgChild(this.scroller, 'svg')
     this.svg.setAttribute('role', 'group')
-    this.svg.setAttribute('aria-label', 'Operations, a lane per client. Arrow keys move, Enter pins, Escape lets go.')
+    this.svg.setAttribute('aria-label', 'Operations, one lane per client. Arrow keys move, Enter pins, Escape unpins.')
     this.backdrop = svgChild(this.svg, 'g')
     this.boxLayer = svgChild(this.svg, 'g')
     this.route = svgChild(this.svg, 'g', { class: 'route', 'aria-hidden': 'true' })
@@ -324,7 +324,7 @@ class Chart {
       const longest =
         partial === undefined
           ? 'none was found'
-          : `the line shows the longest of its partition, of ${partial.order.length} operations`
+          : `the line shows the longest one in its partition, with ${partial.order.length} operations`
       describe(list, 'placed', `in no partial linearization: ${longest}`)
       return
     }

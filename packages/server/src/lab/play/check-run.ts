@@ -24,9 +24,10 @@ export function checkRun(file: string, text: string): void {
     )
   const { subject, settings, describe = valueText } = found
   const { name, administration } = subject
-  const describeErrand = (operation: unknown): string => administration?.describe(operation) ?? valueText(operation)
+  const describeAdminOperation = (operation: unknown): string =>
+    administration?.describe(operation) ?? valueText(operation)
   try {
-    checkPlan(`${file}: plan`, plan, { name, settings, describe, describeErrand })
+    checkPlan(`${file}: plan`, plan, { name, settings, describe, describeAdminOperation })
   } catch (cause) {
     if (!(cause instanceof UsageError)) throw cause
     throw new UsageError(
@@ -38,7 +39,7 @@ export function checkRun(file: string, text: string): void {
 }
 
 function checkRecorded(file: string, plan: Plan, recording: unknown): void {
-  const protocol = { name: plan.protocol, settings: undefined, describe: valueText, describeErrand: valueText }
+  const protocol = { name: plan.protocol, settings: undefined, describe: valueText, describeAdminOperation: valueText }
   checkPlan(`${file}: plan`, plan, protocol)
   checkTape(`${file}: recording`, recording, plan)
 }

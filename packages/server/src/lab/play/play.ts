@@ -119,7 +119,7 @@ const browsers: Readonly<Record<string, readonly [command: string, ...args: stri
 function showInBrowser(address: string): void {
   const [command, ...args] = browsers[process.platform] ?? ['xdg-open']
   const opener = spawn(command, [...args, address], { stdio: 'ignore', detached: true })
-  // A machine without a browser: the address is printed.
+  // If there is no browser, the user can still open the printed address.
   opener.on('error', () => undefined)
   opener.unref()
 }

@@ -43,7 +43,7 @@ test('the files of the folder are served, and no others', async () => {
   expect((await ask('/', 'POST')).status).toBe(405)
 })
 
-test('a foreign name that leads here gets nothing', async () => {
+test('a request with a foreign Host header is refused', async () => {
   const ask = await served()
   expect((await ask('/', 'GET', 'localhost:80')).status).toBe(200)
   for (const host of ['example.org', '127.0.0.1.example.org']) expect((await ask('/', 'GET', host)).status).toBe(403)

@@ -31,7 +31,7 @@ export function checkFree(file: string, flags: readonly string[]): void {
 }
 
 /** Throws `UsageError` unless the file is new or is an earlier replay file. */
-function checkPlace(file: string): void {
+function checkOutputPath(file: string): void {
   if (existsSync(file)) {
     try {
       readArtefact(readText(file))
@@ -51,7 +51,7 @@ export function writeArtefactFile(
   artefact: Parameters<typeof writeArtefact>[0],
   tape?: Tape | null,
 ): number {
-  checkPlace(file)
+  checkOutputPath(file)
   const text = writeArtefact(artefact)
   const bytes = Buffer.from(tape === undefined ? text : withTape(text, tape))
   try {

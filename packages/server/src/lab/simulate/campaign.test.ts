@@ -1,4 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as nextTick } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { campaign, type Runner } from './campaign.ts'
 import { Coverage } from './coverage.ts'
@@ -8,7 +8,7 @@ import type { Result } from './tasks.ts'
 import { ThreadDied } from './task-thread.ts'
 
 // Goal: the result is the lowest seed that fails, whichever thread is faster, and no seed before it is left out.
-// Method: threads that answer when the test wants them to.
+// Method: threads whose replies the test controls.
 
 const violation = { invariant: 'safety', message: 'it broke', at: 1, event: 1 }
 
@@ -27,13 +27,13 @@ function result(seed: number, broken: boolean): Result {
     silent: ['jump'],
     progress: { core: ['a'], took: seed },
     figures: [],
-    told: [],
+    timeline: [],
   }
 }
 
-/** Threads that hold back the runs of some seeds; all others end at once. */
+/** Fake threads that hold back some seeds, and complete all others at once. */
 class Threads {
-  readonly asked: number[] = []
+  readonly started: number[] = []
   private readonly held = new Map<number, PromiseWithResolvers<Result | undefined>>()
   private readonly failing: readonly number[]
 
@@ -47,7 +47,7 @@ class Threads {
   }
 
   private async run(seed: number): Promise<Result | undefined> {
-    this.asked.push(seed)
+    this.started.push(seed)
     return this.held.get(seed)?.promise ?? result(seed, this.failing.includes(seed))
   }
 
@@ -65,7 +65,7 @@ describe('a campaign', () => {
     const threads = new Threads([], [])
     const coverage = new Coverage(() => 0)
     expect(await campaign(threads.of(3), { ...all, first: 5 }, coverage, false)).toBeUndefined()
-    expect(threads.asked).toEqual([5, 6, 7, 8, 9, 10, 11, 12, 13])
+    expect(threads.started).toEqual([5, 6, 7, 8, 9, 10, 11, 12, 13])
     expect(coverage.seeds).toBe(9)
   })
 
@@ -73,10 +73,10 @@ describe('a campaign', () => {
     const threads = new Threads([2], [3])
     const found = campaign(threads.of(2), all, new Coverage(() => 0), false)
     // Lets all other seeds finish.
-    await turn()
+    await nextTick()
     threads.release(2, result(2, true))
     expect((await found)?.seed).toBe(2)
-    expect(threads.asked).toEqual([1, 2, 3])
+    expect(threads.started).toEqual([1, 2, 3])
   })
 
   test('waits for lower seeds, and hands out no more, once one has failed', async () => {
@@ -84,10 +84,10 @@ describe('a campaign', () => {
     const coverage = new Coverage(() => 0)
     const found = campaign(threads.of(2), all, coverage, false)
     // Lets all other seeds finish.
-    await turn()
+    await nextTick()
     threads.release(1, result(1, false))
     expect((await found)?.seed).toBe(2)
-    expect([threads.asked, coverage.seeds]).toEqual([[1, 2], 2])
+    expect([threads.started, coverage.seeds]).toEqual([[1, 2], 2])
   })
 
   test('treats a crashed thread as a failed seed', async () => {
@@ -109,7 +109,7 @@ describe('a campaign', () => {
   test('ends when the requested hours have been simulated', async () => {
     const threads = new Threads([], [])
     await campaign(threads.of(1), { first: 1, seeds: undefined, hours: 2.5 }, new Coverage(() => 0), false)
-    expect(threads.asked).toEqual([1, 2, 3])
+    expect(threads.started).toEqual([1, 2, 3])
   })
 })
 
@@ -133,7 +133,7 @@ describe('coverage', () => {
     coverage.begin(4)
     coverage.begin(5)
     coverage.died(5)
-    expect(coverage.underWay).toEqual([
+    expect(coverage.inProgress).toEqual([
       { seed: 3, seconds: 4 },
       { seed: 4, seconds: 0 },
     ])

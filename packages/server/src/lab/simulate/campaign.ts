@@ -2,22 +2,22 @@ import type { Result } from './tasks.ts'
 import { ThreadDied } from './task-thread.ts'
 
 /** The seeds to run: starting at `first`, and limited by a number of seeds or of simulated hours. */
-export interface Extent {
+export interface SeedRange {
   readonly first: number
   readonly seeds: number | undefined
   readonly hours: number | undefined
 }
 
 /** Runs one seed at a time. `run` resolves to undefined if it was stopped, and rejects with `ThreadDied`. */
-export interface Runner<Ran = Result> {
-  run(seed: number, tell: boolean): Promise<Ran | undefined>
+export interface Runner<Run = Result> {
+  run(seed: number, withTimeline: boolean): Promise<Run | undefined>
 }
 
 /** Adds up the runs of a campaign. */
-export interface Tally<Ran> {
+export interface Tally<Run> {
   readonly hours: number
   begin?(seed: number): void
-  add(seed: number, result: Ran): void
+  add(seed: number, result: Run): void
   died?(seed: number): void
 }
 
@@ -26,31 +26,31 @@ interface Checked {
 }
 
 /** A failed seed: its run violated an invariant, or crashed its thread. */
-export type Finding<Ran = Result> =
-  | { readonly seed: number; readonly result: Ran; readonly death?: undefined }
+export type Finding<Run = Result> =
+  | { readonly seed: number; readonly result: Run; readonly death?: undefined }
   | { readonly seed: number; readonly result?: undefined; readonly death: string }
 
 /**
  * Hands out seeds in order to idle threads, until all have run or one fails. Earlier seeds always finish, so the result
  * is the lowest failing seed, whatever the number of threads. Returns undefined if no seed that ran has failed.
  */
-export async function campaign<Ran extends Checked>(
-  threads: readonly Runner<Ran>[],
-  extent: Extent,
-  coverage: Tally<Ran>,
-  tell: boolean,
-): Promise<Finding<Ran> | undefined> {
-  let next = extent.first
-  let found: Finding<Ran> | undefined
+export async function campaign<Run extends Checked>(
+  threads: readonly Runner<Run>[],
+  seedRange: SeedRange,
+  coverage: Tally<Run>,
+  withTimeline: boolean,
+): Promise<Finding<Run> | undefined> {
+  let next = seedRange.first
+  let found: Finding<Run> | undefined
   const isOver = (): boolean =>
     found !== undefined ||
-    (extent.seeds !== undefined && next >= extent.first + extent.seeds) ||
-    (extent.hours !== undefined && coverage.hours >= extent.hours)
-  const work = async (thread: Runner<Ran>): Promise<void> => {
+    (seedRange.seeds !== undefined && next >= seedRange.first + seedRange.seeds) ||
+    (seedRange.hours !== undefined && coverage.hours >= seedRange.hours)
+  const work = async (thread: Runner<Run>): Promise<void> => {
     while (!isOver()) {
       const seed = next++
       coverage.begin?.(seed)
-      const finding = await attempt(thread, seed, coverage, tell)
+      const finding = await attempt(thread, seed, coverage, withTimeline)
       if (finding === 'stopped') return
       if (finding !== undefined && (found === undefined || seed < found.seed)) found = finding
     }
@@ -59,14 +59,14 @@ export async function campaign<Ran extends Checked>(
   return found
 }
 
-async function attempt<Ran extends Checked>(
-  thread: Runner<Ran>,
+async function attempt<Run extends Checked>(
+  thread: Runner<Run>,
   seed: number,
-  coverage: Tally<Ran>,
-  tell: boolean,
-): Promise<Finding<Ran> | 'stopped' | undefined> {
+  coverage: Tally<Run>,
+  withTimeline: boolean,
+): Promise<Finding<Run> | 'stopped' | undefined> {
   try {
-    const result = await thread.run(seed, tell)
+    const result = await thread.run(seed, withTimeline)
     if (result === undefined) return 'stopped'
     coverage.add(seed, result)
     return result.violation === undefined ? undefined : { seed, result }

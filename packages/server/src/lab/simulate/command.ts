@@ -13,10 +13,10 @@ import { printableLines, printJson, printLine } from '../../cli/output.ts'
 import { quoted } from '../../cli/shell.ts'
 import { checkWritable } from '../../cli/check-writable.ts'
 import { artefactIn, checkFree } from './artefact-file.ts'
-import { campaign, type Extent, type Finding } from './campaign.ts'
+import { campaign, type SeedRange, type Finding } from './campaign.ts'
 import { Coverage } from './coverage.ts'
 import { plotOf } from './figures-plot.ts'
-import { keep, keptJson, keptText, replayCommand, type Kept } from './finding.ts'
+import { saveFailure, savedFailureJson, savedFailureText, replayCommand, type SavedFailure } from './finding.ts'
 import { Interruption } from '../../cli/interruption.ts'
 import { checkPlan } from './plan-shape.ts'
 import { ProgressLine } from '../../cli/progress-line.ts'
@@ -26,12 +26,12 @@ import { readScenario, type Scenario } from './scenario.ts'
 import { simulateServer } from './server.ts'
 import type { SimulateOptions } from './settings.ts'
 import { shareOf } from './share.ts'
-import { conversation, endingText, eventsText, surroundings, violationText } from './story.ts'
+import { fullTimelineText, endingText, eventsText, headingText, violationText } from './timeline.ts'
 import { overlapWarning, progressText, summaryJson, summaryText } from './summary.ts'
 import type { Result } from './tasks.ts'
 import { Thread } from './thread.ts'
 
-/** What the command needs from outside. Tests substitute faulty protocols. */
+/** The command's dependencies. Tests substitute faulty protocols. */
 export interface SimulateEnvironment {
   readonly findProtocol: (argument: string) => Promise<Protocol>
   readonly program: URL
@@ -55,7 +55,7 @@ export async function simulate(
   environment: SimulateEnvironment = production,
 ): Promise<number> {
   const options = shareOf(given)
-  if (name === 'server') return simulateServer(options, extentOf(options), { ...environment, jobs: jobsOf(options) })
+  if (name === 'server') return simulateServer(options, seedRangeOf(options), { ...environment, jobs: jobsOf(options) })
   return options.artefact !== undefined && campaignFlags(options).length === 0
     ? replayFile(options.artefact, name, options, environment)
     : runCampaign(name ?? defaultProtocol, options, environment)
@@ -134,29 +134,29 @@ async function runCampaign(name: string, options: SimulateOptions, environment: 
   const scenario = options.scenario === undefined ? {} : readScenario(options.scenario, protocol)
   if (options.artefact !== undefined) checkFree(options.artefact, campaignFlags(options))
   if (options.svg !== undefined) checkWritable(options.svg)
-  const extent = extentOf(options)
+  const seedRange = seedRangeOf(options)
   return withThreads(environment, protocol, scenario, jobsOf(options), async (threads, interruption) => {
-    const covered = await play(protocol, options, extent, threads, interruption)
-    report(protocol, options, covered)
-    if (options.svg !== undefined) draw(options.svg, protocol, covered)
-    if (covered.finding !== undefined) return exitCodes.failed
-    return covered.frame.interrupted ? exitCodes.interrupted : exitCodes.ok
+    const result = await play(protocol, options, seedRange, threads, interruption)
+    report(protocol, options, result)
+    if (options.svg !== undefined) draw(options.svg, protocol, result)
+    if (result.finding !== undefined) return exitCodes.failed
+    return result.info.interrupted ? exitCodes.interrupted : exitCodes.ok
   })
 }
 
 /** Throws `UsageError` if the protocol measures nothing. */
-function draw(file: string, { name }: Protocol, { coverage: { figures, seeds } }: Covered): void {
+function draw(file: string, { name }: Protocol, { coverage: { figures, seeds } }: CampaignResult): void {
   if (figures.isEmpty) throw new UsageError(`${name} has no measurements for --svg to plot`)
   writeFileSync(file, plotOf(figures, `${name}: ${counted(seeds, 'run')}`))
 }
 
-function extentOf({ seeds, seed, hours }: SimulateOptions): Extent {
+function seedRangeOf({ seeds, seed, hours }: SimulateOptions): SeedRange {
   const usual = seed === undefined ? defaultSeeds : 1
   return { first: seed ?? 1, seeds: seeds ?? (hours === undefined ? usual : undefined), hours }
 }
 
 function jobsOf(options: SimulateOptions): number {
-  return Math.min(options.jobs ?? availableParallelism(), extentOf(options).seeds ?? Infinity)
+  return Math.min(options.jobs ?? availableParallelism(), seedRangeOf(options).seeds ?? Infinity)
 }
 
 /** Starts threads for `use`, and stops them afterwards. Ctrl-C stops the current work. */
@@ -178,40 +178,40 @@ async function withThreads(
 }
 
 /** The result of a campaign. */
-interface Covered {
+interface CampaignResult {
   readonly coverage: Coverage
-  readonly frame: Parameters<typeof summaryText>[1]
+  readonly info: Parameters<typeof summaryText>[1]
   readonly finding: Finding | undefined
-  readonly kept: Kept | undefined
+  readonly saved: SavedFailure | undefined
 }
 
 async function play(
   protocol: Protocol,
   options: SimulateOptions,
-  extent: Extent,
+  seedRange: SeedRange,
   threads: readonly Thread[],
   interruption: Interruption,
-): Promise<Covered> {
+): Promise<CampaignResult> {
   const coverage = new Coverage(() => performance.now())
   const progress = new ProgressLine(() => progressText(coverage))
-  progress.say(beginning(protocol, extent, threads.length))
+  progress.say(beginning(protocol, seedRange, threads.length))
   interruption.endBy(() => void Promise.all(threads.map((thread) => thread.stop())))
   try {
-    const finding = await campaign(threads, extent, coverage, isTold(options))
+    const finding = await campaign(threads, seedRange, coverage, showsTimeline(options))
     const { seconds } = coverage
     const { happened: interrupted } = interruption
-    const frame = { protocol: protocol.name, first: extent.first, threads: threads.length, seconds, interrupted }
-    if (finding?.result === undefined) return { coverage, frame, finding, kept: undefined }
+    const info = { protocol: protocol.name, first: seedRange.first, threads: threads.length, seconds, interrupted }
+    if (finding?.result === undefined) return { coverage, info, finding, saved: undefined }
     progress.say(`seed ${finding.seed} fails: ${finding.result.violation?.invariant}`)
     const file = options.artefact ?? `./synod-${protocol.name}-${finding.seed}.json`
-    const kept = await keep(finding, file, protocol, threads, progress, interruption)
-    return { coverage, frame, finding, kept }
+    const saved = await saveFailure(finding, file, protocol, threads, progress, interruption)
+    return { coverage, info, finding, saved }
   } finally {
     progress.end()
   }
 }
 
-function beginning({ name }: Protocol, { first, seeds, hours }: Extent, threads: number): string {
+function beginning({ name }: Protocol, { first, seeds, hours }: SeedRange, threads: number): string {
   const last = seeds === undefined ? ' and up' : ` to ${first + seeds - 1}`
   const which = seeds === 1 ? `seed ${first}` : `seeds ${first}${last}`
   const until = hours === undefined ? '' : `, until ${hours} hours are simulated`
@@ -219,37 +219,41 @@ function beginning({ name }: Protocol, { first, seeds, hours }: Extent, threads:
 }
 
 /** A single seed is described in detail. */
-function isTold({ seed, seeds, hours, json }: SimulateOptions): boolean {
+function showsTimeline({ seed, seeds, hours, json }: SimulateOptions): boolean {
   return seed !== undefined && seeds === undefined && hours === undefined && json !== true
 }
 
-function report(protocol: Protocol, options: SimulateOptions, { coverage, frame, finding, kept }: Covered): void {
-  const again = finding === undefined ? undefined : replayCommand(kept, finding.seed, protocol, options.scenario)
+function report(
+  protocol: Protocol,
+  options: SimulateOptions,
+  { coverage, info, finding, saved }: CampaignResult,
+): void {
+  const replayHint = finding === undefined ? undefined : replayCommand(saved, finding.seed, protocol, options.scenario)
   if (options.json === true) {
-    printJson({ ...summaryJson(coverage, frame), violation: findingJson(finding, kept, again) })
+    printJson({ ...summaryJson(coverage, info), violation: findingJson(finding, saved, replayHint) })
     return
   }
   const { lastRun } = coverage
-  if (isTold(options) && lastRun !== undefined)
+  if (showsTimeline(options) && lastRun !== undefined)
     process.stdout.write(printableLines(detail(lastRun, protocol, options.quiet === true)))
   if (finding !== undefined) printLine(`seed ${finding.seed}: ${findingText(finding)}\n`)
-  process.stdout.write(summaryText(coverage, frame))
+  process.stdout.write(summaryText(coverage, info))
   const warning = finding === undefined ? overlapWarning(coverage) : undefined
   if (warning !== undefined) printLine(`\n${warning}`)
   if (finding === undefined) printLine(`\nNo violation in ${counted(coverage.seeds, 'run')}.`)
-  if (kept !== undefined) process.stdout.write(printableLines(`\n${keptText(kept, protocol)}`))
-  if (kept?.place.file !== undefined) {
-    const module = kept.place.needsModule ? ` --protocol ${quoted(protocol.argument)}` : ''
-    printLine(`\nView it in a browser:\n  npx synod play ${quoted(kept.place.file)}${module}`)
+  if (saved !== undefined) process.stdout.write(printableLines(`\n${savedFailureText(saved, protocol)}`))
+  if (saved?.place.file !== undefined) {
+    const module = saved.place.needsModule ? ` --protocol ${quoted(protocol.argument)}` : ''
+    printLine(`\nView it in a browser:\n  npx synod play ${quoted(saved.place.file)}${module}`)
   }
-  if (again !== undefined) printLine(`\nReplay it:\n  ${again}`)
+  if (replayHint !== undefined) printLine(`\nReplay it:\n  ${replayHint}`)
 }
 
 function detail(result: Result, protocol: Protocol, quiet: boolean): string {
   const { plan } = result
-  const happened = quiet ? eventsText(plan, protocol) : conversation(result, protocol)
+  const happened = quiet ? eventsText(plan, protocol) : fullTimelineText(result, protocol)
   const ending = result.violation === undefined ? `${endingText(result)}\n` : ''
-  return `${surroundings(plan)}${happened}${ending}\n`
+  return `${headingText(plan)}${happened}${ending}\n`
 }
 
 function findingText({ result, death }: Finding): string {
@@ -257,13 +261,17 @@ function findingText({ result, death }: Finding): string {
   return `the worker thread died\n  ${death}`
 }
 
-function findingJson(finding: Finding | undefined, kept: Kept | undefined, again: string | undefined): object | null {
+function findingJson(
+  finding: Finding | undefined,
+  saved: SavedFailure | undefined,
+  replayHint: string | undefined,
+): object | null {
   if (finding === undefined) return null
   const { seed, result, death } = finding
   return {
     seed,
     ...(death === undefined ? result?.violation : { death }),
-    ...(kept === undefined ? {} : keptJson(kept)),
-    replay: again,
+    ...(saved === undefined ? {} : savedFailureJson(saved)),
+    replay: replayHint,
   }
 }

@@ -35,7 +35,7 @@ export class Coverage {
   private lastResult: Result | undefined
   private simulated = 0
   /** The start time of each run in progress, oldest first. */
-  private readonly under = new Map<number, number>()
+  private readonly startedAt = new Map<number, number>()
   private readonly clock: () => number
   private readonly began: number
 
@@ -46,17 +46,17 @@ export class Coverage {
   }
 
   begin(seed: number): void {
-    this.under.set(seed, this.clock())
+    this.startedAt.set(seed, this.clock())
   }
 
   /** Notes that a seed's run crashed its thread. */
   died(seed: number): void {
-    this.under.delete(seed)
+    this.startedAt.delete(seed)
   }
 
   /** Adds the result of a finished run. */
   add(seed: number, result: Result): void {
-    this.under.delete(seed)
+    this.startedAt.delete(seed)
     this.seeds++
     this.lastResult = result
     this.lastSeed = Math.max(seed, this.lastSeed ?? seed)
@@ -119,8 +119,8 @@ export class Coverage {
   }
 
   /** The runs in progress, with their duration in seconds, longest first. */
-  get underWay(): { readonly seed: number; readonly seconds: number }[] {
-    return [...this.under].map(([seed, began]) => ({ seed, seconds: (this.clock() - began) / 1000 }))
+  get inProgress(): { readonly seed: number; readonly seconds: number }[] {
+    return [...this.startedAt].map(([seed, began]) => ({ seed, seconds: (this.clock() - began) / 1000 }))
   }
 }
 

@@ -7,15 +7,15 @@ import type { Finding } from './campaign.ts'
 import type { Interruption } from '../../cli/interruption.ts'
 import type { ProgressLine } from '../../cli/progress-line.ts'
 import type { Protocol } from './protocols.ts'
-import { eventsText, surroundings, violationText } from './story.ts'
-import type { Result, Small } from './tasks.ts'
+import { eventsText, headingText, violationText } from './timeline.ts'
+import type { Result, ShrunkRun } from './tasks.ts'
 import { ThreadDied } from './task-thread.ts'
 import type { Thread } from './thread.ts'
 
 /** Keeps shrinking under a minute, including the run that is in progress at the deadline. */
 const shrinkMs = 57_000
 
-/** The numbers of events before and after shrinking, of its runs, and of seconds. */
+/** Shrinking statistics. `from` and `to` are the event counts before and after. */
 interface Shrinking {
   readonly from: number
   readonly to: number
@@ -26,7 +26,7 @@ interface Shrinking {
 }
 
 /** A failed run as it is saved: the shrunk run, or the original and the reason why it was not shrunk. */
-export interface Kept extends Pick<Result, 'plan' | 'trace'> {
+export interface SavedFailure extends Pick<Result, 'plan' | 'trace'> {
   readonly violation: NonNullable<Result['violation']>
   readonly shrunk: Shrinking | undefined
   readonly unshrunk: string | undefined
@@ -38,33 +38,33 @@ export interface Kept extends Pick<Result, 'plan' | 'trace'> {
 export type Failed = Extract<Finding, { readonly result: Result }>
 
 /** Shrinks a failing run in one thread, and writes it to `file`. After Ctrl-C the smallest run so far is written. */
-export async function keep(
+export async function saveFailure(
   { seed, result }: Failed,
   file: string,
   protocol: Protocol,
   [thread]: readonly Thread[],
   progress: ProgressLine,
   interruption: Interruption,
-): Promise<Kept> {
+): Promise<SavedFailure> {
   const { plan, trace, violation } = result
-  if (violation === undefined) throw new TypeError(`seed ${seed} violates nothing`)
+  if (violation === undefined) throw new TypeError(`seed ${seed} has no violation`)
   const began = performance.now()
-  const small = interruption.happened
+  const smallest = interruption.happened
     ? 'it was interrupted'
     : await shrinkIn(thread, plan, violation.invariant, progress, interruption)
   const seconds = (performance.now() - began) / 1000
   const stoppedBy: Shrinking['stoppedBy'] = interruption.happened ? 'interruption' : 'time limit'
   const what =
-    typeof small === 'string'
-      ? { plan, trace, violation, shrunk: undefined, unshrunk: small }
+    typeof smallest === 'string'
+      ? { plan, trace, violation, shrunk: undefined, unshrunk: smallest }
       : {
-          ...small,
+          ...smallest,
           shrunk: {
             from: sizeOf(plan),
-            to: sizeOf(small.plan),
-            runs: small.runs,
+            to: sizeOf(smallest.plan),
+            runs: smallest.runs,
             seconds,
-            ...(small.stoppedEarly && { stoppedBy }),
+            ...(smallest.stoppedEarly && { stoppedBy }),
           },
           unshrunk: undefined,
         }
@@ -78,16 +78,16 @@ async function shrinkIn(
   invariant: string,
   progress: ProgressLine,
   interruption: Interruption,
-): Promise<Small | string> {
+): Promise<ShrunkRun | string> {
   const enough = new Int32Array(new SharedArrayBuffer(4))
   interruption.endBy(() => void Atomics.store(enough, 0, 1))
   let text = `shrinking: ${counted(sizeOf(plan), 'event')}`
   progress.become(() => text)
   try {
-    const small = await thread?.shrink({ plan, invariant, milliseconds: shrinkMs, enough }, (events, runs) => {
+    const smallest = await thread?.shrink({ plan, invariant, milliseconds: shrinkMs, enough }, (events, runs) => {
       text = `shrinking: ${counted(events, 'event')} after ${counted(runs, 'run')}`
     })
-    return small ?? 'it did not fail again: something in it is not deterministic'
+    return smallest ?? 'it did not fail again, so it is not deterministic'
   } catch (error) {
     if (!(error instanceof ThreadDied)) throw error
     return `the thread that shrank it died: ${error.message}`
@@ -96,9 +96,9 @@ async function shrinkIn(
 
 function written(
   file: string,
-  { plan, trace, violation }: Pick<Kept, 'plan' | 'trace' | 'violation'>,
+  { plan, trace, violation }: Pick<SavedFailure, 'plan' | 'trace' | 'violation'>,
   { record }: Protocol,
-): Kept['place'] {
+): SavedFailure['place'] {
   const { invariant, message } = violation
   try {
     const tape = record?.(plan)
@@ -111,17 +111,22 @@ function written(
 }
 
 /** The command that replays it. */
-export function replayCommand(kept: Kept | undefined, seed: number, protocol: Protocol, scenario?: string): string {
+export function replayCommand(
+  saved: SavedFailure | undefined,
+  seed: number,
+  protocol: Protocol,
+  scenario?: string,
+): string {
   const { name, argument } = protocol
-  if (kept?.place.file !== undefined)
-    return `${invocation()} simulate ${name === argument ? '' : `${quoted(argument)} `}--artefact ${quoted(kept.place.file)}`
+  if (saved?.place.file !== undefined)
+    return `${invocation()} simulate ${name === argument ? '' : `${quoted(argument)} `}--artefact ${quoted(saved.place.file)}`
   const fixed = scenario === undefined ? '' : ` --scenario ${quoted(scenario)}`
   return `${invocation()} simulate ${quoted(argument)} --seed ${seed}${fixed}`
 }
 
 /** Describes how the run was shrunk, what happens in it, and where it was saved. */
-export function keptText(kept: Kept, protocol: Protocol): string {
-  const { plan, violation, shrunk, unshrunk, place } = kept
+export function savedFailureText(saved: SavedFailure, protocol: Protocol): string {
+  const { plan, violation, shrunk, unshrunk, place } = saved
   const made =
     shrunk === undefined
       ? `Not shrunk, because ${unshrunk}.`
@@ -134,11 +139,11 @@ export function keptText(kept: Kept, protocol: Protocol): string {
     place.file === undefined
       ? `Not written: ${place.why}`
       : `Written to ${place.file}, ${counted(place.bytes, 'byte')}${place.bytes > target ? ` (above the target of ${grouped(target)})` : ''}.`
-  return `${made}${unfinished}\n${surroundings(plan)}${eventsText(plan, protocol)}${violationText(violation)}\n\n${where}\n`
+  return `${made}${unfinished}\n${headingText(plan)}${eventsText(plan, protocol)}${violationText(violation)}\n\n${where}\n`
 }
 
-/** The JSON form of `keptText`. */
-export function keptJson({ plan, violation, shrunk, unshrunk, place }: Kept): object {
+/** The JSON form of `savedFailureText`. */
+export function savedFailureJson({ plan, violation, shrunk, unshrunk, place }: SavedFailure): object {
   return {
     shrunk: shrunk ?? null,
     ...(unshrunk === undefined ? {} : { unshrunk }),

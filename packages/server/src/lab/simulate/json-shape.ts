@@ -41,7 +41,7 @@ export function isObject(json: unknown): json is Record<string, unknown> {
 /** An object with these fields and no others. */
 export function object<Own extends Fields>(fields: Own): Shape<v.InferOutput<v.StrictObjectSchema<Own, undefined>>> {
   const strict = v.strictObject(fields, Object.keys(fields).join(', ') || 'none')
-  // Valibot would take a list for an object.
+  // Valibot would accept an array as an object.
   return v.lazy((value) => (isObject(value) ? strict : v.custom<never>(isObject, 'an object')))
 }
 

@@ -25,17 +25,20 @@ const nodeNames = v.pipe(
 export function checkPlan(
   where: string,
   plan: unknown,
-  protocol: Pick<Protocol, 'name' | 'settings' | 'describe' | 'describeErrand'>,
+  protocol: Pick<Protocol, 'name' | 'settings' | 'describe' | 'describeAdminOperation'>,
 ): void {
-  const errand = object({
+  const adminOperation = object({
     at: time,
     nodes: v.pipe(list(text), v.nonEmpty('at least one node')),
     type: text,
     newcomers: list(object({ id: nodeName, after: v.nullable(time) })),
-    operation: readableBy((operation) => protocol.describeErrand(operation), `an admin operation of ${protocol.name}`),
+    operation: readableBy(
+      (operation) => protocol.describeAdminOperation(operation),
+      `an admin operation of ${protocol.name}`,
+    ),
   })
   // These two fields name the nodes to which the others may refer.
-  const world = { nodes: nodeNames, errands: list(errand) }
+  const world = { nodes: nodeNames, errands: list(adminOperation) }
   const { nodes, errands } = parse(where, v.object(world, 'an object'), plan)
   const all = [...nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))]
   const operation = readableBy((one) => protocol.describe(one), `an operation of ${protocol.name}`)

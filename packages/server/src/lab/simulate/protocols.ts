@@ -17,18 +17,18 @@ import { recordTape } from '../play/tape.ts'
 import { isFile, subjectOfFile } from './protocol-file.ts'
 
 /** A line of a run's timeline: a client's request or response, or a member's log message. */
-export interface Told {
+export interface TimelineEntry {
   readonly at: number
   readonly who: string
   readonly text: string
 }
 
 /** Receives each line of the timeline. */
-export type Tell = (told: Told) => void
+export type OnEntry = (entry: TimelineEntry) => void
 
 /** Callbacks for a run in progress. */
 export interface Listener extends Pick<RunOptions, 'beat'> {
-  readonly tell?: Tell | undefined
+  readonly onEntry?: OnEntry | undefined
 }
 
 /** A protocol as the command uses it, without the types of its members and nodes. */
@@ -46,7 +46,7 @@ export interface Protocol {
   /** Describes a client's operation for people. */
   readonly describe: (operation: unknown) => string
   /** Describes an administrator's operation for people. */
-  readonly describeErrand: (operation: unknown) => string
+  readonly describeAdminOperation: (operation: unknown) => string
 }
 
 /** The result of a run, with the names of all its coverage goals. */
@@ -88,49 +88,49 @@ export function protocolOf<Simulated extends SimulatedNode, Node>(
   return {
     ...words,
     name: subject.name,
-    describeErrand: (operation) => subject.administration?.describe(operation) ?? valueText(operation),
+    describeAdminOperation: (operation) => subject.administration?.describe(operation) ?? valueText(operation),
     draw: (seed, options) => drawPlan(subject, seed, options),
-    run(plan, { tell, beat } = {}) {
+    run(plan, { onEntry, beat } = {}) {
       const situations: string[] = []
-      const observed = overheard(subject, situations, words.describe, tell)
-      return { ...simulate(observed, plan, { ...(tell === undefined ? {} : logOf(tell)), beat }), situations }
+      const observed = instrumented(subject, situations, words.describe, onEntry)
+      return { ...simulate(observed, plan, { ...(onEntry === undefined ? {} : logOf(onEntry)), beat }), situations }
     },
     shrink: (plan, invariant, options) => shrink(subject, plan, invariant, options),
   }
 }
 
 /** Wraps a subject so that it also reports its coverage goals and its clients' operations. */
-function overheard<Simulated extends SimulatedNode, Node>(
+function instrumented<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   situations: string[],
   describe: Protocol['describe'],
-  tell: Tell | undefined,
+  onEntry: OnEntry | undefined,
 ): Subject<Simulated, Node> {
   return {
     ...subject,
     play(plan, stage) {
       const play = subject.play(plan, stage)
       situations.push(...play.situations.map(({ name }) => name))
-      if (tell === undefined) return play
+      if (onEntry === undefined) return play
       const submit = play.submit.bind(play)
       const abandoned = play.abandoned.bind(play)
-      play.submit = (id, client, operation, answer) => {
-        tell({ at: stage.now(), who: client, text: `asks ${id}: ${describe(operation)}` })
-        submit(id, client, operation, (how, said) => {
-          tell({ at: stage.now(), who: client, text: `response: ${how}` })
-          answer(how, said)
+      play.submit = (id, client, operation, respond) => {
+        onEntry({ at: stage.now(), who: client, text: `asks ${id}: ${describe(operation)}` })
+        submit(id, client, operation, (how, response) => {
+          onEntry({ at: stage.now(), who: client, text: `response: ${how}` })
+          respond(how, response)
         })
       }
       const administer = play.administer?.bind(play)
       if (administer !== undefined) {
-        play.administer = (id, operation, answer) =>
+        play.administer = (id, operation, respond) =>
           administer(id, operation, (how) => {
-            tell({ at: stage.now(), who: 'administrator', text: `response from ${id}: ${how}` })
-            answer(how)
+            onEntry({ at: stage.now(), who: 'administrator', text: `response from ${id}: ${how}` })
+            respond(how)
           })
       }
       play.abandoned = (client) => {
-        tell({ at: stage.now(), who: client, text: 'gives up waiting' })
+        onEntry({ at: stage.now(), who: client, text: 'gives up waiting' })
         abandoned(client)
       }
       return play
@@ -138,10 +138,10 @@ function overheard<Simulated extends SimulatedNode, Node>(
   }
 }
 
-function logOf(tell: Tell): RunOptions {
+function logOf(onEntry: OnEntry): RunOptions {
   return {
     log: (at, who, level, message, fields) =>
-      tell({
+      onEntry({
         at,
         who,
         text: `${level === 'warn' || level === 'error' ? `${level}: ` : ''}${logText(message, fields)}`,

@@ -5,7 +5,7 @@ import { printJson, printLine } from '../../cli/output.ts'
 import type { Interruption } from '../../cli/interruption.ts'
 import type { Protocol } from './protocols.ts'
 import type { SimulateOptions } from './settings.ts'
-import { conversation, endingText, eventsText, surroundings } from './story.ts'
+import { fullTimelineText, endingText, eventsText, headingText } from './timeline.ts'
 import type { Result } from './tasks.ts'
 import { ThreadDied } from './task-thread.ts'
 import type { Thread } from './thread.ts'
@@ -38,7 +38,7 @@ export async function replay(
     const again = result.trace === artefact.trace ? result : await played(thread, artefact, false)
     if (again === undefined) return exitCodes.interrupted
     printLine(
-      `${surroundings(artefact.plan)}${quiet ? eventsText(artefact.plan, protocol) : conversation(result, protocol)}` +
+      `${headingText(artefact.plan)}${quiet ? eventsText(artefact.plan, protocol) : fullTimelineText(result, protocol)}` +
         `${endingText(result)}\n\n${runText(artefact, result, again)}\n${outcomeText(outcome, artefact, result)}`,
     )
   }
@@ -46,9 +46,9 @@ export async function replay(
 }
 
 /** A run that crashes its thread has no result. */
-async function played(thread: Thread, { plan }: Artefact, tell: boolean): Promise<Result | undefined> {
+async function played(thread: Thread, { plan }: Artefact, withTimeline: boolean): Promise<Result | undefined> {
   try {
-    return await thread.replay(plan, tell)
+    return await thread.replay(plan, withTimeline)
   } catch (error) {
     if (!(error instanceof ThreadDied)) throw error
     throw new CommandError(`the replay's worker thread died: ${error.message}`)

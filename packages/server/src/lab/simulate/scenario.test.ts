@@ -3,7 +3,7 @@ import { checkPlan } from './plan-shape.ts'
 import { protocolNamed, protocols } from './protocols.ts'
 import { planOf, scenarioOf } from './scenario.ts'
 
-// Goal: what a scenario fixes is the same in every seed's plan, the rest is drawn, and errors are reported with their
+// Goal: a scenario's fixed parts are the same for every seed, the rest is random, and errors are reported with their
 // path.
 
 const raft = protocolNamed('raft')
@@ -64,15 +64,15 @@ test.each(protocols)('each plan that $name draws can be replayed', (protocol) =>
 })
 
 test('admin operations can be left out like faults', () => {
-  const errandsOf = (without?: string): number =>
+  const adminOperationCount = (without?: string): number =>
     [1, 2, 3, 4, 5, 6].reduce((sum, seed) => {
       const raft = protocolNamed('raft')
       const options = without === undefined ? {} : scenarioOf('s.json', { without: [without] }, raft)
       return sum + planOf(raft, seed, options).errands.length
     }, 0)
-  expect(errandsOf()).toBeGreaterThan(10)
-  expect(errandsOf('crash')).toBe(errandsOf())
-  expect(errandsOf('errands')).toBe(0)
+  expect(adminOperationCount()).toBeGreaterThan(10)
+  expect(adminOperationCount('crash')).toBe(adminOperationCount())
+  expect(adminOperationCount('errands')).toBe(0)
 })
 
 describe('an invalid scenario is reported with the path of the error', () => {
@@ -82,16 +82,20 @@ describe('an invalid scenario is reported with the path of the error', () => {
     ['a list', [], 's.json: expected an object, not []'],
     ['an unknown field', { node: 3 }, 's.json.node is unknown: the valid fields are nodes, duration'],
     ['a field that every object inherits', { constructor: 3 }, 's.json.constructor is unknown'],
-    ['half a node', { nodes: 2.5 }, 's.json.nodes: expected an integer from 1 to 26, not 2.5'],
-    ['no time', { duration: '1 s' }, 's.json.duration: expected a number from 1 to 86400000, not "1 s"'],
-    ['an unknown kind', { without: ['quake'] }, 's.json.without[0]: expected one of partition, '],
+    ['a fractional node count', { nodes: 2.5 }, 's.json.nodes: expected an integer from 1 to 26, not 2.5'],
+    [
+      'a duration that is not a number',
+      { duration: '1 s' },
+      's.json.duration: expected a number from 1 to 86400000, not "1 s"',
+    ],
+    ['an unknown fault type to leave out', { without: ['quake'] }, 's.json.without[0]: expected one of partition, '],
     ['faults without nodes', { faults: [] }, 's.json: expected "nodes" together with "faults"'],
-    ['faults twice', { nodes: 3, faults: [], without: [] }, 's.json: expected either "without"'],
+    ['both faults and without', { nodes: 3, faults: [], without: [] }, 's.json: expected either "without"'],
     ['a fault without a type', fault({ at: 0 }), 's.json.faults[1].type is missing'],
     ['an unknown fault', fault({ type: 'quake' }), 's.json.faults[1].type: expected one of partition, '],
-    ['a fault that lacks something', fault({ type: 'stall', node: 'a', at: 0 }), 's.json.faults[1].for is missing'],
+    ['a fault with a missing field', fault({ type: 'stall', node: 'a', at: 0 }), 's.json.faults[1].for is missing'],
     [
-      'a fault with more than it has',
+      'a fault with an extra field',
       fault({ type: 'stall', ...at, node: 'a', share: 1 }),
       's.json.faults[1].share is unknown: the valid fields are type, at, for, node',
     ],
@@ -112,17 +116,17 @@ describe('an invalid scenario is reported with the path of the error', () => {
     ],
     ['no link', fault({ type: 'reordering', ...at, links: [] }), 's.json.faults[1].links: expected at least one link'],
     [
-      'more than all',
+      'a share above 1',
       fault({ type: 'loss', ...at, links: ['a>b'], share: 2 }),
       's.json.faults[1].share: expected a number from 0 to 1, not 2',
     ],
     [
-      'an unknown duration',
+      'a distribution with an unknown field',
       fault({ type: 'latency', ...at, links: ['a>b'], latency: { kind: 'uniform', min: 1, mean: 2 } }),
       's.json.faults[1].latency.mean is unknown: the valid fields are kind, min, max',
     ],
     [
-      'an unknown exception',
+      'a blackout that exempts an unknown node',
       fault({ type: 'blackout', ...at, except: ['z'] }),
       's.json.faults[1].except[0]: expected one of a, b, c',
     ],
@@ -132,7 +136,7 @@ describe('an invalid scenario is reported with the path of the error', () => {
       's.json.settings.raft.preVotes is unknown: the valid fields are electionTimeoutMin',
     ],
     [
-      'a setting of another type',
+      'a setting of the wrong type',
       { settings: { raft: { preVote: 1 } } },
       's.json.settings.raft.preVote: expected a boolean, not 1',
     ],

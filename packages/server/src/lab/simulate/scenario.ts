@@ -88,12 +88,12 @@ export function planOf(protocol: Protocol, seed: number, scenario: Scenario): Pl
   return {
     ...plan,
     ...(scenario.faults === undefined ? {} : { faults: faults.toSorted((a, b) => a.at - b.at) }),
-    ...(settings === undefined ? {} : { settings: laidOver(plan.settings, settings) }),
+    ...(settings === undefined ? {} : { settings: withOverrides(plan.settings, settings) }),
   }
 }
 
-function laidOver(drawn: unknown, fixed: unknown): unknown {
+function withOverrides(drawn: unknown, fixed: unknown): unknown {
   if (!isObject(drawn) || !isObject(fixed)) return fixed
-  const own = Object.entries(fixed).map(([name, value]) => [name, laidOver(drawn[name], value)] as const)
+  const own = Object.entries(fixed).map(([name, value]) => [name, withOverrides(drawn[name], value)] as const)
   return { ...drawn, ...Object.fromEntries(own) }
 }

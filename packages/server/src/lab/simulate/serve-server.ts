@@ -8,7 +8,7 @@ import { runSeed } from '../../simulation/run.ts'
 
 export interface ServerTask {
   readonly seed: number
-  readonly tell: boolean
+  readonly withTimeline: boolean
 }
 
 /** The outcome of one seed of `synod simulate server`. */
@@ -32,7 +32,7 @@ export function serveServer(beats: Int32Array): void {
   parentPort?.on('message', (task: ServerTask) => void play(task).then((run) => parentPort?.postMessage(run, [])))
 }
 
-async function play({ seed, tell }: ServerTask): Promise<ServerRun> {
+async function play({ seed, withTimeline }: ServerTask): Promise<ServerRun> {
   const checks = new Map<string, number>()
   const run = await runSeed(campaignSetup(planOf(seed), checks), seed)
   const failure = run.failure && (await shrinkFailure(campaignSetup(planOf(seed), new Map()), run))
@@ -40,7 +40,7 @@ async function play({ seed, tell }: ServerTask): Promise<ServerRun> {
     duration: run.duration,
     faults: run.faults,
     checks,
-    timeline: tell && failure === undefined ? timelineText(run.timeline) : undefined,
+    timeline: withTimeline && failure === undefined ? timelineText(run.timeline) : undefined,
     violation: failure && failureText(failure, `${invocation()} simulate server --seed ${seed}`),
   }
 }

@@ -1,31 +1,31 @@
 import { parentPort } from 'node:worker_threads'
 import { sizeOf, type Plan } from 'synod/internal/simulator'
-import type { Protocol, Told } from './protocols.ts'
+import type { Protocol, TimelineEntry } from './protocols.ts'
 import { planOf } from './scenario.ts'
-import type { Reply, Result, Small, Task, ThreadData } from './tasks.ts'
+import type { Reply, Result, ShrunkRun, Task, ThreadData } from './tasks.ts'
 
 /** Executes the parent thread's tasks, one at a time. */
 export function serve(protocol: Protocol, data: ThreadData): void {
   parentPort?.on('message', (task: Task) => {
-    parentPort?.postMessage(answer(protocol, data, task), [])
+    parentPort?.postMessage(execute(protocol, data, task), [])
   })
 }
 
-function answer(protocol: Protocol, { scenario, beats }: ThreadData, task: Task): Reply {
+function execute(protocol: Protocol, { scenario, beats }: ThreadData, task: Task): Reply {
   const beat = (): void => void Atomics.add(beats, 0, 1)
   switch (task.type) {
     case 'run':
-      return { type: 'ran', result: play(protocol, planOf(protocol, task.seed, scenario), task.tell, beat) }
+      return { type: 'ran', result: play(protocol, planOf(protocol, task.seed, scenario), task.withTimeline, beat) }
     case 'replay':
-      return { type: 'ran', result: play(protocol, task.plan, task.tell, beat) }
+      return { type: 'ran', result: play(protocol, task.plan, task.withTimeline, beat) }
     case 'shrink':
-      return { type: 'shrunk', small: makeSmall(protocol, task, beat) }
+      return { type: 'shrunk', small: shrinkRun(protocol, task, beat) }
   }
 }
 
-function play(protocol: Protocol, plan: Plan, tell: boolean, beat: () => void): Result {
-  const told: Told[] = []
-  const outcome = protocol.run(plan, { tell: tell ? (one) => void told.push(one) : undefined, beat })
+function play(protocol: Protocol, plan: Plan, withTimeline: boolean, beat: () => void): Result {
+  const timeline: TimelineEntry[] = []
+  const outcome = protocol.run(plan, { onEntry: withTimeline ? (one) => void timeline.push(one) : undefined, beat })
   const { violation, trace, simulated, answers, errands, situations, reached, fired, silent, progress, figures } =
     outcome
   const { hash, count } = trace
@@ -44,11 +44,15 @@ function play(protocol: Protocol, plan: Plan, tell: boolean, beat: () => void): 
     faultsOverlapped: outcome.faultsOverlapped,
     progress,
     figures,
-    told,
+    timeline,
   }
 }
 
-function makeSmall(protocol: Protocol, task: Extract<Task, { type: 'shrink' }>, beat: () => void): Small | undefined {
+function shrinkRun(
+  protocol: Protocol,
+  task: Extract<Task, { type: 'shrink' }>,
+  beat: () => void,
+): ShrunkRun | undefined {
   const deadline = performance.now() + task.milliseconds
   const shrunk = protocol.shrink(task.plan, task.invariant, {
     beat,

@@ -4,7 +4,7 @@ import { printJson, printLine } from '../../cli/output.ts'
 import { ProgressLine } from '../../cli/progress-line.ts'
 import { exitCodes, UsageError } from '../../config/exit.ts'
 import { campaign } from './campaign.ts'
-import type { Extent, Finding, Tally } from './campaign.ts'
+import type { SeedRange, Finding, Tally } from './campaign.ts'
 import type { ServerRun, ServerTask } from './serve-server.ts'
 import type { SimulateOptions } from './settings.ts'
 import { TaskThread } from './task-thread.ts'
@@ -40,13 +40,13 @@ interface Threads {
 /** `synod simulate server`: runs real clients against real members in the simulated world. Throws `UsageError`. */
 export async function simulateServer(
   options: SimulateOptions,
-  extent: Extent,
+  seedRange: SeedRange,
   { jobs, program, hangsAfter }: Threads,
 ): Promise<number> {
   const unsupported = (['scenario', 'artefact', 'svg'] as const).find((flag) => options[flag] !== undefined)
   if (unsupported !== undefined)
     throw new UsageError(`--${unsupported} cannot be used with server. Replay a run with --seed`)
-  const isTold = extent.seeds === 1 && options.json !== true && options.quiet !== true
+  const showsTimeline = seedRange.seeds === 1 && options.json !== true && options.quiet !== true
   const totals = new Totals()
   const interruption = new Interruption()
   const progress = new ProgressLine(() => totals.text)
@@ -56,26 +56,28 @@ export async function simulateServer(
   )
   const stop = async (): Promise<unknown> => Promise.all(threads.map(async (thread) => thread.stop()))
   interruption.endBy(() => void stop())
-  const runners = threads.map((thread) => ({ run: async (seed: number, tell: boolean) => thread.ask({ seed, tell }) }))
+  const runners = threads.map((thread) => ({
+    run: async (seed: number, withTimeline: boolean) => thread.ask({ seed, withTimeline }),
+  }))
   let finding: Finding<ServerRun> | undefined
   try {
-    finding = await campaign(runners, extent, totals, isTold)
+    finding = await campaign(runners, seedRange, totals, showsTimeline)
   } finally {
     progress.end()
     await stop()
     interruption.release()
   }
-  report(options, extent, totals, finding)
+  report(options, seedRange, totals, finding)
   if (finding !== undefined) return exitCodes.failed
   return interruption.happened ? exitCodes.interrupted : exitCodes.ok
 }
 
-function report(options: SimulateOptions, { first }: Extent, totals: Totals, finding?: Finding<ServerRun>): void {
+function report(options: SimulateOptions, { first }: SeedRange, totals: Totals, finding?: Finding<ServerRun>): void {
   const { seeds, hours, faults, timeline } = totals
   const checks = [...totals.checks].toSorted(([a], [b]) => (a < b ? -1 : 1))
   const violation = finding && {
     seed: finding.seed,
-    report: finding.result?.violation ?? `Seed ${finding.seed} ended its thread: ${finding.death}`,
+    report: finding.result?.violation ?? `Seed ${finding.seed} crashed its thread: ${finding.death}`,
   }
   if (options.json === true) {
     const sums = { seeds, hours, faults, checks: Object.fromEntries(checks) }

@@ -17,11 +17,11 @@ import { planOf, type Scenario } from './scenario.ts'
 import type { SimulateOptions } from './settings.ts'
 import { thorough } from '../../../../../scripts/thorough.ts'
 
-// Goal: the coverage of a campaign is counted correctly, its results are printed, kept and replayed, and failures on
-// the way lose nothing. Method: the command itself, in small worlds; its failures, with protocols that are made to fail
-// (test/fixtures/faulty-protocols.ts), in separate processes.
+// Goal: a campaign counts its coverage correctly, and prints, saves and replays failures, even if it is interrupted.
+// Method: run the command on small scenarios, and on the deliberately broken protocols in
+// test/fixtures/faulty-protocols.ts.
 
-/** Small, and with one restart. */
+/** A short scenario with one restart. */
 const small: Scenario = {
   nodes: 3,
   duration: 4000,
@@ -38,7 +38,7 @@ function folder(): string {
   return made.path
 }
 
-/** A file of that name, in a folder of its own. */
+/** Writes a file in a new temporary folder. */
 function file(name: string, text: string | Uint8Array): string {
   const path = join(folder(), name)
   writeFileSync(path, text)
@@ -49,7 +49,7 @@ function scenario(content: unknown): string {
   return file('scenario.json', JSON.stringify(content))
 }
 
-/** The command over a protocol that is made to fail. */
+/** Runs the command with a deliberately broken protocol. */
 function faulty(name: string, options: SimulateOptions, how?: RunOptions): Running {
   const args = [faultySimulate, name, JSON.stringify(options)]
   const running = new Running(process.execPath, args, how)
@@ -57,8 +57,8 @@ function faulty(name: string, options: SimulateOptions, how?: RunOptions): Runni
   return running
 }
 
-/** Real Raft, with less time for progress than any cluster needs. */
-function impatient(): Artefact {
+/** A Raft run whose liveness timeout is too short for any cluster. */
+function timedOutRun(): Artefact {
   const plan = { ...planOf(protocolNamed('raft'), 1, { ...small, faults: [] }), operations: [], patience: 1 }
   const violation = { invariant: 'progress', message: 'nodes a, b made no progress' }
   return { synod: 'artefact', version: artefactVersion, plan, violation, trace: '0'.repeat(16) }
@@ -70,7 +70,7 @@ describe('a campaign', () => {
     expect([code, stdout.trimEnd().split('\n').at(-1)]).toEqual([0, 'No violation in 2 runs.'])
   })
 
-  test('counts the same with one thread and with two: seeds, events, operations, faults, situations, liveness', async () => {
+  test('reports the same coverage with one thread and with two', async () => {
     const args = ['simulate', 'raft', '--seeds', '3', '--scenario', scenario(small), '--json']
     const [one, two] = await Promise.all(['1', '2'].map(async (jobs) => run([...args, '--jobs', jobs])))
     const counts = [one, two].map((ended) => {
@@ -146,16 +146,18 @@ describe('a campaign', () => {
 
   test('of one seed prints a timeline of faults, requests, responses and logs', async () => {
     const args = ['simulate', '--seed', '2', '--scenario', scenario(small)]
-    const [told, quiet] = await Promise.all([run(args), run([...args, '--quiet'])])
-    expect(told.stdout).toMatch(/^ {2}3 nodes a, b, c, 4,000 ms, seed 2$/m)
-    expect(told.stdout).toMatch(/^ {2}at 1,500\.0 ms +fault +crash of b, for 300 ms$/m)
-    expect(told.stdout).toMatch(/^ {2}at +[\d.,]+ ms +client1 +asks [abc]: (put|get|delete|txn) /m)
-    expect(told.stdout).toMatch(/^ {2}at +[\d.,]+ ms +client1 +response: ok$/m)
-    expect(told.stdout).toMatch(/^ {2}at +[\d.,]+ ms +a +formatted an empty directory/m)
-    expect(told.stdout).toMatch(/^No violation in [\d,]+ ms; the healed core \(., .\) made progress within \d+ ms\.$/m)
+    const [timeline, quiet] = await Promise.all([run(args), run([...args, '--quiet'])])
+    expect(timeline.stdout).toMatch(/^ {2}3 nodes a, b, c, 4,000 ms, seed 2$/m)
+    expect(timeline.stdout).toMatch(/^ {2}at 1,500\.0 ms +fault +crash of b, for 300 ms$/m)
+    expect(timeline.stdout).toMatch(/^ {2}at +[\d.,]+ ms +client1 +asks [abc]: (put|get|delete|txn) /m)
+    expect(timeline.stdout).toMatch(/^ {2}at +[\d.,]+ ms +client1 +response: ok$/m)
+    expect(timeline.stdout).toMatch(/^ {2}at +[\d.,]+ ms +a +formatted an empty directory/m)
+    expect(timeline.stdout).toMatch(
+      /^No violation in [\d,]+ ms; the healed core \(., .\) made progress within \d+ ms\.$/m,
+    )
     expect(quiet.stdout).toMatch(/^ {2}at 1,500 ms {2}crash of b, for 300 ms$/m)
     expect(quiet.stdout).not.toMatch(/response: |formatted/)
-    expect([told.code, quiet.code]).toEqual([0, 0])
+    expect([timeline.code, quiet.code]).toEqual([0, 0])
   })
 
   test('prints its coverage so far when it is interrupted', async () => {
@@ -210,7 +212,7 @@ describe('a violation', () => {
   })
 
   test('in real Raft is replayed, and distinguished from a different recorded violation', async () => {
-    const same = impatient()
+    const same = timedOutRun()
     const other = { ...same, violation: { invariant: 'election safety', message: 'two leaders' } }
     const [one, two] = await Promise.all(
       [same, other].map(async (artefact) =>
@@ -226,14 +228,14 @@ describe('a violation', () => {
   })
 
   thorough('of a protocol that is not deterministic is not blamed on changed code', async () => {
-    const recorded = impatient()
+    const recorded = timedOutRun()
     const artefact = file('a.json', writeArtefact({ ...recorded, plan: { ...recorded.plan, protocol: 'varies' } }))
     const { stdout } = await faulty('varies', { artefact, quiet: true }).ended()
     expect(stdout).toContain('and from a second replay, so the protocol is not deterministic')
   })
 
   test('shows admin operations, their new machines and their responses', async () => {
-    const errand = {
+    const adminOperation = {
       at: 500,
       nodes: ['a'],
       type: 'addVoter',
@@ -241,8 +243,8 @@ describe('a violation', () => {
       operation: { type: 'addVoter', id: 'n1' },
     }
     const crash = { type: 'crash', at: 900, for: 10, node: 'n1' } as const
-    const artefact = impatient()
-    const plan = { ...artefact.plan, errands: [errand], faults: [crash] }
+    const artefact = timedOutRun()
+    const plan = { ...artefact.plan, errands: [adminOperation], faults: [crash] }
     const place = file('a.json', writeArtefact({ ...artefact, plan }))
     const { stdout } = await run(['simulate', '--artefact', place])
     expect(stdout).toMatch(/administrator +asks a: add n1 as a voter; n1 is a new machine, started 10 ms later$/m)
@@ -296,7 +298,7 @@ describe('a violation', () => {
   test('is reported if a thread dies', async () => {
     const place = directory()
     const { code, stdout } = await faulty('dies', { seeds: 3, jobs: 1, scenario: scenario(small) }, place).ended()
-    expect(stdout).toMatch(/^seed 2: the worker thread died\n {2}it ended with code 7$/m)
+    expect(stdout).toMatch(/^seed 2: the worker thread died\n {2}it exited with code 7$/m)
     expect(stdout).toMatch(/^dies, seed 1: 1 run /m)
     expect(stdout).toMatch(/synod simulate dies --seed 2 --scenario \S+\n$/)
     expect(existsSync(join(place.directory ?? '', 'synod-dies-2.json'))).toBe(false)
@@ -306,7 +308,7 @@ describe('a violation', () => {
 
 thorough('a run that hangs is stopped and reported', async () => {
   const { code, stdout } = await faulty('hangs', { seeds: 1, scenario: scenario(small) }).ended()
-  expect(stdout).toMatch(/^seed 1: the worker thread died\n {2}nothing has happened in it for 2 s: it hangs$/m)
+  expect(stdout).toMatch(/^seed 1: the worker thread died\n {2}it hung, with no event for 2 s$/m)
   expect(stdout).toMatch(/synod simulate hangs --seed 1 --scenario \S+\n$/)
   expect(code).toBe(1)
 })
@@ -329,12 +331,12 @@ test('a protocol that imports another copy of the library is run with a warning'
 })
 
 describe('invalid input is reported before anything is simulated', () => {
-  const raftArtefact = (): string => file('raft.json', writeArtefact(impatient()))
-  const changed = (change: (text: string) => string): string => file('x.json', change(writeArtefact(impatient())))
+  const raftArtefact = (): string => file('raft.json', writeArtefact(timedOutRun()))
+  const changed = (change: (text: string) => string): string => file('x.json', change(writeArtefact(timedOutRun())))
   const wrong: { name: string; args: () => string[]; says: RegExp }[] = [
     { name: 'an unknown protocol', args: () => ['rafft'], says: /unknown protocol "rafft": did you mean raft\?/ },
     {
-      name: 'a file that is not there',
+      name: 'a missing module',
       args: () => ['./zab.ts'],
       says: /zab\.ts does not exist: expected a module/,
     },
@@ -344,12 +346,12 @@ describe('invalid input is reported before anything is simulated', () => {
       says: /x\.mjs exports no protocol: expected `export const subject = describeProtocol/,
     },
     {
-      name: 'a module that is broken',
+      name: 'a module that throws',
       args: () => [file('x.mjs', 'throw new Error("oh")')],
       says: /cannot be loaded: oh/,
     },
     {
-      name: 'a protocol whose name no file could have',
+      name: 'a protocol name that is not a valid file name',
       args: () => [
         file(
           'x.mjs',
@@ -358,56 +360,56 @@ describe('invalid input is reported before anything is simulated', () => {
       ],
       says: /the protocol name "\.\.\/x" must consist of/,
     },
-    { name: 'a number that is none', args: () => ['--seeds', 'many'], says: /--seeds.* from 1 to/ },
-    { name: 'hours that are none', args: () => ['--hours', '0'], says: /--hours.*a number above 0/ },
+    { name: 'a non-numeric seed count', args: () => ['--seeds', 'many'], says: /--seeds.* from 1 to/ },
+    { name: 'zero hours', args: () => ['--hours', '0'], says: /--hours.*a number above 0/ },
     { name: 'an unknown flag', args: () => ['--sede', '1'], says: /unknown option '--sede'[\s\S]*--seed/ },
     {
-      name: 'an artefact that is not there',
+      name: 'a missing replay file',
       args: () => ['--artefact', '/nowhere/x'],
       says: /\/nowhere\/x cannot be read/,
     },
     {
-      name: 'an artefact that is none',
+      name: 'JSON that is not a replay file',
       args: () => ['--artefact', file('x.json', '{}')],
       says: /x\.json cannot be replayed: not a replay file/,
     },
     {
-      name: 'an artefact that is no UTF-8',
+      name: 'a replay file with invalid UTF-8',
       args: () => ['--artefact', file('x.json', Buffer.from('{"synod":"ä"}', 'latin1'))],
       says: /x\.json: line 1: expected UTF-8, found the byte 0xe4 at offset 10 of the file/,
     },
     {
-      name: 'a scenario that is no UTF-8',
+      name: 'a scenario with invalid UTF-8',
       args: () => ['--scenario', file('x.json', Buffer.from('\n\n{"nodes":"ä"}', 'latin1'))],
       says: /x\.json: line 3: expected UTF-8, found the byte 0xe4 at offset 12 of the file/,
     },
     {
-      name: 'an artefact of another protocol',
+      name: 'a replay file for an unknown protocol',
       args: () => ['--artefact', changed((text) => text.replace('"raft"', '"zab"'))],
       says: /is a run of "zab", which is not a built-in protocol\. Pass the protocol's file/,
     },
     {
-      name: 'an artefact of a protocol in a file that has the name of one of ours',
+      name: "a replay file for a user's protocol that has a built-in name",
       args: () => ['--artefact', changed(withoutSettings)],
       says: /plan\.settings: expected an object, not null\nIf it comes from your own protocol that is also called raft, pass/,
     },
     {
-      name: 'an artefact with a fault that cannot happen',
+      name: 'a replay file with an unknown fault type',
       args: () => ['--artefact', changed((text) => text.replace('"faults":[]', '"faults":[{"type":"quake"}]'))],
       says: /plan\.faults\[0\]\.type: expected one of partition, .*not "quake"/,
     },
     {
-      name: 'an artefact with an errand that lacks something',
+      name: 'a replay file with an incomplete admin operation',
       args: () => ['--artefact', changed((text) => text.replace('"errands":[]', '"errands":[{"at":1}]'))],
       says: /plan\.errands\[0\]\.nodes is missing/,
     },
     {
-      name: 'an artefact with a time that no clock has',
+      name: 'a replay file with an excessive duration',
       args: () => ['--artefact', changed((text) => text.replace('"duration":4000', '"duration":1e300'))],
       says: /plan\.duration: expected a number from 1 to/,
     },
     {
-      name: 'an artefact with settings with which nothing goes on',
+      name: 'a replay file with a zero retry interval',
       args: () => ['--artefact', changed((text) => text.replace('"retry":300', '"retry":0'))],
       says: /plan\.settings\.member\.retry: expected a number above 0/,
     },
@@ -417,17 +419,17 @@ describe('invalid input is reported before anything is simulated', () => {
       says: /plan\.settings\.member\.segmentBytes: expected .* from 1 to 16777216/,
     },
     {
-      name: 'an artefact with no latency',
+      name: 'a replay file with an unknown field',
       args: () => ['--artefact', changed((text) => text.replace('"latency":{', '"latency":null,"x":{'))],
       says: /plan\.x is unknown/,
     },
     {
-      name: 'an artefact with no nodes',
+      name: 'a replay file with no nodes',
       args: () => ['--artefact', changed((text) => text.replace('"nodes":["a","b","c"]', '"nodes":[]'))],
       says: /plan\.nodes: expected a non-empty list of distinct nodes/,
     },
     {
-      name: 'an artefact with an operation that is none',
+      name: 'a replay file with a null operation',
       args: () => [
         '--artefact',
         changed((text) =>
@@ -437,7 +439,7 @@ describe('invalid input is reported before anything is simulated', () => {
       says: /operations\[0\]\.operation: expected an operation of raft/,
     },
     {
-      name: 'an artefact with an operation on a node that is not there',
+      name: 'a replay file with an operation on an unknown node',
       args: () => [
         '--artefact',
         changed((text) =>
@@ -450,7 +452,7 @@ describe('invalid input is reported before anything is simulated', () => {
       says: /operations\[0\]\.node: expected one of a, b, c/,
     },
     {
-      name: 'an artefact with a fate that there is not',
+      name: 'a replay file with an unknown message fate',
       args: () => [
         '--artefact',
         changed((text) => text.replace('"deviations":[]', '"deviations":[{"link":"a>b","frame":1,"fate":"late"}]')),
@@ -458,12 +460,12 @@ describe('invalid input is reported before anything is simulated', () => {
       says: /deviations\[0\]\.fate: expected one of lost, doubled, damaged/,
     },
     {
-      name: 'an artefact with a violation that is none',
+      name: 'a replay file with a null violation',
       args: () => ['--artefact', changed((text) => text.replace('"violation":{', '"violation":null,"x":{'))],
       says: /violation should have an invariant and a message/,
     },
     {
-      name: 'an artefact with an errand that is none',
+      name: 'a replay file with a null admin operation',
       args: () => [
         '--artefact',
         changed((text) =>
@@ -476,7 +478,7 @@ describe('invalid input is reported before anything is simulated', () => {
       says: /errands\[0\]\.operation: expected an admin operation of raft/,
     },
     {
-      name: 'an artefact with an errand of a type that there is not',
+      name: 'a replay file with an unknown type of admin operation',
       args: () => [
         '--artefact',
         changed((text) =>
@@ -489,7 +491,7 @@ describe('invalid input is reported before anything is simulated', () => {
       says: /errands\[0\]\.operation: expected an admin operation of raft/,
     },
     {
-      name: 'an artefact with a newcomer whose name no node has',
+      name: 'a replay file with an invalid name for a joining member',
       args: () => [
         '--artefact',
         changed((text) =>
@@ -507,21 +509,21 @@ describe('invalid input is reported before anything is simulated', () => {
       says: /settings: expected settings that raft accepts \(/,
     },
     {
-      name: 'a place that something has that is no text',
+      name: 'an output path that holds a binary file',
       args: () => ['--seeds', '1', '--artefact', file('photo.png', Uint8Array.of(0x89, 0x50))],
       says: /photo\.png already exists\. With --seeds, --artefact names a new file/,
     },
     {
-      name: 'a place that something else has',
+      name: 'an output path that holds a text file',
       args: () => ['--seeds', '1', '--artefact', file('notes.txt', 'mine')],
       says: /notes\.txt already exists\. With --seeds, --artefact names a new file/,
     },
     {
-      name: 'a place that there is not',
+      name: 'an output path in a missing directory',
       args: () => ['--seeds', '1', '--artefact', '/nowhere/x.json'],
       says: /\/nowhere\/x\.json cannot be written/,
     },
-    { name: 'a scenario that is no JSON', args: () => ['--scenario', file('s', '{')], says: /is not JSON/ },
+    { name: 'a scenario that is not JSON', args: () => ['--scenario', file('s', '{')], says: /is not JSON/ },
   ]
   for (const { name, args, says } of wrong) {
     test(name, async () => expectUsage(await runHere(['simulate', ...args()]), says))

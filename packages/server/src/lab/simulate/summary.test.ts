@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Coverage } from './coverage.ts'
-import { keptText, type Kept } from './finding.ts'
+import { savedFailureText, type SavedFailure } from './finding.ts'
 import { protocolNamed } from './protocols.ts'
 import { planOf } from './scenario.ts'
 import { overlapWarning, summaryJson, summaryText } from './summary.ts'
@@ -12,7 +12,7 @@ const plan = planOf(protocol, 1, { duration: 1, without: 'all' })
 
 function coverageOf(...overlaps: (boolean | undefined)[]): Coverage {
   const coverage = new Coverage(() => 0)
-  const run = { ...protocol.run({ ...plan, patience: 0 }), plan, trace: '', events: 0, told: [] }
+  const run = { ...protocol.run({ ...plan, patience: 0 }), plan, trace: '', events: 0, timeline: [] }
   for (const [seed, faultsOverlapped] of overlaps.entries()) coverage.add(seed, { ...run, faultsOverlapped })
   return coverage
 }
@@ -24,7 +24,7 @@ test('the summary counts the runs whose faults overlapped the work', () => {
   expect(summaryJson(coverage, frame)).toMatchObject({ faultOverlap: { measured: 2, overlapped: 1 } })
 })
 
-test('there is a warning if they did in less than a third of the runs', () => {
+test('there is a warning if faults overlapped the work in less than a third of the runs', () => {
   expect(overlapWarning(coverageOf(false))).toMatch(/^Warning: in this run, no fault took effect/)
   expect(overlapWarning(coverageOf(true, false, false, false))).toMatch(/^Warning: in 3 of 4 runs, .*decidesOnce/)
   expect(overlapWarning(coverageOf(true, false, false))).toBeUndefined()
@@ -36,7 +36,7 @@ test.each([
   [{ stoppedBy: 'time limit' }, /57.0 s\. Shrinking ran out of time, so a smaller run may also fail\.\n/],
   [{ stoppedBy: 'interruption' }, /57.0 s\. Shrinking was interrupted, /],
 ] as const)('a shrunk run says whether shrinking had finished: %o', (stopped, text) => {
-  const kept: Kept = {
+  const kept: SavedFailure = {
     plan,
     trace: '',
     violation: { invariant: 'safety', message: 'it broke', at: 1, event: 1 },
@@ -44,5 +44,5 @@ test.each([
     unshrunk: undefined,
     place: { file: 'kept.json', bytes: 1, needsModule: false },
   }
-  expect(keptText(kept, protocol)).toMatch(text)
+  expect(savedFailureText(kept, protocol)).toMatch(text)
 })

@@ -4,7 +4,7 @@ import type { Coverage } from './coverage.ts'
 import { median, rough } from './numbers.ts'
 
 /** The facts about a campaign that `Coverage` does not hold. */
-export interface Frame {
+export interface CampaignInfo {
   readonly protocol: string
   readonly first: number
   readonly threads: number
@@ -13,12 +13,15 @@ export interface Frame {
 }
 
 /** The coverage of a campaign as JSON. Times have the unit in their names. */
-export function summaryJson(coverage: Coverage, { protocol, first, threads, seconds, interrupted }: Frame): object {
+export function summaryJson(
+  coverage: Coverage,
+  { protocol, first, threads, seconds, interrupted }: CampaignInfo,
+): object {
   return {
     protocol,
     interrupted,
     seeds: { run: coverage.seeds, first, last: coverage.last ?? null },
-    underWay: coverage.underWay.map(({ seed }) => seed),
+    underWay: coverage.inProgress.map(({ seed }) => seed),
     threads,
     seconds: Math.round(seconds * 10) / 10,
     simulatedHours: rounded(coverage.hours),
@@ -45,13 +48,16 @@ function rounded(value: number): number {
 }
 
 /** The coverage of a campaign as text. */
-export function summaryText(coverage: Coverage, { protocol, first, threads, seconds, interrupted }: Frame): string {
+export function summaryText(
+  coverage: Coverage,
+  { protocol, first, threads, seconds, interrupted }: CampaignInfo,
+): string {
   const { seeds, hours, events, operations, errands, last, progress, overlap } = coverage
   const range =
     last === undefined ? 'no seeds finished' : last === first ? `seed ${first}` : `seeds ${first} to ${last}`
   const lines = [
     `${interrupted ? 'Interrupted. ' : ''}${protocol}, ${range}: ${counted(seeds, 'run')} in ${grouped(seconds, 1)} s on ${counted(threads, 'thread')} (${rough(seeds / seconds)} runs/s)`,
-    ...(interrupted ? [underWayText(coverage)] : []),
+    ...(interrupted ? [inProgressText(coverage)] : []),
     `${grouped(hours, 2)} simulated hours (${rough(hours / seconds)} hours/s), ${counted(events, 'event')}`,
     `Client operations: ${tallyText(operations)}`,
     ...(Object.values(errands).some((count) => count > 0) ? [`Admin operations: ${tallyText(errands)}`] : []),
@@ -62,7 +68,7 @@ export function summaryText(coverage: Coverage, { protocol, first, threads, seco
         ]),
     `Liveness: checked in ${counted(progress.length, 'run')}${progress.length === 0 ? '' : `; progress took ${milliseconds(median(progress) ?? 0)} (median), ${milliseconds(Math.max(...progress))} (worst)`}`,
   ]
-  return `${lines.join('\n')}\n${faultsText(coverage)}${situationsText(coverage)}${coverage.figures.text()}`
+  return `${lines.join('\n')}\n${faultsText(coverage)}${goalsText(coverage)}${coverage.figures.text()}`
 }
 
 /** Returns a warning if most runs have passed only because their faults missed the protocol's work. */
@@ -75,8 +81,8 @@ export function overlapWarning({ overlap: { measured, overlapped } }: Coverage):
   )
 }
 
-function underWayText({ underWay }: Coverage): string {
-  const runs = underWay.map(({ seed, seconds }) => `seed ${seed} for ${grouped(seconds, 1)} s`)
+function inProgressText({ inProgress }: Coverage): string {
+  const runs = inProgress.map(({ seed, seconds }) => `seed ${seed} for ${grouped(seconds, 1)} s`)
   return `Still running: ${runs.length === 0 ? 'none' : runs.join(', ')}`
 }
 
@@ -102,7 +108,7 @@ function faultsText(coverage: Coverage): string {
   }`
 }
 
-function situationsText(coverage: Coverage): string {
+function goalsText(coverage: Coverage): string {
   const { situations, reached } = coverage
   if (situations.size === 0) return ''
   const rows = [...situations].map(([name, runs]) => [name, runs === 0 ? 'never' : grouped(runs)])
@@ -124,7 +130,7 @@ function byName<Item>(items: ReadonlyMap<string, Item>): [string, Item][] {
 /** The progress of a campaign, in a line. */
 export function progressText(coverage: Coverage): string {
   const { seeds, seconds, hours, fired, reached, situations } = coverage
-  const [longest] = coverage.underWay
+  const [longest] = coverage.inProgress
   const parts = [
     `${counted(seeds, 'seed')}, ${rough(seeds / seconds)}/s`,
     `${grouped(hours, 2)} simulated hours, ${rough(hours / seconds)}/s`,

@@ -13,7 +13,7 @@ interface Waiting<Reply> {
 }
 
 /** The number of consecutive checks without an event after which a thread counts as hung. */
-const looks = 10
+const idleChecksMax = 10
 
 /** A worker thread with one task at a time. */
 export class TaskThread<Task, Reply> {
@@ -28,12 +28,12 @@ export class TaskThread<Task, Reply> {
   constructor(program: URL, data: object, hangsAfter: number) {
     this.hangsAfter = hangsAfter
     this.worker = new Worker(program, { workerData: { ...data, beats: this.beats } })
-    this.worker.on('message', (reply: Reply) => this.heard(reply))
+    this.worker.on('message', (reply: Reply) => this.onReply(reply))
     this.worker.on('messageerror', (error) => this.died(error.message))
     this.worker.on('error', (error) =>
       this.died(error instanceof Error ? (error.stack ?? error.message) : String(error)),
     )
-    this.worker.on('exit', (code) => this.died(`it ended with code ${code}`))
+    this.worker.on('exit', (code) => this.died(`it exited with code ${code}`))
   }
 
   /** Terminates the thread, even during a task. */
@@ -42,7 +42,7 @@ export class TaskThread<Task, Reply> {
     await this.worker.terminate()
   }
 
-  /** Resolves to the first reply that `isProgress` does not take, or to undefined after `stop`. */
+  /** Sends a task. Resolves to the first reply that is not a progress report, or to undefined after `stop`. */
   async ask(task: Task, isProgress?: (reply: Reply) => boolean): Promise<Reply | undefined> {
     if (this.stopped) return undefined
     if (this.death !== undefined) throw this.death
@@ -67,16 +67,16 @@ export class TaskThread<Task, Reply> {
       const beats = Atomics.load(this.beats, 0)
       quiet = beats === seen ? quiet + 1 : 0
       seen = beats
-      if (quiet === looks) this.hangs()
-    }, this.hangsAfter / looks)
+      if (quiet === idleChecksMax) this.hangs()
+    }, this.hangsAfter / idleChecksMax)
   }
 
   private hangs(): void {
-    this.died(`nothing has happened in it for ${this.hangsAfter / 1000} s: it hangs`)
+    this.died(`it hung, with no event for ${this.hangsAfter / 1000} s`)
     void this.worker.terminate()
   }
 
-  private heard(reply: Reply): void {
+  private onReply(reply: Reply): void {
     if (this.waiting?.isProgress?.(reply) === true) return
     const { waiting } = this
     this.waiting = undefined

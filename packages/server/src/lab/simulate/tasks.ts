@@ -1,5 +1,5 @@
 import type { Outcome, Plan, Violation } from 'synod/internal/simulator'
-import type { Told } from './protocols.ts'
+import type { TimelineEntry } from './protocols.ts'
 import type { Scenario } from './scenario.ts'
 
 /** The `workerData` of a campaign's thread. */
@@ -13,8 +13,8 @@ export interface ThreadData {
 
 /** The tasks of a thread, which gets one at a time. */
 export type Task =
-  | { readonly type: 'run'; readonly seed: number; readonly tell: boolean }
-  | { readonly type: 'replay'; readonly plan: Plan; readonly tell: boolean }
+  | { readonly type: 'run'; readonly seed: number; readonly withTimeline: boolean }
+  | { readonly type: 'replay'; readonly plan: Plan; readonly withTimeline: boolean }
   | {
       readonly type: 'shrink'
       readonly plan: Plan
@@ -46,11 +46,11 @@ export interface Result {
   readonly faultsOverlapped?: boolean | undefined
   readonly progress: Outcome['progress']
   readonly figures: Outcome['figures']
-  readonly told: readonly Told[]
+  readonly timeline: readonly TimelineEntry[]
 }
 
 /** A failing run that was shrunk. */
-export interface Small {
+export interface ShrunkRun {
   readonly plan: Plan
   readonly violation: Violation
   readonly trace: string
@@ -62,4 +62,4 @@ export interface Small {
 export type Reply =
   | { readonly type: 'ran'; readonly result: Result }
   | { readonly type: 'smaller'; readonly events: number; readonly runs: number }
-  | { readonly type: 'shrunk'; readonly small: Small | undefined }
+  | { readonly type: 'shrunk'; readonly small: ShrunkRun | undefined }

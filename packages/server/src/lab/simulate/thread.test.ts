@@ -5,24 +5,24 @@ import { Thread } from './thread.ts'
 // Goal: a slow thread is waited for, and a hung one is not. Method: programs that do or do not produce events, and a
 // fake clock.
 
-const patience = 500
+const timeout = 500
 
 /** `signals` is shared with the program, which has it as `signals` too. */
-function threadOf(whenAsked: string, signals = new Int32Array(new SharedArrayBuffer(8))): Thread {
+function threadOf(onTask: string, signals = new Int32Array(new SharedArrayBuffer(8))): Thread {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   onTestFinished(() => void vi.useRealTimers())
   const program = `
     import { parentPort, workerData } from 'node:worker_threads'
     const { beats, signals } = workerData
-    parentPort.on('message', () => { ${whenAsked} })`
+    parentPort.on('message', () => { ${onTask} })`
   const data = { protocol: 'none', scenario: {}, signals }
-  const thread = new Thread(new URL(`data:text/javascript,${encodeURIComponent(program)}`), data, patience)
+  const thread = new Thread(new URL(`data:text/javascript,${encodeURIComponent(program)}`), data, timeout)
   onTestFinished(async () => thread.stop())
   return thread
 }
 
 test('a thread that produces events may run longer than the timeout', async () => {
-  // The first signal asks for a beat, and is taken back when there was one; the second asks for the answer.
+  // The first signal requests a heartbeat, and the thread resets it afterwards. The second requests the reply.
   const signals = new Int32Array(new SharedArrayBuffer(8))
   const thread = threadOf(
     `while (Atomics.load(signals, 1) === 0) if (Atomics.load(signals, 0) === 1) {
@@ -30,23 +30,23 @@ test('a thread that produces events may run longer than the timeout', async () =
        Atomics.store(signals, 0, 0)
        Atomics.notify(signals, 0)
      }
-     parentPort.postMessage({ type: 'ran', result: 'an answer' })
+     parentPort.postMessage({ type: 'ran', result: 'a reply' })
      parentPort.close()`,
     signals,
   )
-  const answer = thread.run(1, false)
-  for (let waited = 0; waited < 3 * patience; waited += patience / 2) {
+  const reply = thread.run(1, false)
+  for (let waited = 0; waited < 3 * timeout; waited += timeout / 2) {
     Atomics.store(signals, 0, 1)
-    // A thread that was ended too early gives no sign.
-    await Promise.race([Atomics.waitAsync(signals, 0, 1).value, answer])
-    vi.advanceTimersByTime(patience / 2)
+    // A thread that was terminated too early would never reset the signal.
+    await Promise.race([Atomics.waitAsync(signals, 0, 1).value, reply])
+    vi.advanceTimersByTime(timeout / 2)
   }
   Atomics.store(signals, 1, 1)
-  expect(await answer).toBe('an answer')
+  expect(await reply).toBe('a reply')
 })
 
 test('a thread without events is reported as hung', async () => {
   const run = threadOf('').run(1, false)
-  vi.advanceTimersByTime(patience)
-  await expect(run).rejects.toThrow(new ThreadDied('nothing has happened in it for 0.5 s: it hangs'))
+  vi.advanceTimersByTime(timeout)
+  await expect(run).rejects.toThrow(new ThreadDied('it hung, with no event for 0.5 s'))
 })

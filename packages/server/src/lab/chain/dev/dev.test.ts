@@ -62,7 +62,7 @@ thorough('a damaged journal is reported with advice', async () => {
   const flags = await flagsFor(folder.path, 'proof-of-stake')
   await synod(flags, { stdin: 'wait 2\n' }).ended()
   const journal = openSync(join(folder.path, 'chain/proof-of-stake/b/journal-0000000001'), 'r+')
-  // In the first record: others follow it.
+  // Damage the first record, so that valid records follow it.
   writeSync(journal, 'damaged', 4160)
   closeSync(journal)
   const { code, stderr } = await synod(flags, { stdin: 'status\n' }).ended()
@@ -78,8 +78,8 @@ for (const engine of chainEngineNames) {
     using folder = temporaryFolder()
     const flags = await flagsFor(folder.path, engine)
     let before = 0
-    for (let life = 0; life < 5; life++) {
-      const running = synod(flags, { stdin: `pay alice bob 1 at a\nwait ${3 + life}\nstatus\nwait 1000\n` })
+    for (let restarts = 0; restarts < 5; restarts++) {
+      const running = synod(flags, { stdin: `pay alice bob 1 at a\nwait ${3 + restarts}\nstatus\nwait 1000\n` })
       const [, height] = await running.said(/(\d+) blocks, /)
       expect(Number(height)).toBeGreaterThan(before)
       before = Number(height)

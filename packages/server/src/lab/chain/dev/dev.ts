@@ -27,7 +27,7 @@ const ids = ['a', 'b', 'c', 'd']
 const balances = { alice: 10, bob: 0, carol: 0 }
 const accounts = Object.keys(balances)
 const segmentBytes = 1024 * 1024
-const lookEveryMs = 10
+const pollMs = 10
 
 /** Runs four blockchain nodes in this process, and executes commands from standard input. */
 export async function chainDev({ engine: name, dataDir, basePort, ...given }: ChainDevOptions): Promise<number> {
@@ -50,7 +50,7 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
     members: Object.fromEntries(ids.map((each, i) => [each, `127.0.0.1:${basePort + i}`])),
     segmentBytes,
     signs: present(keys.get(id), `${id} has a key`),
-    reaches: (peer) => session.hears(id, peer),
+    reaches: (peer) => session.canReach(id, peer),
     onHalt: ({ message }) => {
       terminal.print(`${id} has stopped: ${message}`)
       ended.resolve(exitCodes.failed)
@@ -62,13 +62,13 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
     )
     for (const [i, start] of starts.entries())
       if (start.status === 'rejected') throw startError(start.reason, join(directory, ids[i] ?? ''))
-    while (!members.every(({ runs }) => runs)) await sleep(lookEveryMs)
+    while (!members.every(({ runs }) => runs)) await sleep(pollMs)
     const height = Math.max(...members.map(({ restored }) => restored))
     terminal.print(
       `${ids.join(', ')} ${engine.verb} a block about every ${blockInterval / 1000} s. ` +
         `${height === 0 ? 'alice has 10' : `Resuming after block ${height}`}. Type help for the commands.`,
     )
-    void carryOutAll(terminal, session).then(() => ended.resolve(exitCodes.ok), ended.reject)
+    void executeAll(terminal, session).then(() => ended.resolve(exitCodes.ok), ended.reject)
     return await ended.promise
   } finally {
     unlisten()
@@ -78,8 +78,8 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
   }
 }
 
-async function carryOutAll(terminal: Terminal, session: ChainSession): Promise<void> {
-  for await (const line of terminal.commands()) if (!(await session.carryOut(line))) return
+async function executeAll(terminal: Terminal, session: ChainSession): Promise<void> {
+  for await (const line of terminal.commands()) if (!(await session.execute(line))) return
 }
 
 function startError(error: unknown, directory: string): unknown {

@@ -73,7 +73,7 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
         ...member,
         hashRate,
         codec: proofOfWorkCodec,
-        make: (env, nodes) => new ProofOfWork(Object.assign(divided(env, reaches), portOf(signs)), nodes, options),
+        make: (env, nodes) => new ProofOfWork(Object.assign(partitioned(env, reaches), portOf(signs)), nodes, options),
       })
     },
   },
@@ -87,7 +87,7 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
       return runParticipant<ProofOfStake, StakeMessage, StakeDurable>({
         ...member,
         codec: proofOfStakeCodec,
-        make: (env, nodes) => new ProofOfStake(Object.assign(divided(env, reaches), portOf(signs)), nodes, options),
+        make: (env, nodes) => new ProofOfStake(Object.assign(partitioned(env, reaches), portOf(signs)), nodes, options),
       })
     },
   },
@@ -102,7 +102,7 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
         ...member,
         codec: delegatedProofOfStakeCodec,
         make: (env, nodes) =>
-          new DelegatedProofOfStake(Object.assign(divided(env, reaches), portOf(signs)), nodes, options),
+          new DelegatedProofOfStake(Object.assign(partitioned(env, reaches), portOf(signs)), nodes, options),
       })
     },
   },
@@ -118,7 +118,7 @@ function equalStakes({ members }: Pick<MemberSettings, 'members'>): Readonly<Rec
 type Sends = Pick<Environment<never, never>, 'self' | 'send' | 'sendAhead'>
 
 /** Messages to peers that are out of reach are lost. */
-function divided<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean): Env {
+function partitioned<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean): Env {
   return overlay(env, {
     send: (to: NodeId, message: never) => {
       if (to === env.self || reaches(to)) env.send(to, message)

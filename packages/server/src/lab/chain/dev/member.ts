@@ -25,7 +25,7 @@ export interface MemberEvents {
 /** One node of the chain. It runs in this process, with its own directory and port. */
 export class ChainMember {
   readonly id: NodeId
-  /** The blocks of its chain when this class last looked, from height 1 on. */
+  /** The block IDs of its chain as last reported, from height 1 on. */
   private readonly known: BlockId[] = []
   private readonly events: MemberEvents
   private protocol: ChainNode | undefined
@@ -33,7 +33,7 @@ export class ChainMember {
   decided = 0
   /** The height of its chain at the start of this process. */
   restored = 0
-  /** The chain may have changed above this height since this class last looked. */
+  /** The chain may have changed above this height since the last report. */
   private changedAfter = Infinity
 
   constructor(id: NodeId, events: MemberEvents) {
@@ -67,7 +67,7 @@ export class ChainMember {
   }
 
   get node(): ChainNode {
-    return present(this.protocol, `${this.id} has met the others`)
+    return present(this.protocol, `${this.id} has started`)
   }
 
   get height(): number {
@@ -82,9 +82,9 @@ export class ChainMember {
   /** Finds the pending or confirmed payment with the same sender and sequence number. */
   paymentOf({ from, sequence }: Payment): Payment | undefined {
     const { state } = this.node
-    const isIt = (one: Payment): boolean => one.from === from && one.sequence === sequence
+    const matches = (one: Payment): boolean => one.from === from && one.sequence === sequence
     const recent = state.applied.slice(-lifetime - 1)
-    return state.pool.payments.find(isIt) ?? recent.flatMap(({ id }) => this.block(id)?.payments ?? []).find(isIt)
+    return state.pool.payments.find(matches) ?? recent.flatMap(({ id }) => this.block(id)?.payments ?? []).find(matches)
   }
 
   has(payment: Payment): boolean {
@@ -99,11 +99,11 @@ export class ChainMember {
 
   /** One message may change the chain several times. */
   private adopts(kept: number): void {
-    if (this.changedAfter === Infinity) queueMicrotask(() => this.look())
+    if (this.changedAfter === Infinity) queueMicrotask(() => this.reportChanges())
     this.changedAfter = Math.min(this.changedAfter, kept)
   }
 
-  private look(): void {
+  private reportChanges(): void {
     const { applied } = this.node.state
     // At startup a node reports its whole chain, which may be unchanged.
     let kept = Math.min(this.changedAfter, this.known.length)

@@ -4,7 +4,7 @@ import type { Signs } from 'synod/internal/core'
 import { Ed25519Signatures } from 'synod/internal/runtime'
 
 /** The PKCS #8 prefix of an Ed25519 private key. The 32-byte seed follows it. */
-const keyBegin = Buffer.from('302e020100300506032b657004220420', 'hex')
+const keyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
 
 /** Derives a key from each name. Anyone can therefore sign for any account, so there is no secret to keep. */
 export function playKeys(names: readonly string[]): ReadonlyMap<string, Signs> {
@@ -15,5 +15,5 @@ export function playKeys(names: readonly string[]): ReadonlyMap<string, Signs> {
 
 function playKey(name: string): KeyObject {
   const seed = hash('sha256', `synod chain dev ${name}`, 'buffer')
-  return createPrivateKey({ key: Buffer.concat([keyBegin, seed]), format: 'der', type: 'pkcs8' })
+  return createPrivateKey({ key: Buffer.concat([keyPrefix, seed]), format: 'der', type: 'pkcs8' })
 }

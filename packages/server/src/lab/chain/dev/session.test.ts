@@ -8,7 +8,7 @@ async function statusOf(heads: Readonly<Record<string, string>>): Promise<string
   const session = new ChainSession(Object.keys(heads), new Map(), [], (line) => void lines.push(line))
   for (const [id, member] of session.members)
     Object.defineProperty(member, 'node', { value: { chain: { head: heads[id] }, state: { applied: [{}, {}] } } })
-  await session.carryOut('status')
+  await session.execute('status')
   return lines
 }
 

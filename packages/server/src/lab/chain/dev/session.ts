@@ -10,10 +10,10 @@ import { ChainMember, lifetime } from './member.ts'
 import type { MemberEvents, Reorganization } from './member.ts'
 
 /** Reorganizations within this time are reported together. */
-const togetherMs = 100
+const batchMs = 100
 /** How long to wait for a payment to reach all connected nodes before reporting which ones have it. */
-const spreadMs = 1000
-const lookEveryMs = 10
+const propagationMs = 1000
+const pollMs = 10
 /** The blocks of each side of a partition have a column of this width. */
 const columnWidth = 20
 
@@ -24,7 +24,7 @@ export class ChainSession implements MemberEvents {
   private readonly accounts: readonly string[]
   private readonly print: (line: string) => void
   private groups: readonly (readonly NodeId[])[]
-  private readonly told = new Set<string>()
+  private readonly reported = new Set<string>()
   private reorganizations: Reorganization[] = []
   /** Payments that this session has made, and that may still get into a chain. */
   private readonly payments = new Set<Payment>()
@@ -43,7 +43,7 @@ export class ChainSession implements MemberEvents {
     this.groups = [ids]
   }
 
-  hears(a: NodeId, b: NodeId): boolean {
+  canReach(a: NodeId, b: NodeId): boolean {
     return this.groupOf(a).includes(b)
   }
 
@@ -54,8 +54,8 @@ export class ChainSession implements MemberEvents {
   // Events
 
   found(member: NodeId, height: number, { id, producer, payments }: ChainBlock): void {
-    if (this.told.has(id)) return
-    this.told.add(id)
+    if (this.reported.has(id)) return
+    this.reported.add(id)
     const column = this.groups.findIndex((group) => group.includes(member))
     const names = payments.map((payment) => nameOf(payment))
     const text = `#${height} ${producer ?? ''}${names.length === 0 ? '' : `: ${names.join(', ')}`}`
@@ -63,11 +63,11 @@ export class ChainSession implements MemberEvents {
   }
 
   reorganized(change: Reorganization): void {
-    if (this.reorganizations.length === 0) setTimeout(() => this.tellReorganizations(), togetherMs)
+    if (this.reorganizations.length === 0) setTimeout(() => this.reportReorganizations(), batchMs)
     this.reorganizations.push(change)
   }
 
-  private tellReorganizations(): void {
+  private reportReorganizations(): void {
     const byText = new Map<string, NodeId[]>()
     for (const { member, undone, redone } of this.reorganizations.splice(0)) {
       const text = `undo ${listed(undone)}; redo ${listed(redone)}`
@@ -75,11 +75,11 @@ export class ChainSession implements MemberEvents {
     }
     for (const [text, ids] of byText)
       this.print(`${ids.toSorted().join(', ')} ${ids.length === 1 ? 'reorganizes' : 'reorganize'}: ${text}`)
-    this.tellRefusals()
+    this.reportDroppedPayments()
   }
 
   /** Reports payments that every node has dropped. They can no longer enter any chain. */
-  private tellRefusals(): void {
+  private reportDroppedPayments(): void {
     for (const payment of this.payments) {
       const members = [...this.members.values()]
       if (members.some((member) => member.has(payment))) continue
@@ -101,7 +101,7 @@ export class ChainSession implements MemberEvents {
   }
 
   /** Returns false if the session should end. */
-  async carryOut(line: string): Promise<boolean> {
+  async execute(line: string): Promise<boolean> {
     try {
       const command = parseCommand(line, [...this.members.keys()], this.accounts)
       if (command !== undefined) await this.run(command)
@@ -124,12 +124,12 @@ export class ChainSession implements MemberEvents {
         this.groups = [[...this.members.keys()]]
         return undefined
       case 'accounts':
-        return this.tellOfMembers((member) => {
+        return this.printMembers((member) => {
           const { ledger } = member.node.chain
           return this.accounts.map((account) => `${account} ${ledger.account(account).balance}`).join(', ')
         })
       case 'status':
-        return this.tellOfMembers(
+        return this.printMembers(
           (member) => `${member.height} blocks, ${member.decided} of them decided`,
           // Two chains may have the same length.
           (member) => member.node.chain.head,
@@ -159,14 +159,14 @@ export class ChainSession implements MemberEvents {
       throw new UsageError(`the payment was rejected: ${from} has ${chain.pool.account(from).balance} at node ${at}`)
     this.payments.add(payment)
     const group = this.groupOf(at).map((id) => present(this.members.get(id), `${id} is a member`))
-    for (let waited = 0; waited < spreadMs && !group.every((one) => one.has(payment)); waited += lookEveryMs)
-      await sleep(lookEveryMs)
+    for (let waited = 0; waited < propagationMs && !group.every((one) => one.has(payment)); waited += pollMs)
+      await sleep(pollMs)
     const having = group.filter((one) => one.has(payment)).map(({ id }) => id)
     this.print(`${nameOf(payment)}: pending at ${having.join(', ')}`)
   }
 
   /** Prints a description of each node. Nodes with the same description and subject share a line. */
-  private tellOfMembers(
+  private printMembers(
     describe: (member: ChainMember) => string,
     subjectOf: (member: ChainMember) => string = () => '',
   ): void {
@@ -185,13 +185,13 @@ export class ChainSession implements MemberEvents {
   private async wait(blocks: number): Promise<void> {
     const members = [...this.members.values()]
     const wanted = Math.max(...members.map(({ height }) => height)) + blocks
-    while (!this.isOver && members.some(({ height }) => height < wanted)) await sleep(lookEveryMs)
+    while (!this.isOver && members.some(({ height }) => height < wanted)) await sleep(pollMs)
     // Lets reorganizations caused by the last block be reported first.
-    await sleep(togetherMs + lookEveryMs)
+    await sleep(batchMs + pollMs)
   }
 }
 
-/** The first digits of its digest. */
+/** A short name for a payment: the first digits of its digest. */
 function nameOf(payment: Payment): string {
   return paymentId(payment).slice(0, 4)
 }

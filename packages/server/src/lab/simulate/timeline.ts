@@ -10,7 +10,7 @@ import {
   valueText,
 } from 'synod/internal/simulator'
 import type { Bottleneck, Plan } from 'synod/internal/simulator'
-import type { Protocol, Told } from './protocols.ts'
+import type { Protocol, TimelineEntry } from './protocols.ts'
 import type { Result } from './tasks.ts'
 
 /** Above this many events, client operations are counted instead of listed. */
@@ -19,7 +19,7 @@ const readable = 200
 const listedBottlenecks = 12
 
 /** The heading of a run: its nodes, network and disk speeds, and settings. */
-export function surroundings(
+export function headingText(
   plan: Pick<Plan, 'nodes' | 'duration' | 'latency' | 'syncTime' | 'settings' | 'seed' | 'bottlenecks' | 'outage'>,
 ): string {
   const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [] } = plan
@@ -66,9 +66,9 @@ export function eventsText(plan: Plan, protocol: Protocol): string {
   const tooMany = asked.length + faults.length + errands.length > readable
   const events = [
     ...faults.map((fault) => ({ at: fault.at, text: faultText(fault, nodes) })),
-    ...errands.map((errand) => ({
-      at: errand.at,
-      text: `administrator ${adminOperationText(errand, protocol.describeErrand)}`,
+    ...errands.map((adminOperation) => ({
+      at: adminOperation.at,
+      text: `administrator ${adminOperationText(adminOperation, protocol.describeAdminOperation)}`,
     })),
     ...(tooMany ? [] : asked),
   ]
@@ -83,15 +83,19 @@ export function eventsText(plan: Plan, protocol: Protocol): string {
 }
 
 /** The full timeline: faults, client and admin requests with their responses, and the members' logs. */
-export function conversation({ plan, told }: Result, protocol: Protocol): string {
-  const faults = plan.faults.map((fault): Told => ({ at: fault.at, who: 'fault', text: faultText(fault, plan.nodes) }))
-  const errands = plan.errands.map((errand): Told => ({
-    at: errand.at,
+export function fullTimelineText({ plan, timeline }: Result, protocol: Protocol): string {
+  const faults = plan.faults.map((fault): TimelineEntry => ({
+    at: fault.at,
+    who: 'fault',
+    text: faultText(fault, plan.nodes),
+  }))
+  const errands = plan.errands.map((adminOperation): TimelineEntry => ({
+    at: adminOperation.at,
     who: 'administrator',
-    text: adminOperationText(errand, protocol.describeErrand),
+    text: adminOperationText(adminOperation, protocol.describeAdminOperation),
   }))
   // The effects of a fault come after it.
-  const lines = [...faults, ...errands, ...told].toSorted((a, b) => a.at - b.at)
+  const lines = [...faults, ...errands, ...timeline].toSorted((a, b) => a.at - b.at)
   const width = Math.max(0, ...lines.map(({ at }) => grouped(at, 1).length))
   const whoWidth = Math.max(0, ...lines.map(({ who }) => who.length))
   const text = withoutRepetitions(lines).map(
@@ -101,8 +105,8 @@ export function conversation({ plan, told }: Result, protocol: Protocol): string
   return [...text, ...plan.deviations.map((deviation) => `  ${deviationText(deviation)}\n`)].join('')
 }
 
-function withoutRepetitions(lines: readonly Told[]): readonly (Told & { readonly times: number })[] {
-  const kept: (Told & { times: number })[] = []
+function withoutRepetitions(lines: readonly TimelineEntry[]): readonly (TimelineEntry & { readonly times: number })[] {
+  const kept: (TimelineEntry & { times: number })[] = []
   for (const line of lines) {
     const last = kept.at(-1)
     if (last?.who === line.who && last.text === line.text) last.times++

@@ -1,6 +1,6 @@
 import type { Bottleneck } from 'synod/internal/simulator'
 import { expect, test } from 'vitest'
-import { surroundings } from './story.ts'
+import { headingText } from './timeline.ts'
 
 // Goal: the heading of a run stays short. Method: plans with a bottleneck on every disk and link.
 
@@ -12,7 +12,7 @@ function heading(nodes: readonly string[]): string {
       .map((other): Bottleneck => ({ type: 'link', between: [other, node], roundTrip: i, megabits: 100 })),
   ])
   const latency = { kind: 'uniform', min: 1, max: 1 } as const
-  return surroundings({ nodes, duration: 1000, seed: 1, latency, syncTime: latency, settings: null, bottlenecks })
+  return headingText({ nodes, duration: 1000, seed: 1, latency, syncTime: latency, settings: null, bottlenecks })
 }
 
 test('a few bottlenecks are listed, and many are summarized', () => {
