@@ -19,7 +19,7 @@ import { resolveConfig, startServer } from '@synod/server'
 import { Paxos, type Durable, type Message } from './paxos.ts'
 import { thorough } from '../scripts/thorough.ts'
 
-// Goal: the examples print what the documentation says. Method: each runs as its first comment says.
+// Runs each example as its header comment describes, and checks its output.
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-examples-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -30,7 +30,7 @@ async function run(example: string, ...args: string[]): Promise<string> {
   return stdout
 }
 
-/** The command over a protocol of this folder. */
+/** Runs `synod simulate` on a protocol in this folder. */
 async function simulate(protocol: string, ...args: string[]): Promise<{ code: number; stdout: string }> {
   const main = join(import.meta.dirname, '../packages/server/src/main.ts')
   const file = join(import.meta.dirname, protocol)
@@ -59,7 +59,7 @@ test('double-spend: one of two payments is made', async () => {
 test('power-cut: acknowledged writes survive under the next leader', async () => {
   const output = await run('power-cut.ts')
   expect(output).toContain('add 3: the sum is 6')
-  expect(output).toContain('has lost its power')
+  expect(output).toContain('lost power')
   expect(output).toContain('add 4: the sum is 10')
 })
 
@@ -116,12 +116,12 @@ thorough('paxos: the bug is found, shrunk and replayed', async () => {
   expect(again.stdout).toMatch(/ms {2}(\w) +decides index=1 term=\d+ value=\w+\n/)
   expect(again.stdout).toContain(`The violation was reproduced: ${invariant}.`)
   expect(again.stdout).toContain('The run is identical')
-  const mended = await simulate('mended-paxos.ts', '--artefact', artefact)
-  expect(mended).toMatchObject({ code: 0 })
-  expect(mended.stdout).toContain('No violation occurred')
+  const fixed = await simulate('mended-paxos.ts', '--artefact', artefact)
+  expect(fixed).toMatchObject({ code: 0 })
+  expect(fixed.stdout).toContain('No violation occurred')
 })
 
-thorough('paxos: with the line that was missing, 80 seeds pass', async () => {
+thorough('paxos: with the fix, 80 seeds pass', async () => {
   const { code, stdout } = await simulate('mended-paxos.ts', '--seeds', '80', '--jobs', '1', '--json')
   expect(code).toBe(0)
   expect(JSON.parse(stdout)).toMatchObject({
@@ -131,7 +131,7 @@ thorough('paxos: with the line that was missing, 80 seeds pass', async () => {
   })
 })
 
-// The guide's own invariant: it finds the bug where it begins.
+// The custom invariant from the guide, which detects the bug at its source.
 const votesAreDurable: Invariant<ParticipantNode<Paxos['state']>> = {
   name: 'a vote is on its disk',
   watch: () => (node, nodes) => {
@@ -139,7 +139,7 @@ const votesAreDurable: Invariant<ParticipantNode<Paxos['state']>> = {
       for (const voter of voters) {
         const accepted = nodes.find(({ id }) => id === voter)?.durable.accepted
         if (accepted === undefined || accepted.ballot < Number(ballot))
-          return `${node.id} counts ${voter} in ballot ${ballot}, of which the disk of ${voter} does not know`
+          return `${node.id} counts ${voter}'s vote in ballot ${ballot}, which is not on ${voter}'s disk`
       }
     }
     return undefined
@@ -163,10 +163,10 @@ test('chandra-toueg: the coordinator crashes, and the others decide what it had 
   const output = await run('chandra-toueg.ts')
   expect(output).toContain('receives proposal of round 2')
   expect([...new Set([...output.matchAll(/\w decides (\w+)/g)].map(([, color]) => color))]).toEqual(['red'])
-  expect(output).toContain('nothing was violated')
+  expect(output).toContain('no violation')
 })
 
-thorough('lowest-leader: once the faults are over, all follow one of them', async () => {
+thorough('lowest-leader: after the faults end, all processes follow one leader', async () => {
   const { code, stdout } = await simulate('lowest-leader.ts', '--seeds', '8', '--jobs', '1', '--json')
   expect(code).toBe(0)
   expect(JSON.parse(stdout)).toMatchObject({

@@ -7,8 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { thorough } from '../scripts/thorough.ts'
 import { freePorts } from '../verify/free-ports.ts'
 
-// Goal: the programs over `replicate` do what their first comments say. Method: three processes of each, one of which is
-// killed.
+// Runs each `replicate` example as three processes, kills some, and checks what its header comment promises.
 
 let folder: string
 let firstPort: number
@@ -50,7 +49,7 @@ class Process {
 
 const three = (example: string): Process[] => ['a', 'b', 'c'].map((node) => new Process(example, node))
 
-test('counter: the hits of all processes count, and outlive one of them', async () => {
+test('counter: hits from all processes are counted, and survive a crash', async () => {
   const [a, b, c] = three('counter.ts')
   a?.type('', '')
   await expect.poll(() => a?.output).toContain('2 hits')
@@ -78,7 +77,7 @@ thorough('job-queue: no job runs twice, though a worker is killed and jobs are t
   expect(new Set(runs()).size).toBe(runs().length)
 })
 
-thorough('configuration: settings are read anywhere, and come back from a snapshot', async () => {
+thorough('configuration: settings can be read at any member, and are restored from a snapshot', async () => {
   let members = three('configuration.ts')
   const ready = async (): Promise<unknown> =>
     Promise.all(members.map(async (one) => expect.poll(() => one.output).toContain('http://localhost:')))

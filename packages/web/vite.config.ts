@@ -23,7 +23,7 @@ const modulePreload = {
 const groups = [
   {
     name: 'shared',
-    test: /\/(core\/(contract|quorum|membership-steps|sha256)|recording\/(recording|strength|disagreement|explored-lens)|json-text)\.ts$|preload-helper/,
+    test: /\/(core\/(contract|quorum|membership-steps|sha256)|recording\/(recording|quorum-status|disagreement|explored-lens)|json-text)\.ts$|preload-helper/,
   },
   {
     name: 'store',

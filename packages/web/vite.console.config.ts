@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url'
 import { defineConfig, mergeConfig } from 'vite'
 import playground from './vite.config.ts'
 
-/** The page that every member serves. It has a build of its own: the playground is published without it. */
+/** The console that every member serves. It is built separately, because the playground is published without it. */
 export default mergeConfig(
   playground,
   defineConfig({

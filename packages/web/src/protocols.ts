@@ -7,11 +7,11 @@ import type { Record } from './recording/recorder.ts'
 interface LensModule {
   /** Shows a simulated run. */
   readonly record?: Record
-  /** Shows a path of the model checker. */
+  /** Shows a model checker path. */
   readonly explored?: ExploredLens
-  /** The heading of a path of the model checker, if there is no `explored`. Default: the name. */
+  /** The heading of a model checker path, if there is no `explored`. Default: the name. */
   readonly title?: string
-  /** Spares a scenario from loading the registry, which contains every protocol. */
+  /** Lets a lesson avoid loading the registry, which contains every protocol. */
   readonly model?: Explorable
 }
 

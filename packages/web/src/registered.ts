@@ -11,7 +11,7 @@ export function genericRecord(name: string): Record {
   const found = ownSubjects.find(({ subject }) => subject.name === name)
   if (found !== undefined) return recorder(found.subject, genericRunLens(name, found.describe))
   const names = ownSubjects.map(({ subject }) => subject.name).join(', ')
-  throw new ArtefactUnreadable(`a run of ${name}, which this page does not show: it has ${names}`)
+  throw new ArtefactUnreadable(`the playground does not support the protocol ${name}. It supports ${names}`)
 }
 
 /** Throws `ArtefactUnreadable`. */

@@ -78,15 +78,15 @@ export interface KeyValue {
   readonly lease?: string
 }
 
-export interface RangeAnswer {
+export interface RangeResponse {
   readonly kvs?: readonly KeyValue[]
   readonly more?: boolean
   readonly count?: string
 }
 
-export interface TxnAnswer {
+export interface TxnResponse {
   readonly succeeded?: boolean
-  readonly responses?: readonly { readonly response_range?: RangeAnswer }[]
+  readonly responses?: readonly { readonly response_range?: RangeResponse }[]
 }
 
 /** The member refused the request, or did not respond. */
@@ -119,11 +119,11 @@ export class Api {
     return this.ask('cluster', {}, AbortSignal.timeout(clusterTimeoutMs))
   }
 
-  async range(request: object, signal?: AbortSignal): Promise<RangeAnswer> {
+  async range(request: object, signal?: AbortSignal): Promise<RangeResponse> {
     return this.ask('kv/range', { ...request, serializable: this.readsLocally }, signal)
   }
 
-  async txn(request: object): Promise<TxnAnswer> {
+  async txn(request: object): Promise<TxnResponse> {
     return this.ask('kv/txn', request)
   }
 
@@ -134,7 +134,7 @@ export class Api {
   }
 
   async logIn(name: string, password: string): Promise<void> {
-    // The kind of login depends on whether there is a quorum now, which even a refusal tells.
+    // The kind of login depends on whether there is a quorum. Even a 401 response reports that.
     await this.cluster().catch((error: unknown) => {
       if (!(error instanceof Failed && error.status === 401)) throw error
     })

@@ -1,11 +1,11 @@
-/** Keys and values are bytes. The API sends them in base64, and so the page keeps them: as texts they can be compared. */
+/** Keys and values are bytes. The page keeps them in the API's base64 encoding, so that `===` compares them. */
 export type Base64 = string
 
 export function bytesOf(text: Base64): Uint8Array {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0))
 }
 
-/** More arguments than that, and a call fails. */
+/** Stays below the engine's limit on the number of call arguments. */
 const argumentsMax = 8192
 
 export function base64Of(bytes: Uint8Array): Base64 {
@@ -21,7 +21,7 @@ export function base64OfText(text: string): Base64 {
 
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** undefined: the bytes are no UTF-8. */
+/** Returns undefined if the bytes are not valid UTF-8. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     return strict.decode(bytes)
@@ -34,7 +34,7 @@ function escaped(character: string): string {
   return `\\u{${character.codePointAt(0)?.toString(16) ?? ''}}`
 }
 
-/** On one line, with everything visible: a key may have line ends, or characters that turn the direction of writing. */
+/** Formats a key on one line. Line breaks, bidirectional controls and other invisible characters are escaped. */
 export function shownKey(key: Uint8Array): string {
   const text = textOf(key)
   if (text !== undefined) return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, escaped)
@@ -43,12 +43,12 @@ export function shownKey(key: Uint8Array): string {
   ).join('')
 }
 
-/** The same for the name of a user or a role. */
+/** Like `shownKey`, for a user name or role name. */
 export function shownName(name: string): string {
   return shownKey(new TextEncoder().encode(name))
 }
 
-/** The first key behind all those that begin with `prefix`; `\0`: there is none. */
+/** Returns the first key after all keys with this prefix, or `\0` if there is none. */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   const last = prefix.findLastIndex((byte) => byte < 0xff)
   if (last < 0) return Uint8Array.of(0)

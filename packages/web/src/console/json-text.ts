@@ -1,4 +1,4 @@
-/** Strings, signs, and what stands between them. Nothing is converted: a number may have more digits than JavaScript's. */
+/** Matches strings, punctuation and literals. Nothing is parsed, because a number could lose precision. */
 const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g
 
 export function isJson(text: string): boolean {
@@ -14,8 +14,8 @@ export function isJson(text: string): boolean {
 const depthMax = 64
 const lengthMax = 8_000_000
 
-/** JSON with a line for each member and element. JSON that is too deep or too long for that is returned as it is. */
-export function inLines(json: string): string {
+/** Pretty-prints JSON. Input that is too deep or too long is returned unchanged. */
+export function prettyJson(json: string): string {
   let depth = 0
   let lines = ''
   let before = ''
@@ -33,6 +33,6 @@ export function inLines(json: string): string {
 }
 
 /** JSON without white space. */
-export function inOneLine(json: string): string {
+export function compactJson(json: string): string {
   return Array.from(json.matchAll(tokens), ([token]) => token).join('')
 }

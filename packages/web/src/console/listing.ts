@@ -1,7 +1,7 @@
 import type { Api } from './api.ts'
 import { base64Of, bytesOf, prefixEnd, shownKey, type Base64 } from './bytes.ts'
 
-/** A key, or all keys that begin like this. */
+/** A key, or a folder of keys with a common prefix. */
 export interface Row {
   readonly key: Base64
   readonly isFolder: boolean
@@ -9,7 +9,7 @@ export interface Row {
 
 export interface Listing {
   readonly rows: readonly Row[]
-  /** Where the next page begins; undefined: this is all. */
+  /** The start of the next page, or undefined on the last page. */
   readonly next: Base64 | undefined
   /** How many keys begin with the prefix. */
   readonly count: number
@@ -19,12 +19,12 @@ const firstKey = btoa('\0')
 const slash = 0x2f
 const pageKeys = 200
 const rowsWanted = 100
-/** Each passes at least one folder. */
+/** Maximum number of requests per page. Each advances by at least one row. */
 const requestsMax = 25
 
 /**
- * The keys that begin with `prefix`, up to the next slash each. It never reads a folder whole: behind a page that ends
- * inside one, the next page begins after it. So a store of a million keys takes a few requests.
+ * Lists the keys and folders directly under `prefix`. If a response ends inside a folder, the next request skips the
+ * rest of that folder, so even a million keys take only a few requests.
  */
 export async function list(api: Pick<Api, 'range'>, prefix: Base64, from: Base64 = prefix): Promise<Listing> {
   const start = bytesOf(prefix)
@@ -43,7 +43,7 @@ export async function list(api: Pick<Api, 'range'>, prefix: Base64, from: Base64
   }
   const [only] = rows
   if (only?.isFolder === true && rows.length === 1 && next === undefined) {
-    // A way without a fork is gone at once.
+    // Collapse a chain of folders that each contain only one folder.
     const inner = await list(api, only.key)
     if (inner.rows.length === 1 && inner.rows[0]?.isFolder === true) return inner
   }

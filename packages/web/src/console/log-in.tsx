@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { Failed, type Api } from './api.ts'
 import { capitalized } from './format.ts'
 
-/** Asks for a user of the cluster. The member checks the password, and what the user may see. */
+/** The login form. The member checks the password and the user's permissions. */
 export function LogIn({ api, done }: { readonly api: Api; readonly done: () => Promise<void> }): JSX.Element {
   const [problem, setProblem] = useState('')
   const [name, setName] = useState('')

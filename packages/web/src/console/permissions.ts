@@ -9,12 +9,12 @@ export interface Permission {
   readonly range_end?: Base64
 }
 
-interface Rights {
+interface Grants {
   readonly roles: readonly string[]
   readonly permissions: readonly Permission[]
 }
 
-async function rightsOf(api: Api, user: string): Promise<Rights> {
+async function grantsOf(api: Api, user: string): Promise<Grants> {
   const { roles = [] } = await api.ask<{ roles?: readonly string[] }>('auth/user/get', { name: user })
   const granted = await Promise.all(
     roles.map(async (role) => api.ask<{ perm?: readonly Permission[] }>('auth/role/get', { role })),
@@ -22,10 +22,10 @@ async function rightsOf(api: Api, user: string): Promise<Rights> {
   return { roles, permissions: granted.flatMap(({ perm = [] }) => perm) }
 }
 
-/** What the user may read: single keys, and prefixes. Empty: nothing, or the user is not known. */
+/** Returns the keys and prefixes that the user may read, or an empty list if there is no user. */
 export async function readableRows(api: Api, user: string | undefined): Promise<readonly Row[]> {
   if (user === undefined) return []
-  const { permissions } = await rightsOf(api, user)
+  const { permissions } = await grantsOf(api, user)
   return permissions
     .filter(({ permType }) => permType !== 'WRITE')
     .map((permission) => ({ key: permission.key ?? '', isFolder: scopeOf(permission) === 'prefix' }))
@@ -38,17 +38,17 @@ export function scopeOf({ key = '', range_end: end = '' }: Permission): 'key' | 
   return end === base64Of(prefixEnd(bytesOf(key))) ? 'prefix' : 'range'
 }
 
-/** Whether the user may change this key. Without users, every caller may. */
+/** Whether the user may change this key. With authentication disabled, every caller may. */
 export async function mayChange(api: Api, user: string | undefined, key: Base64): Promise<boolean> {
   if (user === undefined) return true
-  const { roles, permissions } = await rightsOf(api, user)
+  const { roles, permissions } = await grantsOf(api, user)
   return roles.includes('root') || permissions.some((permission) => allowsWrite(permission, key))
 }
 
 export function allowsWrite({ permType, key: first = '', range_end: end = '' }: Permission, key: Base64): boolean {
   if (permType !== 'WRITE' && permType !== 'READWRITE') return false
   if (end === '') return key === first
-  // As texts of one character for each byte they have the order of the keys.
+  // Binary strings compare in the same order as the keys' bytes.
   const [wanted, from, to] = [atob(key), atob(first), atob(end)]
   return wanted >= from && (to === '\0' || wanted < to)
 }

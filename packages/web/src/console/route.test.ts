@@ -14,7 +14,7 @@ test('any key, prefix and search survive the address bar', () => {
   )
 })
 
-test('a URL is readable, and one that was typed wrongly still leads somewhere', () => {
+test('URLs are readable, and malformed ones are tolerated', () => {
   expect(hrefOf({ view: 'keys', prefix: btoa('/a/'), key: btoa('/a/b c') })).toBe('#/keys?key=/a/b%20c')
   expect(routeOf('#/keys?key=/a/100%')).toMatchObject({ prefix: btoa('/a/'), key: btoa('/a/100%') })
   expect(['', '#/nothing', '#%'].map((hash) => routeOf(hash).view)).toEqual(['cluster', 'cluster', 'cluster'])

@@ -1,15 +1,15 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { base64Of, bytesOf, shownKey } from './bytes.ts'
-import { inLines, inOneLine } from './json-text.ts'
+import { prettyJson, compactJson } from './json-text.ts'
 import { editable, hexRows, readable, valueText } from './value-text.ts'
 
-// Goal: what a user did not change stays as it was, to the byte. Method: texts that a field of a browser, or a JSON
-// library, would change.
+// Editing must preserve every byte that the user did not change. These values are ones that a text area or a JSON
+// library would alter.
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
-test('a value that is shown for editing and not edited is the same', () => {
+test('a value that is opened for editing and not changed keeps its bytes', () => {
   const texts = fc.oneof(
     fc.string(),
     fc.json(),
@@ -25,7 +25,7 @@ test('a value that is shown for editing and not edited is the same', () => {
   expect([editable('a\r\nb')?.text, editable('a\rb')]).toEqual(['a\nb', undefined])
 })
 
-test('JSON is edited in lines and saved compact, with its numbers as they are', () => {
+test('compact JSON is pretty-printed for editing and saved compact, with its numbers unchanged', () => {
   const text = '{"id":12345678901234567890,"a":[1.0,{"b":"x, {y}"}],"c":[],"a":{}}'
   const form = editable(text)
   expect(form?.text).toBe(
@@ -36,12 +36,12 @@ test('JSON is edited in lines and saved compact, with its numbers as they are', 
   expect(editable('{ "a":  1 }')?.text).toBe('{ "a":  1 }')
   fc.assert(
     fc.property(fc.json(), (json) => {
-      expect(JSON.parse(inOneLine(inLines(json)))).toEqual(JSON.parse(json))
+      expect(JSON.parse(compactJson(prettyJson(json)))).toEqual(JSON.parse(json))
     }),
   )
 })
 
-test('binary values are told from text, and keys are shown on one line', () => {
+test('binary values are distinguished from text, and keys are shown on one line', () => {
   expect(valueText(bytes('tab\tund Ümlaut 🎉\r\n'))).toBe('tab\tund Ümlaut 🎉\r\n')
   expect([valueText(Uint8Array.of(0x61, 0)), valueText(Uint8Array.of(0xff))]).toEqual([undefined, undefined])
   expect(hexRows(bytes('<b>text</b>\n'))).toBe(

@@ -1,44 +1,44 @@
 import { textOf } from './bytes.ts'
-import { inLines, inOneLine, isJson } from './json-text.ts'
+import { prettyJson, compactJson, isJson } from './json-text.ts'
 
-/** How a value is shown in a field for text, and turned back: only what was edited may change. */
+/** A value as it appears in a text area. `restore` converts it back, and preserves the unedited parts. */
 export interface EditableText {
   readonly text: string
   restore(edited: string): string
 }
 
-/** The text of a value; undefined: it is binary. */
+/** Returns the value as text, or undefined if it is binary. */
 export function valueText(value: Uint8Array): string | undefined {
   const text = textOf(value)
   return text === undefined || /[^\P{Cc}\t\n\r]/u.test(text) ? undefined : text
 }
 
 function isCompactJson(text: string): boolean {
-  return /^[[{]/.test(text) && isJson(text) && inOneLine(text) === text
+  return /^[[{]/.test(text) && isJson(text) && compactJson(text) === text
 }
 
 /**
- * Compact JSON is edited in lines, and saved compact again. A field for text has no line end but `\n`. undefined: the
- * value would change by being shown there.
+ * Compact JSON is pretty-printed for editing, and saved compact again. A text area normalizes line endings to `\n`, so
+ * this returns undefined if the original endings could not be restored.
  */
 export function editable(text: string): EditableText | undefined {
   if (isCompactJson(text))
-    return { text: inLines(text), restore: (edited) => (isJson(edited) ? inOneLine(edited) : edited) }
+    return { text: prettyJson(text), restore: (edited) => (isJson(edited) ? compactJson(edited) : edited) }
   if (!text.includes('\r')) return { text, restore: (edited) => edited }
   const shown = text.replaceAll('\r\n', '\n')
   const restore = (edited: string): string => edited.replaceAll('\n', '\r\n')
   return !shown.includes('\r') && restore(shown) === text ? { text: shown, restore } : undefined
 }
 
-/** As it is read, not edited: JSON in lines, and nothing that turns the direction of writing. */
+/** Formats a value for display: compact JSON is pretty-printed, and bidirectional controls are escaped. */
 export function readable(text: string): string {
-  const shown = isCompactJson(text) ? inLines(text) : text
+  const shown = isCompactJson(text) ? prettyJson(text) : text
   return shown.replaceAll(/[\u202a-\u202e\u2066-\u2069]/g, (sign) => `\\u${sign.charCodeAt(0).toString(16)}`)
 }
 
 const rowBytes = 8
 
-/** Binary values, in rows that fit on a telephone. */
+/** Formats a hex dump that is narrow enough for a phone. */
 export function hexRows(value: Uint8Array): string {
   const rows: string[] = []
   for (let at = 0; at < value.length; at += rowBytes) {

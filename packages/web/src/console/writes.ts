@@ -2,17 +2,19 @@ import { Failed, type Api, type KeyValue } from './api.ts'
 import type { Base64 } from './bytes.ts'
 import { capitalized } from './format.ts'
 
-/** The revision of a key's last change; `0`: there is no such key. */
+/** Returns the key's mod revision, or `0` if the key does not exist. */
 export function revisionOf(kv: KeyValue | undefined): string {
   return kv?.mod_revision ?? '0'
 }
 
-/** The key is still as the page has shown it. */
-function isStill(key: Base64, revision: string): object[] {
+/** A comparison that holds if the key is still at this revision. */
+function unchangedSince(key: Base64, revision: string): object[] {
   return [{ key, target: 'MOD', result: 'EQUAL', mod_revision: revision }]
 }
 
-/** Writes the value if the key has still this revision. False: another client has written something else meanwhile. */
+/**
+ * Writes the value if the key is still at this revision. Returns false if another client has written a different one.
+ */
 export async function save(
   api: Pick<Api, 'txn' | 'range'>,
   key: Base64,
@@ -47,16 +49,16 @@ export async function attempt(
 }
 
 async function saveOnce(api: Pick<Api, 'txn'>, key: Base64, value: Base64, revision: string): Promise<boolean> {
-  // A put without this would take the key from its lease. A new key has none.
+  // Without `ignore_lease`, a put would detach the key from its lease. A new key has no lease.
   const lease = revision === '0' ? {} : { ignore_lease: true }
   const success = [{ request_put: { key, value, ...lease } }]
-  const { succeeded = false } = await api.txn({ compare: isStill(key, revision), success })
+  const { succeeded = false } = await api.txn({ compare: unchangedSince(key, revision), success })
   return succeeded
 }
 
-/** The same for a deletion. */
+/** Deletes the key if it is still at this revision. */
 export async function remove(api: Pick<Api, 'txn'>, key: Base64, revision: string): Promise<boolean> {
   const success = [{ request_delete_range: { key } }]
-  const { succeeded = false } = await api.txn({ compare: isStill(key, revision), success })
+  const { succeeded = false } = await api.txn({ compare: unchangedSince(key, revision), success })
   return succeeded
 }

@@ -56,7 +56,7 @@ const benOrLens: Lens<ParticipantNode<BenOrState>, BenOrLook> = {
     }
   },
   read: (frame) => meaningOf(benOrCodec.readMessage(openFrame(frame, crc32))),
-  tell: (id, now, before, past) => [
+  narrate: (id, now, before, past) => [
     ...roundEvents(id, now, before, past),
     ...decision(id, now, before, past, whyDecided),
   ],
@@ -85,7 +85,7 @@ function meaningOf(message: Message): BenOrMeaning {
     case 'decided':
       return { kind: 'gives', text: `decided ${message.value}` }
     case 'missing':
-      return { kind: 'other', text: 'request for lost votes', isAnswer: true }
+      return { kind: 'other', text: 'request for lost votes', isResponse: true }
   }
 }
 
@@ -98,7 +98,7 @@ function roundEvents(id: NodeId, now: BenOrLook, before: BenOrLook | undefined, 
       phrase: phrase`${[id]} starts round ${now.round} with ${value}`,
       why: phrase`It adopts a value that enough members proposed. If there is none, it tosses a coin.`,
       tone: 'asks',
-      isTurn: past.isNew(`round ${now.round}`),
+      isKeyEvent: past.isNew(`round ${now.round}`),
     },
   ]
 }

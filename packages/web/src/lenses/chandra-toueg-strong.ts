@@ -49,7 +49,7 @@ const strongLens: Lens<ParticipantNode<StrongState>, StrongLook> = {
     }
   },
   read: (frame) => meaningOf(strongCodec.readMessage(openFrame(frame, crc32))),
-  tell: (id, now, before, past) => [
+  narrate: (id, now, before, past) => [
     ...suspicions(id, now.suspected, before?.suspected ?? []),
     ...decision(id, now, before, past, whyDecided),
   ],

@@ -73,7 +73,7 @@ const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLoo
     }
   },
   read: (frame) => meaningOf(chandraTouegCodec.readMessage(openFrame(frame, crc32))),
-  tell: (id, now, before, past) => [
+  narrate: (id, now, before, past) => [
     ...suspicions(id, now.suspected, before?.suspected ?? []),
     ...roundEvents(id, now, before, past),
     ...decision(id, now, before, past, whyDecided),
@@ -94,7 +94,7 @@ function meaningOf(message: Message): Meaning {
       return { kind: 'gives', text: `propose ${valueText(message.value)}`, isOnce: true }
     case 'ack':
     case 'nack':
-      return { kind: 'asks', text: message.type, isAnswer: true, isRefusal: message.type === 'nack' }
+      return { kind: 'asks', text: message.type, isResponse: true, isRefusal: message.type === 'nack' }
     case 'broadcast':
       return { kind: 'gives', text: `decide ${valueText(message.message.value)}`, isOnce: true }
     case 'decision':
@@ -102,7 +102,7 @@ function meaningOf(message: Message): Meaning {
     case 'detector':
       return { kind: 'beat', text: message.message.type }
     case 'round':
-      return { kind: 'other', text: `round ${message.round}`, isAnswer: true }
+      return { kind: 'other', text: `round ${message.round}`, isResponse: true }
   }
 }
 
@@ -118,14 +118,14 @@ function roundEvents(
       phrase: phrase`${[id]} enters round ${now.round}`,
       why: phrase`It has given up on the previous round. The role of coordinator passes to the next member.`,
       tone: 'asks',
-      isTurn: true,
+      isKeyEvent: true,
     })
   if (now.proposal !== '' && (now.proposal !== before?.proposal || now.round !== before.round))
     events.push({
       phrase: phrase`${[id]} proposes ${now.proposal} for round ${now.round}`,
       why: phrase`It has estimates from a majority and picks the most recently adopted one, which may already be decided.`,
       tone: 'leads',
-      isTurn: true,
+      isKeyEvent: true,
     })
   return events
 }

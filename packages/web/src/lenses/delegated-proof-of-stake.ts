@@ -62,7 +62,7 @@ const producerLens: Lens<ParticipantNode<DelegatedProofOfStakeState>, ProducerLo
     }
   },
   read: meaningOf,
-  tell: (id, now, before, past) => (before === undefined ? [] : producerEvents(id, now, before, past)),
+  narrate: (id, now, before, past) => (before === undefined ? [] : producerEvents(id, now, before, past)),
   describe: (operation) => ('favor' in (operation as object) ? 'vote for producers' : describePayment(operation)),
   write: writePayment,
   liars: ({ settings }) => (settings as DelegatedProofOfStakeSettings).liars ?? [],
@@ -106,7 +106,7 @@ function producerEvents(id: NodeId, now: ProducerLook, before: ProducerLook, pas
       phrase: phrase`The producers are now ${now.schedule}`,
       why: phrase`A new schedule starts once the block that records the election or the misconduct is irreversible.`,
       tone: 'calm',
-      isTurn: true,
+      isKeyEvent: true,
     })
   for (const guilty of now.barred)
     if (past.isNew(`barred ${guilty}`))
@@ -114,7 +114,7 @@ function producerEvents(id: NodeId, now: ProducerLook, before: ProducerLook, pas
         phrase: phrase`${[guilty]} can no longer be elected`,
         why: phrase`It signed two blocks for one slot, and a later block contains the evidence.`,
         tone: 'broken',
-        isTurn: true,
+        isKeyEvent: true,
       })
   return events
 }

@@ -51,7 +51,7 @@ export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, Suspectin
     if (message.type !== 'suspicions' || message.suspected.length === 0) return { kind: 'beat', text: message.type }
     return { kind: 'asks', text: `suspects ${message.suspected.join(', ')}`, isOnce: true }
   },
-  tell: (id, now, before) => suspicions(id, now.suspected, before?.suspected ?? []),
+  narrate: (id, now, before) => suspicions(id, now.suspected, before?.suspected ?? []),
   describe: () => 'nothing',
   write: undefined,
 }

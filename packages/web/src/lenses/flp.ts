@@ -26,21 +26,21 @@ function explained(space: FlpSpace, { next, oldest, waited, valence }: Scheduler
   if (next === undefined) return [phrase`The path ends here. The scheduler could go on like this forever.`]
   if (next === oldest)
     return [
-      ['Next: ', ...deed(space, next)],
+      ['Next: ', ...eventPhrase(space, next)],
       [...phrase`It has waited longest, `, ...wait, '. Both 0 and 1 can still be decided after it.'],
     ]
   return [
-    ['Held back: ', ...deed(space, oldest)],
+    ['Held back: ', ...eventPhrase(space, oldest)],
     [
       ...phrase`It has waited longest, `,
       ...wait,
       `. But if it came now, only ${valence.charAt(0)} could be decided. So something else comes first:`,
     ],
-    deed(space, next),
+    eventPhrase(space, next),
   ]
 }
 
-function deed(space: FlpSpace, event: number): Phrase {
+function eventPhrase(space: FlpSpace, event: number): Phrase {
   const { text, delivery } = space.happening(event)
   if (delivery === undefined) return marked(text, space.nodes)
   const { from, to, message } = delivery.envelope

@@ -55,7 +55,7 @@ const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
     return { role: roles[role], words: words[role], number, cells, firstCell, state: role, fields, ...marks }
   },
   read: (frame) => frameMeaning(frame, multiPaxosCodec, meaningOf),
-  tell: (id, now, before, past) =>
+  narrate: (id, now, before, past) =>
     before === undefined ? [] : [...roleEvents(id, now, before, past), ...slotEvents(now, before, past)],
   describe: operationText,
   quorum: majority,
@@ -80,7 +80,7 @@ function meaningOf(message: Message): Meaning {
     case 'canvass':
       return { kind: 'asks', text: `would you promise round ${message.round}?`, fields: { round: message.round } }
     case 'support':
-      return { kind: 'asks', text: message.granted ? 'yes' : 'no', isAnswer: true, isRefusal: !message.granted }
+      return { kind: 'asks', text: message.granted ? 'yes' : 'no', isResponse: true, isRefusal: !message.granted }
     case 'prepare': {
       const ballot = ballotText(message.ballot)
       return { kind: 'asks', text: `prepare ${ballot}`, fields: { ballot, 'first slot': message.from } }
@@ -91,13 +91,13 @@ function meaningOf(message: Message): Meaning {
         .map((each) => `slot ${each.slot}: ${valueText(each)} in ballot ${ballotText(each.ballot)}`)
         .join(', ')
       const text = values === '' ? 'promise' : `promise, reporting ${values}`
-      return { kind: 'asks', text, isAnswer: true, fields: { ballot: ballotText(message.ballot), accepted } }
+      return { kind: 'asks', text, isResponse: true, fields: { ballot: ballotText(message.ballot), accepted } }
     }
     case 'refused':
       return {
         kind: 'asks',
         text: `refused: promised ${ballotText(message.promised)}`,
-        isAnswer: true,
+        isResponse: true,
         isRefusal: true,
       }
     case 'accept': {
@@ -110,7 +110,7 @@ function meaningOf(message: Message): Meaning {
       const slots = message.slots.join(', ')
       const text = `accepted ${message.slots.length > 1 ? 'slots' : 'slot'} ${slots}`
       const fields = { ballot: ballotText(message.ballot), slots }
-      return { kind: slots === '' ? 'beat' : 'gives', text, isAnswer: true, fields }
+      return { kind: slots === '' ? 'beat' : 'gives', text, isResponse: true, fields }
     }
     case 'chosen':
       return {
@@ -144,7 +144,7 @@ function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { w
           phrase: phrase`${[id]} prepares ${number}, for all slots`,
           why: phrase`Phase 1 runs once for all future slots (Paxos Made Simple, §3).`,
           tone: 'asks',
-          isTurn: true,
+          isKeyEvent: true,
         },
       ]
     case 'leader':
@@ -153,7 +153,7 @@ function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { w
           phrase: phrase`${[id]} leads with ${number}`,
           why: phrase`A majority has promised. Each value now needs only phase 2, which is one round trip.`,
           tone: 'leads',
-          isTurn: true,
+          isKeyEvent: true,
         },
       ]
     case 'follower':
@@ -163,7 +163,7 @@ function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { w
           phrase: phrase`${[id]} steps down`,
           why: phrase`It has seen a higher ballot, or has not heard from a majority for an election timeout.`,
           tone: 'broken',
-          isTurn: true,
+          isKeyEvent: true,
         },
       ]
   }

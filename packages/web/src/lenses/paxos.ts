@@ -47,7 +47,10 @@ const paxosLens: Lens<ParticipantNode<PaxosState>, PaxosLook> = {
   },
   look: lookOf,
   read: (frame) => meaningOf(paxosCodec.readMessage(openFrame(frame, crc32))),
-  tell: (id, now, before, past) => [...proposerEvents(id, now, before), ...decision(id, now, before, past, whyDecided)],
+  narrate: (id, now, before, past) => [
+    ...proposerEvents(id, now, before),
+    ...decision(id, now, before, past, whyDecided),
+  ],
   describe: inputText,
   quorum: majority,
   write: askColor,
@@ -68,8 +71,8 @@ const outcomeLens: typeof paxosLens = {
     const words = look.decided === '' ? 'undecided' : look.words
     return { ...look, role: 'follows', words }
   },
-  read: (frame) => ({ ...paxosLens.read(frame), kind: 'gives', text: 'message', isAnswer: false, isRefusal: false }),
-  tell: (id, now, before, past) =>
+  read: (frame) => ({ ...paxosLens.read(frame), kind: 'gives', text: 'message', isResponse: false, isRefusal: false }),
+  narrate: (id, now, before, past) =>
     decision(id, now, before, past, phrase`A majority has voted for this value. The decision is final.`),
 }
 
@@ -117,18 +120,18 @@ function meaningOf(message: Message): Meaning {
     case 'promise': {
       const accepted = valueText(message.accepted?.value)
       const fields = { ballot, acceptedIn: ballotText(message.accepted?.ballot), accepted }
-      return { kind: 'asks', text: accepted === '' ? 'promise' : `promise, had ${accepted}`, isAnswer: true, fields }
+      return { kind: 'asks', text: accepted === '' ? 'promise' : `promise, had ${accepted}`, isResponse: true, fields }
     }
     case 'refused': {
       const fields = { ballot, promised: ballotText(message.promised) }
-      return { kind: 'asks', text: `refuse ${ballot}`, isAnswer: true, isRefusal: true, fields }
+      return { kind: 'asks', text: `refuse ${ballot}`, isResponse: true, isRefusal: true, fields }
     }
     case 'accept':
     case 'accepted':
     case 'chosen': {
       const { type } = message
       const value = valueText(message.value)
-      return { kind: 'gives', text: `${type} ${value}`, isAnswer: type === 'accepted', fields: { ballot, value } }
+      return { kind: 'gives', text: `${type} ${value}`, isResponse: type === 'accepted', fields: { ballot, value } }
     }
   }
 }
@@ -140,14 +143,14 @@ function proposerEvents(id: NodeId, now: PaxosLook, before: PaxosLook | undefine
       phrase: phrase`${[id]} is overtaken by a higher ballot`,
       why: phrase`An acceptor has promised a higher ballot and refuses this one. The proposer retries after a random wait.`,
       tone: 'broken',
-      isTurn: true,
+      isKeyEvent: true,
     })
   if (now.ballot !== '' && now.ballot !== before?.ballot)
     events.push({
       phrase: phrase`${[id]} prepares ballot ${now.ballot}`,
       why: phrase`Phase 1: it asks the acceptors to refuse lower ballots, and to report the value that they last accepted.`,
       tone: 'asks',
-      isTurn: true,
+      isKeyEvent: true,
     })
   if (now.proposes !== '' && (now.proposes !== before?.proposes || now.ballot !== before.ballot)) {
     events.push(proposal(id, now))
@@ -163,11 +166,11 @@ function proposal(id: NodeId, { reports, proposes }: PaxosLook): Event {
       phrase: phrase`${[id]} adopts ${proposes}, which ${sources} had accepted`,
       why: phrase`That value may already be chosen, so it is the only safe one to propose.`,
       tone: 'leads',
-      isTurn: true,
+      isKeyEvent: true,
     }
   const why =
     reporters.length === 0
       ? phrase`Phase 2: no promise reported an accepted value, so the proposer is free to use its own.`
       : phrase`It ignores the value that ${reporters} reported, which may already be chosen.`
-  return { phrase: phrase`${[id]} proposes ${proposes}`, why, tone: 'leads', isTurn: true }
+  return { phrase: phrase`${[id]} proposes ${proposes}`, why, tone: 'leads', isKeyEvent: true }
 }

@@ -85,13 +85,13 @@ const pbftLens: Lens<PbftNode, PbftLook> = {
       slots,
     }
   },
-  // A replica repeats what may be lost, again and again.
+  // Replicas keep retransmitting messages that may have been lost.
   read: (frame) => {
     const wire = readPeerMessage(openFrame(frame, crc32), pbftCodec)
     const meaning: Meaning = wire.type === 'protocol' ? meaningOf(wire.message) : { kind: 'other', text: wire.type }
     return { ...meaning, isOnce: true }
   },
-  tell: (id, now, before, past) =>
+  narrate: (id, now, before, past) =>
     before === undefined
       ? []
       : [...viewEvents(id, now, before, past), ...lies(past), ...requestEvents(id, now, before, past)],
@@ -193,11 +193,11 @@ function meaningOf(message: Message): PbftMeaning {
     case 'tellCommitted':
     case 'vouch':
     case 'offer':
-      return { kind: 'other', text: message.type, isAnswer: true }
+      return { kind: 'other', text: message.type, isResponse: true }
   }
 }
 
-/** A primary that gives one number to two requests. */
+/** Detects equivocation: a primary that assigns one sequence number to two requests. */
 function lies(past: Past): readonly Event[] {
   const known = new Map<string, string>()
   for (const { from, about, arrives = Infinity } of past.messages.slice(-200)) {
@@ -212,7 +212,7 @@ function lies(past: Past): readonly Event[] {
         phrase: phrase`${[from]} lies: it gives number ${sequence} to two requests`,
         why: phrase`A request is prepared only when a quorum has accepted it, and any two quorums share an honest replica. At most one of the two can be prepared (§4.2).`,
         tone: 'broken',
-        isTurn: past.isNew(`${from} lies`),
+        isKeyEvent: past.isNew(`${from} lies`),
       },
     ]
   }
@@ -226,7 +226,7 @@ function viewEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): re
         phrase: phrase`${[id]} gives up on the primary and asks for ${now.number}`,
         why: phrase`A request was not executed in time, or f + 1 other replicas have already asked (§4.4).`,
         tone: 'asks',
-        isTurn: past.isNew(`change to ${now.view}`),
+        isKeyEvent: past.isNew(`change to ${now.view}`),
       },
     ]
   if (
@@ -242,7 +242,7 @@ function viewEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): re
       phrase: phrase`${[primary]} is the primary of ${now.number}`,
       why: phrase`A quorum has asked for this view. Every request that they report as prepared keeps its number (§4.4).`,
       tone: 'leads',
-      isTurn: true,
+      isKeyEvent: true,
     },
   ]
 }
@@ -257,7 +257,7 @@ function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past):
         phrase: phrase`“${accepted.text}” gets number ${sequence}`,
         why: phrase`The primary has proposed it. Each backup now tells the others which request it has for this number (§4.2).`,
         tone: 'asks',
-        isTurn: past.isNew('number'),
+        isKeyEvent: past.isNew('number'),
       })
     if (accepted !== undefined && prepares.length >= quorum && isNew(`prepared ${id}`))
       events.push({ phrase: phrase`${[id]} has prepared “${accepted.text}” as number ${sequence}`, tone: 'calm' })
@@ -265,7 +265,7 @@ function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past):
       events.push({
         phrase: phrase`${[id]} executes “${executed}” as number ${sequence}`,
         tone: 'leads',
-        isTurn: past.isNew(`executed ${sequence}`),
+        isKeyEvent: past.isNew(`executed ${sequence}`),
       })
     return events
   })

@@ -62,7 +62,7 @@ const stakeLens: Lens<ParticipantNode<ProofOfStakeState>, StakeLook> = {
     }
   },
   read: meaningOf,
-  tell: (id, now, before, past) => (before === undefined ? [] : stakeEvents(id, now, before, past)),
+  narrate: (id, now, before, past) => (before === undefined ? [] : stakeEvents(id, now, before, past)),
   describe: describePayment,
   write: writePayment,
   liars: ({ settings }) => (settings as ProofOfStakeSettings).liars ?? [],
@@ -93,7 +93,7 @@ function meaningOf(frame: Uint8Array): Meaning {
   return {
     kind: 'asks',
     text: `${validator}’s vote, epoch ${target.epoch}`,
-    isAnswer: true,
+    isResponse: true,
     fields: { validator, 'source epoch': source.epoch, 'target epoch': target.epoch, head: nameOf(head) },
   }
 }
@@ -110,7 +110,7 @@ function stakeEvents(id: NodeId, now: StakeLook, before: StakeLook, past: Past):
         phrase: phrase`${[guilty]} is slashed and loses its stake`,
         why: phrase`It signed two conflicting votes, or two blocks for one slot. A later block contains the evidence.`,
         tone: 'broken',
-        isTurn: true,
+        isKeyEvent: true,
       })
   return [...events, ...finalized(id, now, before.decided, past)]
 }
@@ -127,7 +127,7 @@ function finalized(id: NodeId, { decided, blocks }: StakeLook, from: number, pas
         phrase: phrase`${[id]} finalizes a different block ${conflict.height}`,
         why: phrase`Two conflicting blocks are final. This takes an inactivity leak, or a third of the stake breaking the rules.`,
         tone: 'broken',
-        isTurn: true,
+        isKeyEvent: true,
       },
     ]
   if (!news.some(({ isFirst }) => isFirst)) return []
@@ -136,7 +136,7 @@ function finalized(id: NodeId, { decided, blocks }: StakeLook, from: number, pas
       phrase: phrase`${[id]} finalizes block ${decided}`,
       why: phrase`Two thirds of the stake have voted for this checkpoint, and then for a later one that builds on it.`,
       tone: 'calm',
-      isTurn: true,
+      isKeyEvent: true,
     },
   ]
 }

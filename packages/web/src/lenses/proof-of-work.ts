@@ -45,7 +45,7 @@ const chainLens: Lens<ParticipantNode<SelfishState>, MinerLook> = {
     }
   },
   read: (frame) => meaningOfExchange(proofOfWorkCodec.readMessage(openFrame(frame, crc32))),
-  tell: (id, now, before, past) => (before === undefined ? [] : chainEvents(id, now, before, past)),
+  narrate: (id, now, before, past) => (before === undefined ? [] : chainEvents(id, now, before, past)),
   describe: (operation) => (isSelfish(operation) ? 'mine selfishly' : describePayment(operation)),
   write: writePayment,
   liars: ({ operations }) => operations.filter(({ operation }) => isSelfish(operation)).map(({ node }) => node),
@@ -75,7 +75,7 @@ function found(id: NodeId, tip: string, isSecret: boolean): Event {
       ? phrase`It mines on top of its secret block, while the others still work on an older one.`
       : phrase`The others check the proof of work with a single hash.`,
     tone: isSecret ? 'asks' : 'leads',
-    isTurn: true,
+    isKeyEvent: true,
   }
 }
 
@@ -84,7 +84,7 @@ function publication(id: NodeId, count: number): Event {
     phrase: phrase`${[id]} publishes ${count === 1 ? 'a secret block' : `${count} secret blocks`}`,
     why: phrase`The others are catching up. It publishes enough to match or beat their chain (Eyal and Sirer, algorithm 1).`,
     tone: 'broken',
-    isTurn: true,
+    isKeyEvent: true,
   }
 }
 
@@ -99,6 +99,6 @@ function confirmations(id: NodeId, { blocks, decided }: MinerLook, past: Past): 
       phrase: phrase`${[id]} considers “${paymentText(payment)}” confirmed`,
       why: phrase`The block is deep enough in its chain. A chain with more work could still replace it.`,
       tone: 'calm',
-      isTurn: true,
+      isKeyEvent: true,
     }))
 }

@@ -81,7 +81,7 @@ const raftLens: Lens<RaftNode, RaftLook> = {
     return { ...look, ...marks, fields, state: role, term, voters }
   },
   read: (frame) => frameMeaning(frame, raftCodec, meaningOf),
-  tell: (id, now, before, past) =>
+  narrate: (id, now, before, past) =>
     before === undefined
       ? []
       : [roleEvents, logEvents, snapshotEvents].flatMap((events) => events(id, now, before, past)),
@@ -127,7 +127,14 @@ function meaningOf(message: Message): Meaning {
       const { term, granted, preVote } = message
       const about = granted && !preVote ? `vote ${term}` : ''
       const text = `${preVote ? 'pre-vote' : 'vote'} ${granted ? 'granted' : 'refused'}`
-      return { kind: 'asks', text, isAnswer: true, isRefusal: !granted, about, fields: { term, voteGranted: granted } }
+      return {
+        kind: 'asks',
+        text,
+        isResponse: true,
+        isRefusal: !granted,
+        about,
+        fields: { term, voteGranted: granted },
+      }
     }
     case 'appendEntries': {
       const { term, prevLogIndex, prevLogTerm, leaderCommit } = message
@@ -141,7 +148,7 @@ function meaningOf(message: Message): Meaning {
       const success = rejection === undefined
       const text = success ? `stored up to ${matchIndex}` : 'rejected'
       const fields = { term, success, matchIndex }
-      return { kind: 'gives', text, isAnswer: true, isRefusal: !success, isOnce: success, fields }
+      return { kind: 'gives', text, isResponse: true, isRefusal: !success, isOnce: success, fields }
     }
     case 'installSnapshot': {
       const { term, snapshot } = message
@@ -173,7 +180,7 @@ function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): re
           phrase: phrase`${[id]} stands for election in ${number}`,
           why: phrase`It votes for itself and asks the others. Each member has one vote per term (§5.2).`,
           tone: 'asks',
-          isTurn: true,
+          isKeyEvent: true,
         },
       ]
     case 'leader':
@@ -182,7 +189,7 @@ function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): re
           phrase: phrase`${[id]} leads ${number}, with the votes of ${votersOf(id, term, past)}`,
           why: phrase`They are a majority. Each member may vote only once per term, so no other member can win ${number} (§5.2).`,
           tone: 'leads',
-          isTurn: true,
+          isKeyEvent: true,
         },
       ]
     case 'follower':
@@ -194,7 +201,7 @@ function steppedDown(id: NodeId, now: RaftLook, before: RaftLook): Event {
   let why = phrase`It has not heard from a majority for an election timeout, so there may be a new leader (Ongaro §6.2).`
   if (now.term > before.term) why = phrase`It has seen a higher term, so its own term is over (§5.1).`
   else if (!now.voters.includes(id)) why = phrase`It is no longer a voter (Ongaro §4.2.2).`
-  return { phrase: phrase`${[id]} steps down`, why, tone: 'broken', isTurn: true }
+  return { phrase: phrase`${[id]} steps down`, why, tone: 'broken', isKeyEvent: true }
 }
 
 /** The leader's own state no longer has its votes. */
@@ -228,7 +235,7 @@ function logEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): rea
       phrase: phrase`The members are now ${now.voters}`,
       why: phrase`Elections and commits now need a majority of these members.`,
       tone: 'leads',
-      isTurn: true,
+      isKeyEvent: true,
     })
   for (const [i, cell] of before.cells.entries()) {
     const index = before.firstCell + i
@@ -239,7 +246,7 @@ function logEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): rea
       phrase: phrase`${[id]} drops ${cell.text} from its log`,
       why: phrase`It was never committed, and the leader has another entry in its place (§5.3). If a client still waits for it, ${[id]} passes it on to the leader.`,
       tone: 'broken',
-      isTurn: true,
+      isKeyEvent: true,
     })
   }
   for (const [i, cell] of now.cells.entries()) {

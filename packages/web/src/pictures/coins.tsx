@@ -94,7 +94,7 @@ function Vote({ record, at, part, id, round, exchange }: PictureProps & Place): 
 function counted(record: Recorded, at: number, { id, round, exchange }: Place): readonly (number | '?')[] {
   const own = (lastLookAt(record, id, at) as BenOrLook | undefined)?.said[round - 1]?.[exchange]
   if (own === undefined) return []
-  const movedOn = record.sights(id).find(({ look }) => {
+  const movedOn = record.samples(id).find(({ look }) => {
     const { said = [], decided = '' } = (look ?? {}) as Partial<BenOrLook>
     return decided !== '' || (exchange === 'report' ? said[round - 1]?.proposal : said[round]) !== undefined
   })

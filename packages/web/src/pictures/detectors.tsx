@@ -81,14 +81,14 @@ function suspects(look: Look | undefined, id: NodeId): boolean {
 /** All that the first member knows about the others: when their messages arrived. */
 function Heard({ record, at, part }: PictureProps): JSX.Element {
   const [observer = '', ...others] = record.members
-  const span = delaysShown * record.pace
+  const span = delaysShown * record.typicalLatency
   const left = (time: number): string => `${100 * Math.max(0, 1 - (at - time) / span)}%`
   const right = (time: number): string => `${100 * Math.max(0, (at - time) / span)}%`
   const arrivals = record.messages.flatMap(({ from, to, arrives = Infinity }) =>
     to === observer && arrives <= at && arrives > at - span && lookAt(record, to, arrives) ? [{ from, arrives }] : [],
   )
   const periods = record
-    .sights(observer)
+    .samples(observer)
     .map(({ at: start, look }, i, all) => ({ start, end: all[i + 1]?.at ?? at, look }))
     .filter(({ start, end }) => start <= at && end > at - span)
   const timeouts = (lookAt(record, observer, at) as SuspectingLook | undefined)?.timeouts

@@ -11,11 +11,11 @@ function leaders(...ids: readonly string[]): Looks {
 }
 
 test('any number of members may believe that they lead', () => {
-  const told = [['a'], ['a', 'b'], ['a', 'b', 'c']].map((ids) => {
+  const explanation = [['a'], ['a', 'b'], ['a', 'b', 'c']].map((ids) => {
     const { phrase, why } = rivalLeaders(leaders(...ids)) ?? {}
     return [phrase, why].map((words) => words && plain(words))
   })
-  expect(told).toEqual([
+  expect(explanation).toEqual([
     [undefined, undefined],
     [
       'a and b both believe that they lead',

@@ -18,7 +18,7 @@ export function rivalLeaders(looks: Looks): Event | undefined {
       ? phrase`${[one.id]} leads ${one.look.number}, and ${[other.id]} leads ${other.look.number}. As long as any two quorums overlap, the older leader cannot commit new entries.`
       : phrase`As long as any two quorums overlap, only the newest leader can commit new entries.`,
     tone: 'broken',
-    isTurn: true,
+    isKeyEvent: true,
   }
 }
 

@@ -11,26 +11,26 @@ import {
   type Space,
 } from 'synod/internal/explorer'
 import type { Violation } from 'synod/internal/simulator'
-import { violationEvent, type Told } from './faults.ts'
+import { violationEvent, type TimedEvent } from './faults.ts'
 import type { ExploredLens } from './explored-lens.ts'
 import type { Event, Lens, Past } from './lens.ts'
 import type { Message } from './message.ts'
 import { actorOf, marked, phrase, type Phrase } from './phrase.ts'
-import { isSame, type Recorded, type Sight, type Timeout } from './recording.ts'
+import { isSame, type Recorded, type StateSample, type Timeout } from './recording.ts'
 import type { Scheduler } from './scheduler.ts'
 
 /** A model checker path. Time is counted in steps. */
 export class ExploredRecording implements Recorded, Past {
   readonly plan = undefined
   readonly unit = 'step'
-  readonly pace = 0.5
+  readonly typicalLatency = 0.5
   readonly trace = ''
   readonly isOver = true
   readonly calls = []
   readonly cuts = []
   readonly members: readonly NodeId[]
   readonly messages: Message[] = []
-  readonly story: Told[] = []
+  readonly story: TimedEvent[] = []
   readonly liars: readonly NodeId[]
   readonly lens: Lens<SceneNode>
   readonly violation: Violation | undefined
@@ -40,8 +40,8 @@ export class ExploredRecording implements Recorded, Past {
   private readonly exploration: Exploration
   private readonly say: ExploredLens['say']
   private readonly isPlain: boolean
-  private readonly seen: ReadonlyMap<NodeId, Sight[]>
-  private readonly underWay = new Map<Envelope<unknown>, Message>()
+  private readonly seen: ReadonlyMap<NodeId, StateSample[]>
+  private readonly inFlight = new Map<Envelope<unknown>, Message>()
   private readonly named = new Set<string>()
 
   constructor(
@@ -57,7 +57,7 @@ export class ExploredRecording implements Recorded, Past {
     this.scheduler = scheduler?.(space, exploration)
     const first = firstScene(space, start)
     this.members = first.nodes.map(({ id }) => id)
-    this.liars = first.nodes.filter(isLiar).map(({ id }) => id)
+    this.liars = first.nodes.filter(isByzantine).map(({ id }) => id)
     this.seen = new Map(this.members.map((id) => [id, []]))
     this.show(first)
     const interpret = interpreter?.(exploration)
@@ -69,14 +69,14 @@ export class ExploredRecording implements Recorded, Past {
       this.happen(happening, { ...scene, nodes })
     })
     if (at !== undefined)
-      this.tell(
+      this.narrate(
         phrase`This step is no longer possible with the current code: ${path[Number(at)]?.event ?? ''}`,
         'broken',
       )
-    else this.violation = this.judged(space, state, property)
+    else this.violation = this.violationIn(space, state, property)
   }
 
-  private judged(space: Space, state: Int32Array, property: string): Violation | undefined {
+  private violationIn(space: Space, state: Int32Array, property: string): Violation | undefined {
     const index = space.properties.findIndex(({ name }) => name === property)
     if (index < 0 || space.judge(state, 1 << index) === 0) return undefined
     const message = space.finding(state, index)
@@ -101,7 +101,7 @@ export class ExploredRecording implements Recorded, Past {
     return writeExploration(this.exploration)
   }
 
-  sights(id: NodeId): readonly Sight[] {
+  samples(id: NodeId): readonly StateSample[] {
     return this.seen.get(id) ?? []
   }
 
@@ -113,14 +113,14 @@ export class ExploredRecording implements Recorded, Past {
     return !this.named.has(name) && this.named.add(name).size > 0
   }
 
-  private tell(words: Phrase, tone: Event['tone'] = 'calm'): void {
-    this.story.push({ at: this.now, phrase: words, tone, isTurn: this.isPlain })
+  private narrate(words: Phrase, tone: Event['tone'] = 'calm'): void {
+    this.story.push({ at: this.now, phrase: words, tone, isKeyEvent: this.isPlain })
   }
 
   private happen({ text, delivery }: Happening, scene: Scene): void {
     if (delivery === undefined) {
       const { member, rest } = actorOf(text, this.members)
-      this.tell(marked(text, this.members))
+      this.narrate(marked(text, this.members))
       if (member !== undefined) this.messages.push(this.mark(member, rest.replace(/^:? /, '')))
     } else this.deliver(delivery)
     this.show(scene)
@@ -139,23 +139,23 @@ export class ExploredRecording implements Recorded, Past {
       fate === 'lost'
         ? ([phrase`“${text}” from ${[from]} to ${[to]} is lost`, 'broken'] as const)
         : ([phrase`${[to]} receives “${text}” from ${[from]}`, 'calm'] as const)
-    this.tell(words, tone)
-    const sent = this.underWay.get(envelope)
+    this.narrate(words, tone)
+    const sent = this.inFlight.get(envelope)
     if (sent === undefined) return
     const meaning = this.say(message)
     const place = this.messages.indexOf(sent)
     this.messages[place] = { ...sent, ...meaning, arrives: fate === 'lost' ? undefined : this.now }
     if (fate === 'doubled') this.messages.splice(place, 0, sent)
-    else this.underWay.delete(envelope)
+    else this.inFlight.delete(envelope)
   }
 
   private show({ nodes, messages }: Scene): void {
-    for (const envelope of this.underWay.keys()) if (!messages.includes(envelope)) this.underWay.delete(envelope)
+    for (const envelope of this.inFlight.keys()) if (!messages.includes(envelope)) this.inFlight.delete(envelope)
     for (const envelope of messages) {
       const { from, to, message } = envelope
-      if (from === to || this.underWay.has(envelope)) continue
+      if (from === to || this.inFlight.has(envelope)) continue
       // Until it is delivered, a message is drawn as a hairline.
-      const { text, isAnswer = false } = this.say(message)
+      const { text, isResponse = false } = this.say(message)
       const sent: Message = {
         from,
         to,
@@ -164,29 +164,29 @@ export class ExploredRecording implements Recorded, Past {
         isMissed: false,
         kind: 'other',
         text,
-        isAnswer,
+        isResponse,
       }
-      this.underWay.set(envelope, sent)
+      this.inFlight.set(envelope, sent)
       this.messages.push(sent)
     }
     for (const node of nodes) this.changed(node)
   }
 
   private changed(node: SceneNode): void {
-    const sights = this.seen.get(node.id) ?? []
-    const before = sights.at(-1)
+    const samples = this.seen.get(node.id) ?? []
+    const before = samples.at(-1)
     const look = node.up ? this.lens.look(node, this.members) : undefined
     if (before !== undefined && isSame(before.look, look)) return
-    sights.push({ at: this.now, look })
+    samples.push({ at: this.now, look })
     if (look === undefined) return
     this.wasDown = before !== undefined && before.look === undefined
-    const known = sights.slice(0, -1).findLast((sight) => sight.look !== undefined)?.look
-    for (const event of this.lens.tell(node.id, look, known, this)) this.story.push({ at: this.now, ...event })
+    const known = samples.slice(0, -1).findLast((sample) => sample.look !== undefined)?.look
+    for (const event of this.lens.narrate(node.id, look, known, this)) this.story.push({ at: this.now, ...event })
   }
 }
 
 /** A model keeps no state for a Byzantine member, or marks it with `lies`. */
-function isLiar({ state }: SceneNode): boolean {
+function isByzantine({ state }: SceneNode): boolean {
   return state === null || (typeof state === 'object' && 'lies' in state && state.lies === true)
 }
 
@@ -194,6 +194,6 @@ function firstScene(space: Space & Shows, start: number): Scene {
   const scenes: Scene[] = []
   space.starts((state) => void scenes.push(space.scene(state)))
   const first = scenes[start]
-  if (first === undefined) throw new Error(`This model has no initial state ${start} any more`)
+  if (first === undefined) throw new Error(`This model no longer has initial state ${start}`)
   return first
 }

@@ -4,7 +4,7 @@ import type { Event } from './lens.ts'
 import { marked, phrase, sentence, type Phrase } from './phrase.ts'
 import { timeOf } from './sorted.ts'
 
-export type Told = Event & { readonly at: number }
+export type TimedEvent = Event & { readonly at: number }
 
 /** The links that are cut from this moment on. */
 export interface Cuts {
@@ -71,15 +71,15 @@ export function isAlone(nodes: readonly NodeId[], links: ReadonlySet<string>, id
  * Describes a plan's faults as events, in order. `needed` is the quorum size, or undefined if the protocol has no
  * quorums.
  */
-export function faultStory(plan: Plan, needed: number | undefined): readonly Told[] {
+export function faultStory(plan: Plan, needed: number | undefined): readonly TimedEvent[] {
   const others = plan.faults.filter(({ type }) => type !== 'partition')
-  return [...cutStory(plan, needed), ...others.flatMap((fault) => told(fault, plan))].toSorted(
+  return [...cutStory(plan, needed), ...others.flatMap((fault) => faultEvents(fault, plan))].toSorted(
     (a, b) => timeOf(a) - timeOf(b),
   )
 }
 
-function cutStory(plan: Plan, needed: number | undefined): readonly Told[] {
-  return cutsOf(plan).flatMap(({ at, links }, i): Told[] => {
+function cutStory(plan: Plan, needed: number | undefined): readonly TimedEvent[] {
+  return cutsOf(plan).flatMap(({ at, links }, i): TimedEvent[] => {
     if (links.size === 0)
       return i === 0 || at >= plan.duration
         ? []
@@ -87,31 +87,31 @@ function cutStory(plan: Plan, needed: number | undefined): readonly Told[] {
             {
               at,
               phrase: phrase`The network is whole again`,
-              why: phrase`All members hear each other, and learn what they have missed.`,
+              why: phrase`All members can reach each other, and catch up on what they missed.`,
               tone: 'calm',
-              isTurn: true,
+              isKeyEvent: true,
             },
           ]
     const [few = [], ...rest] = sides(plan.nodes, links)
     if (rest.length === 0)
-      return [{ at, phrase: phrase`Some members do not hear each other any more`, tone: 'broken', isTurn: true }]
+      return [{ at, phrase: phrase`Some members do not hear each other any more`, tone: 'broken', isKeyEvent: true }]
     const words =
       rest.length === 1
         ? phrase`The network is cut between ${few} and the others`
         : phrase`The network is cut into ${rest.length + 1} parts`
-    return [{ at, phrase: words, why: cutWhy(plan.nodes.length, few, needed), tone: 'broken', isTurn: true }]
+    return [{ at, phrase: words, why: cutWhy(plan.nodes.length, few, needed), tone: 'broken', isKeyEvent: true }]
   })
 }
 
 function cutWhy(members: number, few: readonly NodeId[], needed = 0): Phrase {
   return few.length >= needed
-    ? phrase`Both sides run on, and neither hears the other.`
-    : phrase`Both sides run on, and neither hears the other. ${few} can decide nothing: ${needed} of ${members} must work together.`
+    ? phrase`Both sides keep running, but cannot reach each other.`
+    : phrase`Both sides keep running, but cannot reach each other. ${few} can decide nothing: ${needed} of ${members} must work together.`
 }
 
-function told(fault: Fault, plan: Plan): readonly Told[] {
+function faultEvents(fault: Fault, plan: Plan): readonly TimedEvent[] {
   if (fault.type !== 'crash' && fault.type !== 'stall')
-    return [{ at: fault.at, phrase: inWords(fault, plan), tone: 'broken', isTurn: true }]
+    return [{ at: fault.at, phrase: inWords(fault, plan), tone: 'broken', isKeyEvent: true }]
   const { node, at } = fault
   const [begins, why, ends, whyThen] =
     fault.type === 'crash'
@@ -128,8 +128,10 @@ function told(fault: Fault, plan: Plan): readonly Told[] {
           phrase`It now receives the messages that arrived in the meantime.`,
         ]
   const end = endOf(fault, plan)
-  const first: Told = { at, phrase: begins, why, tone: 'broken', isTurn: true }
-  return end < plan.duration ? [first, { at: end, phrase: ends, why: whyThen, tone: 'calm', isTurn: true }] : [first]
+  const first: TimedEvent = { at, phrase: begins, why, tone: 'broken', isKeyEvent: true }
+  return end < plan.duration
+    ? [first, { at: end, phrase: ends, why: whyThen, tone: 'calm', isKeyEvent: true }]
+    : [first]
 }
 
 /** Describes the faults that lessons use in simpler words than the simulator does. */
@@ -143,15 +145,15 @@ function inWords(fault: Fault, { nodes }: Plan): Phrase {
 
 export function violationEvent({ invariant, message }: Violation, members: readonly NodeId[]): Event {
   const why = phrase`This violates the invariant “${invariant}”. Step back to see how it happened.`
-  return { phrase: marked(message, members), why, tone: 'broken', isTurn: true }
+  return { phrase: marked(message, members), why, tone: 'broken', isKeyEvent: true }
 }
 
 /** Describes the admin operations as events. `describe` supplies the protocol's text for each. */
-export function administratorStory(plan: Plan, describe: (operation: unknown) => string): readonly Told[] {
+export function administratorStory(plan: Plan, describe: (operation: unknown) => string): readonly TimedEvent[] {
   return plan.errands.map(({ at, operation }) => ({
     at,
     phrase: phrase`An administrator’s request: ${describe(operation)}`,
     tone: 'calm',
-    isTurn: true,
+    isKeyEvent: true,
   }))
 }

@@ -41,7 +41,7 @@ export interface Event {
   readonly why?: Phrase
   readonly tone: 'calm' | 'leads' | 'asks' | 'broken'
   /** Marks a key event, which gets a headline and a mark on the slider. */
-  readonly isTurn?: boolean
+  readonly isKeyEvent?: boolean
 }
 
 /** The context in which a lens describes a change. */
@@ -81,7 +81,7 @@ export interface Lens<Node, Shown extends Look = Look> {
   look(node: Node, members: readonly NodeId[]): Shown
   /** Throws `Malformed` for a damaged frame. */
   read(frame: Uint8Array): Meaning
-  tell(id: NodeId, now: Shown, before: Shown | undefined, past: Past): readonly Event[]
+  narrate(id: NodeId, now: Shown, before: Shown | undefined, past: Past): readonly Event[]
   /** Describes a client's operation. */
   describe(operation: unknown): string
   /** Returns the operation for the student's `count`th write. Undefined if the protocol takes no writes. */

@@ -10,7 +10,7 @@ export interface Meaning {
   readonly kind: MessageKind
   readonly text: string
   readonly fields?: Fields
-  readonly isAnswer?: boolean
+  readonly isResponse?: boolean
   /** A response that says no. It is drawn in red. */
   readonly isRefusal?: boolean
   /** Repetitions of this message on the same link are shown as heartbeats. */
@@ -20,8 +20,8 @@ export interface Meaning {
 }
 
 /** Responses to heartbeats, and housekeeping messages, would only crowd a list. */
-export function isWorthShowing({ kind, isAnswer }: Meaning): boolean {
-  return kind !== 'other' && !(kind === 'beat' && isAnswer === true)
+export function isWorthShowing({ kind, isResponse }: Meaning): boolean {
+  return kind !== 'other' && !(kind === 'beat' && isResponse === true)
 }
 
 /** A message between two members. */

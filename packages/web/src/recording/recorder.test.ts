@@ -9,12 +9,12 @@ type History = Parameters<HistoryJudge>[0]
 /** The parts of a lens that recording uses. */
 const blind = {
   look: () => undefined,
-  read: () => ({ kind: 'other', text: '', isAnswer: false }),
-  tell: () => [],
+  read: () => ({ kind: 'other', text: '', isResponse: false }),
+  narrate: () => [],
   describe: () => '',
 } as unknown as Parameters<typeof storeRecorder>[1]
 
-/** Every write is told that it made the same revision. */
+/** Makes every write report the same revision. */
 function falsified(history: History): History {
   const events = history.events.map((event) =>
     event.type === 'ok' && event.result.type === 'put' ? { ...event, result: { ...event.result, revision: 2 } } : event,
@@ -23,12 +23,12 @@ function falsified(history: History): History {
 }
 
 test.each([
-  ['nothing wrong', (history: History) => history, undefined],
-  ['answers that no order explains', falsified, 'linearizability'],
-])('the end of a run judges what the clients of the store saw: %s', async (_, seen, invariant) => {
-  const judgedBy = (judge: HistoryJudge) => raftJudgedBy((history, stage) => judge(seen(history), stage))
+  ['a valid history', (history: History) => history, undefined],
+  ['a non-linearizable history', falsified, 'linearizability'],
+])('the client history is checked at the end of a run: %s', async (_, seen, invariant) => {
+  const subjectWith = (checker: HistoryJudge) => raftJudgedBy((history, stage) => checker(seen(history), stage))
   const plan = drawPlan(raftSubject, 3, { nodes: 3, duration: 3000, without: 'all' })
-  const record = storeRecorder(judgedBy, blind)({ ...plan, patience: 0 })
+  const record = storeRecorder(subjectWith, blind)({ ...plan, patience: 0 })
   await record.finish()
   expect(record.violation?.invariant).toBe(invariant)
 })

@@ -16,25 +16,28 @@ export function recorder<Simulated extends SimulatedNode, Node extends Viewed, V
   return (plan) => new Recording(subject, own, plan)
 }
 
-let Besides: typeof WatchesAndLocks | undefined
+let ExtraClients: typeof WatchesAndLocks | undefined
 
 /** Few runs have clients that watch and lock, so their code is loaded for the first such plan. */
 export async function loadClientsOf({ settings }: Plan): Promise<void> {
   if (typeof settings === 'object' && settings !== null && 'watchesAndLocks' in settings)
-    Besides = (await import('./watches-and-locks.ts')).WatchesAndLocks
+    ExtraClients = (await import('./watches-and-locks.ts')).WatchesAndLocks
 }
 
 /** Like `recorder`, for the replicated store. The history checker is loaded when a run ends. */
 export function storeRecorder<Simulated extends SimulatedNode, Node extends Viewed, Viewed, Shown extends Look>(
-  judgedBy: (judge: HistoryJudge, Besides?: typeof WatchesAndLocks) => Subject<Simulated, Node>,
+  subjectWith: (checker: HistoryJudge, ExtraClients?: typeof WatchesAndLocks) => Subject<Simulated, Node>,
   lens: Lens<Viewed, Shown>,
 ): Record {
   const own: Lens<Node, Shown> = lens
   return (plan) => {
-    let judge: HistoryJudge | undefined
-    const subject = judgedBy((...seen) => present(judge, 'the checker is loaded before the end')(...seen), Besides)
+    let checker: HistoryJudge | undefined
+    const subject = subjectWith(
+      (...seen) => present(checker, 'the checker is loaded before the end')(...seen),
+      ExtraClients,
+    )
     return new Recording(subject, own, plan, async () => {
-      judge = (await import('./judge-history.ts')).judgeHistory
+      checker = (await import('./judge-history.ts')).judgeHistory
     })
   }
 }

@@ -13,7 +13,7 @@ import {
   type Violation,
   type World,
 } from 'synod/internal/simulator'
-import { administratorStory, cutsOf, faultStory, violationEvent, type Cuts, type Told } from './faults.ts'
+import { administratorStory, cutsOf, faultStory, violationEvent, type Cuts, type TimedEvent } from './faults.ts'
 import type { Event, Lens, Look, Looks, Past } from './lens.ts'
 import type { Meaning, Message } from './message.ts'
 import { phrase, plain } from './phrase.ts'
@@ -22,7 +22,7 @@ import type { Scheduler } from './scheduler.ts'
 import { firstAfter, latest, timeOf } from './sorted.ts'
 
 /** A member's visible state from `at` on. `look` is undefined while it is down. */
-export interface Sight {
+export interface StateSample {
   readonly at: number
   readonly look: Look | undefined
 }
@@ -52,10 +52,10 @@ export interface Recorded {
   readonly bounds?: Readonly<Record<string, unknown>>
   readonly unit: 'ms' | 'step'
   /** How long a message usually takes. */
-  readonly pace: number
+  readonly typicalLatency: number
   /** The Byzantine members. */
   readonly liars: readonly NodeId[]
-  readonly lens: Omit<Lens<never>, 'look' | 'tell'>
+  readonly lens: Omit<Lens<never>, 'look' | 'narrate'>
   /** The initial members, and those that are added later. */
   readonly members: readonly NodeId[]
   /** The time up to which the run has been simulated. */
@@ -65,7 +65,7 @@ export interface Recorded {
   readonly violation: Violation | undefined
   readonly messages: readonly Message[]
   readonly calls: readonly Call[]
-  readonly story: readonly Told[]
+  readonly story: readonly TimedEvent[]
   readonly cuts: readonly Cuts[]
   /** Set if an adversary decides when messages arrive. */
   readonly scheduler?: Scheduler | undefined
@@ -75,7 +75,7 @@ export interface Recorded {
   advance(until: number): void
   /** Simulates the rest of the plan, and runs the final checks. */
   finish(): Promise<void>
-  sights(id: NodeId): readonly Sight[]
+  samples(id: NodeId): readonly StateSample[]
   timeouts(id: NodeId): readonly Timeout[]
   /** A file that `synod simulate` or `synod explore` replays. */
   artefact(): string
@@ -83,25 +83,25 @@ export interface Recorded {
 
 /** A member's visible state at a moment. Undefined while it is down. */
 export function lookAt(record: Recorded, id: NodeId, at: number): Look | undefined {
-  return latest(record.sights(id), at)?.look
+  return latest(record.samples(id), at)?.look
 }
 
 /** Like `lookAt`, but for a member that is down it returns the last state, because its disk survives. */
 export function lastLookAt(record: Recorded, id: NodeId, at: number): Look | undefined {
-  const sights = record.sights(id)
-  return sights.slice(0, firstAfter(sights, at, timeOf)).findLast(({ look }) => look !== undefined)?.look
+  const samples = record.samples(id)
+  return samples.slice(0, firstAfter(samples, at, timeOf)).findLast(({ look }) => look !== undefined)?.look
 }
 
 /** The visible states of all members that are up at a moment. */
-export function looksAt(record: Pick<Recorded, 'members' | 'sights'>, at: number): Looks {
+export function looksAt(record: Pick<Recorded, 'members' | 'samples'>, at: number): Looks {
   return record.members.flatMap((id) => {
-    const look = latest(record.sights(id), at)?.look
+    const look = latest(record.samples(id), at)?.look
     return look === undefined ? [] : [{ id, look }]
   })
 }
 
 /** How long a message usually takes. */
-export function paceOf({ latency }: SwitchedPlan): number {
+export function typicalLatencyOf({ latency }: SwitchedPlan): number {
   return latency.kind === 'exponential' ? latency.min + latency.mean : (latency.min + latency.max) / 2
 }
 
@@ -128,13 +128,13 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   readonly lens: Lens<Node, Shown>
   readonly messages: Message[] = []
   readonly calls: Call[] = []
-  readonly story: Told[] = []
+  readonly story: TimedEvent[] = []
   readonly cuts: readonly Cuts[]
   isOver = false
   wasDown = false
   private readonly run: Run<Simulated, Node>
   /** Loads the code that only the final checks need. */
-  private readonly loadJudge: (() => Promise<void>) | undefined
+  private readonly loadChecker: (() => Promise<void>) | undefined
   /** The first events are observed before `run` is assigned. */
   private readonly clock: { readonly now: number }
   private readonly seen: ReadonlyMap<NodeId, { readonly at: number; readonly look: Shown | undefined }[]>
@@ -144,16 +144,16 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   private readonly waiting = new Map<ClientOperation, Call>()
   private readonly named = new Set<string>()
   /** The faults and admin operations that are not in the story yet. */
-  private readonly ahead: Told[]
+  private readonly ahead: TimedEvent[]
 
   constructor(
     subject: Subject<Simulated, Node>,
     lens: Lens<Node, Shown>,
     plan: SwitchedPlan,
-    loadJudge?: () => Promise<void>,
+    loadChecker?: () => Promise<void>,
   ) {
     this.plan = plan
-    this.loadJudge = loadJudge
+    this.loadChecker = loadChecker
     this.lens = lens
     this.cuts = cutsOf(plan)
     const administrator = administratorStory(plan, (operation) => subject.administration?.describe(operation) ?? '')
@@ -207,8 +207,8 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     return this.plan.nodes
   }
 
-  get pace(): number {
-    return paceOf(this.plan)
+  get typicalLatency(): number {
+    return typicalLatencyOf(this.plan)
   }
 
   get liars(): readonly NodeId[] {
@@ -227,7 +227,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     return writeArtefact({ plan: this.plan, violation: this.violation, trace: this.trace })
   }
 
-  sights(id: NodeId): readonly Sight[] {
+  samples(id: NodeId): readonly StateSample[] {
     return this.seen.get(id) ?? []
   }
 
@@ -241,8 +241,8 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       this.run.advance(at)
       if (this.run.violation !== undefined) break
       // A fault comes first among the events of its instant, because the others may follow from it.
-      const followers = this.story.findIndex((told) => told.at >= at)
-      const isNext = (told: Told): boolean => told.at === at
+      const followers = this.story.findIndex((event) => event.at >= at)
+      const isNext = (event: TimedEvent): boolean => event.at === at
       const outside = this.ahead.splice(0, this.ahead.filter(isNext).length)
       this.story.splice(followers < 0 ? this.story.length : followers, 0, ...outside)
     }
@@ -253,18 +253,18 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   async finish(): Promise<void> {
     this.advance(this.plan.duration)
     if (this.run.violation !== undefined) return
-    await this.loadJudge?.()
+    await this.loadChecker?.()
     withRuleOff(this.plan.without, () => this.run.outcome())
     this.end()
   }
 
   private end(): void {
     const { violation } = this.run
-    if (violation !== undefined && this.isNew('violation')) this.tell(violationEvent(violation, this.members))
+    if (violation !== undefined && this.isNew('violation')) this.narrate(violationEvent(violation, this.members))
     this.isOver = true
   }
 
-  private tell(event: Event): void {
+  private narrate(event: Event): void {
     this.story.push({ at: this.now, ...event })
   }
 
@@ -300,18 +300,18 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   }
 
   changed(id: NodeId, node: Node | undefined): void {
-    const sights = this.seen.get(id)
-    if (sights === undefined) return
+    const samples = this.seen.get(id)
+    if (samples === undefined) return
     if (node !== undefined) this.up.set(id, node)
-    const before = sights.at(-1)
+    const before = samples.at(-1)
     const look = node === undefined ? undefined : this.lens.look(node, this.members)
     if (before !== undefined && isSame(before.look, look)) return
-    sights.push({ at: this.now, look })
+    samples.push({ at: this.now, look })
     if (look === undefined) return this.miss(id)
     this.wasDown = before !== undefined && before.look === undefined
-    for (const event of this.lens.tell(id, look, lastLook(sights), this)) this.tell(event)
+    for (const event of this.lens.narrate(id, look, lastLook(samples), this)) this.narrate(event)
     const disagreement = this.lens.disagreement?.(looksAt(this, this.now))
-    if (disagreement !== undefined && this.isNew(plain(disagreement.phrase))) this.tell(disagreement)
+    if (disagreement !== undefined && this.isNew(plain(disagreement.phrase))) this.narrate(disagreement)
   }
 
   /** Messages in flight to a member that goes down are lost. */
@@ -343,13 +343,13 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       unknown: phrase`The client of “${call.text}” never learns the outcome`,
       unsent: phrase`The client of “${call.text}” cannot reach ${[call.node]}`,
     }
-    this.tell({ phrase: phrases[how], tone: how === 'ok' ? 'calm' : 'broken' })
+    this.narrate({ phrase: phrases[how], tone: how === 'ok' ? 'calm' : 'broken' })
   }
 }
 
 /** The look before the newest one, skipping any time in which the member was down. */
-function lastLook<Shown>(sights: readonly { readonly look: Shown | undefined }[]): Shown | undefined {
-  return sights.slice(0, -1).findLast(({ look }) => look !== undefined)?.look
+function lastLook<Shown>(samples: readonly { readonly look: Shown | undefined }[]): Shown | undefined {
+  return samples.slice(0, -1).findLast(({ look }) => look !== undefined)?.look
 }
 
 export function isSame(a: Look | undefined, b: Look | undefined): boolean {
@@ -358,5 +358,5 @@ export function isSame(a: Look | undefined, b: Look | undefined): boolean {
 
 /** The sentences of a run as plain text. */
 export function storyText(record: Recorded): string[] {
-  return record.story.map((told) => plain(told.phrase))
+  return record.story.map((event) => plain(event.phrase))
 }

@@ -1,4 +1,4 @@
-/** The index of the first item whose time is later than `at`, among items by time. */
+/** Returns the index of the first item that is later than `at`. The items must be sorted by time. */
 export function firstAfter<T>(items: readonly T[], at: number, when: (item: T) => number): number {
   let [low, high] = [0, items.length]
   while (low < high) {

@@ -1,2 +1,2 @@
-// A module of its own, so that the page loads these clients only for a run that has them.
+// A separate module, so that the page loads these clients only for a run that has them.
 export { WatchesAndLocks } from 'synod/internal/lab'

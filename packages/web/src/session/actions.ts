@@ -78,7 +78,7 @@ const margin = 0.001
 /** As on a TCP connection, later messages on the same link wait behind the delayed one. */
 export async function delay(session: Session, { from, to, sent, arrives = sent }: Message): Promise<void> {
   await session.edit((player, plan) => {
-    const time = arrives - sent + delayFactor * player.record.pace
+    const time = arrives - sent + delayFactor * player.record.typicalLatency
     const latency = { kind: 'uniform', min: time, max: time } as const
     const at = Math.max(0, sent - margin)
     return withFault(past(player, plan), { type: 'latency', links: [`${from}>${to}`], at, for: 2 * margin, latency })

@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { matches } from '../pictures/picture.ts'
 import { plain } from '../recording/phrase.ts'
 import { lookAt, type Recorded } from '../recording/recording.ts'
-import { standing } from '../view/standing.ts'
+import { statusText } from '../view/status-text.ts'
 import { act, actions, switchOff } from './actions.ts'
 import { chapters, lessons, readLesson } from './course.ts'
 import type { Reading } from './reading.ts'
@@ -32,8 +32,8 @@ async function opened(hash: string): Promise<Session> {
 function factsAt(record: Recorded, at: number): string[] {
   const { members, story, violation } = record
   return [
-    ...members.map((id) => `${id}: ${standing(lookAt(record, id, at))}`),
-    ...story.filter((told) => told.at <= at).map(({ phrase }) => plain(phrase)),
+    ...members.map((id) => `${id}: ${statusText(lookAt(record, id, at))}`),
+    ...story.filter((event) => event.at <= at).map(({ phrase }) => plain(phrase)),
     ...(violation !== undefined && violation.at <= at ? [`violation: ${violation.invariant}`] : []),
   ]
 }

@@ -11,6 +11,6 @@ export function momentsOf({ messages, calls, story }: Recorded): readonly number
 }
 
 /** The times of the key events. */
-export function turnsOf({ story }: Recorded): readonly number[] {
-  return story.filter(({ isTurn }) => isTurn === true).map(timeOf)
+export function keyEventTimes({ story }: Recorded): readonly number[] {
+  return story.filter(({ isKeyEvent }) => isKeyEvent === true).map(timeOf)
 }

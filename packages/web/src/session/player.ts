@@ -3,9 +3,9 @@ import type { Record } from '../recording/recorder.ts'
 import type { Recorded } from '../recording/recording.ts'
 import type { SwitchedPlan } from '../recording/rule-switch.ts'
 import { until } from './edits.ts'
-import { momentsOf, turnsOf } from './moments.ts'
-import { playOn, type Journey } from './play-on.ts'
-import type { Begun } from './runs.ts'
+import { momentsOf, keyEventTimes } from './moments.ts'
+import { simulateInSlices, type Seek } from './slices.ts'
+import type { StartedRun } from './runs.ts'
 import { Scale } from './scale.ts'
 
 /** The simulation stays this many milliseconds ahead of the picture, so that the timeline can show what comes next. */
@@ -27,31 +27,31 @@ export class Player {
   readonly picture: Picture
   scale: Scale
   /** Whether the run is complete. Its quiet periods are then folded on the timeline. */
-  isKept: boolean
+  isComplete: boolean
   /** Starts recording another plan of this protocol. Undefined if the run cannot be changed. */
   readonly begin: Record | undefined
   /** Set while the latest request is being simulated. Until then, the page shows the previous moment. */
-  journey: Journey | undefined
+  seek: Seek | undefined
   private zoom = 4
   /** The current speed, which eases toward the wanted one. */
   private rate = 1
 
-  constructor({ record, picture, begin }: Begun) {
+  constructor({ record, picture, begin }: StartedRun) {
     this.picture = picture
     this.begin = begin
     this.record = record
-    this.isKept = begin === undefined
+    this.isComplete = begin === undefined
     this.scale = this.newScale()
   }
 
   private newScale(): Scale {
-    const density = ((zooms[this.zoom] ?? 1) * messageWidth) / this.record.pace
-    return new Scale(density, this.isKept ? momentsOf(this.record) : [])
+    const density = ((zooms[this.zoom] ?? 1) * messageWidth) / this.record.typicalLatency
+    return new Scale(density, this.isComplete ? momentsOf(this.record) : [])
   }
 
   /** Where the slider ends. */
   get end(): number {
-    return this.isKept ? this.record.now : Math.min(this.duration, Math.max(4000, this.record.now))
+    return this.isComplete ? this.record.now : Math.min(this.duration, Math.max(4000, this.record.now))
   }
 
   private get duration(): number {
@@ -61,28 +61,28 @@ export class Player {
 
   /** The plan of the run that is shown, or that is being simulated to replace it. */
   get plan(): SwitchedPlan | undefined {
-    return (this.journey?.record ?? this.record).plan
+    return (this.seek?.record ?? this.record).plan
   }
 
   /** Simulates a run up to `to` without blocking the page. Returns false if another request has superseded this one. */
   private async reach(record: Recorded, to: number, isFound?: () => boolean): Promise<boolean> {
-    const journey = { record, to: Math.min(to, record.plan?.duration ?? to), from: record.now }
-    this.journey = journey
-    await playOn(journey, () => this.journey === journey, isFound)
-    if (this.journey !== journey) return false
-    this.journey = undefined
+    const seek = { record, to: Math.min(to, record.plan?.duration ?? to), from: record.now }
+    this.seek = seek
+    await simulateInSlices(seek, () => this.seek === seek, isFound)
+    if (this.seek !== seek) return false
+    this.seek = undefined
     return true
   }
 
   async goTo(time: number): Promise<void> {
-    await this.turnTo(this.journey?.record ?? this.record, time)
+    await this.turnTo(this.seek?.record ?? this.record, time)
   }
 
   private async turnTo(record: Recorded, time: number): Promise<void> {
     if (!(await this.reach(record, time + ahead))) return
     if (record !== this.record) {
       this.record = record
-      this.isKept = false
+      this.isComplete = false
       this.scale = this.newScale()
     }
     this.show(time)
@@ -97,15 +97,15 @@ export class Player {
     const { record } = this
     if (!(await this.reach(record, Infinity))) return
     await record.finish()
-    this.isKept = true
+    this.isComplete = true
     this.scale = this.newScale()
     this.at = record.now
   }
 
-  /** Goes to the next or previous visible moment. With `turns`, only key events count. */
-  async step(direction: 1 | -1, turns = false): Promise<void> {
+  /** Goes to the next or previous visible moment. With `keyEventsOnly`, only key events count. */
+  async step(direction: 1 | -1, keyEventsOnly = false): Promise<void> {
     const { record, at } = this
-    const moments = (): readonly number[] => (turns ? turnsOf(record) : momentsOf(record))
+    const moments = (): readonly number[] => (keyEventsOnly ? keyEventTimes(record) : momentsOf(record))
     if (direction < 0) return this.goTo(moments().findLast((moment) => moment < at - 1e-6) ?? 0)
     const next = (): number | undefined => moments().find((moment) => moment > at + 1e-6)
     if (await this.reach(record, at + stepMax, () => next() !== undefined))
@@ -114,12 +114,12 @@ export class Player {
 
   /** Advances the run by `passed` real milliseconds. */
   tick(passed: number): void {
-    if (this.journey !== undefined) return
+    if (this.seek !== undefined) return
     const { at, scale, speed, record } = this
-    const { pace } = record
-    const wanted = !this.isKept && this.isQuiet(at, at + 2 * pace) ? speed * quietSpeed : speed
+    const { typicalLatency } = record
+    const wanted = !this.isComplete && this.isQuiet(at, at + 2 * typicalLatency) ? speed * quietSpeed : speed
     this.rate += (wanted - this.rate) * Math.min(1, passed / 200)
-    const time = scale.time(scale.x(at) + ((passed * this.rate * pace) / messageTime) * scale.density)
+    const time = scale.time(scale.x(at) + ((passed * this.rate * typicalLatency) / messageTime) * scale.density)
     record.advance(time + ahead)
     this.show(time)
     if (record.isOver && this.at >= record.now) this.isPlaying = false
@@ -130,7 +130,7 @@ export class Player {
     const isBusy = messages.slice(-500).some(({ kind, sent, arrives = sent }) => {
       return kind !== 'beat' && kind !== 'other' && sent < to && arrives > from
     })
-    return !isBusy && !story.slice(-20).some(({ at }) => at > from - this.record.pace && at < to)
+    return !isBusy && !story.slice(-20).some(({ at }) => at > from - this.record.typicalLatency && at < to)
   }
 
   /** The time that an edit gets in the plan: the current moment, rounded up to keep links short. */
@@ -150,10 +150,10 @@ export class Player {
 
   /** Returns a replay file of the run so far, or of the whole run if it is complete. */
   async artefact(): Promise<string> {
-    const { record, isKept, at } = this
-    if (isKept || record.plan === undefined || this.begin === undefined) return record.artefact()
+    const { record, isComplete, at } = this
+    if (isComplete || record.plan === undefined || this.begin === undefined) return record.artefact()
     const ended = this.begin({ ...until(record.plan, at), duration: Math.max(1, at) })
-    await playOn({ record: ended, to: Infinity, from: 0 }, () => true)
+    await simulateInSlices({ record: ended, to: Infinity, from: 0 }, () => true)
     await ended.finish()
     return ended.artefact()
   }

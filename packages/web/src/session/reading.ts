@@ -1,7 +1,7 @@
 import { present } from 'synod/internal/core'
 import type { Lesson, Step } from './lesson.ts'
-import { playOn, type Journey } from './play-on.ts'
-import { beginLessonRun, type Begun } from './runs.ts'
+import { simulateInSlices, type Seek } from './slices.ts'
+import { beginLessonRun, type StartedRun } from './runs.ts'
 
 /** Bounds for the animation between two steps, and the time that it gives one message, in real milliseconds. */
 const [shortest, longest, messageTime] = [500, 2200, 500]
@@ -16,8 +16,8 @@ export class Reading {
   /** The index of the student's answer. */
   answer: number | undefined
   /** Set while a run is being simulated. */
-  journey: Journey | undefined
-  private readonly runs = new Map<string | undefined, Begun>()
+  seek: Seek | undefined
+  private readonly runs = new Map<string | undefined, StartedRun>()
 
   constructor(name: string, lesson: Lesson) {
     this.name = name
@@ -29,13 +29,13 @@ export class Reading {
     const { lesson } = this
     const scenes = [...lesson.steps, lesson.challenge]
     for (const variant of new Set(scenes.map(({ run }) => run))) {
-      const begun = await beginLessonRun(lesson, variant)
+      const started = await beginLessonRun(lesson, variant)
       const to = Math.max(...scenes.filter(({ run }) => run === variant).map(({ at }) => at))
-      this.runs.set(variant, begun)
-      this.journey = { record: begun.record, from: 0, to }
-      await playOn(this.journey, isWanted)
+      this.runs.set(variant, started)
+      this.seek = { record: started.record, from: 0, to }
+      await simulateInSlices(this.seek, isWanted)
     }
-    this.journey = undefined
+    this.seek = undefined
   }
 
   get lastPage(): number {
@@ -56,7 +56,7 @@ export class Reading {
     return this.page === this.lastPage ? this.lesson.challenge : this.step
   }
 
-  get run(): Begun {
+  get run(): StartedRun {
     return present(this.runs.get(this.scene.run), 'the lesson is loaded')
   }
 
@@ -86,7 +86,7 @@ export class Reading {
   /** Advances the animation by `passed` real milliseconds. */
   tick(passed: number): void {
     const distance = this.target - this.since
-    const duration = Math.max(shortest, Math.min(longest, (distance / this.run.record.pace) * messageTime))
+    const duration = Math.max(shortest, Math.min(longest, (distance / this.run.record.typicalLatency) * messageTime))
     this.at = Math.min(this.target, this.at + (distance * passed) / duration)
   }
 }

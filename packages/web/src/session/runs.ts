@@ -9,7 +9,7 @@ import type { Lesson } from './lesson.ts'
 import { rules } from './rules.ts'
 
 /** A run whose recording has started. */
-export interface Begun {
+export interface StartedRun {
   readonly record: Recorded
   readonly picture: Picture
   /** The trace hash in the replay file, if the run comes from one. */
@@ -20,14 +20,14 @@ export interface Begun {
 
 const pictures = import.meta.glob<Picture>('../pictures/*.tsx', { import: 'Picture' })
 
-async function withPicture(record: Recorded): Promise<Begun> {
+async function withPicture(record: Recorded): Promise<StartedRun> {
   const name = record.lens.picture ?? 'generic'
   const load = pictures[`../pictures/${name}.tsx`]
   if (load === undefined) throw new Error(`There is no picture named “${name}”`)
   return { record, picture: await load() }
 }
 
-async function beginPlan(plan: SwitchedPlan): Promise<Begun> {
+async function beginPlan(plan: SwitchedPlan): Promise<StartedRun> {
   const { without, protocol } = plan
   if (without !== undefined && rules.get(without)?.protocol !== protocol)
     throw new ArtefactUnreadable(`plan.without: ${protocol} has no rule named ${JSON.stringify(without)}`)
@@ -36,7 +36,7 @@ async function beginPlan(plan: SwitchedPlan): Promise<Begun> {
 }
 
 /** A run of the user's own protocol. It may come from a link, which nothing has checked yet. */
-async function beginTape(text: string, plan: Plan, tape: Tape): Promise<Begun> {
+async function beginTape(text: string, plan: Plan, tape: Tape): Promise<StartedRun> {
   const [{ checkRun }, { TapedRecording }] = await Promise.all([
     import('../server.ts'),
     import('../recording/taped.ts'),
@@ -46,7 +46,7 @@ async function beginTape(text: string, plan: Plan, tape: Tape): Promise<Begun> {
 }
 
 /** Checks a file as the command line does, and starts its run. Throws an error that says what is wrong, and where. */
-export async function beginFile(file: string, text: string): Promise<Begun> {
+export async function beginFile(file: string, text: string): Promise<StartedRun> {
   if (!isExploration(text)) (await import('../server.ts')).checkRun(file, text)
   try {
     return await beginArtefact(text)
@@ -61,11 +61,11 @@ function isExploration(text: string): boolean {
 }
 
 /** Throws an error that says why the text is not a replay file. */
-export async function beginArtefact(text: string): Promise<Begun> {
+export async function beginArtefact(text: string): Promise<StartedRun> {
   if (!isExploration(text)) {
     const { plan, trace, recording }: Artefact & { readonly recording?: Tape } = readArtefact(text)
-    const begun = recording === undefined ? beginPlan(plan) : beginTape(text, plan, recording)
-    return { ...(await begun), ...(trace !== '' && { trace }) }
+    const started = recording === undefined ? beginPlan(plan) : beginTape(text, plan, recording)
+    return { ...(await started), ...(trace !== '' && { trace }) }
   }
   // The model checker and its models are loaded on demand.
   const { recordExploration } = await import('../explorations.ts')
@@ -73,7 +73,7 @@ export async function beginArtefact(text: string): Promise<Begun> {
 }
 
 /** Starts a lesson's own run, or one of its variants. */
-export async function beginLessonRun(lesson: Lesson, variant?: string): Promise<Begun> {
+export async function beginLessonRun(lesson: Lesson, variant?: string): Promise<StartedRun> {
   const run = variant === undefined ? lesson : lesson.variants?.[variant]
   if (run === undefined) throw new Error(`The lesson “${lesson.listing.title}” has no run named “${variant}”`)
   if (run.exploration !== undefined) return beginArtefact(JSON.stringify(run.exploration))

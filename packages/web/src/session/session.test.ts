@@ -9,9 +9,9 @@ import { thorough } from '../../../../scripts/thorough.ts'
 import type { Message } from '../recording/message.ts'
 import { plain } from '../recording/phrase.ts'
 import { inFlight, lookAt, looksAt, storyText } from '../recording/recording.ts'
-import { strengthAt, strengthText } from '../recording/strength.ts'
+import { quorumStatusAt, quorumStatusText } from '../recording/quorum-status.ts'
 import { act, actions, delay, drop, switchOff } from './actions.ts'
-import { inSlices } from './play-on.ts'
+import { inSlices } from './slices.ts'
 import type { Player } from './player.ts'
 import { Session } from './session.ts'
 
@@ -57,7 +57,7 @@ test('a dropped message never arrives, and a delayed one arrives later', async (
   await drop(session, request('b'))
   await delay(session, request('c'))
   expect(request('b').arrives).toBe(undefined)
-  expect(request('c').arrives).toBeCloseTo(arrives + 10 * player.record.pace)
+  expect(request('c').arrives).toBeCloseTo(arrives + 10 * player.record.typicalLatency)
   await player.goTo(800)
   expect(storyText(player.record)).toContain('a leads term 1, with the votes of a, d and e')
 })
@@ -175,7 +175,7 @@ test('a cut stops the smaller side only where a quorum decides', async () => {
     return plain(cut?.why ?? [])
   }
   expect(await why('a-leader-is-lost')).toMatch(/ c can decide nothing: 3 of 5 must work together\.$/)
-  expect(await why('a-payment-that-vanishes')).toBe('Both sides run on, and neither hears the other.')
+  expect(await why('a-payment-that-vanishes')).toBe('Both sides keep running, but cannot reach each other.')
 })
 
 test('a link shows the same run elsewhere', async () => {
@@ -191,7 +191,7 @@ test('a link shows the same run elsewhere', async () => {
   expect(there.player.record.trace).toBe(shown.player.record.trace)
 })
 
-test('a saved run is an artefact that the simulator replays', async () => {
+test('a saved run is a replay file that the simulator accepts', async () => {
   const shown = await opened('#s=cut-in-two&t=0')
   await press(shown, 1500, 'crash', 'e')
   await shown.player.goTo(2200)
@@ -205,14 +205,14 @@ test('a saved run is an artefact that the simulator replays', async () => {
 test('seeking far ahead does not block, and a later seek supersedes it', async () => {
   const { player } = await opened('#s=a-leader-is-lost&t=0')
   const far = player.goTo(100_000)
-  expect(player.journey?.to).toBeGreaterThan(100_000)
+  expect(player.seek?.to).toBeGreaterThan(100_000)
   await player.goTo(2000)
   await far
-  expect([player.at, player.journey]).toEqual([2000, undefined])
+  expect([player.at, player.seek]).toEqual([2000, undefined])
   expect(player.record.now).toBeLessThan(100_000)
 })
 
-test('a frozen leader still believes that it leads, until it goes on', async () => {
+test('a frozen leader still believes that it leads, until it resumes', async () => {
   const shown = await opened('#s=a-leader-is-lost&t=0')
   await press(shown, 1000, 'freeze', 'a')
   await shown.player.goTo(2000)
@@ -250,19 +250,19 @@ test.each([
   const shown = await opened('#s=a-leader-is-lost&t=0')
   for (const member of down) await press(shown, 1000, 'crash', member)
   const { record, at } = shown.player
-  const strength = strengthAt(record, Math.max(at, 1000))
-  expect(strength && strengthText(strength)).toBe(text)
+  const quorumStatus = quorumStatusAt(record, Math.max(at, 1000))
+  expect(quorumStatus && quorumStatusText(quorumStatus)).toBe(text)
 })
 
 test('isolated and Byzantine members do not count toward a quorum', async () => {
   const shown = await opened('#s=a-leader-is-lost&t=0')
   for (const member of ['b', 'c']) await press(shown, 1000, 'cut', member)
-  expect(strengthAt(shown.player.record, 1000)).toEqual({ members: 5, together: 3, needed: 3 })
+  expect(quorumStatusAt(shown.player.record, 1000)).toEqual({ members: 5, together: 3, needed: 3 })
   const { player } = await opened('#s=a-lying-primary&t=200')
-  expect(strengthAt(player.record, 200)).toEqual({ members: 4, together: 3, needed: 3 })
+  expect(quorumStatusAt(player.record, 200)).toEqual({ members: 4, together: 3, needed: 3 })
 })
 
-thorough('a run of each protocol is the same run on the page, and behind its link', async () => {
+thorough("each protocol's run has the same trace in the simulator, on the page and from a link", async () => {
   const { session } = await opened()
   for (const keep of kept) {
     const { protocol, trace, text } = keep()
@@ -289,7 +289,7 @@ test('a replay file opens at its violation, and can be changed before it', async
   expect(player.record.violation).toBe(undefined)
 })
 
-test('a path of the model checker opens at its end, and goes on in links and files', async () => {
+test('a model checker path opens at its end, and can be shared as a link or a file', async () => {
   const { session } = await opened()
   const file = readFileSync(join(import.meta.dirname, '../../testdata/two-registers.json'), 'utf8')
   await session.openArtefact(file)
@@ -308,18 +308,18 @@ test('a path of the model checker opens at its end, and goes on in links and fil
   ])
 })
 
-test('the scheduler of FLP says which message it holds back, and why', async () => {
+test('the FLP scheduler explains which message it delays', async () => {
   const { scheduler } = (await opened('#s=flp&t=0')).player.record
   if (scheduler === undefined) throw new Error('there is no scheduler')
-  const told = async (step: number): Promise<string> =>
+  const explanation = async (step: number): Promise<string> =>
     ((await inSlices(scheduler.explain(step), () => true)) ?? []).map(plain).join(' ')
-  expect(await told(25)).toBe(
+  expect(await explanation(25)).toBe(
     'Held back: “accept 1” from c to b It has waited longest, for 8 steps. But if it came now, only 1 could be decided. So something else comes first: a: the timer retry fires',
   )
-  expect(await told(27)).toMatch(/^Next: .* Both 0 and 1 can still be decided after it\.$/)
+  expect(await explanation(27)).toMatch(/^Next: .* Both 0 and 1 can still be decided after it\.$/)
 })
 
-test('a path that the present code does not take any more is shown up to there', async () => {
+test('an outdated path is shown up to its first impossible step', async () => {
   const { session } = await opened()
   const file = readFileSync(join(import.meta.dirname, '../../testdata/two-registers.json'), 'utf8')
   await session.openArtefact(file.replace('b receives', 'b forgets'))

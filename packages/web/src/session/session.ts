@@ -6,10 +6,10 @@ import { readLesson } from './course.ts'
 import { until } from './edits.ts'
 import type { Challenge } from './lesson.ts'
 import { linkMax, readAddress, runLink, scenarioLink, type Address } from './link.ts'
-import type { Journey } from './play-on.ts'
+import type { Seek } from './slices.ts'
 import { Player } from './player.ts'
 import { Reading } from './reading.ts'
-import { beginArtefact, beginFile, beginLessonRun, type Begun } from './runs.ts'
+import { beginArtefact, beginFile, beginLessonRun, type StartedRun } from './runs.ts'
 
 /** Where a run in free play comes from. */
 interface Origin {
@@ -99,32 +99,42 @@ export class Session {
   private async showChallenge(name: string, isWanted: () => boolean): Promise<void> {
     const lesson = await readLesson(name)
     const { challenge, listing } = lesson
-    const begun = await beginLessonRun(lesson, challenge.run)
-    const { plan } = begun.record
-    const record = (plan && begun.begin?.(until(plan, challenge.at))) ?? begun.record
-    await this.showRun({ ...begun, record }, challenge.at, { title: listing.title, lesson: name, challenge }, isWanted)
+    const started = await beginLessonRun(lesson, challenge.run)
+    const { plan } = started.record
+    const record = (plan && started.begin?.(until(plan, challenge.at))) ?? started.record
+    await this.showRun(
+      { ...started, record },
+      challenge.at,
+      { title: listing.title, lesson: name, challenge },
+      isWanted,
+    )
   }
 
-  private async showFile(begun: Begun, isWanted: () => boolean): Promise<void> {
-    await this.showRun(begun, 'end', { title: 'Replay file' }, isWanted)
-    if (isWanted() && begun.trace !== undefined && begun.trace !== begun.record.trace)
+  private async showFile(started: StartedRun, isWanted: () => boolean): Promise<void> {
+    await this.showRun(started, 'end', { title: 'Replay file' }, isWanted)
+    if (isWanted() && started.trace !== undefined && started.trace !== started.record.trace)
       this.notice = 'This replay differs from the recorded run. The file was edited, or written by another version.'
   }
 
-  private async showRun(begun: Begun, at: number | 'end', origin: Origin, isWanted: () => boolean): Promise<void> {
-    const player = new Player(begun)
+  private async showRun(
+    started: StartedRun,
+    at: number | 'end',
+    origin: Origin,
+    isWanted: () => boolean,
+  ): Promise<void> {
+    const player = new Player(started)
     this.opening = player
     await (at === 'end' ? player.goToEnd() : player.goTo(at))
     if (!isWanted()) return
     this.clear()
     this.player = player
     this.origin = origin
-    this.selected = begun.record.members[0] ?? ''
+    this.selected = started.record.members[0] ?? ''
   }
 
   /** Set while a run is being simulated up to the requested moment. */
-  get journey(): Journey | undefined {
-    return (this.opening ?? this.player)?.journey
+  get seek(): Seek | undefined {
+    return (this.opening ?? this.player)?.seek
   }
 
   /** Continues the run with another plan from the current moment. Does nothing if the run cannot be changed. */

@@ -2,7 +2,7 @@ import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { phrase, type Phrase } from '../recording/phrase.ts'
 import type { Scheduler } from '../recording/scheduler.ts'
-import { inSlices } from '../session/play-on.ts'
+import { inSlices } from '../session/slices.ts'
 import { Words } from './words.tsx'
 
 const lookingAhead = [phrase`The scheduler is looking ahead…`]
@@ -11,13 +11,13 @@ const staleMax = 150
 
 /** What the scheduler does at this step, and why. */
 export function Adversary({ scheduler, step }: { readonly scheduler: Scheduler; readonly step: number }): JSX.Element {
-  const [told, setTold] = useState<readonly Phrase[]>(lookingAhead)
+  const [explanation, setExplanation] = useState<readonly Phrase[]>(lookingAhead)
   useEffect(() => {
     let isWanted = true
-    const timer = setTimeout(() => setTold(lookingAhead), staleMax)
+    const timer = setTimeout(() => setExplanation(lookingAhead), staleMax)
     void inSlices(scheduler.explain(step), () => isWanted).then((words) => {
       clearTimeout(timer)
-      return words !== undefined && setTold(words)
+      return words !== undefined && setExplanation(words)
     })
     return () => {
       isWanted = false
@@ -26,7 +26,7 @@ export function Adversary({ scheduler, step }: { readonly scheduler: Scheduler; 
   }, [scheduler, step])
   return (
     <section class="adversary" aria-label="The scheduler">
-      {told.map((words) => (
+      {explanation.map((words) => (
         <p>
           <Words of={words} />
         </p>

@@ -25,9 +25,9 @@ function useFrames(session: Session): () => void {
     let last = performance.now()
     function tick(now: number): void {
       frame = requestAnimationFrame(tick)
-      const { reading, player, journey } = session
+      const { reading, player, seek } = session
       const passed = now - last
-      if (journey !== undefined) return redraw()
+      if (seek !== undefined) return redraw()
       if (player?.isPlaying === true && isStill.matches && passed < momentTime / player.speed) return
       last = now
       if (reading?.isMoving === true) reading.tick(Math.min(frameTimeMax, passed))
@@ -57,7 +57,7 @@ export function App({ session, isStarting }: { readonly session: Session; readon
       {reading !== undefined && <LessonPage reading={reading} change={change} />}
       {player !== undefined && <FreePlay session={session} player={player} change={change} />}
       {reading === undefined && player === undefined && !isStarting && <FrontPage />}
-      <Progress journey={session.journey} />
+      <Progress seek={session.seek} />
       {session.isHelpOpen && <Help close={() => change(() => void (session.isHelpOpen = false))} />}
     </>
   )

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact'
-import { strengthAt, strengthText } from '../recording/strength.ts'
+import { quorumStatusAt, quorumStatusText } from '../recording/quorum-status.ts'
 import { switchOff } from '../session/actions.ts'
 import { rules } from '../session/rules.ts'
 import { Adversary } from './adversary.tsx'
@@ -22,7 +22,7 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
     })
   const actions: TimeActions = {
     goTo: (time) => paused(() => player.goTo(time)),
-    step: (direction, turns) => paused(() => player.step(direction, turns)),
+    step: (direction, keyEventsOnly) => paused(() => player.step(direction, keyEventsOnly)),
     play: (isPlaying) => change(() => void (player.isPlaying = isPlaying)),
     setSpeed: (speed) => change(() => void (player.speed = speed)),
   }
@@ -64,7 +64,7 @@ function Headline({ session, player: { record, at } }: FreePlayProps): JSX.Eleme
   const { phrase, why } = headlineAt(record, at) ?? record.lens.beginning
   const { challenge } = session.origin
   const { isSolved } = session
-  const strength = strengthAt(record, at)
+  const quorumStatus = quorumStatusAt(record, at)
   return (
     <div>
       {challenge !== undefined && (
@@ -80,8 +80,10 @@ function Headline({ session, player: { record, at } }: FreePlayProps): JSX.Eleme
           <Words of={why ?? []} />
         </p>
       </div>
-      {strength !== undefined && (
-        <p class={strength.together < strength.needed ? 'strength stopped' : 'strength'}>{strengthText(strength)}</p>
+      {quorumStatus !== undefined && (
+        <p class={quorumStatus.together < quorumStatus.needed ? 'strength stopped' : 'strength'}>
+          {quorumStatusText(quorumStatus)}
+        </p>
       )}
     </div>
   )

@@ -11,7 +11,7 @@ const keys: readonly (readonly [keys: string, does: string])[] = [
   ['+ −', 'zoom the timeline'],
 ]
 
-/** All keys. Escape closes it. */
+/** The list of keyboard shortcuts. Escape closes it. */
 export function Help({ close }: { readonly close: () => void }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => dialog.current?.showModal(), [])

@@ -4,7 +4,7 @@ import { isWorthShowing, type Fields, type Message } from '../recording/message.
 import { inFlight, lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
 import { act, actions, delay, drop } from '../session/actions.ts'
 import type { FreePlayProps } from './change.ts'
-import { standing } from './standing.ts'
+import { statusText } from './status-text.ts'
 
 /** The selected member's state, and the actions on it. */
 export function MemberInspector({ session, player, change }: FreePlayProps): JSX.Element {
@@ -56,7 +56,7 @@ export function MemberInspector({ session, player, change }: FreePlayProps): JSX
         )}
       </section>
       <section class="inspector">
-        <h2>{[`Member ${id}`, standing(lookAt(record, id, at))].filter((part) => part !== '').join(': ')}</h2>
+        <h2>{[`Member ${id}`, statusText(lookAt(record, id, at))].filter((part) => part !== '').join(': ')}</h2>
         {look !== undefined && <FieldList fields={look.fields ?? cellFields(record, look)} />}
       </section>
     </>

@@ -11,7 +11,7 @@ export const axisHeight = 24
 const presentAt = 0.8
 /** A lost message is drawn with the usual slope, and ends after this share of its way. */
 const [messageWidth, lostShare] = [30, 0.36]
-/** How far from a line the pointer may be. */
+/** The pointer's maximum distance from a line, in pixels. */
 const reach = 6
 
 export type Point = readonly [x: number, y: number]
@@ -25,7 +25,7 @@ export interface LanesView {
   readonly laneHeight: number
 }
 
-/** Where everything is in the lanes. */
+/** Pixel positions in the timeline. */
 export class LanesGeometry {
   readonly view: LanesView
   /** The visible time. */
@@ -64,7 +64,7 @@ export class LanesGeometry {
     const first = Math.max(0, firstAfter(messages, this.from, sentAt) - 200)
     return messages
       .slice(first, firstAfter(messages, this.to, sentAt))
-      .filter(({ kind, isAnswer }) => isAnswer !== true || (kind !== 'beat' && kind !== 'other'))
+      .filter(({ kind, isResponse }) => isResponse !== true || (kind !== 'beat' && kind !== 'other'))
   }
 
   lineOf({ from, to, sent, arrives }: Message): readonly [start: Point, end: Point] {

@@ -109,18 +109,18 @@ export class LanesPainter {
 
   /** Draws a member's lane, with one segment for each role that it has. */
   private drawLife(id: NodeId): void {
-    const sights = this.lanes.view.record.sights(id)
+    const samples = this.lanes.view.record.samples(id)
     const nameOf = (look: Look | undefined): string =>
       look === undefined ? 'down' : look.role + (look.role === 'follows' ? '' : look.number)
-    let begun = sights[Math.max(0, firstAfter(sights, this.lanes.from, timeOf) - 1)]
-    if (begun === undefined) return
-    for (const sight of sights.slice(firstAfter(sights, begun.at, timeOf))) {
-      if (nameOf(sight.look) === nameOf(begun.look)) continue
-      this.drawStretch(id, begun.look, begun.at, sight.at)
-      if (sight.at > this.lanes.to) return
-      begun = sight
+    let started = samples[Math.max(0, firstAfter(samples, this.lanes.from, timeOf) - 1)]
+    if (started === undefined) return
+    for (const sample of samples.slice(firstAfter(samples, started.at, timeOf))) {
+      if (nameOf(sample.look) === nameOf(started.look)) continue
+      this.drawStretch(id, started.look, started.at, sample.at)
+      if (sample.at > this.lanes.to) return
+      started = sample
     }
-    this.drawStretch(id, begun.look, begun.at, this.lanes.to)
+    this.drawStretch(id, started.look, started.at, this.lanes.to)
   }
 
   private drawStretch(id: NodeId, look: Look | undefined, from: number, to: number): void {
@@ -141,13 +141,13 @@ export class LanesPainter {
 
   private drawMessage(message: Message): void {
     const { pen, colors } = this
-    const { arrives, isMissed, isAnswer } = message
+    const { arrives, isMissed, isResponse } = message
     const isHairline = message.kind === 'beat' || message.kind === 'other'
     const [start, end] = this.lanes.lineOf(message)
     if (end[0] < 0) return
     const isLost = arrives === undefined || isMissed
     const color = isLost && !isHairline ? colors.broken : this.colorOf(message)
-    if (isAnswer === true) pen.setLineDash([4, 3])
+    if (isResponse === true) pen.setLineDash([4, 3])
     this.line(color, isHairline ? 1 : 1.5, start, end)
     pen.setLineDash([])
     if (isHairline) return

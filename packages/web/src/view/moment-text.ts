@@ -8,7 +8,7 @@ export function momentText({ unit }: Pick<Recorded, 'unit'>, at: number): string
 }
 
 /** Says when a message was in flight, and whether it arrived. */
-export function journeyText({ unit }: Pick<Recorded, 'unit'>, { sent, arrives, isMissed }: Message): string {
+export function transitText({ unit }: Pick<Recorded, 'unit'>, { sent, arrives, isMissed }: Message): string {
   if (unit === 'step') {
     const end = arrives === undefined ? ', and has not arrived' : arrives === sent ? '' : ` to ${arrives}`
     return `step ${sent}${end}`

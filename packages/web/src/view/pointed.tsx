@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Message } from '../recording/message.ts'
 import type { LanesGeometry, Point } from './lanes-geometry.ts'
-import { journeyText } from './moment-text.ts'
+import { transitText } from './moment-text.ts'
 
 interface PointedProps {
   readonly lanes: LanesGeometry
@@ -38,12 +38,12 @@ function Hint({
 }): JSX.Element {
   const { width, record } = view
   const { from, to, text } = message
-  // It stays within the lanes.
+  // Keep the tooltip within the timeline.
   const side = x > width / 2 ? { right: width - x + 12 } : { left: x + 12 }
   return (
     <p class="hint" aria-hidden="true" style={{ top: y + 12, ...side }}>
       <b>{from === to ? from : `${from} → ${to}`}</b> {text === '' ? 'heartbeat' : text}
-      <small>{journeyText(record, message)}</small>
+      <small>{transitText(record, message)}</small>
     </p>
   )
 }

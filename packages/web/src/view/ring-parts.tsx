@@ -56,7 +56,7 @@ interface DiscProps {
   /** One or more lines. */
   readonly words: string | readonly string[] | undefined
   readonly radius: number
-  readonly isLiar?: boolean
+  readonly isByzantine?: boolean
   /** The middle of the first line's baseline, relative to the center. */
   readonly wordsAt?: Place
 }
@@ -66,13 +66,13 @@ export function Disc({
   name,
   words,
   radius,
-  isLiar = false,
+  isByzantine = false,
   wordsAt = { x: 0, y: radius + 19 },
 }: DiscProps): JSX.Element {
   return (
     <>
       <circle class="halo" r={radius + 7} />
-      {isLiar && <circle class="liar" r={radius + 4} />}
+      {isByzantine && <circle class="liar" r={radius + 4} />}
       <circle class="disc" r={radius} />
       <text class="name" y="0.35em">
         {name}

@@ -19,7 +19,7 @@ import {
   type Line,
   type Place,
 } from './ring-parts.tsx'
-import { standing } from './standing.ts'
+import { statusText } from './status-text.ts'
 
 /** From this many members on, discs are smaller and have no text below them. */
 const crowd = 8
@@ -54,7 +54,7 @@ export function Ring(props: RingProps): JSX.Element {
     radius,
   })
   const pairs = members.flatMap((one, i) => members.slice(i + 1).map((other) => [one, other] as const))
-  const messages = inFlight(record, at).filter(({ kind, isAnswer }) => !(isAnswer === true && kind === 'beat'))
+  const messages = inFlight(record, at).filter(({ kind, isResponse }) => !(isResponse === true && kind === 'beat'))
   return (
     <div class="network">
       <svg
@@ -104,7 +104,7 @@ function Member(
   const { record, at, part, select, timerSpan, id, radius, ellipse } = props
   const look = lookAt(record, id, at)
   const isStill = isFrozen(record.plan, id, at)
-  const words = standing(look, isStill)
+  const words = statusText(look, isStill)
   const shown = words.length > wordsMax ? (look?.words ?? '') : words
   const { x, y } = placeOf(record.members.indexOf(id), record.members.length, ellipse)
   const layout = wordsLayout(shown, { x, y }, radius, ellipse)
@@ -117,7 +117,13 @@ function Member(
       aria-label={`${id}, ${words}`}
       onClick={select && (() => select(id))}
     >
-      <Disc name={id} words={layout.lines} radius={radius} isLiar={record.liars.includes(id)} wordsAt={layout.at} />
+      <Disc
+        name={id}
+        words={layout.lines}
+        radius={radius}
+        isByzantine={record.liars.includes(id)}
+        wordsAt={layout.at}
+      />
       {due !== undefined && timerSpan !== undefined && (
         <circle
           class={`timer ${part('timer', id)}`}
@@ -156,9 +162,9 @@ function Arrow({ message, at, line, part }: ArrowProps): JSX.Element {
   )
 }
 
-function classesOf({ kind, isAnswer, isRefusal }: Message): string {
+function classesOf({ kind, isResponse, isRefusal }: Message): string {
   if (isRefusal === true) return 'refusal'
-  return isAnswer === true ? `${kind} answer` : kind
+  return isResponse === true ? `${kind} answer` : kind
 }
 
 function isLit({ from, to }: Message, part: PictureProps['part']): boolean {

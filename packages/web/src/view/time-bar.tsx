@@ -58,8 +58,8 @@ function Track({ player, goTo }: { readonly player: Player; readonly goTo: (time
     <div class="track" style={{ '--done': share(at) }}>
       <div class="marks" aria-hidden="true">
         {record.story.map(
-          ({ at: time, isTurn, tone }) =>
-            isTurn === true && time <= end && <i class={tone} style={{ left: share(time) }} />,
+          ({ at: time, isKeyEvent, tone }) =>
+            isKeyEvent === true && time <= end && <i class={tone} style={{ left: share(time) }} />,
         )}
       </div>
       <input

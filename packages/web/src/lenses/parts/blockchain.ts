@@ -143,7 +143,7 @@ export function switched(id: NodeId, lost: readonly ShownBlock[], branch: string
   const payments = lost.flatMap((block) => block.payments.map((payment) => `“${paymentText(payment)}”`)).join(', ')
   const including = payments === '' ? '' : `, including ${payments}`
   const text = phrase`${[id]} switches to ${branch} and discards ${count}${including}`
-  return [{ phrase: text, why, tone: 'broken', isTurn: true }]
+  return [{ phrase: text, why, tone: 'broken', isKeyEvent: true }]
 }
 
 /** If the member has just produced its tip, describes it: `block 3: a pays b 10`. */

@@ -19,10 +19,10 @@ export function genericRunLens(title: string, describe: (operation: unknown) => 
       return stateLook(state, decided.length > 0 ? 'has decided' : '')
     },
     read: () => ({ kind: 'gives', text: '' }),
-    tell: (id, now, before) =>
+    narrate: (id, now, before) =>
       now.words === (before?.words ?? '')
         ? []
-        : [{ phrase: phrase`${[id]} ${now.words}`, tone: 'leads', isTurn: true }],
+        : [{ phrase: phrase`${[id]} ${now.words}`, tone: 'leads', isKeyEvent: true }],
     describe,
     write: undefined,
   }
@@ -42,7 +42,7 @@ export function genericModelLens(title: string): ExploredLens {
       },
       look: ({ state }: SceneNode): Look => stateLook(state, state === null ? 'lies' : ''),
       read: () => ({ kind: 'other', text: '' }),
-      tell: () => [],
+      narrate: () => [],
       describe: () => '',
       write: undefined,
     },
@@ -54,7 +54,7 @@ export function genericModelLens(title: string): ExploredLens {
 export function genericMeaning(message: unknown): Meaning {
   return {
     kind: 'gives',
-    text: typeof message === 'object' ? saying(message) : textOf(message),
+    text: typeof message === 'object' ? messageText(message) : textOf(message),
     fields: fieldTexts(message),
   }
 }
@@ -71,15 +71,15 @@ function fieldsOf(state: unknown): [name: string, value: unknown][] {
   return typeof state === 'object' && state !== null ? Object.entries(state) : []
 }
 
-/** `{ type: 'put', request: 1, value: 'A' }` says `put A (request 1)`. */
-function saying(message: unknown): string {
+/** Formats `{ type: 'put', request: 1, value: 'A' }` as `put A (request 1)`. */
+function messageText(message: unknown): string {
   const fields = fieldsOf(message)
   const isNumber = ([name, value]: (typeof fields)[number]): boolean => name === 'request' && typeof value === 'number'
   const said = fields.filter((field) => !isNumber(field)).map(([, value]) => textOf(value))
   return [...said, ...fields.filter(isNumber).map(([name, value]) => `(${name} ${String(value)})`)].join(' ')
 }
 
-/** As short as it can be: these texts stand in narrow cells. */
+/** Formats a value as briefly as possible, for a narrow cell. */
 function textOf(value: unknown): string {
   if (value === null || value === undefined || value === false || value === '') return ''
   if (Array.isArray(value)) return value.map(textOf).join(', ')

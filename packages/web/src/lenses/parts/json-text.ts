@@ -1,14 +1,14 @@
 import type { Command } from 'synod/internal/core'
 import { jsonOf, type Json } from 'synod/internal/simulator'
 
-/** The value that a command of the simulator holds; empty for none. */
+/** Formats the value of a simulated command. Returns '' if there is no command. */
 export function valueText(command: Command | undefined): string {
   if (command === undefined) return ''
   const value = jsonOf(command)
   return value === undefined ? unnamed(command) : jsonText(value)
 }
 
-/** The values of the model checker are empty: only their authors or numbers tell them apart. */
+/** The model checker's commands are empty, and differ only in their origin or sequence number. */
 export function unnamed({ origin, sequence }: Command): string {
   return origin === '' ? `value ${sequence}` : `${origin}’s`
 }

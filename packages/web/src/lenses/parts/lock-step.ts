@@ -99,9 +99,9 @@ function lockStepLens<State, Message>(
       if (message.type === 'begin') return { kind: 'other', text: 'begin' }
       return meaningOf({ ...own.relayed(message.message), round: message.round })
     },
-    tell: (id, now, before, past) => {
+    narrate: (id, now, before, past) => {
       if (now.round === 0 || before === undefined) return []
-      const first: readonly Event[] = past.isNew('begin') ? [begun(id)] : []
+      const first: readonly Event[] = past.isNew('begin') ? [started(id)] : []
       return [...first, ...events(id, now, before, own.rule)]
     },
     describe: inputText,
@@ -110,12 +110,12 @@ function lockStepLens<State, Message>(
   }
 }
 
-function begun(id: NodeId): Event {
+function started(id: NodeId): Event {
   return {
     phrase: phrase`${[id]} begins the first round`,
     why: phrase`A round is long enough for every message to arrive. Tolerating f traitors takes f + 1 rounds.`,
     tone: 'asks',
-    isTurn: true,
+    isKeyEvent: true,
   }
 }
 
@@ -129,7 +129,7 @@ function events(id: NodeId, now: LockStepLook, before: LockStepLook, rule: strin
             phrase: phrase`${[id]} decides ${now.decision}`,
             why: phrase`${rule}`,
             tone: 'leads',
-            isTurn: true,
+            isKeyEvent: true,
           } as const,
         ]
       : []),

@@ -30,5 +30,5 @@ export function decision(
   why: Phrase,
 ): readonly Event[] {
   if (now.decided === '' || now.decided === before?.decided) return []
-  return [{ phrase: phrase`${[id]} decides ${now.decided}`, why, tone: 'leads', isTurn: past.isNew('decision') }]
+  return [{ phrase: phrase`${[id]} decides ${now.decided}`, why, tone: 'leads', isKeyEvent: past.isNew('decision') }]
 }

@@ -21,14 +21,14 @@ export function suspicions(id: NodeId, now: readonly NodeId[], before: readonly 
       phrase: phrase`${[id]} suspects ${added}`,
       why: phrase`No sign of life arrived in time. A detector cannot tell a crash from a slow link.`,
       tone: 'broken',
-      isTurn: true,
+      isKeyEvent: true,
     })
   if (removed.length > 0)
     events.push({
       phrase: phrase`${[id]} no longer suspects ${removed}`,
       why: phrase`A suspicion is only a guess. It is withdrawn on a new sign of life, and forgotten in a restart.`,
       tone: 'calm',
-      isTurn: true,
+      isKeyEvent: true,
     })
   return events
 }

@@ -3,7 +3,7 @@ import type { ChainLook, ShownBlock } from '../../lenses/parts/blockchain.ts'
 import { lastLookAt, type Recorded } from '../../recording/recording.ts'
 import { firstAfter, timeOf } from '../../recording/sorted.ts'
 
-/** A block, and what all members together make of it. */
+/** A block, with its status across all members. */
 export interface TreeBlock extends ShownBlock {
   /** `firm`: at least one member has decided it. `discarded`: it is in no member's chain. */
   status: 'firm' | 'open' | 'secret' | 'discarded'
@@ -24,18 +24,18 @@ export interface Placed {
 export type Tree = ReadonlyMap<string, TreeBlock>
 
 /** Limits the work per frame in a long run. */
-const sightsMax = 80
+const samplesMax = 80
 /** Payments deeper than this no longer keep their block in view. */
 const paymentDepthMax = 20
 
 /** The recent blocks of all members at a moment, by key, in the order in which they appeared. */
 export function treeAt(record: Recorded, at: number): Tree {
   const tree = new Map<string, TreeBlock>()
-  const sights = record.members.flatMap((id) => {
-    const end = firstAfter(record.sights(id), at, timeOf)
-    return record.sights(id).slice(Math.max(0, end - sightsMax), end)
+  const samples = record.members.flatMap((id) => {
+    const end = firstAfter(record.samples(id), at, timeOf)
+    return record.samples(id).slice(Math.max(0, end - samplesMax), end)
   })
-  for (const { look } of sights.toSorted((a, b) => a.at - b.at)) {
+  for (const { look } of samples.toSorted((a, b) => a.at - b.at)) {
     const { blocks = [], rivals = [] } = (look ?? {}) as Partial<ChainLook>
     for (const block of [...blocks, ...rivals])
       if (!tree.has(block.key)) tree.set(block.key, { ...block, status: 'discarded', tips: [], mark: undefined })

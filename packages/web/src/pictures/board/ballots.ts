@@ -22,7 +22,7 @@ export function compareBallots(one: string, other: string): number {
 
 /** A member's looks up to a moment, oldest first. */
 export function looksUntil(record: Recorded, id: NodeId, until: number): readonly PaxosLook[] {
-  return record.sights(id).flatMap(({ at, look }) => (at <= until && look !== undefined ? [look as PaxosLook] : []))
+  return record.samples(id).flatMap(({ at, look }) => (at <= until && look !== undefined ? [look as PaxosLook] : []))
 }
 
 /** The value that a member was last asked to propose. The member itself forgets it when it decides or crashes. */

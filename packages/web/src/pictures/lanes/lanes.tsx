@@ -48,7 +48,7 @@ const lostAt = { down: 0.72, up: 0.36 }
 
 /** A message, as far as it has traveled. It ends in a dot while in flight, and in a cross if it was lost. */
 export function Arrow({ record, at, message, from: [x1, y1], to: [x2, y2] }: ArrowProps): JSX.Element {
-  const { sent, arrives = sent + record.pace } = message
+  const { sent, arrives = sent + record.typicalLatency } = message
   const isLost = message.arrives === undefined || message.isMissed
   const end = isLost ? lostAt[y2 > y1 ? 'down' : 'up'] : 1
   const traveled = at >= arrives ? end : Math.min(end, (at - sent) / (arrives - sent))

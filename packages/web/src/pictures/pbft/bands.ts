@@ -37,7 +37,9 @@ export function progressAt(record: Recorded, at: number): Progress {
   const looks = members.flatMap((id) => (lastLookAt(record, id, at) as PbftLook | undefined) ?? [])
   const honest = members.filter((id) => !liars.includes(id))
   // The delay leaves time to see the complete certificates.
-  const executed = honest.map((id) => (lastLookAt(record, id, at - record.pace) as PbftLook | undefined)?.executed ?? 0)
+  const executed = honest.map(
+    (id) => (lastLookAt(record, id, at - record.typicalLatency) as PbftLook | undefined)?.executed ?? 0,
+  )
   const numbered = looks.flatMap(({ slots }) => slots.filter(({ accepted }) => accepted).map((slot) => slot.sequence))
   const last = Math.max(1, ...executed, ...numbered)
   const sequence = Math.min(last, 1 + (executed.toSorted((a, b) => b - a)[quorum - 1] ?? last))
@@ -58,9 +60,9 @@ export function progressAt(record: Recorded, at: number): Progress {
 
 function requestsAt(record: Recorded, at: number, sequence: number): ReadonlyMap<string, string> {
   const requests = new Map<string, string>()
-  for (const sights of record.members.map((id) => record.sights(id))) {
-    const end = firstAfter(sights, at, timeOf)
-    for (const { look } of sights.slice(Math.max(0, end - searched), end)) {
+  for (const samples of record.members.map((id) => record.samples(id))) {
+    const end = firstAfter(samples, at, timeOf)
+    for (const { look } of samples.slice(Math.max(0, end - searched), end)) {
       const accepted = (look as PbftLook | undefined)?.slots.find((slot) => slot.sequence === sequence)?.accepted
       if (accepted !== undefined) requests.set(accepted.digest, accepted.text)
     }

@@ -4,7 +4,7 @@ import type { Recorded } from '../recording/recording.ts'
 const sliceTime = 16
 
 /** A run that is being simulated up to the time `to`. */
-export interface Journey {
+export interface Seek {
   readonly record: Recorded
   readonly to: number
   /** The time at which this simulation started. */
@@ -15,15 +15,15 @@ export interface Journey {
  * Simulates a run in slices, so that the page stays responsive. Stops at the target time, at the end of the run, or when
  * `isFound` returns true or `isWanted` returns false after a slice. The first slice runs synchronously.
  */
-export async function playOn(
-  { record, to }: Journey,
+export async function simulateInSlices(
+  { record, to }: Seek,
   isWanted: () => boolean,
   isFound: () => boolean = () => false,
 ): Promise<void> {
   const isThere = (): boolean => record.isOver || record.now >= to
   while (!isThere() && !isFound()) {
     const end = performance.now() + sliceTime
-    while (!isThere() && performance.now() < end) record.advance(Math.min(to, record.now + record.pace / 4))
+    while (!isThere() && performance.now() < end) record.advance(Math.min(to, record.now + record.typicalLatency / 4))
     if (isThere()) return
     await nextTask()
     if (!isWanted()) return

@@ -4,7 +4,7 @@ import { lookAt, type Recorded } from './recording.ts'
 import { latest } from './sorted.ts'
 
 /** How many members can work together at a moment, and how many must. */
-export interface Strength {
+export interface QuorumStatus {
   readonly members: number
   /** The size of the largest group of honest, running members that can reach each other. */
   readonly together: number
@@ -12,7 +12,7 @@ export interface Strength {
 }
 
 /** Returns undefined if the protocol has no quorums of a known size. */
-export function strengthAt(record: Recorded, at: number): Strength | undefined {
+export function quorumStatusAt(record: Recorded, at: number): QuorumStatus | undefined {
   const { plan, lens, liars } = record
   if (plan === undefined || lens.quorum === undefined) return undefined
   const voters = votersAt(record, at) ?? plan.nodes
@@ -34,7 +34,7 @@ function rank(role: string): number {
 }
 
 /** Whether the members can still decide anything, and how many may fail. */
-export function strengthText({ members, together, needed }: Strength): string {
+export function quorumStatusText({ members, together, needed }: QuorumStatus): string {
   const rule = `${needed} of ${members} must work together`
   if (together < needed)
     return `Stopped: ${rule}, ${together === 0 ? 'but none is running' : `but only ${together} can`}.`
