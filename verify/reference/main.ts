@@ -1,7 +1,48 @@
 import { spawnSync } from 'node:child_process'
-import { statSync } from 'node:fs'
+import { statSync, existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { findPublished, publishedData } from './published-data.ts'
+
+/** Published data with which Synod's results are compared. The project does not contain it: the user names a folder. */
+interface PublishedData {
+  /** `NAME.reference.test.ts` compares Synod with it. */
+  readonly name: string
+  readonly what: string
+  /** Paths in the folder. If one is missing, there is nothing to compare with. */
+  readonly files: readonly string[]
+}
+
+const publishedData: readonly PublishedData[] = [
+  {
+    name: 'interfaces',
+    what: "etcd's and gRPC's interface files",
+    files: ['etcd/api/etcdserverpb/rpc.proto', 'grpc/health/v1/health.proto'],
+  },
+  { name: 'quorum', what: "etcd's quorum test cases", files: ['etcd-raft/quorum'] },
+  {
+    name: 'histories',
+    what: "Porcupine's and Jepsen's histories",
+    files: ['jepsen-etcd/expected.tsv', 'linearizability', 'porcupine-cases/cases.json'],
+  },
+  {
+    name: 'bitcoin',
+    what: "Bitcoin's first blocks, a fork, a proof, and 436 checkpoints",
+    files: ['bitcoin/facts.json', 'bitcoin/btcd', 'bitcoin/bcoin', 'bitcoin/bitcoinj'],
+  },
+  { name: 'state-counts', what: 'state counts of known models', files: ['state-counts/counts.json'] },
+  { name: 'fork-choice', what: "Lighthouse's fork choice test cases", files: ['fork-choice/votes.json'] },
+  { name: 'ed25519', what: 'Ed25519 edge cases', files: ['ed25519-speccheck/cases.json'] },
+  { name: 'slashing', what: "Lighthouse's slashing test cases", files: ['slashing/evidence.json'] },
+]
+
+/** Finds for each data set the first folder that has all of its files. */
+function findPublished(folders: readonly string[]): Record<string, string> {
+  return Object.fromEntries(
+    publishedData.flatMap(({ name, files }) => {
+      const folder = folders.find((one) => files.every((file) => existsSync(join(one, file))))
+      return folder === undefined ? [] : [[name, folder]]
+    }),
+  )
+}
 
 const usage = `Usage: npm run reference -- FOLDER [FOLDER ...]
 

@@ -1,14 +1,13 @@
 import type { Command } from 'commander'
-import { addCommand } from '../cli/add-command.ts'
-import type { Done } from '../cli/add-command.ts'
+import { addCommand, type Done } from '../cli/add-command.ts'
 import { whole } from '../config/options.ts'
-import { addChain } from './chain/program.ts'
+import { addAttack } from './chain/attack-program.ts'
+import { addDev } from './chain/dev-program.ts'
+import { addVerify } from './chain/verify-program.ts'
 import type { CheckOptions } from './check/check.ts'
-import { exploreSettings } from './explore/settings.ts'
-import type { ExploreOptions } from './explore/settings.ts'
-import { simulateHelp, simulateSettings } from './simulate/settings.ts'
+import { exploreSettings, type ExploreOptions } from './explore/settings.ts'
 import type { PlayOptions } from './play/play.ts'
-import type { SimulateOptions } from './simulate/settings.ts'
+import { simulateHelp, simulateSettings, type SimulateOptions } from './simulate/settings.ts'
 
 /** Adds the commands that test protocols and histories. Their code is loaded only when they run. */
 export function addLab(program: Command, done: Done): void {
@@ -127,4 +126,12 @@ Examples:
     .action(async (file: string, options: CheckOptions) =>
       done(await (await import('./check/check.ts')).checkFile(file, options)),
     )
+}
+
+/** Adds the blockchain commands. */
+function addChain(program: Command, done: Done): void {
+  const chain = program.command('chain').description('Verify, attack and run blockchains.').exitOverride()
+  addVerify(chain, done)
+  addAttack(chain, done)
+  addDev(chain, done)
 }

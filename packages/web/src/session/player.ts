@@ -2,11 +2,11 @@ import type { Picture } from '../pictures/picture.ts'
 import type { Record } from '../recording/recorder.ts'
 import type { Recorded } from '../recording/recording.ts'
 import type { SwitchedPlan } from '../recording/rule-switch.ts'
+import { timeOf } from '../recording/sorted.ts'
 import { until } from './edits.ts'
-import { momentsOf, keyEventTimes } from './moments.ts'
-import { simulateInSlices, type Seek } from './slices.ts'
 import type { StartedRun } from './runs.ts'
 import { Scale } from './scale.ts'
+import { simulateInSlices, type Seek } from './slices.ts'
 
 /** The simulation stays this many milliseconds ahead of the picture, so that the timeline can show what comes next. */
 const ahead = 120
@@ -157,4 +157,18 @@ export class Player {
     await ended.finish()
     return ended.artefact()
   }
+}
+
+/** The times at which something visible happens, in order: messages, client requests and events. */
+function momentsOf({ messages, calls, story }: Recorded): readonly number[] {
+  const moments = story.map(timeOf)
+  for (const { kind, sent, arrives = sent } of messages)
+    if (kind !== 'beat' && kind !== 'other') moments.push(sent, arrives)
+  for (const { at, ended } of calls) moments.push(at, ended?.at ?? at)
+  return moments.toSorted((a, b) => a - b)
+}
+
+/** The times of the key events. */
+function keyEventTimes({ story }: Recorded): readonly number[] {
+  return story.filter(({ isKeyEvent }) => isKeyEvent === true).map(timeOf)
 }

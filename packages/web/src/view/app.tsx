@@ -1,13 +1,14 @@
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import type { Session } from '../session/session.ts'
+import type { Seek } from '../session/slices.ts'
 import type { Change } from './change.ts'
 import { FreePlay } from './free-play.tsx'
 import { FrontPage } from './front-page.tsx'
 import { Help } from './help.tsx'
 import { onKey } from './keys.ts'
 import { LessonPage } from './lesson-page.tsx'
-import { Progress } from './progress.tsx'
+import { momentText } from './moment-text.ts'
 import { TopBar } from './top-bar.tsx'
 
 /** With reduced motion, a playing run jumps from one moment to the next at this interval, in milliseconds. */
@@ -60,5 +61,17 @@ export function App({ session, isStarting }: { readonly session: Session; readon
       <Progress seek={session.seek} />
       {session.isHelpOpen && <Help close={() => change(() => void (session.isHelpOpen = false))} />}
     </>
+  )
+}
+
+/** Shows the progress of a simulation. The style sheet delays it, so that short ones show nothing. */
+function Progress({ seek }: { readonly seek: Seek | undefined }): JSX.Element | null {
+  if (seek === undefined) return null
+  const { record, from, to } = seek
+  return (
+    <label class="progress" role="status">
+      Simulating up to {momentText(record, to)}
+      <progress max={to - from} value={record.now - from} />
+    </label>
   )
 }

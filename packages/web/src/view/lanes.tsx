@@ -1,11 +1,12 @@
-import type { JSX } from 'preact'
+import type { JSX, ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { isFrozen } from '../recording/faults.ts'
+import type { Message } from '../recording/message.ts'
 import { lookAt } from '../recording/recording.ts'
 import type { Player } from '../session/player.ts'
-import { axisHeight, clientsHeight, LanesGeometry } from './lanes-geometry.ts'
+import { axisHeight, clientsHeight, LanesGeometry, type Point } from './lanes-geometry.ts'
 import { colorNames, LanesPainter, type Colors } from './lanes-painter.ts'
-import { Pointed } from './pointed.tsx'
+import { transitText } from './moment-text.ts'
 
 const laneHeight = 44
 
@@ -92,4 +93,48 @@ function fit(canvas: HTMLCanvasElement, width: number, height: number): void {
   canvas.width = wide
   canvas.height = high
   canvas.style.height = `${height}px`
+}
+
+interface PointedProps {
+  readonly lanes: LanesGeometry
+  readonly goTo: (time: number) => void
+  readonly children: ComponentChildren
+}
+
+/** Makes the timeline interactive: a click goes to that moment, and hovering describes a message. */
+function Pointed({ lanes, goTo, children }: PointedProps): JSX.Element {
+  const [pointer, setPointer] = useState<Point>()
+  const message = pointer === undefined ? undefined : lanes.messageAt(pointer)
+  return (
+    <div
+      class="canvas"
+      onClick={({ offsetX }) => goTo(lanes.timeAt(offsetX))}
+      onPointerMove={({ offsetX, offsetY }) => setPointer([offsetX, offsetY])}
+      onPointerLeave={() => setPointer(undefined)}
+    >
+      {children}
+      {pointer !== undefined && message !== undefined && <Hint message={message} at={pointer} lanes={lanes} />}
+    </div>
+  )
+}
+
+function Hint({
+  message,
+  at: [x, y],
+  lanes: { view },
+}: {
+  readonly message: Message
+  readonly at: Point
+  readonly lanes: LanesGeometry
+}): JSX.Element {
+  const { width, record } = view
+  const { from, to, text } = message
+  // Keep the tooltip within the timeline.
+  const side = x > width / 2 ? { right: width - x + 12 } : { left: x + 12 }
+  return (
+    <p class="hint" aria-hidden="true" style={{ top: y + 12, ...side }}>
+      <b>{from === to ? from : `${from} → ${to}`}</b> {text === '' ? 'heartbeat' : text}
+      <small>{transitText(record, message)}</small>
+    </p>
+  )
 }

@@ -1,35 +1,33 @@
-import { isExploration } from 'synod/internal/explorer'
-import { counted } from 'synod/internal/simulator'
-import type { Artefact } from 'synod/internal/simulator'
 import { writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { extname } from 'node:path'
+import { isExploration } from 'synod/internal/explorer'
+import { counted, type Artefact } from 'synod/internal/simulator'
+import { checkWritable } from '../../cli/check-writable.ts'
+import { Interruption } from '../../cli/interruption.ts'
+import { printableLines, printJson, printLine } from '../../cli/output.ts'
+import { ProgressLine } from '../../cli/progress-line.ts'
+import { quoted } from '../../cli/shell.ts'
 import { exitCodes, UsageError } from '../../config/exit.ts'
+import { readText } from '../../config/input.ts'
 import { threadProgram } from '../../config/package-files.ts'
 import { explorationIn } from '../explore/artefact.ts'
 import { replayExploration } from '../explore/replay.ts'
-import { readText } from '../../config/input.ts'
-import { printableLines, printJson, printLine } from '../../cli/output.ts'
-import { quoted } from '../../cli/shell.ts'
-import { checkWritable } from '../../cli/check-writable.ts'
 import { artefactIn, checkFree } from './artefact-file.ts'
 import { campaign, type SeedRange, type Finding } from './campaign.ts'
 import { Coverage } from './coverage.ts'
 import { plotOf } from './figures-plot.ts'
 import { saveFailure, savedFailureJson, savedFailureText, replayCommand, type SavedFailure } from './finding.ts'
-import { Interruption } from '../../cli/interruption.ts'
 import { checkPlan } from './plan-shape.ts'
-import { ProgressLine } from '../../cli/progress-line.ts'
 import { findProtocol, type Protocol } from './protocols.ts'
 import { replay } from './replay.ts'
 import { readScenario, type Scenario } from './scenario.ts'
 import { simulateServer } from './server.ts'
-import type { SimulateOptions } from './settings.ts'
-import { shareOf } from './share.ts'
-import { fullTimelineText, endingText, eventsText, headingText, violationText } from './timeline.ts'
+import { type SimulateOptions, seedMax } from './settings.ts'
 import { overlapWarning, progressText, summaryJson, summaryText } from './summary.ts'
 import type { Result } from './tasks.ts'
 import { Thread } from './thread.ts'
+import { fullTimelineText, endingText, eventsText, headingText, violationText } from './timeline.ts'
 
 /** The command's dependencies. Tests substitute faulty protocols. */
 export interface SimulateEnvironment {
@@ -274,4 +272,22 @@ function findingJson(
     ...(saved === undefined ? {} : savedFailureJson(saved)),
     replay: replayHint,
   }
+}
+
+/**
+ * Converts one machine's share of a campaign to `--seed` and `--seeds`, so that a job scheduler needs no arithmetic:
+ * `--seed-index 3 --seed-count 1000` means seeds 3001 to 4000. Throws `UsageError`.
+ */
+function shareOf(options: SimulateOptions): SimulateOptions {
+  const { seedIndex, seedCount, seeds, ...others } = options
+  if (seedIndex === undefined && seedCount === undefined) return options
+  if (seedIndex === undefined || seedCount === undefined)
+    throw new UsageError('--seed-index and --seed-count must be used together')
+  if (seeds !== undefined) throw new UsageError('--seeds cannot be combined with --seed-count: omit --seeds')
+  const first = (options.seed ?? 1) + seedIndex * seedCount
+  if (first + seedCount - 1 > seedMax)
+    throw new UsageError(
+      `--seed-index ${seedIndex} with --seed-count ${seedCount} ends at seed ${first + seedCount - 1}, beyond the last seed, ${seedMax}`,
+    )
+  return { ...others, seed: first, seeds: seedCount }
 }

@@ -1,15 +1,14 @@
+import { createPrivateKey, createPublicKey, hash, type KeyObject } from 'node:crypto'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { present } from 'synod/internal/core'
-import { createDirectory, HaltedAtStart, StartFailed, withResolvers } from 'synod/internal/runtime'
+import { present, type Signs } from 'synod/internal/core'
+import { createDirectory, HaltedAtStart, StartFailed, withResolvers, Ed25519Signatures } from 'synod/internal/runtime'
 import { guarded } from '../../../cli/dev/dev-directory.ts'
 import { onStopSignals } from '../../../cli/stop-signals.ts'
 import { CommandError, exitCodes, messageOf } from '../../../config/exit.ts'
 import type { ChainEngineName } from './engine-names.ts'
-import { chainEngines } from './engines.ts'
-import type { ChainSettings, MemberSettings } from './engines.ts'
-import { playKeys } from './play-money.ts'
+import { chainEngines, type ChainSettings, type MemberSettings } from './engines.ts'
 import { ChainSession } from './session.ts'
 import { Terminal } from './terminal.ts'
 
@@ -136,4 +135,19 @@ function fieldsIn(text: string): Readonly<Record<string, unknown>> {
     if (error instanceof SyntaxError) return {}
     throw error
   }
+}
+
+/** The PKCS #8 prefix of an Ed25519 private key. The 32-byte seed follows it. */
+const keyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
+
+/** Derives a key from each name. Anyone can therefore sign for any account, so there is no secret to keep. */
+function playKeys(names: readonly string[]): ReadonlyMap<string, Signs> {
+  const keys = names.map((name) => [name, playKey(name)] as const)
+  const publicKeys = Object.fromEntries(keys.map(([name, key]) => [name, createPublicKey(key)]))
+  return new Map(keys.map(([name, key]) => [name, new Ed25519Signatures(key, publicKeys)]))
+}
+
+function playKey(name: string): KeyObject {
+  const seed = hash('sha256', `synod chain dev ${name}`, 'buffer')
+  return createPrivateKey({ key: Buffer.concat([keyPrefix, seed]), format: 'der', type: 'pkcs8' })
 }
