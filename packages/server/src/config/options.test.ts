@@ -56,7 +56,7 @@ test('a boolean flag may have an explicit value, which overrides the environment
   expect(settings(['--insecure-peers=true'], {})).toMatchObject({ insecurePeers: true })
   expect(settings(['--insecure-peers=false'], env)).toMatchObject({ insecurePeers: false })
   expect(settings(['--insecure-peers'], { SYNOD_INSECURE_PEERS: 'false' })).toMatchObject({ insecurePeers: true })
-  // A value, and what stands after the last flag.
+  // A flag's value, and the arguments after the last flag.
   expect(settings(['--name=true'], {})).toMatchObject({ name: 'true' })
   const root = new Command().option('--prefix')
   expect(writtenOut(['get', '--prefix=true', '--', '--prefix=true'], root)).toEqual([

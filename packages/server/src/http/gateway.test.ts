@@ -76,7 +76,7 @@ describe('the gateway', () => {
       text: '{"code":16,"message":"etcdserver: invalid auth token"}',
     })
     expect(seen).toEqual(['abc.7', 'true', undefined, '/etcdserverpb.KV/Put'])
-    // What is not among the routes is not here yet.
+    // A method without a route is not implemented.
     expect((await askHttp(port, 'POST', '/v3/kv/range', put)).status).toBe(501)
     await web.drain(0)
     server.close()

@@ -346,7 +346,7 @@ describe('a file saved by etcd', () => {
     expect([found.machine.store.revision, found.machine.store.compacted]).toEqual([1014, 1014])
     expect(valueOf(found, 'changed')).toEqual(['4'])
     expect(valueOf(found, 'changed', 14)).toMatch('compacted')
-    // What it saves can be read again, by etcd too.
+    // Both Synod and etcd can read the snapshot that it saves.
     expect((await read(saved(found.machine.store))).machine.store.revision).toBe(1014)
   })
 })

@@ -12,7 +12,7 @@ const remove = (key: string, end = ''): Json => ({ requestDeleteRange: { key: by
 const nested = (...success: Json[]): Json => ({ requestTxn: { success } })
 const compacted = { error: { code: 11, message: 'etcdserver: mvcc: required revision has been compacted' } }
 
-test('what etcd accepts is accepted, and what it refuses is refused', async () => {
+test('the same transactions are accepted and refused as in etcd', async () => {
   const node = await new RealNode().start()
   onTestFinished(() => node.stop())
   const client = new EtcdClient(node.port)

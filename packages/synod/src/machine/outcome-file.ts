@@ -48,7 +48,7 @@ export class OutcomeFile {
   private readonly ports: OutcomePorts
   private readonly halt: (reason: Halt) => void
   private readonly out = new Writer(256)
-  /** Where the last record begins, and the checksum before it. undefined: the whole file must be written. */
+  /** Where the last record begins, and the checksum before it. Undefined if the whole file must be written. */
   private end: { readonly offset: number; readonly checksum: number } | undefined
   private unwritten: number[] = []
   private isWritten = true

@@ -5,7 +5,7 @@ import type { Role } from './sql-rules.ts'
 
 const [full, corruptIndex] = [13, 779]
 
-/** The questions that tell a fault of the disk from a statement's own error. */
+/** The checks that distinguish a disk fault from a statement's own error. */
 export type Disk = Pick<Medium, 'mayLackSpace' | 'verifyAll'>
 
 /**

@@ -47,7 +47,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   readonly ids: readonly NodeId[]
   private readonly make: (env: Environment<Message, Durable> & Decides, ids: readonly NodeId[]) => P
   private readonly options: ManualWorldOptions
-  private readonly places = new Map<NodeId, Place<P, Message, Durable>>()
+  private readonly slots = new Map<NodeId, NodeSlot<P, Message, Durable>>()
 
   constructor(
     ids: readonly NodeId[],
@@ -57,43 +57,43 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     this.ids = ids
     this.make = make
     this.options = options
-    for (const id of ids) this.places.set(id, { up: undefined, durable: [], unsynced: [], held: [], timers: new Map() })
+    for (const id of ids) this.slots.set(id, { up: undefined, durable: [], unsynced: [], held: [], timers: new Map() })
     for (const id of ids) this.start(id)
   }
 
   /** Restarts a crashed node from the records on its disk. */
   start(id: NodeId): void {
-    const place = this.place(id)
-    assert(place.up === undefined, `${id} is down`)
-    const protocol = this.make(this.environment(id, place), this.ids)
-    for (const record of place.durable) protocol.restore(record)
-    place.up = protocol
+    const slot = this.slot(id)
+    assert(slot.up === undefined, `${id} is down`)
+    const protocol = this.make(this.environment(id, slot), this.ids)
+    for (const record of slot.durable) protocol.restore(record)
+    slot.up = protocol
     this.act(id, () => protocol.start())
   }
 
   /** Cuts a node's power. It loses its unsynced records, its timers, and its messages to itself. */
   crash(id: NodeId): void {
-    const place = this.place(id)
-    place.up = undefined
-    place.unsynced = []
-    place.held = []
-    place.timers.clear()
+    const slot = this.slot(id)
+    slot.up = undefined
+    slot.unsynced = []
+    slot.held = []
+    slot.timers.clear()
     const rest = this.underWay.filter(({ from, to }) => from !== id || to !== id)
     this.underWay.splice(0, this.underWay.length, ...rest)
   }
 
   /** Returns the node's durable records. */
   disk(id: NodeId): readonly Durable[] {
-    return this.place(id).durable
+    return this.slot(id).durable
   }
 
   isUp(id: NodeId): boolean {
-    return this.place(id).up !== undefined
+    return this.slot(id).up !== undefined
   }
 
   /** Returns the node's protocol instance. Throws if the node is down. */
   node(id: NodeId): P {
-    return present(this.place(id).up, `${id} is up`)
+    return present(this.slot(id).up, `${id} is up`)
   }
 
   /** Calls an input method on a node. */
@@ -103,32 +103,32 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Returns the names of the node's timers that are set. */
   timers(id: NodeId): readonly TimerName[] {
-    return [...this.place(id).timers.keys()].toSorted()
+    return [...this.slot(id).timers.keys()].toSorted()
   }
 
   /** Returns the delay range with which a timer was set, or undefined if it is not set. */
   wait(id: NodeId, timer: TimerName): Wait | undefined {
-    return this.place(id).timers.get(timer)
+    return this.slot(id).timers.get(timer)
   }
 
   /** Fires a timer. Throws if it is not set. */
   fire(id: NodeId, timer: TimerName): void {
-    const { timers } = this.place(id)
+    const { timers } = this.slot(id)
     assert(timers.delete(timer), `${id} has armed ${timer}`)
     this.act(id, () => this.node(id).timeout(timer))
   }
 
   /** Makes the node's records durable, and releases the messages that were waiting for them. */
   sync(id: NodeId): void {
-    const place = this.place(id)
-    place.durable.push(...place.unsynced.splice(0))
-    this.underWay.push(...place.held.splice(0))
+    const slot = this.slot(id)
+    slot.durable.push(...slot.unsynced.splice(0))
+    this.underWay.push(...slot.held.splice(0))
   }
 
   /** Delivers a message from `underWay`. It is dropped if the recipient is down. */
   deliver(one: UnderWay<Message>): void {
     this.take(one)
-    const { up } = this.place(one.to)
+    const { up } = this.slot(one.to)
     if (up !== undefined) this.act(one.to, () => up.receive(one.message, one.from))
   }
 
@@ -144,7 +144,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   private take(one: UnderWay<Message>): void {
     const at = this.underWay.indexOf(one)
-    assert(at >= 0, 'the message is under way')
+    assert(at >= 0, 'the message is in flight')
     this.underWay.splice(at, 1)
   }
 
@@ -153,21 +153,21 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     if (this.options.disks !== 'by hand') this.sync(id)
   }
 
-  private place(id: NodeId): Place<P, Message, Durable> {
-    return present(this.places.get(id), `${id} takes part`)
+  private slot(id: NodeId): NodeSlot<P, Message, Durable> {
+    return present(this.slots.get(id), `${id} takes part`)
   }
 
-  private environment(id: NodeId, place: Place<P, Message, Durable>): Environment<Message, Durable> & Decides {
+  private environment(id: NodeId, slot: NodeSlot<P, Message, Durable>): Environment<Message, Durable> & Decides {
     return {
       self: id,
-      persist: (record) => void place.unsynced.push(record),
+      persist: (record) => void slot.unsynced.push(record),
       send: (to, message) => {
-        const isHeld = place.unsynced.length > 0
-        ;(isHeld ? place.held : this.underWay).push({ from: id, to, message })
+        const isHeld = slot.unsynced.length > 0
+        ;(isHeld ? slot.held : this.underWay).push({ from: id, to, message })
       },
       sendAhead: (to, message) => void this.underWay.push({ from: id, to, message }),
-      setTimer: (timer, min, max) => void place.timers.set(timer, { min, max }),
-      clearTimer: (timer) => void place.timers.delete(timer),
+      setTimer: (timer, min, max) => void slot.timers.set(timer, { min, max }),
+      clearTimer: (timer) => void slot.timers.delete(timer),
       choose: (alternatives) => this.options.coin?.(id, alternatives) ?? 0,
       decide: (index, term, command) => void this.decided.push({ id, index, term, command }),
     }
@@ -180,7 +180,7 @@ interface Wait {
 }
 
 /** One node, whether it is up or down. */
-interface Place<P, Message, Durable> {
+interface NodeSlot<P, Message, Durable> {
   up: P | undefined
   readonly durable: Durable[]
   unsynced: Durable[]

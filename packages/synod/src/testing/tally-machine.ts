@@ -68,7 +68,7 @@ export class TallyMachine implements StateMachine<TallyContext> {
   }
 }
 
-/** One operation: a number. */
+/** Encodes a number as an operation. */
 export function tallyOperation(value: number): Uint8Array {
   const bytes = new Uint8Array(4)
   new DataView(bytes.buffer).setUint32(0, value, true)

@@ -3,7 +3,7 @@ import type { Member, MemberParts, MembershipChanged } from '../member/index.ts'
 import { MemberWorld, type EngineParts, type MemberWorldOptions } from './member-world.ts'
 import { TallyMachine, tallyOperation, type TallyContext } from './tally-machine.ts'
 
-/** Members with a tally as state machine, and clients that wait for their answers. */
+/** Members with a tally as state machine, and clients that wait for their responses. */
 export class TallyWorld<
   Message,
   Durable,
@@ -44,7 +44,7 @@ export class TallyWorld<
       throw new Error('no member was elected within ten seconds')
   }
 
-  /** Submits an operation, runs the world until it is answered, and returns the result. */
+  /** Submits an operation, runs the world until it completes, and returns the result. */
   put(id: NodeId, value: number, timeout = 20_000): number | Failure | undefined {
     let answer: number | Failure | undefined
     this.present(id).submit(tallyOperation(value), {
@@ -74,7 +74,7 @@ export class TallyWorld<
     return answer
   }
 
-  /** Changes the membership, runs the world until that is answered, and returns the result. */
+  /** Changes the membership, runs the world until the change completes, and returns the result. */
   change(at: NodeId, ...changes: MembershipChange[]): MembershipChanged | Failure | undefined {
     let answer: MembershipChanged | Failure | undefined
     this.present(at).change(changes, (outcome) => (answer = outcome))

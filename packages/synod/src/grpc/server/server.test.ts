@@ -83,7 +83,7 @@ function framed(message: Uint8Array, flag = 0): Buffer {
   return bytes
 }
 
-/** A raw request: `body` as it is, the stream left open with `end: false`. */
+/** Sends `body` unchanged. With `end: false`, the stream stays open. */
 function request(
   client: http2.ClientHttp2Session,
   path: string,
@@ -123,7 +123,7 @@ function request(
   })
 }
 
-test('a unary call is answered with its message and status 0', async () => {
+test('a unary call returns its message and status 0', async () => {
   const { port } = await start()
   const client = session(port)
   for (const path of ['/test.Echo/Echo', '/test.Echo/Later', '/test.Echo/Echo']) {
@@ -133,7 +133,7 @@ test('a unary call is answered with its message and status 0', async () => {
   }
 })
 
-test('many calls of one connection do not mix', async () => {
+test('concurrent calls on one connection each get their own response', async () => {
   const { port } = await start()
   const client = session(port)
   const names = Array.from({ length: 500 }, (_, i) => Buffer.from(`call ${i}`))
@@ -150,7 +150,7 @@ test('a failure carries its code, its text and its trailers', async () => {
   expect(answer.trailers['synod-outcome']).toBe('rejected')
 })
 
-test('a handler that throws is answered 13, logged, and harms no other call', async () => {
+test('an error in a handler is logged and returns code 13, without affecting other calls', async () => {
   const { port } = await start()
   const client = session(port)
   expect(await request(client, '/test.Echo/Throw', framed(Buffer.alloc(0)))).toMatchObject({
@@ -161,7 +161,7 @@ test('a handler that throws is answered 13, logged, and harms no other call', as
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: 0 })
 })
 
-test('metadata, deadline and peer are there for a handler that asks', async () => {
+test('a handler can read the metadata, deadline and peer', async () => {
   const { port } = await start()
   const answer = await request(session(port), '/test.Echo/Meta', framed(Buffer.alloc(0)), {
     token: 'abc',
@@ -174,12 +174,12 @@ test.each([
   ['/test.Echo/Nope', 'unknown method Nope for service test.Echo'],
   ['/nope.Nope/Nope', 'unknown service nope.Nope'],
   ['/nope', 'malformed method name: "/nope"'],
-])('%s is answered with 12', async (path, message) => {
+])('%s fails with code 12', async (path, message) => {
   const { port } = await start()
   expect(await request(session(port), path, framed(Buffer.alloc(0)))).toMatchObject({ status: 200, code: 12, message })
 })
 
-test('a streaming call that is not there is answered at once, though the client has not finished', async () => {
+test('an unknown streaming call fails before the client has finished sending', async () => {
   const { port } = await start()
   const client = session(port)
   const answer = await request(client, '/etcdserverpb.Watch/Watch', framed(Buffer.alloc(10)), {}, false)
@@ -216,14 +216,14 @@ test.each([
     { 'grpc-timeout': '1 hour' },
     { status: 400, code: 13, message: 'malformed grpc-timeout: "1 hour"' },
   ],
-])('%s is refused in so many words', async (_, body, headers, expected) => {
+])('%s is refused with a reason', async (_, body, headers, expected) => {
   const { port } = await start()
   const client = session(port)
   expect(await request(client, '/test.Echo/Echo', body, headers)).toMatchObject(expected)
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(1)))).toMatchObject({ code: 0 })
 })
 
-test('a message up to the limit is taken, a larger one refused with both numbers', async () => {
+test('a message at the limit is accepted, and a larger one is refused with its size and the limit', async () => {
   const { port } = await start()
   const client = session(port)
   const limit = 2 * 1024 * 1024
@@ -234,12 +234,12 @@ test('a message up to the limit is taken, a larger one refused with both numbers
     code: 8,
     message: 'grpc: received message larger than max (2101256 vs. 2097152)',
   })
-  // Once for every megabyte of the windows: what was refused has been given back.
+  // Repeat for every megabyte of the windows, to show that refused bytes are returned to them.
   for (let i = 0; i < 6; i++)
     expect((await request(client, '/test.Echo/Echo', framed(Buffer.alloc(1024 * 1024)))).code).toBe(0)
 })
 
-test('large responses pass through the smallest windows, side by side', async () => {
+test('large responses pass concurrently through the smallest windows', async () => {
   const { port } = await start()
   const client = session(port, { settings: { initialWindowSize: 1000 } })
   const sizes = [300_000, 10, 100_000, 65_536]
@@ -254,7 +254,7 @@ test('large responses pass through the smallest windows, side by side', async ()
   expect(answers.every(({ body }) => body.subarray(5).every((byte) => byte === 7))).toBe(true)
 })
 
-test('windows that shrink below zero stop a response, and go on when they grow', async () => {
+test('a response pauses while its window is negative, and resumes when it grows', async () => {
   const { port } = await start()
   const client = session(port)
   const wanted = Buffer.alloc(4)
@@ -265,7 +265,7 @@ test('windows that shrink below zero stop a response, and go on when they grow',
   expect(answer.body.length).toBe(400_005)
 })
 
-test('a client without a header table gets the same answers', async () => {
+test('a client without a header table gets the same responses', async () => {
   const { port } = await start()
   const client = session(port, { settings: { headerTableSize: 0 } })
   for (let i = 0; i < 3; i++) {
@@ -274,7 +274,7 @@ test('a client without a header table gets the same answers', async () => {
   }
 })
 
-test('a call past its deadline is answered 4, and nothing that comes later', async () => {
+test('a call fails with code 4 at its deadline, and a later response is dropped', async () => {
   const calls: Unary[] = []
   const { port } = await start({
     routes: new Map([['/test.Echo/Keep', { unary: (call: Unary) => void calls.push(call) }]]),
@@ -286,7 +286,7 @@ test('a call past its deadline is answered 4, and nothing that comes later', asy
   calls[0]?.fail(1, 'late')
 })
 
-test('a call that its client gives up is cancelled, and a late answer goes nowhere', async () => {
+test('a client can cancel a call, and a later response is dropped', async () => {
   const calls: Unary[] = []
   const { port } = await start({
     routes: new Map([['/test.Echo/Keep', { unary: (call: Unary) => void calls.push(call) }], ...routes]),
@@ -304,7 +304,7 @@ test('a call that its client gives up is cancelled, and a late answer goes nowhe
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: 0 })
 })
 
-test('draining answers what is in flight, takes nothing new, and ends the connections', async () => {
+test('a drain completes calls in flight, accepts no new ones, and closes the connections', async () => {
   const { server, port } = await start()
   const client = session(port)
   const goaway = new Promise((resolve) => client.once('goaway', resolve))
@@ -317,11 +317,11 @@ test('draining answers what is in flight, takes nothing new, and ends the connec
   expect(server.connections).toBe(0)
   const connected = async (): Promise<unknown> =>
     new Promise((resolve, reject) => net.connect(port, '127.0.0.1', () => resolve('connected')).on('error', reject))
-  // While a test in another thread starts a process, that has a copy of the socket until its program is loaded.
+  // A process that another test is starting holds a copy of the socket until its program is loaded.
   await vi.waitFor(async () => expect(connected()).rejects.toThrow('ECONNREFUSED'))
 })
 
-test('a drain that is not finished in time closes all the same', async () => {
+test('a drain closes the connections after its grace period', async () => {
   const { server, port } = await start()
   const pending = request(session(port), '/test.Echo/Never', framed(Buffer.alloc(0)))
   await request(session(port), '/test.Echo/Echo', framed(Buffer.alloc(0)))
@@ -330,7 +330,7 @@ test('a drain that is not finished in time closes all the same', async () => {
   expect(server.connections).toBe(0)
 })
 
-test('what is not HTTP/2 is told so, or handed over with its first bytes', async () => {
+test('a connection with another protocol gets an error, or is handed over with its first bytes', async () => {
   const get = 'GET /health HTTP/1.1\r\nhost: x\r\n\r\n'
   const ask = (port: number): Promise<string> =>
     new Promise((resolve) => {
@@ -345,7 +345,7 @@ test('what is not HTTP/2 is told so, or handed over with its first bytes', async
   expect(await ask(shared.port)).toBe(`saw ${get}`)
 })
 
-test('an address that is taken rejects', async () => {
+test('listening fails if the address is in use', async () => {
   const { port } = await start()
   const second = serve({ routes, log })
   await expect(second.listen('127.0.0.1', port)).rejects.toThrow('EADDRINUSE')
@@ -364,13 +364,13 @@ function listen(port: number, said: Uint8Array): { socket: net.Socket; closed: P
 
 const settings = Buffer.from('000000040000000000', 'hex')
 
-test('a client that says nothing, or only half of a greeting, is closed', async () => {
+test('a client that sends no preface, or half of one, is disconnected', async () => {
   const { port } = await start({ limits: { handshakeTimeoutMs: 50 } })
   await Promise.all([listen(port, Buffer.alloc(0)).closed, listen(port, preface.subarray(0, 10)).closed])
   expect((await listen(port, preface).closed).toString('latin1')).toContain('no SETTINGS arrived')
 })
 
-test('a client that gives no sign of life is closed; one that answers a PING stays', async () => {
+test('a silent client is disconnected unless it acknowledges a PING', async () => {
   const { server, port } = await start({ limits: { keepaliveIntervalMs: 50, keepaliveTimeoutMs: 50 } })
   const alive = listen(port, Buffer.concat([preface, settings]))
   const pong = Buffer.concat([Buffer.from('000008060100000000', 'hex'), Buffer.alloc(8)])

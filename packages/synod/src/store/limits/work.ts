@@ -81,7 +81,7 @@ function ofLargerBranch({ success, failure }: TxnRequest, amount: (op: RequestOp
 }
 
 /**
- * The work of the checks in `rights.ts`. A user other than root needs permission on every key of a lease. Counting takes
+ * The work of the checks in `permissions.ts`. A non-root user needs permission on every key of a lease. Counting takes
  * time too, so it stops above `most`.
  */
 export function workOfPermissions(store: StoreState, name: string, leaseIds: readonly bigint[], most: number): number {

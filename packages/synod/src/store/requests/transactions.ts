@@ -66,7 +66,7 @@ export class Transactions {
     return path.type === 'error' ? path : this.readPath(path, moment, pairBudget)
   }
 
-  /** Reads a range at a readable revision, or leaves its pairs to the room's reader. */
+  /** Reads a range at a readable revision, or leaves its pairs to the budget's reader. */
   range(request: RangeRequest, moment: Moment, pairBudget: PairBudget): RangeResult | StoreError {
     const { store } = this
     store.tally.ranges++

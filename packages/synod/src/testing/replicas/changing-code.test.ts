@@ -44,7 +44,7 @@ async function simulate<State, Command>(
   })
 }
 
-/** Waits until a member stops, and returns why. The simulation goes on. */
+/** Waits until a member stops, and returns why. The simulation continues. */
 async function stopOf<State, Command>(replicas: Replicas<State, Command>, member: string): Promise<string> {
   const reason = await replicas.replica(member).closed
   replicas.fault = undefined

@@ -3,9 +3,9 @@ import { Rejected, Unknown } from '../../core/index.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 import { isThorough } from '../../../../../scripts/thorough.ts'
 
-// Goal: pitfall G1. A command is applied once, however often it is repeated over crashes, partitions and snapshots, and
-// its proposer gets the answer of that one time. Method: clients add numbers of their own to a list in simulated worlds.
-// `propose` repeats what has no answer, so a command that was applied twice is in the list twice.
+// Goal: pitfall G1. A command is applied once, however often it is retried across crashes, partitions and snapshots,
+// and its proposer gets that result. Method: clients append unique numbers to a list in simulated clusters. `propose`
+// retries commands that get no response, so a command that was applied twice would be in the list twice.
 
 const machine = {
   initial: (): readonly number[] => [],
@@ -14,7 +14,7 @@ const machine = {
 
 const seeds = isThorough ? 40 : 2
 const three = { members: ['a', 'b', 'c'], seeds }
-/** Its runs have many more messages. */
+/** PBFT runs have many more messages. */
 const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 4 } as const
 const settings = [
   { engine: 'raft', ...three } as const,

@@ -5,8 +5,8 @@ import { reply, type Machine } from '../../machine/index.ts'
 import type { EffectDetails } from '../../replicate/index.ts'
 import { simulateReplicas, type SimulateReplicasOptions } from './simulate-replicas.ts'
 
-// Goal: a user's state machine is tested in a few lines, what is wrong with it is found, and an error tells how to see it
-// again. Method: a sound counter, and machines with one mistake each.
+// Goal: the simulation finds the bugs in a user's state machine, and its error says how to reproduce them. Method: a
+// correct counter, and machines with one bug each.
 
 const counter = {
   initial: () => ({ hits: 0 }),
@@ -34,13 +34,13 @@ async function expectSound(setting: Pick<Setting, 'engine' | 'members' | 'seeds'
   })
 }
 
-test('a sound counter loses no hit and counts none twice', async () => expectSound({ seeds: 2 }))
+test('a correct counter loses no hit and counts none twice', async () => expectSound({ seeds: 2 }))
 
-thorough('a sound counter loses no hit and counts none twice with PBFT', async () =>
+thorough('a correct counter loses no hit and counts none twice with PBFT', async () =>
   expectSound({ engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 5 }),
 )
 
-test('an equal seed gives an equal run, and an error names its seed', async () => {
+test('the same seed gives the same run, and an error names its seed', async () => {
   const run = async (): Promise<unknown> =>
     simulateReplicas({ machine: counter, seed: 7 }, async (replicas) => {
       const seen: unknown[] = []
@@ -87,7 +87,7 @@ test.each<[string, Mistake, RegExp]>([
     },
     /`restore` gives another state at the command 5/,
   ],
-])('a machine that %s is found out at its first command', async (_, machine, message) => {
+])('a machine that %s is reported at its first command', async (_, machine, message) => {
   const run = simulateReplicas({ machine, seeds: 1 }, async (replicas) => {
     await replicas.replica().propose(5)
   })
@@ -108,8 +108,8 @@ test('the error of a simulation has the line at which `apply` threw', async () =
   expect(((error.cause as Error).cause as Error).stack).toContain('misspelled')
 })
 
-// Goal: pitfall G9 where a process of its own is wrong, which no other can see in one machine. Method: the third member
-// has another `apply`.
+// Goal: pitfall G9 is detected if only one member's code is wrong, which repeating a command cannot reveal. Method: the
+// third member has a different `apply`.
 test('pitfall G9: the member whose state differs from the majority stops, and says where', async () => {
   let made = 0
   const options = {
@@ -129,7 +129,7 @@ test('pitfall G9: the member whose state differs from the majority stops, and sa
   await expect(run).rejects.toThrow(/^c has stopped: its state at index \d+ differs from the majority’s/)
 })
 
-// Goal: each effect is performed, whichever leader falls. Method: mails, whose ids tell repetitions.
+// Goal: each effect is performed even if leaders fail. Method: send emails, whose IDs reveal duplicates.
 test('effects are performed by the leader, and none is lost with it', async () => {
   const sent = new Map<number, string>()
   const machine = {
@@ -151,7 +151,7 @@ test('effects are performed by the leader, and none is lost with it', async () =
         .replica()
         .propose(`m${i}`)
         .catch((error: unknown) => {
-          // expected, while faults go on
+          // Failures are expected while faults are injected.
           if (!(error instanceof Rejected || error instanceof Unknown)) throw error
           return undefined
         })

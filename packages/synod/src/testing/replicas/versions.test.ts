@@ -43,7 +43,7 @@ const brokenV1 = versioned({
 
 type Replicas = SimulatedReplicas<Log | readonly number[], number, string>
 
-/** Waits until a member stops, and returns why. The simulation goes on. */
+/** Waits until a member stops, and returns why. The simulation continues. */
 async function stopOf(replicas: Replicas, member: string): Promise<unknown> {
   const reason = await replicas.replica(member).closed
   replicas.fault = undefined
