@@ -4,8 +4,6 @@ import { defaultMemberOptions } from '../../src/member/index.ts'
 import { MemberState } from '../../src/member/states.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import { TallyMachine, tallyOperation, type TallyContext } from '../../src/testing/tally-machine.ts'
-import { TallyWorld } from '../../src/testing/tally-world.ts'
-import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
 
 // Goal: each stage of the apply loop is entered and left as states.ts says. Method: simulated clusters in which one
 // follower's state machine blocks, or cannot load a snapshot.
@@ -127,7 +125,7 @@ test('loading a snapshot is retried when no file can be opened', () => {
 })
 
 test('outputs that the state machine causes by calling the member are not left in the backlog', () => {
-  const cluster = new TallyWorld(['a', 'b', 'c', 'd'], pbftParts({}))
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.run(600)
   const member = cluster.present('a')

@@ -1,42 +1,20 @@
 import { describe, expect, it } from 'vitest'
-import { simpleMembership, type NodeId } from '../../src/core/index.ts'
-import { defaultMemberOptions, Member } from '../../src/member/index.ts'
-import { defaultRaftOptions, Raft, raftCodec, type Durable, type Message } from '../../src/protocols/raft/index.ts'
-import { World } from '../../src/simulator/index.ts'
-import { smallMemberOptions } from '../../src/testing/member-world.ts'
-import { fastRaftOptions } from '../../src/testing/raft-world.ts'
-import { TallyMachine, tallyOperation, type TallyContext } from '../../src/testing/tally-machine.ts'
+import { simpleMembership } from '../../src/core/index.ts'
+import { Member } from '../../src/member/index.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a misconfigured initial member accepts corrected settings until it has participated, even if that start is
 // interrupted. After it has participated, it refuses them. Method: real members in a simulation, with crashes.
-
-type Tallier = Member<Message, Durable, TallyContext>
 
 const mistaken = { cluster: '00000000000000c1', voters: ['a', 'x'] }
 const corrected = { cluster: '00000000000000c2', voters: ['a', 'b'] }
 
 /** Each start uses the current value of `settings.now`. */
-function worldWith(settings: { now: typeof mistaken }): World<Tallier> {
-  return new World<Tallier>({
-    seed: 5,
-    nodes: ['a', 'b', 'x'],
-    member: (self, ports, diskId) => {
-      const { cluster, voters } = settings.now
-      const around = { ...defaultMemberOptions, ...smallMemberOptions, introducers: {} }
-      const options = { ...around, self, cluster, membership: simpleMembership(voters), diskId }
-      const raft = { ...defaultRaftOptions, ...fastRaftOptions }
-      const engine = (env: ConstructorParameters<typeof Raft>[0]): Raft => new Raft(env, raft)
-      return new Member({ ports, options, machine: new TallyMachine(), codec: raftCodec, engine })
-    },
+function worldWith(settings: { now: typeof mistaken }): TallyCluster {
+  return new TallyCluster({ seed: 5, nodes: ['a', 'b', 'x'] }, (parts) => {
+    const { cluster, voters } = settings.now
+    return new Member({ ...parts, options: { ...parts.options, cluster, membership: simpleMembership(voters) } })
   })
-}
-
-function isPut(world: World<Tallier>, id: NodeId): boolean {
-  let isDone = false
-  const ignore = (): void => {}
-  world.node(id).member?.submit(tallyOperation(1), { applied: () => (isDone = true), failed: ignore, readable: ignore })
-  world.run(10_000, () => isDone)
-  return isDone
 }
 
 describe('an initial member with changed settings', () => {
@@ -56,7 +34,7 @@ describe('an initial member with changed settings', () => {
       for (const id of corrected.voters) world.start(id)
       world.run(3000)
       expect(world.node('a').halted).toBeUndefined()
-      expect(isPut(world, 'a')).toBe(true)
+      expect(world.put('a', 1, 10_000)).toBeTypeOf('number')
     },
   )
 
@@ -65,7 +43,7 @@ describe('an initial member with changed settings', () => {
     const world = worldWith(settings)
     for (const id of corrected.voters) world.start(id)
     world.run(3000)
-    expect(isPut(world, 'a')).toBe(true)
+    expect(world.put('a', 1, 10_000)).toBeTypeOf('number')
     world.kill('a')
     settings.now = mistaken
     world.start('a')
@@ -73,6 +51,6 @@ describe('an initial member with changed settings', () => {
     expect(world.node('a').halted).toMatchObject({ code: 'incompatible' })
     settings.now = corrected
     world.start('a')
-    expect(isPut(world, 'a')).toBe(true)
+    expect(world.put('a', 1, 10_000)).toBeTypeOf('number')
   })
 })

@@ -1,46 +1,40 @@
 import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../src/assembly/names/index.ts'
 import { present, type NodeId } from '../../src/core/index.ts'
-import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
-import type { EngineParts } from '../../src/testing/member-world.ts'
-import { raftParts } from '../../src/testing/raft-world.ts'
-import { TallyWorld } from '../../src/testing/tally-world.ts'
-import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: closed connections speed up failover, and never depose a leader that a quorum can hear.
 // Method: whole members in the simulator, with an election timeout of one second of virtual time.
 
-type Cluster = TallyWorld<unknown, unknown>
-
 const timeout = 1000
 const timing = { electionTimeoutMin: timeout, heartbeatInterval: 100, maxMessageBytes: 4096 }
+const pbftTiming = {
+  viewChangeTimeout: timeout,
+  viewChangeTimeoutMax: 30 * timeout,
+  statusInterval: 100,
+  fastFailover: true,
+}
 
-function started(parts: EngineParts<unknown, unknown>, members: readonly NodeId[], seed: number): Cluster {
+function started(engine: EngineName, seed: number): TallyCluster {
   const options = { fastFailover: true, electionTimeout: timeout, retry: 300, segmentBytes: 128 * 1024 }
-  const cluster = new TallyWorld(members, parts, { seed, options })
+  const cluster = new TallyCluster({ engine, seed, options, raft: timing, multiPaxos: timing, pbft: pbftTiming })
   cluster.startAll()
   cluster.puts(1, 3)
   cluster.run(100)
   return cluster
 }
 
-const raft = (seed = 1): Cluster => started(raftParts(timing), ['a', 'b', 'c'], seed)
+const raft = (seed = 1): TallyCluster => started('raft', seed)
+const multiPaxos = (seed = 1): TallyCluster => started('multi-paxos', seed)
+const pbft = (seed = 1): TallyCluster => started('pbft', seed)
 
-function multiPaxos(seed = 1): Cluster {
-  const options = { ...defaultMultiPaxosOptions, ...timing }
-  return started({ codec: multiPaxosCodec, engine: (env) => new MultiPaxos(env, options) }, ['a', 'b', 'c'], seed)
-}
-
-function pbft(seed = 1): Cluster {
-  const times = { viewChangeTimeout: timeout, viewChangeTimeoutMax: 30 * timeout, statusInterval: 100 }
-  return started(pbftParts({ ...times, fastFailover: true }), ['a', 'b', 'c', 'd'], seed)
-}
-
-function rolesIn(cluster: Cluster): { leader: NodeId; one: NodeId; other: NodeId } {
+function rolesIn(cluster: TallyCluster): { leader: NodeId; one: NodeId; other: NodeId } {
   const [one = '', other = ''] = cluster.followers()
   return { leader: present(cluster.leader(), 'a leader'), one, other }
 }
 
-const termsOf = (cluster: Cluster, ids = cluster.members): number[] => ids.map((id) => cluster.present(id).status.term)
+const termsOf = (cluster: TallyCluster, ids = cluster.members): number[] =>
+  ids.map((id) => cluster.present(id).status.term)
 
 describe.each([
   ['Raft', raft],

@@ -1,32 +1,21 @@
 import { describe, expect, test, vi } from 'vitest'
+import type { EngineName } from '../../src/assembly/names/index.ts'
 import { MemberWithLeases } from '../../src/assembly/index.ts'
 import { present, type NodeId } from '../../src/core/index.ts'
-import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
 import type { LeaseQuery } from '../../src/store/index.ts'
-import type { EngineParts } from '../../src/testing/member-world.ts'
-import { raftParts } from '../../src/testing/raft-world.ts'
-import { TallyWorld } from '../../src/testing/tally-world.ts'
-import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: only a confirmed leader responds to a lease query, and the response reaches only that query.
 // Method: whole members in the simulator. In place of a lessor, each responds with the lease's ID.
 
-type Parts = EngineParts<unknown, unknown>
-
-const timing = { electionTimeoutMin: 150, heartbeatInterval: 15 }
-const multiPaxos: Parts = {
-  codec: multiPaxosCodec,
-  engine: (env) => new MultiPaxos(env, { ...defaultMultiPaxosOptions, ...timing }),
-}
-
-function started(parts: Parts = raftParts(), members: readonly NodeId[] = ['a', 'b', 'c']) {
-  const cluster = new TallyWorld(members, parts, { options: { retry: 1000 } }, (given) => new MemberWithLeases(given))
+function started(engine?: EngineName, nodes?: readonly NodeId[]) {
+  const cluster = new TallyCluster({ engine, nodes, options: { retry: 1000 } }, (given) => new MemberWithLeases(given))
   cluster.startAll()
   cluster.puts(1, 1)
   // The members publish their metadata.
   cluster.run(1500)
   const asked: LeaseQuery[] = []
-  for (const id of members)
+  for (const id of cluster.members)
     cluster.present(id).leaseQueries.responder = (query) => {
       asked.push(query)
       return Number(query.lease)
@@ -50,19 +39,19 @@ function started(parts: Parts = raftParts(), members: readonly NodeId[] = ['a', 
   return { cluster, asked, follower, leader, send, transmit }
 }
 
-describe.each<[string, Parts]>([
-  ['Raft', raftParts()],
-  ['Multi-Paxos', multiPaxos],
-])('%s', (_, parts) => {
+describe.each<[string, EngineName]>([
+  ['Raft', 'raft'],
+  ['Multi-Paxos', 'multi-paxos'],
+])('%s', (_, engine) => {
   test('the leader of three responds without a read and without writing to the log', () => {
-    const { cluster, leader, send } = started(parts)
+    const { cluster, leader, send } = started(engine)
     const { lastIndex } = cluster.present(leader).status
     expect([send(5n, false), send(6n, true)]).toEqual([[5], [6]])
     expect(cluster.present(leader).status.lastIndex).toBe(lastIndex)
   })
 
   test('pitfall G5: two of five members are not a quorum, so a query must follow a read', () => {
-    const { asked, send, transmit } = started(parts, ['a', 'b', 'c', 'd', 'e'])
+    const { asked, send, transmit } = started(engine, ['a', 'b', 'c', 'd', 'e'])
     transmit(false)
     expect(asked).toEqual([])
     expect([send(5n, false), send(6n, true)]).toEqual([undefined, [6]])
@@ -120,7 +109,7 @@ test('a response to a query from before a restart is not taken for a new one', (
 })
 
 test('with PBFT, no query is sent or accepted', () => {
-  const { asked, send, transmit } = started(pbftParts(), ['a', 'b', 'c', 'd'])
+  const { asked, send, transmit } = started('pbft')
   expect(send(5n, true)).toBeUndefined()
   transmit(true)
   expect(asked).toEqual([])

@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest'
 import { Writer, type NodeId } from '../../src/core/index.ts'
-import { defaultRaftOptions, Raft, raftCodec } from '../../src/protocols/raft/index.ts'
 import type { Durable as RaftDurable, Message as RaftMessage } from '../../src/protocols/raft/index.ts'
 import { encodeOperation, putOf, rangeOf, ReplicatedStore } from '../../src/store/index.ts'
 import type { Operation, StoreContext } from '../../src/store/index.ts'
 import { MemberWorld } from '../../src/testing/member-world.ts'
-import { fastRaftOptions } from '../../src/testing/raft-world.ts'
+import { raftParts } from '../../src/testing/raft-world.ts'
 
 // Goal: a deletion that is applied in steps is never seen half done, and other requests still complete. Method: members
 // that delete one key per step receive writes and reads during a deletion of fifty keys.
@@ -28,7 +27,7 @@ class Cluster {
         return machine
       },
     },
-    { codec: raftCodec, engine: (env) => new Raft(env, { ...defaultRaftOptions, ...fastRaftOptions }) },
+    raftParts(),
   )
 
   constructor() {

@@ -1,55 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { simpleMembership, type NodeId } from '../../src/core/index.ts'
-import { defaultMemberOptions, Member } from '../../src/member/index.ts'
-import * as multiPaxos from '../../src/protocols/multi-paxos/index.ts'
-import * as raft from '../../src/protocols/raft/index.ts'
-import { World } from '../../src/simulator/index.ts'
-import { smallMemberOptions } from '../../src/testing/member-world.ts'
-import { fastRaftOptions } from '../../src/testing/raft-world.ts'
+import type { EngineName } from '../../src/assembly/names/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
-import { TallyMachine, tallyOperation, type TallyContext } from '../../src/testing/tally-machine.ts'
 
 // Goal: a cluster's only member reports a hole in its journal and says what to do, instead of waiting for peers that do
 // not exist. A member that has or ever had a peer waits for it. Method: real members in a simulation, where one disk
 // loses a sector in the middle of its synced data.
 
-type Either =
-  | Member<raft.Message, raft.Durable, TallyContext>
-  | Member<multiPaxos.Message, multiPaxos.Durable, TallyContext>
-
-function alone(engine: 'raft' | 'multi-paxos'): World<Either> {
-  return new World<Either>({
-    seed: 7,
-    nodes: ['a'],
-    member: (id, ports, diskId): Either => {
-      const options = {
-        ...defaultMemberOptions,
-        ...smallMemberOptions,
-        cluster: '00000000000000c1',
-        self: id,
-        membership: simpleMembership(['a']),
-        introducers: {},
-        diskId,
-      }
-      const around = { ports, options, machine: new TallyMachine() }
-      if (engine === 'raft') {
-        const settings = { ...raft.defaultRaftOptions, ...fastRaftOptions }
-        return new Member({ ...around, codec: raft.raftCodec, engine: (env) => new raft.Raft(env, settings) })
-      }
-      const settings = { ...multiPaxos.defaultMultiPaxosOptions, electionTimeoutMin: 150, heartbeatInterval: 15 }
-      const made = (env: multiPaxos.MultiPaxosEnvironment): multiPaxos.MultiPaxos =>
-        new multiPaxos.MultiPaxos(env, settings)
-      return new Member({ ...around, codec: multiPaxos.multiPaxosCodec, engine: made })
-    },
-  })
-}
-
-function put(world: World<Either>, id: NodeId): void {
-  let answered = false
-  const done = (): void => void (answered = true)
-  world.node(id).member?.submit(tallyOperation(1), { applied: done, failed: done, readable: done })
-  world.run(20_000, () => answered)
-}
+const alone = (engine: EngineName): TallyCluster => new TallyCluster({ engine, seed: 7, nodes: ['a'] })
 
 /** The first records ever written, just after the head. */
 const sector = { file: 'journal-0000000001', offset: 4096 + 256, bytes: 128 }
@@ -59,7 +16,7 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
     const world = alone(engine)
     world.start('a')
     world.run(2000)
-    for (let i = 0; i < 10; i++) put(world, 'a')
+    world.puts(1, 10)
     world.kill('a')
     world.node('a').disk.corrupt(sector.file, sector.offset, sector.bytes)
     world.start('a')
@@ -75,7 +32,7 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
     const { disk } = world.node('a')
     world.start('a')
     world.run(2000)
-    for (let i = 0; i < 200; i++) put(world, 'a')
+    world.puts(1, 200)
     world.run(2000)
     world.kill('a')
     for (const name of disk.files.keys()) if (name.startsWith('snapshot-')) disk.corrupt(name, 32, 8)
@@ -88,7 +45,7 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
     const world = alone(engine)
     world.start('a')
     world.run(2000)
-    for (let i = 0; i < 10; i++) put(world, 'a')
+    world.puts(1, 10)
     world.kill('a')
     world.start('a')
     world.run(2000)

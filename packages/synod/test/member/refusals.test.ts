@@ -2,15 +2,14 @@ import { expect, test } from 'vitest'
 import { crc32, openFrame, type Failure } from '../../src/core/index.ts'
 import { readPeerMessage } from '../../src/member/index.ts'
 import { raftCodec } from '../../src/protocols/raft/index.ts'
-import { raftParts } from '../../src/testing/raft-world.ts'
-import { TallyWorld } from '../../src/testing/tally-world.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a follower keeps serving writes after the link has dropped refusals. Until its refusal arrives or the term
 // ends, a command counts against its origin's limit of undecided commands. Method: a leader with a full disk refuses
 // forwarded commands, and the first refusal of each is dropped. There are only two members, so the leader cannot hand
 // over.
 test('a leader refuses a resent command again', () => {
-  const cluster = new TallyWorld(['a', 'b'], raftParts(), { disk: () => ({}) })
+  const cluster = new TallyCluster({ nodes: ['a', 'b'], disk: () => ({}) })
   cluster.startAll()
   cluster.puts(1, 3)
   const leader = cluster.leader() ?? 'a'

@@ -1,33 +1,23 @@
 import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../src/assembly/names/index.ts'
 import { crc32, present, seeded, type NodeId } from '../../src/core/index.ts'
 import { salvageMember, type Salvaged } from '../../src/member/disk/salvage.ts'
-import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
 import { VirtualDisk } from '../../src/simulator/index.ts'
-import type { EngineParts } from '../../src/testing/member-world.ts'
-import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
-import { raftParts } from '../../src/testing/raft-world.ts'
 import { TallyMachine, tallyOperation } from '../../src/testing/tally-machine.ts'
-import { TallyWorld } from '../../src/testing/tally-world.ts'
+import { engineParts, TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: one member's disk is enough to get its data back, by a restart without peers or by reading the files offline.
 // Method: members of each engine on virtual machines, of which only one comes back.
-
-type Parts = EngineParts<unknown, unknown>
-type Cluster = TallyWorld<unknown, unknown>
-
-const paxosOptions = { ...defaultMultiPaxosOptions, electionTimeoutMin: 150, heartbeatInterval: 15 }
-const paxosParts = (): Parts => ({ codec: multiPaxosCodec, engine: (env) => new MultiPaxos(env, paxosOptions) })
-const engines: readonly (readonly [string, string, () => Parts])[] = [
-  ['raft', 'abc', raftParts],
-  ['multi-paxos', 'abc', paxosParts],
-  ['pbft', 'abcd', pbftParts],
-]
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1)
 const nothing = (): void => undefined
 
 /** Reads a copy of a stopped member's files, and applies the log as far as it goes. */
-function salvage(cluster: Cluster, id: NodeId, parts: Parts): Salvaged & { committed: number[]; all: number[] } {
+function salvage(
+  cluster: TallyCluster,
+  id: NodeId,
+  engine: EngineName,
+): Salvaged & { committed: number[]; all: number[] } {
   const steps: (() => void)[] = []
   const disk = new VirtualDisk({
     random: seeded(1),
@@ -39,6 +29,7 @@ function salvage(cluster: Cluster, id: NodeId, parts: Parts): Salvaged & { commi
   for (const [name, { bytes }] of cluster.node(id).disk.files) disk.write(name, 0, bytes)
   const machine = new TallyMachine()
   const outcomes: (Salvaged | Error)[] = []
+  const parts = engineParts({ engine })
   salvageMember({ ...parts, disk, checksum: crc32, install: () => machine.install() }, (one) => outcomes.push(one))
   for (let step = steps.shift(); step !== undefined; step = steps.shift()) step()
   const salvaged = present(outcomes[0], 'the files are read')
@@ -52,9 +43,9 @@ function salvage(cluster: Cluster, id: NodeId, parts: Parts): Salvaged & { commi
   return { ...salvaged, committed, all: machine.operations }
 }
 
-describe.each(engines)('with %s', (_, names, parts) => {
-  const withPuts = (count: number): Cluster => {
-    const cluster = new TallyWorld(names.split(''), parts())
+describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
+  const withPuts = (count: number): TallyCluster => {
+    const cluster = new TallyCluster({ engine })
     cluster.startAll()
     cluster.puts(1, count)
     return cluster
@@ -104,7 +95,7 @@ describe.each(engines)('with %s', (_, names, parts) => {
     cluster.act(id, () => cluster.present(id).submit(tallyOperation(51), context))
     cluster.run(50)
     for (const each of cluster.members) cluster.kill(each)
-    const salvaged = salvage(cluster, id, parts())
+    const salvaged = salvage(cluster, id, engine)
     expect(salvaged).toMatchObject({ committed: numbers(50), all: numbers(51), damage: [], omitted: 0 })
     expect(salvaged.snapshotIndex).toBeGreaterThan(0)
     cluster.start(id)
@@ -119,7 +110,7 @@ describe.each(engines)('with %s', (_, names, parts) => {
     const { disk } = cluster.node('a')
     const journal = present(disk.files.get('journal-0000000001'), 'a journal').bytes
     disk.corrupt('journal-0000000001', Buffer.from(journal).indexOf(Buffer.of(4, 0, 0, 0, 4, 0, 0, 0, 0), 4096), 8)
-    const { damage, all } = salvage(cluster, 'a', parts())
+    const { damage, all } = salvage(cluster, 'a', engine)
     expect(damage).toEqual(['the journal has lost records that were synced'])
     expect(all).toEqual(numbers(all.length))
     expect(all.length).toBeLessThan(8)
@@ -131,7 +122,7 @@ describe.each(engines)('with %s', (_, names, parts) => {
     cluster.kill('a')
     const { disk } = cluster.node('a')
     for (const [name, { bytes }] of disk.files) if (name.startsWith('journal-')) disk.corrupt(name, 0, bytes.length)
-    const { damage, all } = salvage(cluster, 'a', parts())
+    const { damage, all } = salvage(cluster, 'a', engine)
     expect(damage).toEqual(['no segment of the journal has a readable head'])
     expect(all.length).toBeGreaterThan(20)
     expect(all).toEqual(numbers(all.length))

@@ -1,35 +1,27 @@
 import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../src/assembly/names/index.ts'
 import { present, type NodeId } from '../../src/core/index.ts'
-import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
-import type { EngineParts } from '../../src/testing/member-world.ts'
-import { raftParts } from '../../src/testing/raft-world.ts'
-import { TallyWorld } from '../../src/testing/tally-world.ts'
-import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a member whose directory has gone back in time knows it before it votes or acknowledges a write.
 // Method: whole members in the simulator, whose disks are reverted or lose files.
 
-type Cluster = TallyWorld<unknown, unknown>
-
 const timing = { electionTimeoutMin: 300, heartbeatInterval: 50, maxMessageBytes: 2048 }
 
-function started(parts: EngineParts<unknown, unknown>, members: readonly NodeId[]): Cluster {
-  const cluster = new TallyWorld(members, parts, { options: { watermarks: true, fastFailover: true } })
+function started(engine: EngineName, nodes?: readonly NodeId[]): TallyCluster {
+  const options = { watermarks: true, fastFailover: true }
+  const cluster = new TallyCluster({ engine, nodes, options, raft: timing, multiPaxos: timing })
   cluster.startAll()
   cluster.puts(1, 3)
   cluster.run(300)
   return cluster
 }
 
-const raft = (members = ['a', 'b', 'c']): Cluster => started(raftParts(timing), members)
-const pbft = (): Cluster => started(pbftParts({}), ['a', 'b', 'c', 'd'])
+const raft = (nodes?: readonly NodeId[]): TallyCluster => started('raft', nodes)
+const multiPaxos = (): TallyCluster => started('multi-paxos')
+const pbft = (): TallyCluster => started('pbft')
 
-function multiPaxos(): Cluster {
-  const options = { ...defaultMultiPaxosOptions, ...timing }
-  return started({ codec: multiPaxosCodec, engine: (env) => new MultiPaxos(env, options) }, ['a', 'b', 'c'])
-}
-
-function restart(cluster: Cluster, id: NodeId, meanwhile = (): void => undefined): void {
+function restart(cluster: TallyCluster, id: NodeId, meanwhile = (): void => undefined): void {
   cluster.kill(id)
   meanwhile()
   cluster.start(id)
@@ -37,14 +29,14 @@ function restart(cluster: Cluster, id: NodeId, meanwhile = (): void => undefined
 }
 
 /** Copies a follower's disk, and returns the function that goes back to the copy. */
-function copied(cluster: Cluster): { id: NodeId; revert: () => void } {
+function copied(cluster: TallyCluster): { id: NodeId; revert: () => void } {
   const id = present(cluster.followers().at(-1), 'a follower')
   const { disk } = cluster.node(id)
   const copy = disk.copy()
   return { id, revert: () => disk.revert(copy) }
 }
 
-function expectRepair(cluster: Cluster, id: NodeId): void {
+function expectRepair(cluster: TallyCluster, id: NodeId): void {
   expect(cluster.node(id).halted?.code).toBe('reverted')
   restart(cluster, id)
   const isRepaired = (): boolean => cluster.logs.some((line) => line.startsWith(`${id} info repair complete`))
