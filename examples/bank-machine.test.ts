@@ -1,4 +1,4 @@
-import { simulateReplicas } from 'synod/testing'
+import { simulateReplicas } from 'synod/simulate-replicas'
 import { expect, test } from 'vitest'
 import { machine } from './bank-machine.ts'
 

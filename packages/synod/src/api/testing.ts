@@ -1,5 +1,6 @@
 /**
- * Simulated clusters for testing a state machine or a protocol.
+ * Simulated clusters for testing a protocol, an engine or a member. To test a state machine for `replicate`, import
+ * `synod/simulate-replicas`.
  *
  * @module
  */
@@ -16,8 +17,6 @@ export { doubleSpendSucceeds, type DoubleSpendAttack } from '../lab/proof-of-wor
 export { ManualWorld, type Decided, type ManualWorldOptions, type UnderWay } from '../testing/manual-world.ts'
 export type { MemberWorldOptions } from '../testing/member-world.ts'
 export type { RaftWorldOptions } from '../testing/raft-world.ts'
-export { simulateReplicas, type SimulateReplicasOptions } from '../testing/replicas/simulate-replicas.ts'
-export type { SimulatedReplicas, SimulatedReplicasOptions } from '../testing/replicas/simulated-replicas.ts'
 export { logEngineClaims, type LogEngineParts } from './legacy/adapters/log-engine-suite.ts'
 export { MemberWorld, RaftWorld, type EngineParts } from './legacy/adapters/worlds.ts'
 export * from './legacy/testing.ts'

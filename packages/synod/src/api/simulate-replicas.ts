@@ -1,0 +1,7 @@
+/**
+ * Tests a state machine for `replicate` in simulated clusters.
+ *
+ * @module
+ */
+export { simulateReplicas, type SimulateReplicasOptions } from '../testing/replicas/simulate-replicas.ts'
+export type { SimulatedReplicas, SimulatedReplicasOptions } from '../testing/replicas/simulated-replicas.ts'

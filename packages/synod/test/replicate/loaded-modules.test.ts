@@ -1,0 +1,40 @@
+import { readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
+import { expect, test } from 'vitest'
+
+// Goal: a user's tests do not wait for code that they never run, such as the blockchains and the model checker.
+// Method: follow the static imports of the entry point, except those that the compiler erases.
+
+const source = join(import.meta.dirname, '../../src')
+
+function filesLoadedBy(entry: string): string[] {
+  const files = new Set([entry])
+  for (const file of files) {
+    const text = readFileSync(join(source, file), 'utf8')
+    for (const [, path = ''] of text.matchAll(/^(?:import|export) (?!type )(?:[\w\s{},*]+ from )?'(\.[^']+)'/gm))
+      files.add(posix.join(file, '..', path))
+  }
+  return [...files]
+}
+
+test('synod/simulate-replicas loads only the replica, its engines and the simulator', () => {
+  const modules = filesLoadedBy('api/simulate-replicas.ts').map((file) => /^(protocols\/|api\/)?[^/]+/.exec(file)?.[0])
+  expect(new Set(modules)).toEqual(
+    new Set([
+      'api/simulate-replicas.ts',
+      'assembly',
+      'core',
+      'journal',
+      'machine',
+      'member',
+      'participant',
+      'platform',
+      'protocols/multi-paxos',
+      'protocols/pbft',
+      'protocols/raft',
+      'replicate',
+      'simulator',
+      'testing',
+    ]),
+  )
+})
