@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { joinBytes, type NodeId } from '../core/index.ts'
 import { VirtualSignatures } from '../simulator/index.ts'
-import { RaftWorld } from '../testing/raft-world.ts'
+import { MemberWorld } from '../testing/member-world.ts'
+import { raftParts } from '../testing/raft-world.ts'
 import type { Account } from './ledger.ts'
 import { signPayment, type Payment } from './payment.ts'
 import { paymentOperation, ReplicatedLedger, type LedgerContext } from './replicated-ledger.ts'
@@ -32,15 +33,12 @@ function recording(results: Record<string, unknown>, name: string): LedgerContex
 
 test('only one of two conflicting payments submitted to different Raft members is applied', () => {
   const machines = new Map<NodeId, ReplicatedLedger>()
-  const world = new RaftWorld<LedgerContext>({
-    seed: 1,
-    nodes,
-    machine: (id) => {
-      const machine = ledger()
-      machines.set(id, machine)
-      return machine
-    },
-  })
+  const createMachine = (id: NodeId): ReplicatedLedger => {
+    const machine = ledger()
+    machines.set(id, machine)
+    return machine
+  }
+  const world = new MemberWorld({ seed: 1, nodes, machine: createMachine }, raftParts())
   for (const id of nodes) world.start(id)
   world.run(10_000, () => world.leader() !== undefined)
   const results: Record<string, unknown> = {}

@@ -7,7 +7,7 @@ import {
   type Durable,
   type Message,
 } from '../protocols/raft/index.ts'
-import { MemberWorld, type EngineParts, type MemberWorldOptions } from './member-world.ts'
+import type { EngineParts, MemberWorldOptions } from './member-world.ts'
 
 /** Options for `RaftWorld`. */
 export interface RaftWorldOptions<Context> extends MemberWorldOptions<Message, Durable, Context> {
@@ -32,12 +32,5 @@ export function raftParts(
   return {
     codec: raftCodec,
     engine: (env) => new Engine(env, { ...defaultRaftOptions, ...fastRaftOptions, ...options }),
-  }
-}
-
-/** A simulated cluster of production Raft members, with any state machine. */
-export class RaftWorld<Context> extends MemberWorld<Message, Durable, Context> {
-  constructor(options: RaftWorldOptions<Context>) {
-    super(options, raftParts(options.raft))
   }
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { MembershipChange, NodeId } from '../../core/index.ts'
 import { writeConsent } from '../../member/index.ts'
 import type { PbftState } from '../../protocols/pbft/index.ts'
-import { PbftCluster } from '../../../test/fixtures/pbft/pbft-cluster.ts'
+import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
 // Goal: members join, catch up, leave and are replaced, each by the consent of a quorum.
 // Method: complete members on virtual machines.
@@ -14,21 +14,21 @@ function add(id: NodeId): MembershipChange {
 }
 
 /** These members consent to the change. */
-function consent(cluster: PbftCluster, by: readonly NodeId[], change: MembershipChange): void {
+function consent(cluster: TallyCluster, by: readonly NodeId[], change: MembershipChange): void {
   for (const id of by)
     expect(cluster.change(id, { type: 'update', id, contact: writeConsent(change) })).toHaveProperty('index')
 }
 
-function stateOf(cluster: PbftCluster, id: NodeId): PbftState {
+function stateOf(cluster: TallyCluster, id: NodeId): PbftState {
   return cluster.present(id).engine.state as PbftState
 }
 
-function isVoter(cluster: PbftCluster, id: NodeId): boolean {
+function isVoter(cluster: TallyCluster, id: NodeId): boolean {
   return stateOf(cluster, id).replicas.includes(id)
 }
 
 test('a member joins, catches up, votes, and replaces another one', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.puts(1, 20, () => 'b')
   consent(cluster, ['a', 'b', 'c'], add('e'))

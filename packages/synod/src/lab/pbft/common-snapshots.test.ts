@@ -2,15 +2,15 @@ import { expect, test } from 'vitest'
 import { DiskError, type NodeId } from '../../core/index.ts'
 import { defaultMemberOptions, writeConsent } from '../../member/index.ts'
 import type { PbftState } from '../../protocols/pbft/index.ts'
-import { PbftCluster } from '../../../test/fixtures/pbft/pbft-cluster.ts'
+import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
 // Goal: a lagging or joining member gets the same snapshot from f + 1 members, and continues from it.
 // Method: complete members on virtual machines, which keep no log before a snapshot.
 
 const snapshots = { ...defaultMemberOptions.snapshots, keepEntries: 0, keepBytes: 0 }
 
-function withoutD(): PbftCluster {
-  const cluster = new PbftCluster(undefined, { options: { snapshots } })
+function withoutD(): TallyCluster {
+  const cluster = new TallyCluster({ engine: 'pbft', options: { snapshots } })
   cluster.startAll()
   cluster.puts(1, 3, () => 'a')
   cluster.run(100)
@@ -18,16 +18,16 @@ function withoutD(): PbftCluster {
   return cluster
 }
 
-function stateOf(cluster: PbftCluster, id: NodeId): PbftState {
+function stateOf(cluster: TallyCluster, id: NodeId): PbftState {
   return cluster.present(id).engine.state as PbftState
 }
 
-function snapshotsOf(cluster: PbftCluster, ids: readonly NodeId[]): (number | undefined)[] {
+function snapshotsOf(cluster: TallyCluster, ids: readonly NodeId[]): (number | undefined)[] {
   return ids.map((id) => cluster.present(id).status.snapshot?.index)
 }
 
 /** Makes the member's next `count` snapshots fail with a full disk. */
-function refuseSnapshots(cluster: PbftCluster, id: NodeId, count: number): void {
+function refuseSnapshots(cluster: TallyCluster, id: NodeId, count: number): void {
   const { disk } = cluster.present(id).ports
   const write = disk.write.bind(disk)
   let left = count
@@ -35,7 +35,7 @@ function refuseSnapshots(cluster: PbftCluster, id: NodeId, count: number): void 
     name === 'snapshot-aside' && left-- > 0 ? new DiskError('no-space', 'the disk is full') : write(name, ...rest)
 }
 
-function addE(cluster: PbftCluster): void {
+function addE(cluster: TallyCluster): void {
   const contact = writeConsent({ type: 'addVoter', id: 'e', contact: '{"v":1}' })
   for (const id of 'abc') expect(cluster.change(id, { type: 'update', id, contact })).toHaveProperty('index')
   cluster.run(200)

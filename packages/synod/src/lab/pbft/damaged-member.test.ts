@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { writeConsent } from '../../member/index.ts'
 import type { VirtualDisk } from '../../simulator/index.ts'
-import { PbftCluster } from '../../../test/fixtures/pbft/pbft-cluster.ts'
+import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
 // Goal: a member with a damaged disk is repaired by its peers, without any client traffic, and then votes again.
 // Method: complete members. After the repair another member is killed, so that every quorum needs the repaired one.
@@ -10,7 +10,7 @@ function damageJournal(disk: VirtualDisk): void {
   for (const name of disk.files.keys()) if (name.startsWith('journal-')) disk.spoil(name, 10_000)
 }
 
-function damageSnapshot(disk: VirtualDisk, cluster: PbftCluster): void {
+function damageSnapshot(disk: VirtualDisk, cluster: TallyCluster): void {
   disk.corrupt(`snapshot-${cluster.present('a').status.snapshot?.index}-0`, 60, 8)
 }
 
@@ -20,7 +20,7 @@ test.each([
   { what: 'journal, at the primary', puts: 50, isPrimary: true, damage: damageJournal },
   { what: 'snapshot', puts: 50, isPrimary: false, damage: damageSnapshot },
 ])('a damaged $what is repaired', ({ puts, isPrimary, damage }) => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.puts(1, puts)
   cluster.run(500)
@@ -43,7 +43,7 @@ test.each([
 })
 
 test('a member that has lost the beginning of its journal is repaired before any snapshot', () => {
-  const cluster = new PbftCluster(undefined, {}, { snapshotInterval: 100_000 })
+  const cluster = new TallyCluster({ engine: 'pbft', pbft: { snapshotInterval: 100_000 } })
   cluster.startAll()
   const { disk } = cluster.node('d')
   let puts = 0
@@ -59,7 +59,11 @@ test('a member that has lost the beginning of its journal is repaired before any
 })
 
 test('a member is repaired in an idle cluster whose voters have changed since its last snapshot', () => {
-  const cluster = new PbftCluster(['a', 'b', 'c', 'd', 'e'], {}, { snapshotInterval: 100_000 })
+  const cluster = new TallyCluster({
+    engine: 'pbft',
+    nodes: ['a', 'b', 'c', 'd', 'e'],
+    pbft: { snapshotInterval: 100_000 },
+  })
   cluster.startAll()
   const contact = writeConsent({ type: 'remove', id: 'e' })
   for (const id of 'abcd') cluster.change(id, { type: 'update', id, contact })

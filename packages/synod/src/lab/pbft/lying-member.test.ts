@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { isByzantineEngine } from '../../core/index.ts'
 import { defaultMemberOptions, mergeContact, writeConsent, writeContact } from '../../member/index.ts'
-import { PbftCluster } from '../../../test/fixtures/pbft/pbft-cluster.ts'
+import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
 test.each([
   ['invalid UTF-8', '\ud800'],
@@ -10,7 +10,7 @@ test.each([
   ['a version that cannot be printed', '{"v":{"toString":0}}'],
   ['too long', JSON.stringify({ v: 1, name: 'd'.repeat(70_000) })],
 ])('a member cannot halt the others by publishing unreadable metadata: %s', (_, contact) => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   expect(cluster.put('a', 1)).toBe(1)
   const liar = cluster.present('d')
@@ -27,9 +27,9 @@ test.each([
 })
 
 /** d is missing requests that all others have discarded. b serves the first snapshot chunks, then follows `answer`. */
-function withLaggingMember(answer: (chunk: number) => boolean): PbftCluster {
+function withLaggingMember(answer: (chunk: number) => boolean): TallyCluster {
   const snapshots = { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0, chunkBytes: 16 }
-  const cluster = new PbftCluster(['a', 'b', 'c', 'd'], { options: { snapshots } })
+  const cluster = new TallyCluster({ engine: 'pbft', options: { snapshots } })
   cluster.startAll()
   cluster.puts(1, 5, () => 'd')
   // Decisions are written after a short delay.
@@ -57,7 +57,7 @@ test('a member that sends a snapshot too slowly is replaced by another one', () 
 const compacting = { snapshots: { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0 } }
 
 test('a faulty member that wins every snapshot fetch and sends one byte cannot keep a member from catching up', () => {
-  const cluster = new PbftCluster(['a', 'b', 'c', 'd'], { options: compacting })
+  const cluster = new TallyCluster({ engine: 'pbft', options: compacting })
   cluster.startAll()
   cluster.puts(1, 5, () => 'd')
   cluster.kill('d')
@@ -80,7 +80,7 @@ test('a faulty member that wins every snapshot fetch and sends one byte cannot k
 })
 
 test('a snapshot above the size limit is refused before any of it is stored, and another peer is asked', () => {
-  const cluster = new PbftCluster(['a', 'b', 'c', 'd'], { options: compacting })
+  const cluster = new TallyCluster({ engine: 'pbft', options: compacting })
   cluster.startAll()
   cluster.puts(1, 5, () => 'd')
   cluster.kill('d')
@@ -103,7 +103,7 @@ test('a snapshot above the size limit is refused before any of it is stored, and
 })
 
 test('a faulty member that aborts each fetch and offers again cannot keep a member from catching up', () => {
-  const cluster = new PbftCluster(['a', 'b', 'c', 'd'], { options: compacting })
+  const cluster = new TallyCluster({ engine: 'pbft', options: compacting })
   cluster.startAll()
   cluster.puts(1, 5, () => 'd')
   cluster.kill('d')
@@ -130,11 +130,11 @@ test('a faulty member that aborts each fetch and offers again cannot keep a memb
 })
 
 test('a faulty member that keeps requesting an old snapshot cannot pin the file or the log for long', () => {
-  const cluster = new PbftCluster(
-    ['a', 'b', 'c', 'd'],
-    { options: compacting },
-    { statusInterval: 1000, viewChangeTimeout: 5000, viewChangeTimeoutMax: 5000 },
-  )
+  const cluster = new TallyCluster({
+    engine: 'pbft',
+    options: compacting,
+    pbft: { statusInterval: 1000, viewChangeTimeout: 5000, viewChangeTimeoutMax: 5000 },
+  })
   cluster.startAll()
   cluster.puts(1, 30, () => 'a')
   cluster.run(100)
@@ -154,7 +154,7 @@ test('a faulty member that keeps requesting an old snapshot cannot pin the file 
 
 const five = ['a', 'b', 'c', 'd', 'e']
 
-function consentToRemoveE(cluster: PbftCluster): void {
+function consentToRemoveE(cluster: TallyCluster): void {
   for (const id of five.slice(0, 4)) {
     const contact = writeConsent({ type: 'remove', id: 'e' })
     expect(cluster.change(id, { type: 'update', id, contact })).toHaveProperty('index')
@@ -162,7 +162,7 @@ function consentToRemoveE(cluster: PbftCluster): void {
 }
 
 test("a faulty member that publishes its peers' addresses cannot prevent its removal", () => {
-  const cluster = new PbftCluster(five)
+  const cluster = new TallyCluster({ engine: 'pbft', nodes: five })
   cluster.startAll()
   cluster.put('a', 1)
   for (const id of five) {
@@ -177,11 +177,11 @@ test("a faulty member that publishes its peers' addresses cannot prevent its rem
     cluster.run(100)
   }
   consentToRemoveE(cluster)
-  expect(cluster.run(5000, () => !cluster.voters.includes('e'))).toBe(true)
+  expect(cluster.run(5000, () => !cluster.pbftVoters.includes('e'))).toBe(true)
 })
 
 test("a voter's reports about a member stop counting when the voter is removed", () => {
-  const cluster = new PbftCluster(five)
+  const cluster = new TallyCluster({ engine: 'pbft', nodes: five })
   cluster.startAll()
   cluster.put('a', 1)
   const member = cluster.present('a')
@@ -196,7 +196,7 @@ test("a voter's reports about a member stop counting when the voter is removed",
 })
 
 test('a removed voter is refused only once the proof of its removal is durable', () => {
-  const cluster = new PbftCluster(five)
+  const cluster = new TallyCluster({ engine: 'pbft', nodes: five })
   cluster.startAll()
   cluster.put('a', 1)
   const { membership, journal } = cluster.present('a')
@@ -213,11 +213,11 @@ test('a removed voter is refused only once the proof of its removal is durable',
 })
 
 test('a snapshot is fetched even if every sender takes three seconds to send its first bytes', () => {
-  const cluster = new PbftCluster(
-    ['a', 'b', 'c', 'd'],
-    { options: compacting },
-    { statusInterval: 100, viewChangeTimeout: 500 },
-  )
+  const cluster = new TallyCluster({
+    engine: 'pbft',
+    options: compacting,
+    pbft: { statusInterval: 100, viewChangeTimeout: 500 },
+  })
   cluster.startAll()
   cluster.put('d', 1)
   cluster.kill('d')
@@ -232,7 +232,7 @@ test('a snapshot is fetched even if every sender takes three seconds to send its
 })
 
 test('a faulty member cannot connect with the ID of a member that has not been added yet', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.put('a', 1)
   const member = cluster.present('a')
@@ -244,7 +244,7 @@ test('a faulty member cannot connect with the ID of a member that has not been a
 })
 
 test('a member reads one snapshot chunk at a time for a peer, however often the peer asks', () => {
-  const cluster = new PbftCluster(['a', 'b', 'c', 'd'], { options: compacting })
+  const cluster = new TallyCluster({ engine: 'pbft', options: compacting })
   cluster.startAll()
   cluster.puts(1, 30, () => 'a')
   cluster.run(100)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { present, Unknown } from '../../core/index.ts'
 import type { PbftState } from '../../protocols/pbft/index.ts'
 import { tallyOperation } from '../../testing/tally-machine.ts'
-import { PbftCluster } from '../../../test/fixtures/pbft/pbft-cluster.ts'
+import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
 // Goal: a member works with PBFT as it does with the other engines, and trusts no single peer.
 // Method: four complete members on virtual machines, with f = 1.
@@ -10,14 +10,14 @@ import { PbftCluster } from '../../../test/fixtures/pbft/pbft-cluster.ts'
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
 test('every member accepts writes and reads', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   for (const value of numbers(1, 40)) expect(cluster.put(cluster.members[value % 4] ?? 'a', value)).toBe(value)
   for (const id of cluster.members) expect(cluster.read(id)).toEqual(numbers(1, 40))
 })
 
 test("a primary's crash causes a view change, and loses no acknowledged write", () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.puts(1, 10, () => 'b')
   const primary = cluster.leader() ?? ''
@@ -30,7 +30,7 @@ test("a primary's crash causes a view change, and loses no acknowledged write", 
 })
 
 test('a simultaneous power failure of all members loses nothing', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   for (const round of numbers(0, 4)) {
     cluster.puts(10 * round + 1, 10 * round + 10, () => 'c')
@@ -41,7 +41,7 @@ test('a simultaneous power failure of all members loses nothing', () => {
 })
 
 test('a member that was down for a long time gets a snapshot that its peers attest to', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.puts(1, 5, () => 'b')
   cluster.kill('d')
@@ -54,7 +54,7 @@ test('a member that was down for a long time gets a snapshot that its peers atte
 })
 
 test('pitfall I29: a snapshot that only one peer offers is not fetched', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.puts(1, 5, () => 'd')
   // Decisions are written after a short delay.
@@ -76,7 +76,7 @@ test('pitfall I29: a snapshot that only one peer offers is not fetched', () => {
 })
 
 test('pitfall I29: a snapshot that does not match its digest is discarded', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.puts(1, 5, () => 'd')
   cluster.kill('d')
@@ -102,7 +102,7 @@ test('pitfall I29: a snapshot that does not match its digest is discarded', () =
 })
 
 test('it takes two of four peers to convince a member that it was removed or has lost its disk', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   expect(cluster.put('a', 1)).toBe(1)
   const refusal = { code: 'lost-disk', message: 'another disk' } as const
@@ -115,7 +115,7 @@ test('it takes two of four peers to convince a member that it was removed or has
 })
 
 test('a signed command that times out is unknown, never rejected, and may be decided later', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   // After this write, b's metadata is published, so b can sign the next command.
   expect(cluster.put('b', 1)).toBe(1)
@@ -126,7 +126,7 @@ test('a signed command that times out is unknown, never rejected, and may be dec
 })
 
 test('an unacknowledged write is decided at most once, even if its member considered it lost', () => {
-  const cluster = new PbftCluster()
+  const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   const primary = cluster.leader() ?? ''
   const at = cluster.members.find((id) => id !== primary) ?? ''
