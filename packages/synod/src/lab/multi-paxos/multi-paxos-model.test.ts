@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { ActorSpace, search, type Finding, type SearchReport, type System } from '../../explorer/index.ts'
+import type { System } from '../../explorer/index.ts'
 import {
   defaultMultiPaxosOptions,
   MultiPaxos,
@@ -9,6 +9,12 @@ import {
 } from '../../protocols/multi-paxos/index.ts'
 import type { EnginePast } from '../log-engine/engine-past.ts'
 import { multiPaxosModel, type MultiPaxosBounds } from './multi-paxos-model.ts'
+import {
+  expectSoundPruning,
+  explore,
+  firstViolation,
+  sendingAhead,
+} from '../../../test/fixtures/log-engine/model-checks.ts'
 import { isThorough, thorough } from '../../../../../scripts/thorough.ts'
 
 // Goal: within small bounds, no order of events violates a Multi-Paxos property, and an injected bug yields a shortest
@@ -48,38 +54,19 @@ const instances: readonly Partial<MultiPaxosBounds>[] = [
   ...(isThorough ? larger : []),
 ]
 
-function explored(
-  bounds: Partial<MultiPaxosBounds>,
-  change: Partial<Model> = {},
-): SearchReport & { statistics: Readonly<Record<string, number>> } {
-  const space = new ActorSpace({ ...multiPaxosModel({ ...small, ...bounds }), ...change })
-  return { ...search(space), statistics: space.statistics() }
-}
-
-function broken({ findings }: SearchReport): Finding | undefined {
-  return findings.find(({ kind }) => kind === 'always')
-}
+const modelOf = (bounds: Partial<MultiPaxosBounds>): Model => multiPaxosModel({ ...small, ...bounds })
 
 describe('an exhaustive search', () => {
   test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
-    const [without, all] = [explored(bounds), explored(bounds, { prove: true })]
-    for (const report of [without, all]) {
-      expect(broken(report)).toBe(undefined)
-      expect(report.complete).toBe(true)
-    }
-    expect(without.findings.map(({ property }) => property)).toEqual(
+    const { pruned, full } = expectSoundPruning(modelOf(bounds))
+    expect(pruned.findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining(['a leader', 'a slot is decided']),
     )
-    expect(without.states).toBeLessThanOrEqual(all.states)
-    for (const what of ['node states', 'situations', 'histories'])
-      expect(without.statistics[what], what).toBe(all.statistics[what])
-    const lengths = ({ findings }: SearchReport): unknown =>
-      findings.map(({ property, path }) => [property, path.length])
-    expect(lengths(without)).toEqual(lengths(all))
+    expect(pruned.states).toBeLessThanOrEqual(full.states)
   })
 
   thorough('reaches a second ballot that proposes the value of the first again', () => {
-    const { findings } = explored({ servers: 2, ballots: 2, elections: 2, rounds: 1, proposals: 1 })
+    const { findings } = explore(modelOf({ servers: 2, ballots: 2, elections: 2, rounds: 1, proposals: 1 }))
     expect(findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining([
         'leaders of two ballots',
@@ -91,16 +78,7 @@ describe('an exhaustive search', () => {
   })
 })
 
-function ahead(is: (message: Message) => boolean): Partial<Model> {
-  const { make } = multiPaxosModel(small)
-  return {
-    make(env, self) {
-      const send = (to: string, message: Message): void =>
-        is(message) ? env.sendAhead(to, message) : env.send(to, message)
-      return make(Object.assign(Object.create(env) as MultiPaxosEnvironment, { send }), self)
-    },
-  }
-}
+const ahead = (type: Message['type']): Partial<Model> => sendingAhead(modelOf({}), type)
 
 class Forgetful extends MultiPaxos {
   override restore(record: Durable): void {
@@ -126,19 +104,19 @@ describe('omitting a rule yields a shortest counterexample', () => {
     {
       what: 'a promise is sent before it is durable (pitfall C1)',
       bounds: { lateDisk: true },
-      change: ahead(({ type }) => type === 'promise'),
+      change: ahead('promise'),
       property: 'promised by a quorum',
       steps: 5,
     },
     {
       what: 'an acceptance is sent before it is durable (pitfall C1)',
       bounds: { lateDisk: true },
-      change: ahead(({ type }) => type === 'accepted'),
+      change: ahead('accepted'),
       property: 'durable quorum',
       steps: 9,
     },
   ])('$what', ({ bounds, change, property, steps }) => {
-    const finding = broken(explored(bounds, change))
+    const finding = firstViolation(explore({ ...modelOf(bounds), ...change }))
     expect(finding?.property).toBe(property)
     expect(finding?.path.map(({ event }) => event)).toHaveLength(steps)
   })

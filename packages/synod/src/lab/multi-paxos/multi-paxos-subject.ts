@@ -1,5 +1,5 @@
 import { failoverTiming, multiPaxosEngine } from '../../assembly/index.ts'
-import { majority, random, type NodeId, type RandomState } from '../../core/index.ts'
+import { random, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultMultiPaxosOptions,
   multiPaxosInvariants,
@@ -8,18 +8,11 @@ import {
   type MultiPaxosOptions,
 } from '../../protocols/multi-paxos/index.ts'
 import { pick, type Subject } from '../../simulator/index.ts'
-import { engineAdministration } from '../log-engine/admin-operations.ts'
+import { crashTolerantStore, drawElectionTimeout, drawSegmentBytes } from '../log-engine/crash-tolerant-store.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
 import { memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
-import {
-  drawOperation,
-  pace,
-  StoreRun,
-  type StoreMember,
-  type StoreSettings,
-  type TestedEngine,
-} from '../log-engine/store-run.ts'
+import { StoreRun, type StoreMember, type StoreSettings, type TestedEngine } from '../log-engine/store-run.ts'
 import { ObservedMultiPaxos } from './observed-multi-paxos.ts'
 import { membershipSituations, multiPaxosSituations } from './situations.ts'
 
@@ -50,25 +43,16 @@ export function multiPaxosJudgedBy(
 ): Subject<StoreMember<Message, Durable>, ObservedMultiPaxos> {
   return {
     name: 'multi-paxos',
-    sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
-    pace,
-    durable: true,
-    // Only a minority of disks may lose data.
-    frail: (nodes) => nodes - majority(nodes),
+    ...crashTolerantStore,
     settings: drawSettings,
-    runsMembers: true,
-    operation: drawOperation,
-    administration: engineAdministration,
-    outages: true,
     play: (plan, stage) => new StoreRun(testedMultiPaxos, plan, stage, judge, ExtraClients),
   }
 }
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxosSettings {
   const among = <T>(choices: readonly T[]): T => pick(stream, choices)
-  const electionTimeoutMin = random(stream) < 0.8 ? pace : among([pace / 2, pace / 5])
-  // Each segment begins with two lists of all members.
-  const segmentBytes = Math.max(Math.ceil(nodes.length / 8), among([1, 2, 4, 16])) * 16 * 1024
+  const electionTimeoutMin = drawElectionTimeout(stream)
+  const segmentBytes = drawSegmentBytes(stream, nodes)
   const drawn = {
     multiPaxos: {
       electionTimeoutMin,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { ActorSpace, search, type Finding, type SearchReport, type System } from '../../explorer/index.ts'
+import { ActorSpace, search, type System } from '../../explorer/index.ts'
 import {
   defaultRaftOptions,
   Raft,
@@ -10,6 +10,13 @@ import {
 import { beginnings } from './raft-beginnings.ts'
 import { plainRaft, raftModel, type RaftBounds } from './raft-model.ts'
 import type { AsksReads, EnginePast } from '../log-engine/engine-past.ts'
+import {
+  expectSoundPruning,
+  explore,
+  firstViolation,
+  pathLengths,
+  sendingAhead,
+} from '../../../test/fixtures/log-engine/model-checks.ts'
 import { isThorough, thorough } from '../../../../../scripts/thorough.ts'
 
 // Goal: within small bounds, no order of events violates a Raft property, and an injected bug yields a shortest
@@ -37,36 +44,15 @@ const instances: readonly Partial<RaftBounds>[] = [
   ...(isThorough ? larger : []),
 ]
 
-function explored(
-  bounds: Partial<RaftBounds>,
-  change: Partial<Model> = {},
-  stop: 'violation' | 'never' = 'violation',
-): SearchReport & { statistics: Readonly<Record<string, number>> } {
-  const space = new ActorSpace({ ...raftModel({ ...small, ...bounds }), ...change })
-  return { ...search(space, { stop }), statistics: space.statistics() }
-}
-
-/** The first violation. */
-function broken({ findings }: SearchReport): Finding | undefined {
-  return findings.find(({ kind }) => kind === 'always')
-}
+const modelOf = (bounds: Partial<RaftBounds>): Model => raftModel({ ...small, ...bounds })
 
 describe('an exhaustive search', () => {
   test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
-    const [without, all] = [explored(bounds), explored(bounds, { prove: true })]
-    for (const report of [without, all]) {
-      expect(broken(report)).toBe(undefined)
-      expect(report.complete).toBe(true)
-    }
-    expect(without.findings.map(({ property }) => property)).toEqual(
+    const { pruned, full } = expectSoundPruning(modelOf(bounds))
+    expect(pruned.findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining(['a leader', 'an entry is decided']),
     )
-    expect(without.states).toBeLessThan(all.states)
-    for (const what of ['node states', 'situations', 'histories'])
-      expect(without.statistics[what], what).toBe(all.statistics[what])
-    const lengths = ({ findings }: SearchReport): unknown =>
-      findings.map(({ property, path }) => [property, path.length])
-    expect(lengths(without)).toEqual(lengths(all))
+    expect(pruned.states).toBeLessThan(full.states)
   })
 })
 
@@ -76,36 +62,25 @@ test.each(beginnings.map(({ what }, i) => [what, i + 1] as const))(
     const roomy = { terms: 4, rounds: 4, elections: 6, proposals: 1, change: 2, snapshots: 2, begin }
     const space = new ActorSpace(raftModel({ ...small, ...roomy, servers: begin === 6 ? 5 : 3, lateDisk: begin === 5 }))
     const report = search(space, { maxStates: isThorough ? 1000 : 200 })
-    expect(broken(report)).toBe(undefined)
+    expect(firstViolation(report)).toBe(undefined)
     expect(space.leftOut().join()).toContain('runs that begin otherwise than: ')
   },
 )
 
 test('entries committed before a removal are checked against the previous membership', () => {
   const space = new ActorSpace(raftModel({ ...small, elections: 1, proposals: 1, change: 1 }))
-  expect(broken(search(space, { maxStates: isThorough ? 45_000 : 5000 }))).toBe(undefined)
+  expect(firstViolation(search(space, { maxStates: isThorough ? 45_000 : 5000 }))).toBe(undefined)
 })
 
 thorough('symmetry reduction gives the same findings with fewer states', () => {
   const bounds = { elections: 2, crashes: 1 }
-  const [all, one] = [explored(bounds), explored({ ...bounds, symmetric: true })]
+  const [all, one] = [explore(modelOf(bounds)), explore(modelOf({ ...bounds, symmetric: true }))]
   expect(one.states).toBeLessThan(all.states / 5)
   expect(one.depth).toBe(all.depth)
-  const lengths = ({ findings }: SearchReport): unknown => findings.map(({ property, path }) => [property, path.length])
-  expect(lengths(one)).toEqual(lengths(all))
+  expect(pathLengths(one)).toEqual(pathLengths(all))
 })
 
-/** Overrides some methods of the engine's environment. */
-function withEnvironment(by: (env: Env) => Partial<Env>): Partial<Model> {
-  const { make } = raftModel(small)
-  return { make: (env, self) => make(Object.assign(Object.create(env) as Env, by(env)), self) }
-}
-
-function ahead(is: (message: Message) => boolean): Partial<Model> {
-  return withEnvironment((env) => ({
-    send: (to, message) => (is(message) ? env.sendAhead(to, message) : env.send(to, message)),
-  }))
-}
+const ahead = (type: Message['type']): Partial<Model> => sendingAhead(modelOf({}), type)
 
 class Forgetful extends Raft {
   override restore(record: Durable): void {
@@ -125,7 +100,7 @@ interface OmittedRule {
 const unsyncedVote: OmittedRule = {
   what: 'a vote is sent before it is durable (pitfall A1)',
   bounds: { crashes: 1, elections: 2, lateDisk: true },
-  change: ahead(({ type }) => type === 'vote'),
+  change: ahead('vote'),
   property: 'election safety, state machine safety',
   steps: 12,
 }
@@ -142,13 +117,13 @@ describe('omitting a rule yields a shortest counterexample', () => {
     {
       what: 'an acknowledgement is sent before its entry is durable',
       bounds: { elections: 1, lateDisk: true },
-      change: ahead(({ type }) => type === 'appended'),
+      change: ahead('appended'),
       property: 'durable quorum',
       steps: 9,
     },
     ...(isThorough ? [unsyncedVote] : []),
   ])('$what', ({ bounds, change, property, steps }) => {
-    const { findings } = explored(bounds, change, 'never')
+    const { findings } = explore({ ...modelOf(bounds), ...change }, 'never')
     const finding = findings.find((one) => one.property === property)
     expect(finding?.path.map(({ event }) => event)).toHaveLength(steps)
   })

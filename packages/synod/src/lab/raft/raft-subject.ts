@@ -1,5 +1,5 @@
 import { failoverTiming, raftEngine } from '../../assembly/index.ts'
-import { majority, random, type NodeId, type RandomState } from '../../core/index.ts'
+import { random, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultRaftOptions,
   raftInvariants,
@@ -8,18 +8,11 @@ import {
   type RaftOptions,
 } from '../../protocols/raft/index.ts'
 import { pick, type Subject } from '../../simulator/index.ts'
-import { engineAdministration } from '../log-engine/admin-operations.ts'
+import { crashTolerantStore, drawElectionTimeout, drawSegmentBytes } from '../log-engine/crash-tolerant-store.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
 import { memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
-import {
-  drawOperation,
-  pace,
-  StoreRun,
-  type StoreMember,
-  type StoreSettings,
-  type TestedEngine,
-} from '../log-engine/store-run.ts'
+import { StoreRun, type StoreMember, type StoreSettings, type TestedEngine } from '../log-engine/store-run.ts'
 import { ObservedRaft } from './observed-raft.ts'
 import { membershipSituations, raftSituations } from './situations.ts'
 
@@ -47,28 +40,18 @@ export function raftJudgedBy(
 ): Subject<StoreMember<Message, Durable>, ObservedRaft> {
   return {
     name: 'raft',
-    sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
-    pace,
-    durable: true,
-    // Only a minority of disks may lose data.
-    frail: (nodes) => nodes - majority(nodes),
+    ...crashTolerantStore,
     settings: drawSettings,
-    runsMembers: true,
-    operation: drawOperation,
-    administration: engineAdministration,
-    outages: true,
     play: (plan, stage) => new StoreRun(testedRaft, plan, stage, judge, ExtraClients),
   }
 }
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettings {
   const among = <T>(choices: readonly T[]): T => pick(stream, choices)
-  // Usually production's timeout. Shorter ones cost many more events per hour, without adding new kinds.
-  const electionTimeoutMin = random(stream) < 0.8 ? pace : among([pace / 2, pace / 5])
+  const electionTimeoutMin = drawElectionTimeout(stream)
   const entries = among([20, 50, 200, 100_000])
   const keepEntries = among([5, 20, 1000])
-  // Each segment begins with two lists of all members.
-  const segmentBytes = Math.max(Math.ceil(nodes.length / 8), among([1, 2, 4, 16])) * 16 * 1024
+  const segmentBytes = drawSegmentBytes(stream, nodes)
   const drawn = {
     raft: {
       electionTimeoutMin,
