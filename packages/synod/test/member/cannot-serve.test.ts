@@ -4,7 +4,7 @@ import { HealthCluster as Cluster, timeout } from '../fixtures/health-cluster.ts
 // Goal: a member that is alive but cannot write gives up leadership and reports its problem, and recovers by itself.
 // Method: whole members on virtual disks and links. The election timeout is 150 ms.
 
-describe.each(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
+describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test.each([
     { cause: 'a full disk', faults: { capacity: 0 } },
     { cause: 'no file descriptors', faults: { noDescriptors: true } },
@@ -50,7 +50,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
   })
 })
 
-describe.each(['raft', 'multi-paxos'])('%s', (engine) => {
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('a follower that makes progress, but falls further and further behind, reports it', () => {
     const cluster = new Cluster(engine)
     const [slow = ''] = cluster.followers()

@@ -19,7 +19,7 @@ function stopLeader(cluster: Cluster): NodeId {
   return cluster.leading
 }
 
-describe.each(['raft', 'multi-paxos'])('%s', (engine) => {
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('the leader is not removed if the other voters cannot reach each other', () => {
     const cluster = new Cluster(engine)
     const [leader, [first = '', second = '']] = [cluster.leading, cluster.followers()]

@@ -29,7 +29,7 @@ const faults: [what: string, condition: string, fault: Fault][] = [
 ]
 const losesQuorum = { name: 'Rejected', detail: { code: 'loses-quorum' } }
 
-describe.each(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
+describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test.each(faults)('every member reports one that %s, and tolerates no failure', (_, condition, fault) => {
     const cluster = new Cluster(engine)
     const [faulty = ''] = cluster.followers()
@@ -52,7 +52,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
   })
 })
 
-describe.each(['raft', 'multi-paxos'])('%s', (engine) => {
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test.each(faults)('right after a member %s, only that member can be removed', (_, __, fault) => {
     const cluster = new Cluster(engine)
     const [leader, [faulty = '', healthy = '']] = [cluster.leading, cluster.followers()]

@@ -8,7 +8,7 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: only a confirmed leader responds to a lease query, and the response reaches only that query.
 // Method: whole members in the simulator. In place of a lessor, each responds with the lease's ID.
 
-function started(engine?: EngineName, nodes?: readonly NodeId[]) {
+function started(engine: EngineName = 'raft', nodes?: readonly NodeId[]) {
   const cluster = new TallyCluster({ engine, nodes, options: { retry: 1000 } }, (given) => new MemberWithLeases(given))
   cluster.startAll()
   cluster.puts(1, 1)
