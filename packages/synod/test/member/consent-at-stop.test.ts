@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { Member, type ChangeAnswer } from '../../src/member/index.ts'
+import type { ChangeAnswer, Member } from '../../src/member/index.ts'
 import type { TallyContext } from '../../src/testing/tally-machine.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
