@@ -1,12 +1,12 @@
 import { majority, random, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
-import { pick, type SimulatedNode, type Subject } from '../../simulator/index.ts'
+import { pick, type Subject } from '../../simulator/index.ts'
 import { engineAdministration } from './admin-operations.ts'
 import { drawOperation, pace } from './store-run.ts'
 
 type Conditions = 'sizes' | 'pace' | 'durable' | 'frail' | 'runsMembers' | 'operation' | 'administration' | 'outages'
 
 /** The cluster sizes, workload and faults with which both Raft and Multi-Paxos are simulated. */
-export const crashTolerantStore: Pick<Subject<SimulatedNode, unknown>, Conditions> = {
+export const crashTolerantStore: Pick<Subject, Conditions> = {
   sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
   pace,
   durable: true,
