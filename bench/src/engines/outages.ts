@@ -39,7 +39,8 @@ const smallFrame = 200
 const patience = 60_000
 
 export function measureOutage(engine: EngineName, { nodes, size, laggedFor }: OutageCase, seed: number): Outage {
-  const world = measuredWorld(engine, { seed, nodes: names(nodes) })
+  // Measure the engines' elections after a timeout. A closed connection would let the members take turns instead.
+  const world = measuredWorld(engine, { seed, nodes: names(nodes), options: { fastFailover: false } })
   const leader = world.begin()
   const laggard = world.options.nodes.find((id) => id !== leader) ?? leader
   let died = Infinity

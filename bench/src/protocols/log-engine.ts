@@ -36,8 +36,8 @@ export class QuietCluster<Message, Durable> {
         seed: 1,
         nodes: names(n),
         machine: (id) => this.machine(id),
-        // count the protocol's messages, without a leader's wait for the next command to send them with
-        options: { electionTimeout: pace.electionTimeoutMin, newsDelay: 0 },
+        // Count only the protocol's messages: none is deferred, and members exchange no watermarks or health reports.
+        options: { electionTimeout: pace.electionTimeoutMin, newsDelay: 0, watermarks: false, fastFailover: false },
       },
       parts,
     )
