@@ -88,6 +88,8 @@ const messages = codecSamples<PeerMessage<string>>(
       { id: 9, seconds: undefined },
     ],
     watermark: [{ watermark }],
+    confirmingRead: [{ term: 3, id: 2 ** 40 }],
+    taken: [{ term: 3, sequence: 2 ** 40 }],
     healthQuery: [{ survey: 2 ** 40 }],
     healthReport: [
       { report: { survey: 0, condition: 'healthy', applied: 9, sizeBytes: 2 ** 33, silent: [] } },

@@ -3,7 +3,7 @@ import { Member, type MemberCore, type PeerMessage, type RequestTracker } from '
 
 type Core = Pick<
   MemberCore,
-  'ports' | 'options' | 'state' | 'engine' | 'status' | 'faultModel' | 'timers' | 'sequences' | 'transmit'
+  'ports' | 'options' | 'state' | 'engine' | 'status' | 'faultModel' | 'timers' | 'sequences' | 'links' | 'transmit'
 >
 
 type QueryMessage = Extract<PeerMessage<never>, { type: 'leaseQuery' }>
@@ -48,7 +48,7 @@ class LeaseQueries implements RequestTracker {
     // Responses to the queries from before a restart may still arrive.
     const id = this.core.sequences.first + ++this.sent
     if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
-    this.pending.set(id, { responded, until: ports.clock.now() + options.retry })
+    this.pending.set(id, { responded, until: ports.clock.now() + options.retry + this.core.links.roundTrip(leader) })
     this.core.timers.ensure('repeat', options.retry)
     return true
   }

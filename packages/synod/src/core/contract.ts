@@ -207,6 +207,8 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    * or lost like any other entry, and `decide` reports it without a command.
    */
   change(changes: readonly MembershipChange[]): { readonly index: Index } | ChangeRefused
+  /** Maximum number of commands that the leader can have in flight. Distant members pace themselves to stay below it. */
+  readonly undecidedMax?: number
   /** A live view of the engine's state: each field is current when it is read. */
   readonly status: EngineStatus
   /** The faults that the engine tolerates. With `byzantineFaults`, it must implement `ByzantineEngine`. */
@@ -300,7 +302,7 @@ export interface EngineStatus {
  * The effects that every protocol can request. The environment never calls the protocol before the current handler has
  * returned.
  */
-export interface Environment<Message, Durable> {
+export interface Environment<Message, Durable> extends LinkDelays {
   readonly self: NodeId
   /** Appends a record to this node's journal. Do not modify the record afterwards. */
   persist(record: Durable): void
@@ -401,4 +403,18 @@ export interface Mines {
  */
 export interface TakesSnapshots {
   takeSnapshot(snapshot: SnapshotId): void
+}
+
+/**
+ * What the links have measured. Use it to decide when to send or resend, but never for safety. If a method is missing,
+ * assume 0.
+ */
+export interface LinkDelays {
+  /** The round trip to a peer without queuing. It is 0 if it is unknown, or too short to matter, as in one region. */
+  roundTrip?(to: NodeId): Milliseconds
+  /**
+   * For how long the oldest bulk message to a peer has been in transit, or 0 if none is. Urgent messages overtake bulk
+   * messages, so a response to a later heartbeat does not prove that these are lost.
+   */
+  backlog?(to: NodeId): Milliseconds
 }

@@ -15,21 +15,30 @@ type Delay = readonly [min: Milliseconds, max: Milliseconds]
  */
 export const earlyRetries = 4
 
-/** The delay of the election timer. `earlyRetriesLeft` halves the usual timeout that many times. */
-export function electionDelay(timeouts: ElectionTimeouts, earlyRetriesLeft = 0): Delay {
+/**
+ * The delay of the election timer. `earlyRetriesLeft` halves the usual timeout that many times, but leaves the votes time
+ * to return.
+ */
+export function electionDelay(timeouts: ElectionTimeouts, earlyRetriesLeft = 0, roundTrip: Milliseconds = 0): Delay {
   const { electionTimeoutMin: min, electionTimeoutMax: max = 2 * min } = timeouts
   if (earlyRetriesLeft === 0) return [min, max]
-  const early = min / 2 ** earlyRetriesLeft
+  const early = Math.min(min, min / 2 ** earlyRetriesLeft + 1.5 * roundTrip)
   return [early, 2 * early]
 }
 
 /**
  * The delay before the first attempt to replace a suspected leader. All voters notice a closed connection at the same
  * moment, so they take turns in the order of `rank`, from 0. Random delays this short would often split the vote.
+ * With a head start of a round trip, a candidate's request arrives before the next voter has won its pre-vote.
  */
-export function firstElectionDelay({ electionTimeoutMin }: ElectionTimeouts, rank: number): Delay {
+export function firstElectionDelay(
+  { electionTimeoutMin }: ElectionTimeouts,
+  rank: number,
+  roundTrip: Milliseconds,
+): Delay {
   const step = electionTimeoutMin / 200
-  return [(1 + 5 * rank) * step, (2 + 5 * rank) * step]
+  const wait = Math.min(rank * roundTrip, electionTimeoutMin)
+  return [wait + (1 + 5 * rank) * step, wait + (2 + 5 * rank) * step]
 }
 
 /** Throws a `RangeError` unless the timeouts leave a range to draw from. */

@@ -26,6 +26,7 @@ export type {
   InstallsSnapshots,
   TakesSnapshots,
   Leads,
+  LinkDelays,
   LogEngine,
   Membership,
   MembershipChange,
@@ -104,3 +105,4 @@ export { Slab } from './slab.ts'
 export { finish, sortedInSteps, type RunSteps, type Steps } from './steps.ts'
 export { noWatermark, readWatermark, writeWatermark } from './watermark.ts'
 export type { ApplyControl, Blocker } from './ports.ts'
+export { isDistant, isInTransit, longestRoundTrip, significantRoundTrip } from './link-delays.ts'

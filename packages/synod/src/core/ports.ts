@@ -1,4 +1,4 @@
-import type { Index, Membership, Milliseconds, NodeId } from './contract.ts'
+import type { Index, Membership, LinkDelays, Milliseconds, NodeId } from './contract.ts'
 import type { Failure } from './errors.ts'
 
 /**
@@ -123,7 +123,7 @@ export type Channel = 'urgent' | 'bulk' | 'snapshot'
  * The connections to the other members. A frame arrives whole or not at all, and frames may be reordered. The links
  * pass a frame to `Host.arrived` only if `Host.greeted` has accepted its sender.
  */
-export interface Links {
+export interface Links extends LinkDelays {
   /**
    * Sends one frame, given in parts. Returns false if it was dropped because there is no connection or the queue is
    * full. The caller may reuse `parts` after the call returns.

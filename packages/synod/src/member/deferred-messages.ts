@@ -44,6 +44,14 @@ export class DeferredMessages<Message> {
     this.dependencies.scheduleSend(delay)
   }
 
+  /** A client of this peer has begun to wait for the deferred message. */
+  sendNow(to: NodeId): void {
+    const deferred = this.deferred.get(to)
+    if (deferred === undefined) return
+    this.deferred.delete(to)
+    this.dependencies.transmit(to, deferred.message)
+  }
+
   sendDue(): void {
     const now = this.dependencies.now()
     for (const [to, { message, until }] of this.deferred) {

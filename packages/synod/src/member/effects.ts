@@ -8,6 +8,7 @@ import type {
   Index,
   InstallsSnapshots,
   Leads,
+  LinkDelays,
   Membership,
   Milliseconds,
   NodeId,
@@ -50,6 +51,7 @@ export interface EffectsDependencies<Message, Durable> {
   setTimer(timer: string, delay: Milliseconds): void
   clearTimer(timer: string): void
   random(): number
+  readonly links?: LinkDelays
   /** Called inside the handler, before the decision is queued. */
   decided?(index: Index, command: Command): void
 }
@@ -95,6 +97,14 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
 
   clearTimer(timer: string): void {
     this.dependencies.clearTimer(timer)
+  }
+
+  roundTrip(to: NodeId): Milliseconds {
+    return this.dependencies.links?.roundTrip?.(to) ?? 0
+  }
+
+  backlog(to: NodeId): Milliseconds {
+    return this.dependencies.links?.backlog?.(to) ?? 0
   }
 
   choose(alternatives: number): number {

@@ -105,6 +105,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       setTimer: (timer, delay) => timers.set(timers.engine.name(timer), delay),
       clearTimer: (timer) => timers.clear(timers.engine.name(timer)),
       random: () => ports.random(),
+      links: this.links,
       decided: (index, command) => owner.decided(index, command),
     })
     this.engine = parts.engine(this.effects)

@@ -406,11 +406,14 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       case 'forward':
         // The origin repeats an ignored command, or proposes it again under the next leader.
         return this.leadership.isLeaving ? undefined : proposals.handleForward(from, message, this.hasSpace())
+      case 'taken':
+        return proposals.handleTaken(from, message)
       case 'refused':
         return proposals.handleRefusal(from, message)
       case 'full':
         return this.health.peers.reportedFull(from)
       case 'read':
+      case 'confirmingRead':
         return reads.handleRequest(from, message)
       case 'readable':
         return reads.handleAnswer(from, message.id, message.index)

@@ -1,5 +1,5 @@
 import { beginFrame, Malformed, openFrame, sealFrame, Writer } from '../core/index.ts'
-import type { Codec, Hello, NodeId, Ports } from '../core/index.ts'
+import type { Codec, Hello, Milliseconds, NodeId, Ports } from '../core/index.ts'
 import {
   isSafeForEarlierReleases,
   messageTypes,
@@ -37,6 +37,15 @@ export class PeerLinks<Message> {
     const skipsUnknown = this.skipsUnknown.get(peer)
     if (skipsUnknown === undefined) return undefined
     return skipsUnknown ? 'current' : 'earlier'
+  }
+
+  /** See `LinkDelays`. */
+  roundTrip(to: NodeId): Milliseconds {
+    return this.ports.links.roundTrip?.(to) ?? 0
+  }
+
+  backlog(to: NodeId): Milliseconds {
+    return this.ports.links.backlog?.(to) ?? 0
   }
 
   /** Returns false if the message was dropped. */

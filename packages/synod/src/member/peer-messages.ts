@@ -73,6 +73,10 @@ export type PeerMessage<Message> =
   /** Asks for a health report. Unless `survey` is 0, the receiver first syncs a journal record. */
   | { readonly type: 'healthQuery'; readonly survey: number }
   | { readonly type: 'healthReport'; readonly report: HealthReport }
+  /** Like `read`. The sender also confirms that it has not voted in a later term, as a response to a heartbeat does. */
+  | { readonly type: 'confirmingRead'; readonly term: Term; readonly id: ReadId }
+  /** The leader has proposed a forwarded command. */
+  | { readonly type: 'taken'; readonly term: Term; readonly sequence: number }
 
 type LeaseQuery = Readonly<{ lease: bigint; renews: boolean; followsRead: boolean }>
 
@@ -160,6 +164,8 @@ export const messageTypes: { readonly [Type in OwnMessage['type']]: MessageType<
   watermark: { code: 15, channel: 'urgent', needsTrust: false, fields: { watermark } },
   healthQuery: { code: 16, channel: 'urgent', needsTrust: false, fields: { survey: u53 } },
   healthReport: { code: 17, channel: 'urgent', needsTrust: false, fields: { report } },
+  confirmingRead: { code: 18, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53 } },
+  taken: { code: 19, channel: 'urgent', needsTrust: true, fields: { term: u53, sequence: u53 } },
 }
 
 const layouts = new Map(

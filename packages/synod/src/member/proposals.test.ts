@@ -10,7 +10,8 @@ function forwardTimes(bytes: number): number[] {
   let now = 0
   const follower = {
     options: { ...defaultMemberOptions, self: 'b' },
-    status: { leader: 'a', leading: false, term: 1 },
+    status: { leader: 'a', leading: false, term: 1, membership: { voters: [] } },
+    links: { roundTrip: () => 0, backlog: () => 0 },
     faultModel: crashFaults,
     ports: { clock: { now: () => now }, checksum: () => 0 },
     hooks: {},

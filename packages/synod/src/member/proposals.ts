@@ -13,6 +13,7 @@ import type { MemberCore } from './member-core.ts'
 import type { CommandTimings } from './member-parts.ts'
 import type { ProposalLimits } from './options.ts'
 import type { PeerMessage } from './peer-messages.ts'
+import { Pipeline, roundTripsVia, type Departure } from './pipeline.ts'
 import type { RequestTracker } from './requests.ts'
 
 type Core<Context> = Pick<
@@ -26,6 +27,7 @@ type Core<Context> = Pick<
   | 'timers'
   | 'sequences'
   | 'counters'
+  | 'links'
   | 'transmit'
   | 'hooks'
 >
@@ -35,6 +37,9 @@ export const defaultOperationBytes: number = 14 * 1024 * 1024
 
 /** A large command takes long to arrive and to be stored. It gets one retry interval for each of these. */
 const bytesPerRetry = 4 * 1024 * 1024
+
+/** The leader confirms a forwarded command of this size. A smaller one is cheap to resend, and is confirmed then. */
+const confirmedBytes = 32 * 1024
 
 /** The operations of one tick, or of several ticks if no command could be sent meanwhile. */
 interface Batch<Context> {
@@ -50,9 +55,17 @@ interface Pending<Context> extends Batch<Context> {
   readonly term: Term
   readonly leader: NodeId
   /** When the command was given to the engine or sent to the leader. */
-  readonly proposed: Milliseconds
-  /** When the command was last sent to the leader. */
+  readonly departure: Departure
+  /** When the command was last sent to the leader, or Infinity once the leader has confirmed it. */
   forwarded: Milliseconds
+}
+
+/** The undecided commands of the current term. */
+interface InFlight<Context> {
+  commands: number
+  bytes: number
+  oldest: Pending<Context> | undefined
+  newest: Pending<Context> | undefined
 }
 
 type Refusal = Extract<PeerMessage<never>, { type: 'refused' }>['reason']
@@ -77,6 +90,7 @@ export class Proposals<Context> implements RequestTracker {
   private readonly queue: Batch<Context>[] = []
   /** Proposed commands by sequence, in the order in which they were proposed. */
   private readonly pending = new Map<number, Pending<Context>>()
+  private readonly pipeline: Pipeline
   private operations = 0
   private bytes = 0
   /**
@@ -99,6 +113,7 @@ export class Proposals<Context> implements RequestTracker {
   constructor(core: Core<Context>) {
     this.core = core
     this.limits = core.options.proposals
+    this.pipeline = new Pipeline(core)
   }
 
   /** Number of operations that wait for a response. */
@@ -169,7 +184,8 @@ export class Proposals<Context> implements RequestTracker {
       const forwards = !this.core.faultModel.isByzantine
       const { leading, term } = status
       const leader = forwards ? status.leader : options.self
-      if (leader === undefined || !this.hasRoom(term)) return
+      const inFlight = this.inFlight(term)
+      if (leader === undefined || !this.mayFollow(inFlight)) return
       const quiet = this.pausedUntil === 0 ? 0 : this.pausedUntil - this.core.ports.clock.now()
       if (quiet > 0) return this.core.timers.ensureWithin('repeat', quiet)
       const [batch] = this.queue
@@ -180,7 +196,9 @@ export class Proposals<Context> implements RequestTracker {
       this.pausedUntil = 0
       this.queue.shift()
       const now = this.core.ports.clock.now()
-      const pending = { ...batch, bytes: command.bytes, command, term, leader, proposed: now, forwarded: now }
+      const { commands, bytes } = inFlight
+      const departure = { at: now, commands: commands + 1, bytes: bytes + batch.length, decided: status.decided }
+      const pending = { ...batch, bytes: command.bytes, command, term, leader, departure, forwarded: now }
       assert(!this.pending.has(command.sequence), 'no command is proposed twice')
       this.pending.set(command.sequence, pending)
       if (batch.bytes.length <= 4 * this.limits.commandBytes) this.spareBuffer = batch.bytes
@@ -188,21 +206,39 @@ export class Proposals<Context> implements RequestTracker {
     }
   }
 
-  /**
-   * Whether another command may be proposed before the last ones are decided. Each costs every member a sync and two
-   * messages, so a batch that can still grow waits until it is as large as the command before it.
-   */
-  private hasRoom(term: Term): boolean {
-    if (this.core.faultModel.isByzantine) return this.pending.size === 0
-    let count = 0
-    let operationsOfLast = 0
+  private inFlight(term: Term): InFlight<Context> {
+    const all: InFlight<Context> = { commands: 0, bytes: 0, oldest: undefined, newest: undefined }
     for (const pending of this.pending.values()) {
       if (pending.term !== term) continue
-      count++
-      operationsOfLast = pending.contexts.length
+      all.commands++
+      all.bytes += pending.command.bytes.length
+      all.oldest ??= pending
+      all.newest = pending
     }
-    const isGrowing = this.queue.length === 1 && (this.queue[0]?.contexts.length ?? 0) < operationsOfLast
-    return count < this.limits.undecided && !isGrowing
+    return all
+  }
+
+  /**
+   * Whether another command may be proposed before the last ones are decided. Each costs every member a sync and two
+   * messages, so a batch that can still grow waits until it is as large as the command before it. Between distant
+   * members, the pipeline lets it leave sooner.
+   */
+  private mayFollow({ commands, bytes, oldest, newest }: InFlight<Context>): boolean {
+    if (this.core.faultModel.isByzantine) return this.pending.size === 0
+    if (oldest === undefined || newest === undefined) return true
+    const isGrowing = this.queue.length === 1 && (this.queue[0]?.contexts.length ?? 0) < newest.contexts.length
+    if (commands < this.limits.undecided && !isGrowing) return true
+    const at = this.pipeline.nextDeparture(
+      newest.leader,
+      oldest.departure,
+      newest.departure,
+      bytes,
+      this.queue.length > 1,
+    )
+    if (at === Infinity) return false
+    const wait = at - this.core.ports.clock.now()
+    if (wait > 0) this.core.timers.ensureWithin('departure', wait)
+    return wait <= 0
   }
 
   /** Proposes an empty command unless others are in flight. Its decision reveals where the log ends. */
@@ -226,13 +262,22 @@ export class Proposals<Context> implements RequestTracker {
     this.core.transmit(pending.leader, { type: 'forward', term: pending.term, lowest, command: pending.command })
   }
 
-  /** Resends a command once the retry interval has passed, since the link may have lost it or the response. */
+  /** Resends a command if its decision is overdue, since the link may have lost it or the response. */
   private forwardAgain(pending: Pending<Context>, now: Milliseconds): void {
+    const { options, links, timers } = this.core
     const intervals = Math.max(1, Math.floor(pending.length / bytesPerRetry))
-    const left = pending.forwarded + intervals * this.core.options.retry - now
-    if (left > 0) return this.core.timers.ensureWithin('repeat', left)
+    const left = pending.forwarded + intervals * options.retry + roundTripsVia(this.core, pending.leader) - now
+    if (left > 0) return timers.ensureWithin('repeat', left)
+    // The link is still carrying what was sent at about that time.
+    if (links.backlog(pending.leader) > now - pending.forwarded - options.retry / 2) return
     pending.forwarded = now
     this.forward(pending)
+  }
+
+  /** The leader has proposed this command, so it is never resent, however long its decision takes. */
+  handleTaken(from: NodeId, { term, sequence }: Extract<PeerMessage<never>, { type: 'taken' }>): void {
+    const pending = this.pending.get(sequence)
+    if (pending?.term === term && pending.leader === from) pending.forwarded = Infinity
   }
 
   /** On the leader: handles a command that another member has forwarded. */
@@ -255,12 +300,13 @@ export class Proposals<Context> implements RequestTracker {
     if (command.sequence < outcomes.lowest || command.origin !== from) return
     // The outcome stays the same for the rest of the term, however often the command is resent.
     const outcome = outcomes.sequences.get(command.sequence) ?? this.proposeForwarded(command, hasSpace)
+    const isWorthConfirming = outcomes.sequences.has(command.sequence) || command.bytes.length >= confirmedBytes
     outcomes.sequences.set(command.sequence, outcome)
     // Refuse every duplicate too. The link may have dropped the last refusal, and until one arrives the command counts
     // against the origin's limit of undecided commands.
     if (outcome !== 'taken') {
       this.core.transmit(from, { type: 'refused', term, sequence: command.sequence, reason: outcome })
-    }
+    } else if (isWorthConfirming) this.core.transmit(from, { type: 'taken', term, sequence: command.sequence })
   }
 
   private proposeForwarded(command: Command, hasSpace: boolean): ForwardOutcome {
@@ -298,15 +344,16 @@ export class Proposals<Context> implements RequestTracker {
     assert(pending.command.checksum === command.checksum, 'a sequence number is never reused for another command')
     this.pending.delete(command.sequence)
     this.recordTimings(pending)
+    this.pipeline.decided(pending.leader, pending.departure, this.timings.decided)
     this.operations -= pending.contexts.length
     this.bytes -= pending.length - 4 * pending.contexts.length
     return pending.contexts.length === 0 ? undefined : pending.contexts
   }
 
-  private recordTimings({ deadline, proposed, contexts, length }: Pending<Context>): void {
+  private recordTimings({ deadline, departure, contexts, length }: Pending<Context>): void {
     const { timings } = this
     timings.opened = deadline - this.limits.patience
-    timings.proposed = proposed
+    timings.proposed = departure.at
     timings.decided = this.core.ports.clock.now()
     timings.operations = contexts.length
     timings.bytes = length - 4 * contexts.length
@@ -327,6 +374,8 @@ export class Proposals<Context> implements RequestTracker {
     // A proposed command's bytes are shared and may still be waiting for the disk, so they must not be modified.
     const batches = lost.map((pending) => ({ ...pending, bytes: pending.bytes.slice() }))
     this.queue.unshift(...batches.filter((batch) => batch.contexts.length > 0))
+    // Refusals arrive one by one, which would reverse the order.
+    this.queue.sort((a, b) => a.deadline - b.deadline)
   }
 
   /** Called when a snapshot has replaced the state. This member cannot tell which commands in flight it includes. */
@@ -355,8 +404,8 @@ export class Proposals<Context> implements RequestTracker {
           new Unknown('timed out: the operation may have been applied, or may still be', { code: 'timeout' }),
         )
       }
-      if (!leading && pending.term === term && pending.leader !== this.core.options.self)
-        this.forwardAgain(pending, now)
+      const isForwarded = !leading && pending.term === term && pending.leader !== this.core.options.self
+      if (isForwarded && pending.forwarded < Infinity) this.forwardAgain(pending, now)
     }
     while (this.queue[0] !== undefined && this.queue[0].deadline <= now) {
       const batch = this.queue.shift()

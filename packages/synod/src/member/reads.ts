@@ -10,6 +10,7 @@ import {
 import type { MemberCore } from './member-core.ts'
 import type { ReadTimings } from './member-parts.ts'
 import type { PeerMessage } from './peer-messages.ts'
+import { roundTripsVia, spacingMin } from './pipeline.ts'
 import type { Proposals } from './proposals.ts'
 import type { RequestTracker } from './requests.ts'
 
@@ -26,22 +27,32 @@ type Core<Context> = Pick<
   | 'timers'
   | 'sequences'
   | 'counters'
+  | 'links'
+  | 'deferredMessages'
   | 'transmit'
   | 'hooks'
 >
 
 interface Waiting<Context> {
+  /** Reads are numbered in the order of their arrival. */
+  readonly number: number
   readonly context: Context
   readonly deadline: Milliseconds
 }
 
-interface Round<Context> {
-  readonly reads: readonly Waiting<Context>[]
-  /** The leader that was asked. After `until`, the request is resent with a new ID. */
+/** A read index request. Its response serves every read that arrived before it was sent. */
+interface Round {
+  /** The number of the last such read. */
+  readonly through: number
   readonly leader: NodeId
   readonly term: number
+  readonly asked: Milliseconds
+  /** After this time, the request is repeated with a new ID. */
   readonly until: Milliseconds
 }
+
+/** Maximum number of requests in flight to distant members. */
+const roundsMax = 64
 
 /** Reads whose index is confirmed, but perhaps not applied here yet. */
 interface Confirmed<Context> extends ReadTimings {
@@ -63,15 +74,20 @@ export class Reads<Context> implements RequestTracker {
   /** How often the leader has confirmed a read index, and the highest such index. */
   readonly confirmations = { count: 0, index: 0 }
 
+  /** The reads without a read index, in the order of their arrival. */
   private waiting: Waiting<Context>[] = []
-  private readonly rounds = new Map<ReadId, Round<Context>>()
+  private arrived = 0
+  /** The requests in flight, oldest first. */
+  private readonly rounds = new Map<ReadId, Round>()
+  /** Requests that have been repeated under a new ID. On a slow link, their responses may still come first. */
+  private readonly overdue = new Map<ReadId, Round>()
   /** In the order of their indexes. */
   private confirmed: Confirmed<Context>[] = []
   /** On the leader: other members' requests, by the ID that was passed to the engine. */
   private readonly forwarded = new Map<ReadId, { readonly from: NodeId; readonly id: ReadId }>()
   private requests = 0
   /** The last request that was counted as slow. */
-  private lastSlowId: ReadId | undefined = undefined
+  private lastSlowId: ReadId = 0
   private count = 0
   private wantsProbe = false
 
@@ -97,7 +113,7 @@ export class Reads<Context> implements RequestTracker {
     if (this.count >= this.limit)
       return new Rejected('too many reads are in flight: try again later', { code: 'overloaded' })
     this.count++
-    this.waiting.push({ context, deadline: this.core.ports.clock.now() + this.patience })
+    this.waiting.push({ number: ++this.arrived, context, deadline: this.core.ports.clock.now() + this.patience })
     return undefined
   }
 
@@ -107,33 +123,51 @@ export class Reads<Context> implements RequestTracker {
     if (this.rounds.size > 0) this.scheduleRepeat()
   }
 
-  /**
-   * Called once per tick. Sends one request for all reads that arrived since the last one. Only one request is in
-   * flight at a time.
-   */
+  /** Called once per tick. Sends one request for all reads that arrived since the last one. */
   flush(): void {
-    if ((this.waiting.length === 0 && !this.wantsProbe) || this.rounds.size > 0) return
-    const { options, status } = this.core
+    if ((this.waiting.length === 0 && !this.wantsProbe) || (this.rounds.size > 0 && !this.mayFollow())) return
+    const { options, status, links } = this.core
     const forwards = !this.core.faultModel.isByzantine
     const { leading, term } = status
     const leader = forwards ? status.leader : options.self
     if (leader === undefined) return this.scheduleRepeat()
     this.wantsProbe = false
     const id = this.nextId()
-    this.rounds.set(id, { reads: this.waiting, leader, term, until: this.core.ports.clock.now() + this.retry })
-    this.waiting = []
+    const asked = this.core.ports.clock.now()
+    const until = asked + this.retry + roundTripsVia(this.core, leader)
+    this.rounds.set(id, { through: this.arrived, leader, term, asked, until })
     if (!leading && forwards) {
-      this.core.transmit(leader, { type: 'read', term, id })
+      // A member that has lost part of its journal may have forgotten a vote in a later term.
+      const confirms = !status.repairing && links.releaseOf(leader) === 'current'
+      this.core.transmit(leader, { type: confirms ? 'confirmingRead' : 'read', term, id })
       this.scheduleRepeat()
     } else if (!this.core.engine.read(id)) {
-      this.requeue(id)
+      this.rounds.delete(id)
       this.scheduleRepeat()
     }
   }
 
+  /** Whether to send a request while others are in flight. Only between distant members does that save time. */
+  private mayFollow(): boolean {
+    let newest: Round | undefined
+    for (const round of this.rounds.values()) newest = round
+    if (newest === undefined || newest.through === this.arrived || this.rounds.size >= roundsMax) return false
+    const roundTrips = roundTripsVia(this.core, newest.leader)
+    if (roundTrips === 0) return false
+    const wait = newest.asked + Math.max(spacingMin, (1.1 * roundTrips) / roundsMax) - this.core.ports.clock.now()
+    if (wait > 0) this.core.timers.ensureWithin('departure', wait)
+    return wait <= 0
+  }
+
   /** On the leader: handles another member's request for a read index. */
-  handleRequest(from: NodeId, { term, id }: Extract<PeerMessage<never>, { type: 'read' }>): void {
-    const status = this.core.status
+  handleRequest(
+    from: NodeId,
+    { type, term, id }: Extract<PeerMessage<never>, { type: 'read' | 'confirmingRead' }>,
+  ): void {
+    const { status, engine } = this.core
+    // The request was sent after its reads arrived. If the two members are a quorum, no later leader existed then.
+    if (type === 'confirmingRead' && status.term === term && engine.isConfirmedBy?.(from) === true)
+      return this.respond(from, id, status.decided)
     const own = this.nextId()
     this.forwarded.set(own, { from, id })
     if (status.leading && status.term === term && this.forwarded.size <= this.limit && this.core.engine.read(own))
@@ -147,30 +181,32 @@ export class Reads<Context> implements RequestTracker {
     const question = this.forwarded.get(id)
     if (question !== undefined) {
       this.forwarded.delete(id)
-      this.core.transmit(question.from, { type: 'readable', id: question.id, index })
-      return
+      return this.respond(question.from, question.id, index)
     }
-    const round = this.rounds.get(id)
+    const round = this.rounds.get(id) ?? this.overdue.get(id)
     if (round === undefined) return
     this.rounds.delete(id)
+    this.overdue.delete(id)
     this.countConfirmation(index)
-    if (round.reads.length === 0) return
-    const opened = (round.reads[0]?.deadline ?? this.patience) - this.patience
-    const timings = {
-      opened,
-      asked: round.until - this.retry,
-      confirmed: this.core.ports.clock.now(),
-      reads: round.reads.length,
-    }
-    this.confirmed.push({ ...timings, index, waiting: round.reads })
+    const later = this.waiting.findIndex(({ number }) => number > round.through)
+    const waiting = this.waiting.splice(0, later < 0 ? Infinity : later)
+    if (waiting[0] === undefined) return
+    const [opened, confirmed] = [waiting[0].deadline - this.patience, this.core.ports.clock.now()]
+    this.confirmed.push({ opened, asked: round.asked, confirmed, reads: waiting.length, index, waiting })
     this.confirmed.sort((a, b) => a.index - b.index)
     this.applied()
   }
 
+  private respond(to: NodeId, id: ReadId, index: Index): void {
+    // The follower cannot serve the reads before it knows that the index is committed.
+    this.core.deferredMessages.sendNow(to)
+    this.core.transmit(to, { type: 'readable', id, index })
+  }
+
   /** A response counts only if it comes from the leader to which this request was sent. */
   handleAnswer(from: NodeId, id: ReadId, index: Index): void {
-    if (this.rounds.get(id)?.leader === from) this.readable(id, index)
-    // A late response serves no read, but shows that the leader can hear this member.
+    if ((this.rounds.get(id) ?? this.overdue.get(id))?.leader === from) this.readable(id, index)
+    // Any other response serves no read, but shows that the leader can hear this member.
     else if (from === this.core.status.leader) this.countConfirmation(index)
   }
 
@@ -186,16 +222,8 @@ export class Reads<Context> implements RequestTracker {
       this.core.transmit(question.from, { type: 'unreadable', id: question.id })
       return
     }
-    this.requeue(id)
-    this.scheduleRepeat()
-  }
-
-  /** Puts the reads back in the queue, for a request with a new ID. */
-  private requeue(id: ReadId): void {
-    const round = this.rounds.get(id)
-    if (round === undefined) return
     this.rounds.delete(id)
-    this.waiting = [...round.reads, ...this.waiting]
+    this.scheduleRepeat()
   }
 
   /** Called when the state machine has applied more entries. */
@@ -219,7 +247,8 @@ export class Reads<Context> implements RequestTracker {
   leaderChanged(): void {
     if (this.core.faultModel.isByzantine) return
     const { leader, term } = this.core.status
-    for (const [id, round] of this.rounds) if (round.leader !== leader || round.term !== term) this.requeue(id)
+    for (const [id, round] of this.rounds) if (round.leader !== leader || round.term !== term) this.rounds.delete(id)
+    this.overdue.clear()
   }
 
   /** Called periodically. Retries requests and fails reads that have timed out. Returns true if any are left. */
@@ -228,15 +257,18 @@ export class Reads<Context> implements RequestTracker {
     const forwards = !this.core.faultModel.isByzantine
     for (const [id, round] of this.rounds) {
       if (round.until > now) continue
-      if (id !== this.lastSlowId) this.core.counters.slowReadIndexes++
-      this.lastSlowId = id
-      if (forwards && round.leader !== self) this.requeue(id)
+      if (id > this.lastSlowId) this.core.counters.slowReadIndexes++
+      this.lastSlowId = Math.max(this.lastSlowId, id)
+      if (forwards && round.leader !== self) {
+        this.rounds.delete(id)
+        this.overdue.set(id, round)
+      }
       // A new decision shows the engine where the log ends. A health probe alone must not write.
       if (!forwards && this.count > 0) this.proposals.proposeNothing()
     }
     this.waiting = this.expire(this.waiting, now)
     this.confirmed = this.confirmed.map((one) => ({ ...one, waiting: this.expire(one.waiting, now) }))
-    for (const [id, round] of this.rounds) this.rounds.set(id, { ...round, reads: this.expire(round.reads, now) })
+    for (const [id, { asked }] of this.overdue) if (asked + this.patience <= now) this.overdue.delete(id)
     return this.count > 0 || (forwards && this.rounds.size > 0)
   }
 
@@ -250,9 +282,8 @@ export class Reads<Context> implements RequestTracker {
   }
 
   stop(): void {
-    const rounds = [...this.rounds.values()].flatMap(({ reads }) => reads)
     const confirmed = this.confirmed.flatMap(({ waiting }) => waiting)
-    for (const { context } of [...this.waiting, ...rounds, ...confirmed]) {
+    for (const { context } of [...this.waiting, ...confirmed]) {
       this.fail(context, new Rejected('the member is stopping', { code: 'stopping' }))
     }
     this.waiting = []

@@ -22,6 +22,8 @@ export class Requests {
 
   constructor(core: Core) {
     this.core = core
+    // Every alarm ends in a flush, which sends the requests that were waiting for this time.
+    core.timers.on('departure', () => undefined)
     core.timers.on('repeat', (now) => {
       if (this.trackers.map((tracker) => tracker.repeat(now)).includes(true)) this.scheduleRepeat()
     })

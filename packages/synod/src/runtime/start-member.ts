@@ -114,6 +114,8 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
     links: {
       send: (to, channel, parts) => transport.send(to, channel, parts),
       version: (to, channel) => transport.version(to, channel),
+      roundTrip: (to) => transport.roundTrip(to),
+      backlog: (to) => transport.backlog(to),
       reconfigure: (contacts) => transport.reconfigure(contacts),
       requireHandshake: (peer) => transport.requireHandshake(peer),
       estrange: (peer) => transport.requireHandshake(peer),

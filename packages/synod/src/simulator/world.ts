@@ -3,6 +3,8 @@ import {
   crc32,
   present,
   random,
+  significantRoundTrip,
+  type Channel,
   type Halt,
   type Milliseconds,
   type NodeId,
@@ -373,7 +375,14 @@ export class World<Simulated extends SimulatedNode> {
         node.turnAsked = node.lives(life)
       },
       links: {
-        send: (to, _channel, parts) => node.lives(life) && this.send(node, to, parts),
+        send: (to, channel, parts) => node.lives(life) && this.send(node, to, channel, parts),
+        // Only bottlenecks are measured. To the member, random latency and faults look like jitter and loss.
+        roundTrip: (to) =>
+          node.welcomedBy.has(to)
+            ? significantRoundTrip(this.bottlenecks.roundTrip(this.linkBetween(node, to).name))
+            : 0,
+        backlog: (to) =>
+          node.welcomedBy.has(to) ? this.bottlenecks.backlog(this.linkBetween(node, to).name, node.clock.worldTime) : 0,
         reconfigure: (contacts) => this.reconfigure(node, contacts),
         requireHandshake: (peer) => this.requireHandshake(node, peer),
         estrange: (peer) => this.requireHandshake(node, peer),
@@ -399,34 +408,31 @@ export class World<Simulated extends SimulatedNode> {
       this.schedule.after(handshakeRetryAfter, () => this.connect(peer, node.id))
   }
 
-  private send(node: VirtualNode<Simulated>, to: NodeId, parts: readonly Uint8Array[]): boolean {
+  private send(node: VirtualNode<Simulated>, to: NodeId, channel: Channel, parts: readonly Uint8Array[]): boolean {
     if (!node.welcomedBy.has(to)) return false
     const frame = this.frames.joined(parts)
     const link = this.linkBetween(node, to)
     const passes = this.onFrame?.(node.id, to, frame) ?? true
     if (!passes || (this.cut.size > 0 && this.cut.has(link.name))) return true
-    if (this.onSent === undefined) link.send(this.transmit(node, link, frame.length), frame)
-    else this.sendObserved(link, node.id, to, frame, this.onSent)
+    const sending = this.onSent && { arrivals: [], fate: undefined }
+    this.sending = sending
+    // On a link without a bottleneck, nothing queues, and all channels share one order.
+    const connection = this.bottlenecks.limits(link.name) ? channel : 'urgent'
+    link.send(this.transmit(node, link, frame.length, connection), frame, connection)
+    this.sending = undefined
+    if (sending !== undefined) this.onSent?.({ from: node.id, to, number: link.sent - 1, bytes: frame, ...sending })
+    if (channel === 'bulk') this.bottlenecks.expectReceipt(link.name, node.clock.worldTime)
     return true
   }
 
   /** Returns when these bytes have passed the link's bottleneck. The link's random latency follows. */
-  private transmit({ clock }: VirtualNode<Simulated>, link: VirtualLink, bytes: number): Milliseconds {
-    return clock.worldTime + this.bottlenecks.transmit(link.name, clock.worldTime, bytes)
-  }
-
-  private sendObserved(
+  private transmit(
+    { clock }: VirtualNode<Simulated>,
     link: VirtualLink,
-    from: NodeId,
-    to: NodeId,
-    bytes: Uint8Array,
-    observe: (frame: SentFrame) => void,
-  ): void {
-    const sending = { arrivals: [], fate: undefined }
-    this.sending = sending
-    link.send(this.transmit(this.node(from), link, bytes.length), bytes)
-    this.sending = undefined
-    observe({ from, to, number: link.sent - 1, bytes, ...sending })
+    bytes: number,
+    channel: Channel = 'urgent',
+  ): Milliseconds {
+    return clock.worldTime + this.bottlenecks.transmit(link.name, clock.worldTime, bytes, channel === 'urgent')
   }
 
   /** Starts a handshake from `from` to `to`, and retries until it is accepted or permanently refused. */

@@ -1,18 +1,24 @@
-import { DiskError, type Milliseconds, type NodeId, type SnapshotId } from '../../core/index.ts'
+import { DiskError, present, type Milliseconds, type NodeId, type SnapshotId } from '../../core/index.ts'
+import type { MemberCore } from '../member-core.ts'
 import type { SnapshotLimits } from '../options.ts'
 import type { PeerMessage } from '../peer-messages.ts'
+import { windowAfter } from '../pipeline.ts'
 import { SenderTurns } from './sender-turns.ts'
 import { readSnapshot } from './snapshot-file.ts'
 import { snapshotName, type Position } from './snapshot-files.ts'
-import { chunksPerRequest } from './snapshot-server.ts'
+import { chunksPerRequest, requestsMax } from './snapshot-server.ts'
 import { pauseAfterFailure, type SnapshotHost, type SnapshotStore } from './snapshot-store.ts'
 import { StateDigest } from './state-digest.ts'
+
+type Core = SnapshotHost & Pick<MemberCore, 'links'>
 
 interface Fetching {
   readonly snapshot: SnapshotId
   from: NodeId
   offset: number
   total: number
+  /** The requests in flight: where each ends, when it was sent, and how many were then in flight. */
+  requests: { readonly end: number; readonly at: Milliseconds; readonly inFlight: number }[]
   /** When the last chunk arrived. */
   progress: Milliseconds
   /** If transfers are limited, another peer may replace the sender from this time on. */
@@ -29,7 +35,7 @@ const defaultFetchBytesMax = 64 * 2 ** 30
 
 /** Fetches a snapshot file from a peer. This member controls the rate, and resumes if a message is lost. */
 export class SnapshotFetcher {
-  private readonly core: SnapshotHost
+  private readonly core: Core
   private readonly store: SnapshotStore
   private readonly limits: SnapshotLimits
   private readonly fetched: (snapshot: SnapshotId) => void
@@ -39,7 +45,7 @@ export class SnapshotFetcher {
   private fetching: Fetching | undefined
 
   /** `fetched` is called when a file is verified and durable. */
-  constructor(core: SnapshotHost, store: SnapshotStore, fetched: (snapshot: SnapshotId) => void) {
+  constructor(core: Core, store: SnapshotStore, fetched: (snapshot: SnapshotId) => void) {
     const limitsTransfers = core.faultModel.isByzantine
     this.core = core
     this.store = store
@@ -63,7 +69,17 @@ export class SnapshotFetcher {
     if (this.fetching !== undefined && this.fetching.from !== from) this.reconsiderSender(this.fetching, from, now)
     if (this.isFetching || this.turns?.isNext(from, now) === false) return
     const turnEnds = now + (this.turns?.length ?? Infinity)
-    const fetching = { snapshot, from, offset: 0, total: -1, progress: now, turnEnds, complete: false, ready: false }
+    const fetching = {
+      snapshot,
+      from,
+      offset: 0,
+      total: -1,
+      requests: [],
+      progress: now,
+      turnEnds,
+      complete: false,
+      ready: false,
+    }
     this.fetching = fetching
     ports.disk.remove(fetchingFile, (error) => {
       if (error !== undefined && error.code !== 'not-found') return this.core.diskFailed(error)
@@ -89,8 +105,30 @@ export class SnapshotFetcher {
     this.giveUp(fetching)
   }
 
-  private request({ from, snapshot: { index, term }, offset }: Fetching): void {
+  /** Requests the bytes after those that have arrived, and forgets earlier requests. */
+  private request(fetching: Fetching): void {
+    fetching.requests = []
+    this.requestNext(fetching)
+  }
+
+  private requestNext({ from, snapshot: { index, term }, offset: arrived, requests }: Fetching): void {
+    const offset = requests.at(-1)?.end ?? arrived
+    const { chunkBytes } = this.limits
+    // A repeated request may begin at any chunk. The next one is aligned again.
+    const end = (Math.floor(offset / chunkBytes / chunksPerRequest) + 1) * chunksPerRequest * chunkBytes
+    requests.push({ end, at: this.core.ports.clock.now(), inFlight: requests.length + 1 })
     this.core.transmit(from, { type: 'fetch', index, term, offset })
+  }
+
+  /** Called when a request is complete. Keeps enough requests in flight to fill the link. */
+  private requestMore(fetching: Fetching): void {
+    const { ports, links } = this.core
+    const { from, requests, total } = fetching
+    const { at, inFlight } = present(requests.shift(), 'chunks arrive only after a request')
+    const needed = 2 + windowAfter(inFlight, ports.clock.now() - at, links.roundTrip(from))
+    // An earlier release ignores a request while it serves another.
+    const window = links.releaseOf(from) === 'current' ? Math.min(Math.round(needed), requestsMax) : 1
+    while (requests.length < window && (requests.at(-1)?.end ?? 0) < total) this.requestNext(fetching)
   }
 
   /** Repeats the last request if the fetch has made no progress. */
@@ -98,7 +136,8 @@ export class SnapshotFetcher {
     const { fetching } = this
     const { ports, timers } = this.core
     if (fetching === undefined) return
-    if (!fetching.complete && ports.clock.now() - fetching.progress >= this.limits.retry) this.request(fetching)
+    const timeout = this.limits.retry + 2 * this.core.links.roundTrip(fetching.from)
+    if (!fetching.complete && ports.clock.now() - fetching.progress >= timeout) this.request(fetching)
     timers.ensure('fetch', this.limits.retry)
   }
 
@@ -129,7 +168,7 @@ export class SnapshotFetcher {
     fetching.offset += bytes.length
     fetching.progress = clock.now()
     if (fetching.offset >= total) this.verify(fetching)
-    else if ((fetching.offset / this.limits.chunkBytes) % chunksPerRequest === 0) this.request(fetching)
+    else if (fetching.offset >= (fetching.requests[0]?.end ?? 0)) this.requestMore(fetching)
   }
 
   /** Checks every piece of the complete file before the engine relies on it. */

@@ -9,6 +9,9 @@ import type { SnapshotTaker } from './snapshot-taker.ts'
 /** The number of chunks that answer one `fetch` request. */
 export const chunksPerRequest = 4
 
+/** Maximum number of one peer's requests in flight. Their chunks fit in the transport's queue. */
+export const requestsMax = 64
+
 /** Sends snapshot files to the peers that request them. */
 export class SnapshotServer {
   private readonly core: SnapshotHost
@@ -16,8 +19,11 @@ export class SnapshotServer {
   private readonly taker: SnapshotTaker
   /** For each peer, the file whose last byte it was sent. */
   private readonly sentWhole = new Map<NodeId, string>()
-  /** Peers for which a read is in progress. Their further requests are ignored, since each would cost a buffer. */
-  private readonly readingFor = new Set<NodeId>()
+  /**
+   * The read in progress for each peer, and where the requested bytes end. A request for the next bytes waits its turn.
+   * Other requests are ignored, since each would cost a buffer.
+   */
+  private readonly readingFor = new Map<NodeId, { readonly name: string; readonly offset: number; end: number }>()
   private isChecking = false
 
   constructor(core: SnapshotHost, store: SnapshotStore, taker: SnapshotTaker) {
@@ -41,12 +47,20 @@ export class SnapshotServer {
   }
 
   private sendChunks(to: NodeId, snapshot: Position, offset: number): void {
+    const requestBytes = this.core.options.snapshots.chunkBytes * chunksPerRequest
+    const reading = this.readingFor.get(to)
+    if (reading === undefined) return this.read(to, snapshot, offset, offset + requestBytes)
+    const isNext = reading.name === snapshotName(snapshot) && reading.end === offset
+    if (isNext && offset - reading.offset < requestsMax * requestBytes) reading.end += requestBytes
+  }
+
+  private read(to: NodeId, snapshot: Position, offset: number, end: number): void {
     const { disk } = this.core.ports
     const { chunkBytes } = this.core.options.snapshots
     const { index, term } = snapshot
     const name = snapshotName(snapshot)
-    if (this.readingFor.has(to)) return
-    this.readingFor.add(to)
+    const reading = { name, offset, end }
+    this.readingFor.set(to, reading)
     disk.size(name, (total) => {
       if (total instanceof DiskError) {
         this.readingFor.delete(to)
@@ -63,7 +77,9 @@ export class SnapshotServer {
           const chunk = bytes.subarray(at, at + chunkBytes)
           this.core.transmit(to, { type: 'chunk', index, term, offset: offset + at, total, bytes: chunk })
         }
+        const next = offset + chunkBytes * chunksPerRequest
         if (offset + bytes.length >= total) this.sentLastByte(to, snapshot, total)
+        else if (next < reading.end) this.read(to, snapshot, next, reading.end)
       })
     })
   }

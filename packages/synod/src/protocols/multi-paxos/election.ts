@@ -1,4 +1,4 @@
-import { assert, earlyRetries, firstElectionDelay, type NodeId, type Term } from '../../core/index.ts'
+import { assert, earlyRetries, firstElectionDelay, longestRoundTrip, type NodeId, type Term } from '../../core/index.ts'
 import { compare, isLower, isSame } from './ballot.ts'
 import { electorsOf, openElectorates, voteResultOfAll } from './configuration.ts'
 import { awaitElection, becomeFollower, promise } from './following.ts'
@@ -30,8 +30,9 @@ export function suspectLeader({ state, env, options }: MultiPaxosContext): void 
   if (state.role === 'leader' || state.role === 'candidate') return
   state.heardFromLeader = false
   state.earlyRetriesLeft = earlyRetries + 1
-  const rank = state.activeMembership.membership.voters.filter((id) => id < env.self && id !== state.leader).length
-  env.setTimer('election', ...firstElectionDelay(options, rank))
+  const voters = state.activeMembership.membership.voters.filter((id) => id !== state.leader)
+  const rank = voters.filter((id) => id < env.self).length
+  env.setTimer('election', ...firstElectionDelay(options, rank, longestRoundTrip(env, voters)))
 }
 
 /** Whether this member is eligible, votes in a slot that may be open, and has not lost any of its promises. */

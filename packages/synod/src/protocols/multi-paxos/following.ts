@@ -1,4 +1,4 @@
-import { assert, electionDelay, type NodeId } from '../../core/index.ts'
+import { assert, electionDelay, longestRoundTrip, type NodeId } from '../../core/index.ts'
 import { isLower, isSame } from './ballot.ts'
 import { hardState } from './durable.ts'
 import type { Ballot } from './messages.ts'
@@ -6,7 +6,9 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 
 /** Sets a random timeout (by default in [T, 2T)), so that dueling candidates are rare and resolved quickly. */
 export function awaitElection(paxos: MultiPaxosContext): void {
-  const [min, max] = electionDelay(paxos.options, paxos.state.earlyRetriesLeft)
+  const { earlyRetriesLeft, activeMembership } = paxos.state
+  const roundTrip = earlyRetriesLeft === undefined ? 0 : longestRoundTrip(paxos.env, activeMembership.membership.voters)
+  const [min, max] = electionDelay(paxos.options, earlyRetriesLeft, roundTrip)
   paxos.env.setTimer('election', min, max)
 }
 

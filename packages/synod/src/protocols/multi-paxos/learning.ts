@@ -1,4 +1,4 @@
-import { assert, present, type Index, type NodeId } from '../../core/index.ts'
+import { assert, isInTransit, present, type Index, type NodeId } from '../../core/index.ts'
 import { highest, isLower, isSame } from './ballot.ts'
 import { activeMembership, noOpsThrough } from './configuration.ts'
 import { hardState } from './durable.ts'
@@ -75,7 +75,7 @@ export function learnFrom(paxos: MultiPaxosContext, from: NodeId): void {
   const { state, env, options } = paxos
   if (state.learning) return
   state.learning = true
-  const delay = (options.electionTimeoutMin / 2) * 2 ** (state.learnBackoff ?? 0)
+  const delay = (options.electionTimeoutMin / 2) * 2 ** (state.learnBackoff ?? 0) + (env.roundTrip?.(from) ?? 0)
   env.setTimer('learn', delay, delay)
   env.send(from, { type: 'learn', from: state.decided + 1 })
 }
@@ -94,6 +94,8 @@ export function onLearnTimeout({ state }: MultiPaxosContext): void {
 export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: NodeId): void {
   const { state, env, options } = paxos
   if (first > state.decided) return
+  // The leader's heartbeats have overtaken these values. If they are lost, the member accepts a later one and asks again.
+  if (first > (state.progress[from]?.accepted ?? Infinity) && isInTransit(env, from)) return
   if (first <= state.compacted) {
     const { snapshot } = state
     if (snapshot !== undefined) env.sendAhead(from, { type: 'installSnapshot', snapshot })

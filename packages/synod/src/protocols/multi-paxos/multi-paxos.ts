@@ -75,6 +75,10 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     this.options = options
   }
 
+  get undecidedMax(): number {
+    return this.options.alpha
+  }
+
   bootstrap(membership: Membership): Durable {
     return {
       type: 'checkpoint',

@@ -1,6 +1,8 @@
 import {
   assert,
   committedIndex,
+  isDistant,
+  isInTransit,
   membersOf,
   present,
   voteResult,
@@ -194,7 +196,7 @@ function beginHeartbeatRound({ state, env, options }: MultiPaxosContext): void {
 
 /**
  * Sends a heartbeat to all members. Values that were sent before the last heartbeat and are not accepted yet count as
- * lost, and are sent again.
+ * lost, and are sent again, unless they may still be queued on the link.
  */
 export function sendHeartbeats(paxos: MultiPaxosContext): void {
   const { state } = paxos
@@ -208,7 +210,7 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
     .filter((slot) => (state.open[slot]?.sent ?? 0) < state.heartbeatRounds.previous)
   for (const follower of followers(paxos)) {
     sendAccept(paxos, follower, [])
-    if (isActive(progressOf(paxos, follower))) sendAgain(paxos, follower, late)
+    if (isActive(progressOf(paxos, follower)) && !isInTransit(paxos.env, follower)) sendAgain(paxos, follower, late)
   }
   for (const slot of late) {
     const open = state.open[slot]
@@ -281,12 +283,13 @@ function stableIndex({ state }: MultiPaxosContext): Index {
 
 /**
  * Announces decisions, so that a member with waiting clients need not wait for a heartbeat. While values are in flight
- * to the member, the announcement waits for its response, because the member may not have those slots yet.
+ * to the member, the announcement waits for its response, because the member may not have those slots yet. That
+ * would take too long for a distant member.
  */
 function tellDecided(paxos: MultiPaxosContext, to: NodeId): void {
   const { state } = paxos
   const { accepted, toldDecided } = progressOf(paxos, to)
-  if (accepted >= state.nextSlot - 1 && toldDecided < state.decided)
+  if (toldDecided < state.decided && (accepted >= state.nextSlot - 1 || isDistant(paxos.env, to)))
     sendAccept(paxos, to, [], noClientWaits(paxos, to, toldDecided))
 }
 

@@ -1,4 +1,4 @@
-import { assert, committedIndex, voteResult, type NodeId, type ReadId } from '../../core/index.ts'
+import { assert, committedIndex, longestRoundTrip, voteResult, type NodeId, type ReadId } from '../../core/index.ts'
 import { electorateAt } from './configuration.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { followers, sendAccept } from './proposing.ts'
@@ -21,7 +21,7 @@ export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
 
 /**
  * Called after any event that may have confirmed leadership or decided a slot. One round is in flight at a time, shared
- * by all waiting reads.
+ * by all waiting reads, unless a member is distant.
  */
 export function proceedWithReads(paxos: MultiPaxosContext): void {
   const { state } = paxos
@@ -30,9 +30,10 @@ export function proceedWithReads(paxos: MultiPaxosContext): void {
   if (state.role !== 'leader' || state.reads.length === 0 || state.termStart === 0) return
   if (state.decided < state.termStart) return
   answerConfirmed(paxos)
-  if (state.reads.length === 0 || state.reads.some((pending) => pending.round > 0)) return
+  if (state.reads.every((pending) => pending.round > 0)) return
+  if (state.reads.some((pending) => pending.round > 0) && longestRoundTrip(paxos.env, followers(paxos)) === 0) return
   state.round++
-  for (const pending of state.reads) pending.round = state.round
+  for (const pending of state.reads) pending.round ||= state.round
   for (const follower of followers(paxos)) sendAccept(paxos, follower, [])
   answerConfirmed(paxos)
 }

@@ -10,7 +10,8 @@ export function transfer(paxos: MultiPaxosContext, to: NodeId | undefined): bool
   if (target === undefined || target === env.self || !state.activeMembership.membership.voters.includes(target))
     return false
   state.transfer = target
-  env.setTimer('transfer', options.electionTimeoutMin, options.electionTimeoutMin)
+  const timeout = options.electionTimeoutMin + 2 * (env.roundTrip?.(target) ?? 0) + (env.backlog?.(target) ?? 0)
+  env.setTimer('transfer', timeout, timeout)
   informSuccessor(paxos, target)
   continueTransfer(paxos)
   return true

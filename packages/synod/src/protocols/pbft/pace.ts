@@ -1,5 +1,6 @@
 import type { PbftContext } from './pbft-context.ts'
 import { primaryOf } from './quorums.ts'
+import { transitIntervals } from './slow-links.ts'
 import type { PbftState } from './state.ts'
 
 // Not in the paper, where backups suspect the primary only after a full timeout. A primary that responds just before
@@ -22,7 +23,8 @@ export function isPrimarySlow(pbft: PbftContext, decided: number): boolean {
   const { state, env } = pbft
   const { pace } = state
   // Skip our own requests: our uplink, not the primary, may be delaying them.
-  pace.waited += Object.keys(state.waiting).filter((id) => id !== env.self).length
+  for (const [id, { ageOfOrigin, request }] of Object.entries(state.waiting))
+    if (id !== env.self && ageOfOrigin >= transitIntervals(pbft, request)) pace.waited++
   pace.decided += decided
   if (pace.decided < sample) return false
   const wait = pace.waited / pace.decided

@@ -32,7 +32,7 @@ export function hasRoomFor(state: PbftState, sequence: Sequence, { command }: Re
 }
 
 /** Responses up to this size are not counted, because they cost little more than the query. */
-const freeBytes = 4096
+export const freeBytes = 4096
 
 /**
  * Whether a response of this size may be sent to a peer. If so, it is charged to the peer's budget for this status

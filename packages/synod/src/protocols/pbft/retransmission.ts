@@ -5,12 +5,20 @@ import type { Entry, Fetch, FetchRequest, Sequence, Status } from './messages.ts
 import { stopWaitingForOthers } from './new-view.ts'
 import { isOrdered, repeatVotes } from './ordering.ts'
 import { forgetPace, isPrimarySlow } from './pace.ts'
-import { followersOf, multicast, tellOthers, writeRecords, type PbftContext } from './pbft-context.ts'
+import { followersOf, multicast, writeRecords, type PbftContext } from './pbft-context.ts'
 import { primaryOf, quorumOf, weakQuorumOf } from './quorums.ts'
 import { repeatReads } from './reads.ts'
 import { isLastExecuted } from './reconfiguration.ts'
 import { mayHandOn } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
+import {
+  ageResponses,
+  isResponseInTransit,
+  noteResponse,
+  resendRequest,
+  transferIntervals,
+  transitIntervals,
+} from './slow-links.ts'
 import { offerSnapshot } from './snapshots.ts'
 import { decidedOf, entryAt, type PbftState } from './state.ts'
 import { noteWantedView, statusOf, watchSilence } from './suspicion.ts'
@@ -58,6 +66,7 @@ export function onStatusTimer(pbft: PbftContext): void {
   state.claims = {}
   state.answered = []
   state.handedOn = {}
+  ageResponses(pbft)
   env.setTimer('status', options.statusInterval, options.statusInterval)
 }
 
@@ -72,9 +81,11 @@ function handOnRequests(pbft: PbftContext): void {
     waiting.age++
     // Use the age per member, not per request. A faulty member could keep replacing its request before it is forwarded,
     // which would make the primary appear slow.
-    if (++waiting.ageOfOrigin < 2) continue
-    if (origin === env.self) tellOthers(pbft, waiting.request)
-    else if (primary !== env.self && !isOrdered(state, origin)) env.sendAhead(primary, waiting.request)
+    const transfer = origin === env.self ? transferIntervals(pbft, waiting.request) : 0
+    if (++waiting.ageOfOrigin < 2 + transfer + transitIntervals(pbft, waiting.request)) continue
+    if (origin === env.self) {
+      for (const id of state.replicas) if (id !== env.self) resendRequest(pbft, id, waiting.request)
+    } else if (primary !== env.self && !isOrdered(state, origin)) resendRequest(pbft, primary, waiting.request)
   }
 }
 
@@ -140,7 +151,7 @@ function watchPrimary(pbft: PbftContext): void {
   if (primaryOf(state, state.view) === env.self || !mayVote(state, env.self)) return
   const [oldest] = Object.values(state.waiting).toSorted((a, b) => b.age - a.age)
   const decided = decidedOf(state)
-  if (oldest !== undefined && oldest.age >= 2 && !isLastExecuted(state)) {
+  if (oldest !== undefined && oldest.age >= 2 + 2 * transitIntervals(pbft, oldest.request) && !isLastExecuted(state)) {
     const { origin, sequence } = oldest.request.command
     state.awaited = { origin, sequence }
   } else if (decided < state.filled) state.awaited = { decided: decided + 1 }
@@ -199,8 +210,9 @@ function hearOfConfiguration({ state, env }: PbftContext, { view }: Status, from
   if (state.crossed.length + own >= quorumOf(state)) state.former = undefined
 }
 
-export function onFetch({ state, env, options }: PbftContext, { after }: Fetch, from: NodeId): void {
-  if (after < state.compacted) return
+export function onFetch(pbft: PbftContext, { after }: Fetch, from: NodeId): void {
+  const { state, env, options } = pbft
+  if (after < state.compacted || isResponseInTransit(pbft, from, after + 1)) return
   const entries: Entry[] = []
   let bytes = 0
   for (let sequence = after + 1; sequence <= decidedOf(state); sequence++) {
@@ -210,7 +222,9 @@ export function onFetch({ state, env, options }: PbftContext, { after }: Fetch, 
     entries.push({ certificate, request })
   }
   const sent = entries.reduce((sum, { request }) => sum + certificateBytes + (request?.command.bytes.length ?? 0), 0)
-  if (entries.length > 0 && mayHandOn(state, from, sent)) env.sendAhead(from, { type: 'entries', entries })
+  if (entries.length === 0 || !mayHandOn(state, from, sent)) return
+  env.sendAhead(from, { type: 'entries', entries })
+  noteResponse(pbft, from, after + entries.length, sent)
 }
 
 /** The receiver verifies a quorum's signatures for each entry, so too many at once would delay its votes. */
@@ -218,9 +232,15 @@ const entriesMax = 64
 /** Approximate size of a commit certificate. */
 const certificateBytes = 512
 
-export function onFetchRequest({ state, env }: PbftContext, { sequence, digest }: FetchRequest, from: NodeId): void {
+export function onFetchRequest(pbft: PbftContext, { sequence, digest }: FetchRequest, from: NodeId): void {
+  const { state, env } = pbft
   const request = requestOf(state, sequence, digest)
-  if (request !== undefined && mayHandOn(state, from, request.command.bytes.length)) env.sendAhead(from, request)
+  if (request === undefined || isResponseInTransit(pbft, from, sequence)) return
+  if (!mayHandOn(state, from, request.command.bytes.length)) return
+  // A repeated pre-prepare overtakes the request that this replica has sent to everyone.
+  if (state.waiting[env.self]?.digest === digest) return resendRequest(pbft, from, request)
+  env.sendAhead(from, request)
+  noteResponse(pbft, from, sequence, request.command.bytes.length)
 }
 
 /** Fetches from the same peer again if we still lag. Its status for this interval may not have arrived yet. */

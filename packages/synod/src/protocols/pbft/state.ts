@@ -185,6 +185,8 @@ export interface PbftState {
   answered: NodeId[]
   /** Bytes of requests and decisions sent to each peer in this status interval. */
   handedOn: Record<NodeId, number>
+  /** For each peer, the last sequence number in a recent large response to it. */
+  largeResponses?: Record<NodeId, { readonly through: Sequence; intervalsLeft: number }>
   /** The last decided sequence number when the status timer last fired. */
   decidedBefore: Sequence
   /** Number of status intervals in which the replica was stuck or lagging. Selects the next peer to fetch from. */

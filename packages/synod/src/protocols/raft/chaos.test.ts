@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { chaos } from '../../../test/fixtures/raft/chaos.ts'
 import { isThorough } from '../../../../../scripts/thorough.ts'
 
-/** `npm run test:thorough` plays ten times as many worlds. */
-const share = isThorough ? 1 : 0.1
+/** `npm run test:thorough` plays five times as many worlds. */
+const share = isThorough ? 1 : 0.2
 
 // Goal: no schedule of losses, crashes and partitions breaks an invariant, and once healed every world goes on.
 // Method: random worlds by seed; all invariants after every event. A failing seed is replayed by chaos(seed).

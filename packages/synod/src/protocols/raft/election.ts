@@ -1,4 +1,12 @@
-import { assert, earlyRetries, electionDelay, firstElectionDelay, type NodeId, type Term } from '../../core/index.ts'
+import {
+  assert,
+  earlyRetries,
+  electionDelay,
+  firstElectionDelay,
+  longestRoundTrip,
+  type NodeId,
+  type Term,
+} from '../../core/index.ts'
 import { entriesFrom, lastIndex, lastPosition, mayCampaign, membershipOf, openMemberships, quorumVotes } from './log.ts'
 import type { RequestVote, Vote } from './messages.ts'
 import { dropReads } from './reads.ts'
@@ -8,7 +16,9 @@ import { record, type RaftContext } from './raft-context.ts'
 
 /** Sets a random timeout (by default in [T, 2T)), so that split votes are rare and resolved quickly (§5.2). */
 export function awaitElection(raft: RaftContext): void {
-  const [min, max] = electionDelay(raft.options, raft.state.earlyRetriesLeft)
+  const { earlyRetriesLeft } = raft.state
+  const roundTrip = earlyRetriesLeft === undefined ? 0 : longestRoundTrip(raft.env, membershipOf(raft.state).voters)
+  const [min, max] = electionDelay(raft.options, earlyRetriesLeft, roundTrip)
   raft.env.setTimer('election', min, max)
 }
 
@@ -21,8 +31,9 @@ export function suspectLeader(raft: RaftContext): void {
   if (state.role === 'leader' || state.role === 'candidate' || !options.preVote || !options.checkQuorum) return
   state.heardFromLeader = false
   state.earlyRetriesLeft = earlyRetries + 1
-  const rank = membershipOf(state).voters.filter((id) => id < env.self && id !== state.leader).length
-  env.setTimer('election', ...firstElectionDelay(options, rank))
+  const voters = membershipOf(state).voters.filter((id) => id !== state.leader)
+  const rank = voters.filter((id) => id < env.self).length
+  env.setTimer('election', ...firstElectionDelay(options, rank, longestRoundTrip(env, voters)))
 }
 
 /**

@@ -68,6 +68,10 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     this.options = options
   }
 
+  get undecidedMax(): number {
+    return this.options.maxInflightMessages
+  }
+
   bootstrap(membership: Membership): Durable {
     return {
       type: 'checkpoint',

@@ -1,4 +1,4 @@
-import { assert, type NodeId, type ReadId } from '../../core/index.ts'
+import { assert, longestRoundTrip, type NodeId, type ReadId } from '../../core/index.ts'
 import { quorumReached, quorumVotes } from './log.ts'
 import { followers, sendHeartbeat } from './replication.ts'
 import type { RaftContext } from './raft-context.ts'
@@ -21,16 +21,17 @@ export function read(raft: RaftContext, id: ReadId): boolean {
 
 /**
  * Called after any event that may have confirmed leadership or advanced the commit index. One round is in flight at a
- * time, shared by all waiting reads.
+ * time, shared by all waiting reads, unless a member is distant.
  */
 export function proceedWithReads(raft: RaftContext): void {
   const { state } = raft
   // Until it commits an entry from its own term, a leader does not know which entries are committed (§8).
   if (state.role !== 'leader' || state.reads.length === 0 || state.commitIndex < state.termStart) return
   answerConfirmed(raft)
-  if (state.reads.length === 0 || state.reads.some((pending) => pending.round > 0)) return
+  if (state.reads.every((pending) => pending.round > 0)) return
+  if (state.reads.some((pending) => pending.round > 0) && longestRoundTrip(raft.env, followers(raft)) === 0) return
   state.round++
-  for (const pending of state.reads) pending.round = state.round
+  for (const pending of state.reads) pending.round ||= state.round
   // Include learners: the read may come from a learner's client, and the learner needs the commit index.
   for (const follower of followers(raft)) sendHeartbeat(raft, follower)
   answerConfirmed(raft)

@@ -1,4 +1,13 @@
-import { assert, membersOf, present, type Index, type Membership, type NodeId } from '../../core/index.ts'
+import {
+  assert,
+  isDistant,
+  isInTransit,
+  membersOf,
+  present,
+  type Index,
+  type Membership,
+  type NodeId,
+} from '../../core/index.ts'
 import {
   entriesFrom,
   entryAt,
@@ -101,11 +110,20 @@ export function sendEntries(raft: RaftContext, to: NodeId): void {
   }
   // A follower with waiting clients gets the commit index immediately, not with the next heartbeat.
   const idle = progress.mode === 'replicate' && progress.inflight.length === 0
-  if (idle && progress.toldCommit < state.commitIndex) sendHeartbeat(raft, to, noClientWaits(raft, to, progress))
+  if (idle && progress.toldCommit < state.commitIndex)
+    sendHeartbeat(raft, to, noClientWaits(raft, to, progress.toldCommit))
+}
+
+/** Called when the commit index has advanced. Entries are nearly always in flight to a distant follower. */
+function announceCommit(raft: RaftContext, to: NodeId, before: Index): void {
+  sendEntries(raft, to)
+  const { mode, inflight } = progressOf(raft, to)
+  if (mode === 'replicate' && inflight.length > 0 && isDistant(raft.env, to))
+    sendHeartbeat(raft, to, noClientWaits(raft, to, before))
 }
 
 /** Whether all unannounced commits are other members' commands, so that no client at `to` is waiting for them. */
-function noClientWaits({ state }: RaftContext, to: NodeId, { toldCommit }: Progress): boolean {
+function noClientWaits({ state }: RaftContext, to: NodeId, toldCommit: Index): boolean {
   if (toldCommit < state.compacted.index) return false
   for (let index = toldCommit + 1; index <= state.commitIndex; index++) {
     const { command } = entryAt(state, index)
@@ -264,11 +282,11 @@ export function onAppended(raft: RaftContext, message: Appended, from: NodeId): 
   progress.round = Math.max(progress.round, message.round)
   if (message.rejection === undefined) acknowledge(raft, progress, message.matchIndex)
   else handleRejection(raft, progress, message.rejection, message.round)
-  if (progress.mode !== 'snapshot' && isLost(raft, progress, message.round)) probe(progress, progress.matchIndex + 1)
+  if (progress.mode !== 'snapshot' && isLost(raft, from, message.round)) probe(progress, progress.matchIndex + 1)
   const before = state.commitIndex
   commit(raft)
   if (knowsOfRemoval(progress, message)) delete state.progress[from]
-  if (state.commitIndex > before) for (const follower of followers(raft)) sendEntries(raft, follower)
+  if (state.commitIndex > before) for (const follower of followers(raft)) announceCommit(raft, follower, before)
   else if (from !== raft.env.self && from in state.progress) sendEntries(raft, from)
 }
 
@@ -325,16 +343,14 @@ function afterConflict(raft: RaftContext, { conflictTerm, conflictIndex }: Rejec
 }
 
 /**
- * Whether an append was lost: it is unacknowledged after a full heartbeat, and the follower has answered a later round.
- *
- * A distant follower never answers the latest round in time. No later append reveals the loss of a probe, so any round
- * that began well after the probe counts. A member under repair ignores probes until it knows its term.
+ * Whether an append was lost: it is unacknowledged after a full heartbeat, the follower has responded to a round that
+ * began well after it, and it is not queued on the link. The round need not be the latest, to which a distant follower
+ * never responds in time. While later appends keep the link busy, their rejection reveals a loss.
  */
-function isLost(raft: RaftContext, { mode, inflight }: Progress, answered: number): boolean {
-  const oldest = inflight[0]
-  const { heartbeatRounds } = raft.state
-  if (oldest === undefined || oldest.round >= heartbeatRounds.previous) return false
-  return answered >= (mode === 'probe' ? oldest.round + 2 : heartbeatRounds.latest)
+function isLost(raft: RaftContext, follower: NodeId, answered: number): boolean {
+  const oldest = progressOf(raft, follower).inflight[0]
+  if (oldest === undefined || oldest.round >= raft.state.heartbeatRounds.previous) return false
+  return answered >= oldest.round + 2 && !isInTransit(raft.env, follower)
 }
 
 /**

@@ -13,7 +13,8 @@ export function transfer(raft: RaftContext, to: NodeId | undefined): boolean {
   const target = to ?? mostCaughtUp(raft)
   if (target === undefined || target === env.self || !membershipOf(state).voters.includes(target)) return false
   state.transfer = target
-  env.setTimer('transfer', options.electionTimeoutMin, options.electionTimeoutMin)
+  const timeout = options.electionTimeoutMin + 2 * (env.roundTrip?.(target) ?? 0) + (env.backlog?.(target) ?? 0)
+  env.setTimer('transfer', timeout, timeout)
   sendEntries(raft, target)
   continueTransfer(raft)
   return true

@@ -16,6 +16,7 @@ import { FrameBatch, frameHead, frameMax } from './frames.ts'
 import { encodeGreeting, handshakeMax, readAnswer } from './handshake.ts'
 import type { Address } from '../../member/index.ts'
 import type { Peer, TransportContext } from './peer.ts'
+import { Probes } from './probes.ts'
 import type { Traffic } from './traffic.ts'
 
 /**
@@ -28,6 +29,9 @@ const closeTimeout = 500
 
 /** For a peer that was never reached, a warning is logged at this consecutive failure, after about two seconds. */
 const reportedFailure = 5
+
+/** On the bulk channel, a probe follows this many bytes. To a distant peer, one also follows after this many milliseconds. */
+const probeAfter = { bytes: 64 * 1024, time: 50 }
 
 type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
 
@@ -43,6 +47,7 @@ export class OutgoingConnection {
   readonly channel: Channel
   /** The format version that the peer chose in the last handshake. */
   version: number | undefined
+  probes: Probes = new Probes()
   private readonly context: TransportContext
   /** Schedules `flush` for the end of this callback. */
   private readonly flushSoon: (outgoing: OutgoingConnection) => void
@@ -64,10 +69,8 @@ export class OutgoingConnection {
   private acknowledged = 0
   private unacknowledgedTicks = 0
   private readonly traffic: ReturnType<Traffic['of']>
-  /** Ticks since the last measurement of the round trip. The probe for it ends at `probeEnd`, and left at `probedAt`. */
+  /** Ticks since the last measurement of the round trip. */
   private ticksUnprobed = 0
-  private probeEnd = 0
-  private probedAt: number | undefined
 
   constructor(
     peer: Peer,
@@ -113,6 +116,7 @@ export class OutgoingConnection {
   flush(): void {
     if (this.batch.length === 0) return
     if (this.state !== 'open' || this.socket === undefined) return this.batch.clear()
+    if (this.channel === 'bulk') this.measureBacklog()
     this.sent += this.batch.length
     this.traffic.sentBytes += this.batch.length
     const bytes = this.batch.gathered()
@@ -123,6 +127,16 @@ export class OutgoingConnection {
     this.socketKeeps = this.socket.writableLength > 0
     if (this.socketKeeps && !keptBefore) this.batch.replace()
     else this.batch.clear()
+  }
+
+  /** Ends the batch with a probe, if it may take long to arrive. Receipts alone come only once per tick. */
+  private measureBacklog(): void {
+    const { last } = this.probes
+    const roundTrip = this.context.roundTrip(this.peer.id)
+    const isLarge = this.sent + this.batch.length - last.end >= probeAfter.bytes
+    if (!isLarge && (roundTrip === 0 || performance.now() - last.at < probeAfter.time)) return
+    this.batch.add([], 0)
+    this.probes.sent(this.sent + this.batch.length)
   }
 
   /** The next address after each failure. */
@@ -209,17 +223,13 @@ export class OutgoingConnection {
     this.sentAtTick = this.sent
   }
 
-  /**
-   * Sends a probe, which the peer acknowledges at once. Done on the urgent channel, where a probe does not wait behind
-   * entries.
-   */
+  /** Sends a probe, which the peer acknowledges at once. On the urgent channel, it does not wait behind entries. */
   private measureRoundTrip(): void {
-    if (this.channel !== 'urgent' || this.state !== 'open' || ++this.ticksUnprobed < this.context.limits.probeTicks)
-      return
+    if (this.channel !== 'urgent' || this.state !== 'open') return
+    if (++this.ticksUnprobed < this.context.limits.probeTicks && !this.probes.needsSamples) return
     this.ticksUnprobed = 0
     this.probe()
-    this.probeEnd = this.sent
-    this.probedAt = performance.now()
+    this.probes.sent(this.sent)
   }
 
   /** What is queued is still sent, if the peer accepts it soon. */
@@ -306,8 +316,7 @@ export class OutgoingConnection {
     this.sentAtTick = 0
     this.acknowledged = 0
     this.unacknowledgedTicks = 0
-    this.probedAt = undefined
-    this.ticksUnprobed = this.context.limits.probeTicks
+    this.measureRoundTrip()
     if (this.channel !== 'urgent') return
     this.traffic.connected = true
     this.context.log.info(`connected to ${this.peer.name}`, this.fields())
@@ -335,11 +344,10 @@ export class OutgoingConnection {
   }
 
   private recordRoundTrip(): void {
-    if (this.probedAt === undefined || this.acknowledged < this.probeEnd) return
-    const seconds = (performance.now() - this.probedAt) / 1000
-    this.traffic.roundTrip.record(seconds)
-    this.traffic.lastRoundTrip = seconds
-    this.probedAt = undefined
+    const took = this.probes.acknowledged(this.acknowledged)
+    if (took === undefined || this.channel !== 'urgent') return
+    this.traffic.roundTrip.record(took / 1000)
+    this.traffic.lastRoundTrip = took / 1000
   }
 
   /**
@@ -356,6 +364,7 @@ export class OutgoingConnection {
     this.isBackingOff = !working
     const socket = this.socket
     this.socket = undefined
+    this.probes = new Probes()
     socket?.destroy()
     this.batch.clear()
     this.buffered = new Uint8Array(0)

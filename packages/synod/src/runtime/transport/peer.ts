@@ -86,7 +86,7 @@ export const defaultLimits: TransportLimits = {
   silentTicksMax: 20,
   strangersMax: 32,
   turnBytesMax: 512 * 1024,
-  queueBytesMax: { urgent: 1024 * 1024, bulk: 32 * 1024 * 1024, snapshot: 4 * 1024 * 1024 },
+  queueBytesMax: { urgent: 1024 * 1024, bulk: 32 * 1024 * 1024, snapshot: 65 * 1024 * 1024 },
 }
 
 /** What the connections of a transport share. */
@@ -107,6 +107,7 @@ export interface TransportContext {
   readonly limits: TransportLimits
   readonly refuseFirstRelease: () => string | undefined
   readonly traffic: Traffic
+  readonly roundTrip: (to: NodeId) => Milliseconds
   readonly log: Logger
   readonly random: () => number
 }

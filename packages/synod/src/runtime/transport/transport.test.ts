@@ -76,7 +76,8 @@ test('parts may be reused as soon as send returns, even if the kernel has not ta
   const a = await start('a', { b: await peer.listen() })
   const part = new Uint8Array(300_000)
   await sent(a, 'b', 'bulk', part)
-  await eventually(() => expect(peer.received.bulk).toBe(300_004))
+  // A probe follows a large frame.
+  await eventually(() => expect(peer.received.bulk).toBe(300_008))
   peer.channels.bulk?.pause()
   const frames = new FrameReader()
   const seen: number[] = []
@@ -101,11 +102,12 @@ test('the frames of one tick are sent in one write', async () => {
   const peer = new RawPeer()
   const a = await start('a', { b: await peer.listen() })
   await sent(a, 'b', 'urgent', text('first'))
-  await eventually(() => expect(peer.received.urgent).toBe(9))
+  // The connection begins with a probe.
+  await eventually(() => expect(peer.received.urgent).toBe(13))
   const chunks: number[] = []
   peer.channels.urgent?.on('data', (bytes) => chunks.push(bytes.length))
   for (let i = 0; i < 50; i++) a.transport.send('b', 'urgent', [text('tenletters')])
-  await eventually(() => expect(peer.received.urgent).toBe(9 + 50 * 14))
+  await eventually(() => expect(peer.received.urgent).toBe(13 + 50 * 14))
   expect(chunks).toEqual([50 * 14])
 })
 
@@ -160,7 +162,7 @@ test('a hung peer has a bounded queue, and stalls no other peer', async () => {
   expect(a.transport.queued('b', 'bulk')).toBeGreaterThan(queueBytesMax.bulk - 2 * entries.length)
   await sent(a, 'b', 'urgent', text('vote'))
   await sent(a, 'c', 'bulk', text('entries'))
-  await eventually(() => expect(hung.received.urgent).toBe(8))
+  await eventually(() => expect(hung.received.urgent).toBe(12))
   await eventually(() => expect(texts(c)).toEqual(['a: hello', 'a: entries']))
 })
 
@@ -206,12 +208,21 @@ test('a silent connection is closed', async () => {
   expect(a.warnings).toEqual([])
 })
 
+test('a large frame counts as a backlog until the peer has acknowledged it, or the connection is lost', async () => {
+  const [hung, c] = [new RawPeer(), await start('c')]
+  const a = await start('a', { b: await hung.listen(), c: c.port })
+  for (const to of ['c', 'b']) await sent(a, to, 'bulk', new Uint8Array(100_000))
+  await eventually(() => expect([a.transport.backlog('b') > 0, a.transport.backlog('c')]).toEqual([true, 0]))
+  hung.channels.bulk?.destroy()
+  await eventually(() => expect(a.transport.backlog('b')).toBe(0))
+})
+
 test('an impossible receipt closes the connection', async () => {
   const peer = new RawPeer()
   const a = await start('a', { b: await peer.listen() })
   await sent(a, 'b', 'urgent', text('x'))
   peer.channels.urgent?.write(Uint8Array.of(0, 0, 0, 0, 1, 0, 0, 0))
-  await eventually(() => expect(a.warnings.join()).toContain('acknowledges 4294967296 bytes, expected 0 to 5'))
+  await eventually(() => expect(a.warnings.join()).toContain('acknowledges 4294967296 bytes, expected 0 to 9'))
 })
 
 test('the member receives the handshake, and its refusal reaches the peer', async () => {

@@ -94,6 +94,7 @@ export class Transport implements Links {
       contact,
       limits,
       traffic,
+      roundTrip: (to) => this.roundTrip(to),
       process: randomBytes(8).toString('hex'),
     }
     const port = await this.open(this.options.listen, context)
@@ -156,6 +157,14 @@ export class Transport implements Links {
 
   version(to: NodeId, channel: Channel): number | undefined {
     return this.outgoing.get(to)?.[channel].version
+  }
+
+  roundTrip(to: NodeId): number {
+    return this.outgoing.get(to)?.urgent.probes.roundTrip ?? 0
+  }
+
+  backlog(to: NodeId): number {
+    return this.outgoing.get(to)?.bulk.probes.backlog ?? 0
   }
 
   reconfigure(contacts: Readonly<Record<NodeId, string>>): void {

@@ -1,4 +1,4 @@
-import { choose, random, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
+import { choose, random, type Channel, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
 import { draw, type Draws, type Duration } from '../plan/draws.ts'
 import type { FaultName } from '../plan/faults.ts'
 
@@ -48,7 +48,8 @@ export class VirtualLink {
   private readonly fates: RandomState
   private readonly impairments = new Set<LinkImpairment>()
   private trouble: LinkImpairment = healthy
-  private lastArrival: Milliseconds = 0
+  /** When the last frame arrives on each connection. */
+  private readonly lastArrivals: Record<Channel, Milliseconds> = { urgent: 0, bulk: 0, snapshot: 0 }
   /** Fates that the plan fixes for individual frames, by frame number. */
   readonly planned: Map<number, Deviation['fate']> = new Map()
 
@@ -84,7 +85,7 @@ export class VirtualLink {
   }
 
   /** Sends a frame at `now`, and tells the receiving end about each copy that will arrive. */
-  send(now: Milliseconds, frame: Uint8Array): void {
+  send(now: Milliseconds, frame: Uint8Array, channel: Channel = 'urgent'): void {
     const number = this.sent++
     const { trouble, end } = this
     // Drawn even for a lost frame, so that one frame's fate does not change the random numbers of the next.
@@ -97,16 +98,17 @@ export class VirtualLink {
       end.faultOccurred('corruption', fate)
       frame = damaged(frame, number)
     }
-    end.arrives(this.arrival(now + time), frame)
+    end.arrives(this.arrival(now + time, channel), frame)
     if (fate === 'doubled') {
       end.faultOccurred('duplication', fate)
-      end.arrives(this.arrival(now + 2 * time), frame.slice())
+      end.arrives(this.arrival(now + 2 * time, channel), frame.slice())
     }
   }
 
   /** Returns when the receiver learns of a connection that was closed at `now`: after the frames in flight. */
   closeArrival(now: Milliseconds): Milliseconds {
-    return this.arrival(now + this.latency())
+    const { bulk, snapshot } = this.lastArrivals
+    return this.arrival(Math.max(now + this.latency(), bulk, snapshot), 'urgent')
   }
 
   private fate(): Deviation['fate'] | undefined {
@@ -120,13 +122,13 @@ export class VirtualLink {
   }
 
   /** Frames arrive in order, as on a TCP connection, unless the link has a reordering fault. */
-  private arrival(at: Milliseconds): Milliseconds {
+  private arrival(at: Milliseconds, channel: Channel): Milliseconds {
     if (this.trouble.reordering === true) {
-      if (at < this.lastArrival) this.end.faultOccurred('reordering')
+      if (at < this.lastArrivals[channel]) this.end.faultOccurred('reordering')
       return at
     }
-    this.lastArrival = Math.max(this.lastArrival, at)
-    return this.lastArrival
+    this.lastArrivals[channel] = Math.max(this.lastArrivals[channel], at)
+    return this.lastArrivals[channel]
   }
 
   /** @deprecated Use `impair`. */

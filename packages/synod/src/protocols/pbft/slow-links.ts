@@ -1,0 +1,50 @@
+import { isInTransit, type NodeId } from '../../core/index.ts'
+import type { Request, Sequence } from './messages.ts'
+import type { PbftContext } from './pbft-context.ts'
+import { faultsOf } from './quorums.ts'
+import { freeBytes } from './request-bytes.ts'
+
+// Not in the paper: a request that is only slow to arrive is not sent again, and the primary is not blamed for it.
+
+/** The narrowest supported link, 10 Mbit/s. */
+const bytesPerMillisecond = 1250
+
+/**
+ * The number of status intervals that distance may add to a request: its transfer, and the three phases. The f longest
+ * round trips are ignored, because a faulty replica can make its own as long as it likes.
+ */
+export function transitIntervals({ state, env, options }: PbftContext, { command }: Request): number {
+  const roundTrips = state.replicas.map((id) => env.roundTrip?.(id) ?? 0).toSorted((a, b) => b - a)
+  const roundTrip = roundTrips[faultsOf(state)] ?? 0
+  if (roundTrip === 0) return 0
+  return Math.round((2 * roundTrip + command.bytes.length / bytesPerMillisecond) / options.statusInterval)
+}
+
+/** The additional status intervals before a member resends its own request. A narrow link need not be a distant one. */
+export function transferIntervals({ options }: PbftContext, { command }: Request): number {
+  const transfer = Math.min(command.bytes.length / bytesPerMillisecond, options.viewChangeTimeout)
+  return Math.round((2 * transfer) / options.statusInterval)
+}
+
+/** Sends a request again, unless it is large and the link may still be carrying it. */
+export function resendRequest({ env }: PbftContext, to: NodeId, request: Request): void {
+  if (request.command.bytes.length <= freeBytes || !isInTransit(env, to)) env.sendAhead(to, request)
+}
+
+/** Whether this request, or an earlier response with it, may still be on its way. A lagging replica asks again each interval. */
+export function isResponseInTransit({ state, env, options }: PbftContext, to: NodeId, sequence: Sequence): boolean {
+  if ((env.backlog?.(to) ?? 0) > (env.roundTrip?.(to) ?? 0) + options.viewChangeTimeout / 2) return true
+  return sequence <= (state.largeResponses?.[to]?.through ?? 0) && isInTransit(env, to)
+}
+
+export function noteResponse({ state, options }: PbftContext, to: NodeId, through: Sequence, bytes: number): void {
+  if (bytes <= freeBytes) return
+  const intervalsLeft = (options.viewChangeTimeout + bytes / bytesPerMillisecond) / options.statusInterval
+  state.largeResponses = { ...state.largeResponses, [to]: { through, intervalsLeft } }
+}
+
+/** Called each status interval. Other traffic may keep a link busy forever, so a lost response must expire. */
+export function ageResponses({ state }: PbftContext): void {
+  for (const [to, response] of Object.entries(state.largeResponses ?? {}))
+    if (--response.intervalsLeft <= 0) delete state.largeResponses?.[to]
+}

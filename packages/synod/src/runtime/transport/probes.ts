@@ -1,0 +1,41 @@
+import { significantRoundTrip, type Milliseconds } from '../../core/index.ts'
+
+/** The round trip is the shortest of this many measurements, because a busy process delays some of them. */
+const samplesMax = 8
+
+/** Times the probes on one connection. The peer acknowledges a probe as soon as it has read everything before it. */
+export class Probes {
+  /** See `LinkDelays.roundTrip`. */
+  roundTrip: Milliseconds = 0
+  /** Where in the stream the last probe ended, and when it was sent. */
+  last: { readonly end: number; readonly at: Milliseconds } = { end: 0, at: -Infinity }
+  private readonly inFlight: Probes['last'][] = []
+  private readonly samples: Milliseconds[] = []
+
+  /** The first measurements are taken while both processes are busy starting. */
+  get needsSamples(): boolean {
+    return this.samples.length < samplesMax / 2
+  }
+
+  /** See `LinkDelays.backlog`. */
+  get backlog(): Milliseconds {
+    const [oldest] = this.inFlight
+    return oldest === undefined ? 0 : Math.max(1, performance.now() - oldest.at)
+  }
+
+  sent(end: number): void {
+    this.last = { end, at: performance.now() }
+    this.inFlight.push(this.last)
+  }
+
+  /** Returns how long the newest probe within these bytes took, or undefined if there was none. */
+  acknowledged(bytes: number): Milliseconds | undefined {
+    let newest: Probes['last'] | undefined
+    while ((this.inFlight[0]?.end ?? Infinity) <= bytes) newest = this.inFlight.shift()
+    if (newest === undefined) return undefined
+    const took = performance.now() - newest.at
+    if (this.samples.push(took) > samplesMax) this.samples.shift()
+    this.roundTrip = significantRoundTrip(Math.min(...this.samples))
+    return took
+  }
+}

@@ -1,0 +1,187 @@
+import { describe, expect, test, vi } from 'vitest'
+import { crc32, openFrame, present, type NodeId } from '../../src/core/index.ts'
+import { defaultMemberOptions, readPeerMessage, type MemberOptions } from '../../src/member/index.ts'
+import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
+import { defaultPbftOptions } from '../../src/protocols/pbft/index.ts'
+import { defaultRaftOptions } from '../../src/protocols/raft/index.ts'
+import type { EngineParts } from '../../src/testing/member-world.ts'
+import { raftParts } from '../../src/testing/raft-world.ts'
+import { TallyWorld } from '../../src/testing/tally-world.ts'
+import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
+import { thorough } from '../../../../scripts/thorough.ts'
+
+// Goal: with default settings, long and narrow links break nothing, and requests take no more round trips than needed.
+// Method: whole members in the simulator. All times are virtual.
+
+const engines: Record<string, () => EngineParts<unknown, unknown>> = {
+  Raft: () => raftParts(defaultRaftOptions),
+  'Multi-Paxos': () => ({ codec: multiPaxosCodec, engine: (env) => new MultiPaxos(env, defaultMultiPaxosOptions) }),
+  PBFT: () => pbftParts({ ...defaultPbftOptions, fastFailover: true }),
+}
+
+type Link = { roundTrip: number; megabits: number }
+const regions = { roundTrip: 60, megabits: 100 }
+const slowest = { roundTrip: 300, megabits: 10 }
+const exactly = (time: number) => ({ kind: 'uniform', min: time, max: time }) as const
+
+/** `a` leads. `linkTo` describes the links from earlier members in the alphabet. */
+function started(engine: string, linkTo: (id: NodeId) => Link, options: Partial<MemberOptions> = {}, size = 3) {
+  const members = ['a', 'b', 'c', 'd', 'e'].slice(0, engine === 'PBFT' ? 4 : size)
+  const parts = present(engines[engine], 'an engine')()
+  const link = (from: NodeId, to: NodeId) => ({ type: 'link', between: [from, to], ...linkTo(to) }) as const
+  const cluster = new TallyWorld(members, parts, {
+    options: { ...defaultMemberOptions, segmentBytes: 1024 * 1024, ...options },
+    latency: exactly(0.01),
+    syncTime: exactly(2),
+    bottlenecks: members.flatMap((to, i) =>
+      members.slice(0, i).map((from) => link(from, to)),
+    ),
+  })
+  cluster.startAll()
+  cluster.run(3000)
+  expect(cluster.leader()).toBe('a')
+  const carried: Record<string, number> = {}
+  cluster.onFrame = (from, to, frame) => {
+    carried[`${from}>${to}`] = (carried[`${from}>${to}`] ?? 0) + frame.length
+    return true
+  }
+
+  /** Sends requests at each of these members, and returns their latencies in order. A failure counts as Infinity. */
+  function load(at: readonly NodeId[], bytes: number | 'read', count: number, interval: number): number[] {
+    const latencies: number[] = []
+    const request = (id: NodeId): void => {
+      const began = cluster.now
+      const done = () => void latencies.push(cluster.now - began)
+      const context = { applied: done, readable: done, failed: () => void latencies.push(Infinity) }
+      if (bytes === 'read') cluster.present(id).read(context)
+      else cluster.present(id).submit(new Uint8Array(bytes), context)
+    }
+    for (const id of at)
+      for (let i = 0; i < count; i++) cluster.schedule.after(i * interval, () => cluster.act(id, () => request(id)))
+    expect(cluster.run(60_000, () => latencies.length === count * at.length)).toBe(true)
+    return latencies
+  }
+  const typeOf = (frame: Uint8Array) => readPeerMessage(openFrame(frame, crc32), parts.codec).type
+  return { cluster, load, carried, typeOf, last: members.at(-1) ?? '' }
+}
+
+describe.each(Object.keys(engines))('%s', (engine) => {
+  test('the slowest supported links serve reads and writes at every member, under one leader', () => {
+    const { cluster, load } = started(engine, () => slowest)
+    const { term } = cluster.present('a').status
+    expect(Math.max(...load(cluster.members, 'read', 10, 70))).toBeLessThan(1.1 * 300)
+    expect(Math.max(...load(cluster.members, 100, 20, 200))).toBeLessThan(4.5 * 300)
+    expect(cluster.present('a').status.term).toBe(term)
+  })
+
+  test('a distant follower catches up after a restart, without further writes', () => {
+    const { cluster, load, last } = started(engine, () => slowest)
+    cluster.kill(last)
+    load(['a'], 100, 20, 100)
+    cluster.start(last)
+    expect(cluster.agree()).toBe(true)
+  })
+
+  for (const [at, roundTrip] of [
+    ['a', 60],
+    ['b', 300],
+    ['b', 1],
+  ] as const)
+    thorough(`large values cross a narrow link once: at ${at}, ${roundTrip} ms`, () => {
+      const { cluster, load, carried } = started(engine, () => ({ roundTrip, megabits: 10 }))
+      const { term } = cluster.present('a').status
+      expect(load([at], 100_000, 30, 1)).not.toContain(Infinity)
+      cluster.run(2000)
+      expect(Math.max(...Object.values(carried)) / 3_000_000).toBeLessThan(1.15)
+      expect(cluster.present('a').status.term).toBe(term)
+    })
+
+  thorough('a follower behind a narrow link is sent each value once, while the others go ahead', () => {
+    const far = engine === 'PBFT' ? 'd' : 'c'
+    const { cluster, load, carried } = started(engine, (id) =>
+      id === far ? slowest : { roundTrip: 1, megabits: 1000 },
+    )
+    load(['a'], 100_000, 40, 10)
+    expect(cluster.agree()).toBe(true)
+    // A lagging PBFT replica also fetches from each peer in turn.
+    expect((carried[`a>${far}`] ?? 0) / 4_000_000).toBeLessThan(engine === 'PBFT' ? 1.6 : 1.1)
+  })
+
+  thorough('a leader that dies with large values in flight is replaced', () => {
+    const { cluster, load } = started(engine, () => slowest)
+    cluster.schedule.after(2500, () => cluster.kill('a'))
+    load(['b'], 500_000, 10, 1)
+    expect(cluster.put('c', 1)).toBeTypeOf('number')
+  })
+})
+
+describe.each(['Raft', 'Multi-Paxos'])('%s', (engine) => {
+  test('requests between regions do not wait for each other', () => {
+    const { load } = started(engine, () => regions)
+    expect(Math.max(...load(['a'], 100, 200, 1))).toBeLessThan(1.15 * 62)
+    expect(Math.max(...load(['b'], 100, 200, 1))).toBeLessThan(1.15 * 122)
+    expect(Math.max(...load(['a', 'b'], 'read', 100, 1))).toBeLessThan(1.1 * 60)
+  })
+
+  test('members that all write share the limit of undecided commands', () => {
+    const { cluster, load } = started(engine, () => regions)
+    expect(Math.max(...load(cluster.members, 10, 1000, 2).slice(-1000))).toBeLessThan(1.15 * 122)
+  })
+
+  test('an overloaded link rejects the excess, and is free again soon', () => {
+    const proposals = { ...defaultMemberOptions.proposals, commandBytes: 10_000 }
+    const { load } = started(engine, () => ({ roundTrip: 60, megabits: 0.2 }), { proposals })
+    expect(load(['a'], 10_000, 100, 1)).toContain(Infinity)
+    expect(load(['a'], 10, 1, 0)[0]).toBeLessThan(2000)
+  })
+
+  test('failover takes one election', () => {
+    const { cluster, load } = started(engine, () => slowest)
+    const { term } = cluster.present('a').status
+    cluster.kill('a')
+    expect(load(['b'], 10, 1, 0)[0]).toBeLessThan(1.5 * 3.5 * 300)
+    expect(cluster.present('b').status.term).toBe(term + 1)
+  })
+
+  test('a late response serves reads, even if the link was not known to be slow', () => {
+    const { cluster } = started(engine, () => ({ roundTrip: 0, megabits: 1000 }))
+    for (const link of ['a>c', 'c>a']) cluster.link(link).impair({ latency: exactly(400) })
+    expect(cluster.read('c')).toEqual([])
+  })
+
+  test('a response does not serve reads that arrived after its request', () => {
+    const { load } = started(engine, () => regions)
+    expect(Math.min(...load(['a', 'b'], 'read', 10, 10))).toBeGreaterThanOrEqual(60)
+  })
+
+  test('a read at a follower confirms the leader only if the two are a quorum', () => {
+    const { load } = started(engine, () => regions, {}, 5)
+    expect(load(['b'], 'read', 1, 0)[0]).toBeGreaterThan(2 * 60)
+  })
+
+  test('a read does not confirm the leader from a member under repair, or from a later term', () => {
+    const { cluster, load, typeOf } = started(engine, () => regions)
+    const { status, core } = cluster.present('b')
+    vi.spyOn(status, 'repairing', 'get').mockReturnValue(true)
+    expect(load(['b'], 'read', 1, 0)[0]).toBeGreaterThan(2 * 60)
+    const types: string[] = []
+    cluster.onFrame = (_from, _to, frame) => types.push(typeOf(frame)) > 0
+    core.transmit('a', { type: 'confirmingRead', term: status.term + 1, id: 1 })
+    cluster.run(100)
+    expect(types).toContain('unreadable')
+  })
+})
+
+test('a snapshot transfer keeps many requests in flight', () => {
+  const snapshots = { ...defaultMemberOptions.snapshots, entries: 10, keepEntries: 1, chunkBytes: 32 }
+  const { cluster, load, typeOf } = started('Raft', () => regions, { snapshots })
+  cluster.kill('c')
+  load(['a'], 4, 4000, 0.05)
+  cluster.run(1000)
+  const chunks: number[] = []
+  cluster.onFrame = (_from, _to, frame) => typeOf(frame) !== 'chunk' || chunks.push(cluster.now) > 0
+  cluster.start('c')
+  expect(cluster.agree()).toBe(true)
+  expect(chunks.length).toBeGreaterThan(400)
+  expect((Math.max(...chunks) - Math.min(...chunks)) / 60).toBeLessThan(10)
+})
