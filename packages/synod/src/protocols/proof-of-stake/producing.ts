@@ -30,7 +30,8 @@ export function produce(node: Validator): void {
 
 /** The known votes that the branch does not contain yet: one for each validator and epoch. */
 function votesFor({ state }: Validator, branch: Branch): Vote[] {
-  const guilty = new Set(Object.keys(state.proofs))
+  // Slashing is applied before votes, so a vote by a validator that this block slashes would make the block invalid.
+  const guilty = new Set([...Object.keys(state.proofs), ...Object.keys(state.equivocations)])
   const chosen: Vote[] = []
   for (const one of Object.values(state.votes).flat()) {
     const { validator, target } = one

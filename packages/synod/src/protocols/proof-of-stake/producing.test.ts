@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
+import { StakeWorld } from '../../lab/proof-of-stake/stake-world.ts'
+import { proofOfStakeBlocks } from './block.ts'
+
+test('a proposer that equivocates but votes honestly is slashed, and finality continues', () => {
+  const world = new StakeWorld(['a', 'b', 'c', 'd'])
+  world.pass(9)
+  const { chain, state } = world.manual.node('a')
+  const { block } = present(chain.tree.get(chain.head), 'the head is in the tree')
+  const { producer } = block
+  const parent = present(chain.at(7), 'the chain has nine blocks')
+  const content = { ...block, parent, votes: [] }
+  const rival = proofOfStakeBlocks.sign(state.ledger.chain, content, world.signatures.port(producer))
+  for (const id of world.manual.ids)
+    world.manual.ask(id, (node) => node.receive({ type: 'blocks', blocks: [rival], wanted: rival.id }, producer))
+  world.pass(16)
+  expect(chain.tree.get(chain.head)?.stakes[producer]).toBe(0)
+  expect(state.decided.length).toBeGreaterThan(9)
+})
