@@ -172,7 +172,8 @@ class RandomRun<State, Message, Durable, Node> {
   private damage(id: NodeId): void {
     const { stream } = this
     const member = this.world.member(id)
-    if (choose(stream, 4) === 0 && member.engine.status.snapshot !== undefined) {
+    // Few members get as far as a snapshot, so most of those lose it.
+    if (choose(stream, 4) < 3 && member.engine.status.snapshot !== undefined) {
       member.snapshotUnreadable = true
       this.reach('snapshot lost')
     } else if (choose(stream, 2) === 0) {

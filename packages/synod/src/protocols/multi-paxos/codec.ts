@@ -146,7 +146,7 @@ function readMessage(input: Reader): Message {
       return { type: 'tellPromise', promised, lastIndex, memberships: readPlacedMembers(input) }
     }
     default:
-      throw new Malformed(`Multi-Paxos has no message of number ${tag}`)
+      throw new Malformed(`unknown Multi-Paxos message type ${tag}`)
   }
 }
 
@@ -197,7 +197,7 @@ function readRecord(input: Reader): Durable {
     case records.repaired:
       return { type: 'repaired', ...hardState, digest: input.u32() }
     default:
-      throw new Malformed(`Multi-Paxos has no record of number ${tag}`)
+      throw new Malformed(`unknown Multi-Paxos record type ${tag}`)
   }
 }
 

@@ -139,7 +139,7 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
     state.mustLearnThrough = Math.max(state.mustLearnThrough, message.decided)
   }
   for (const { slot, ballot, value } of message.accepted) {
-    assert(compare(ballot, state.promised) <= 0, 'what is reported was accepted in a lower ballot')
+    assert(compare(ballot, state.promised) <= 0, 'a reported value was accepted in a lower ballot')
     adopt(paxos, slot, { ballot, value })
   }
   const { through } = message

@@ -63,7 +63,7 @@ function newlyAccepted(
 }
 
 /** A ballot proposes one value in a slot. */
-export const oneValueABallot: Invariant<MultiPaxosNode> = {
+export const oneValuePerBallot: Invariant<MultiPaxosNode> = {
   name: 'one value a slot and ballot',
   watch: () => {
     const slots = new Map<Index, Map<string, { readonly id: NodeId; readonly value: Value }>>()
@@ -234,7 +234,7 @@ export const withinAlpha: Invariant<MultiPaxosNode> = {
 /** What the papers promise, and what durability and membership changes add. */
 export const multiPaxosInvariants: readonly Invariant<MultiPaxosNode>[] = [
   oneValueASlot,
-  oneValueABallot,
+  oneValuePerBallot,
   p2c,
   monotonicity,
   durableQuorum,

@@ -196,7 +196,7 @@ function readTagged(tag: number, input: Reader): SingleMessage {
     case messages.offer:
       return { type: 'offer', snapshot: readSnapshot(input) }
     default:
-      throw new Malformed(`PBFT has no message of type ${tag}`)
+      throw new Malformed(`unknown PBFT message type ${tag}`)
   }
 }
 
@@ -274,7 +274,7 @@ function readRecord(input: Reader): Durable {
     case records.mark:
       return { type: 'mark' }
     default:
-      throw new Malformed(`PBFT has no record of type ${tag}`)
+      throw new Malformed(`unknown PBFT record type ${tag}`)
   }
 }
 

@@ -125,7 +125,7 @@ function readMessage(input: Reader): Message {
     case messages.tellTerm:
       return { type: 'tellTerm', term: input.u53(), lastIndex: input.u53(), memberships: readPlacedMembers(input) }
     default:
-      throw new Malformed(`Raft has no message of number ${tag}`)
+      throw new Malformed(`unknown Raft message type ${tag}`)
   }
 }
 
@@ -188,7 +188,7 @@ function readRecord(input: Reader): Durable {
         snapshot: readOptional(input, readSnapshotId),
       }
     default:
-      throw new Malformed(`Raft has no record of number ${tag}`)
+      throw new Malformed(`unknown Raft record type ${tag}`)
   }
 }
 

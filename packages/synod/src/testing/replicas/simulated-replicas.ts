@@ -56,7 +56,7 @@ const longestScenario = 600_000
 /** The number of microtasks to run between events, so that code after an `await` continues immediately. */
 const ticksPerEvent = 20
 const timing = { electionTimeoutMin: 150, heartbeatInterval: 15, maxMessageBytes: 4096 }
-/** A scenario needs progress throughout. The links in `slow` already take all that `roundTripWithProgress` allows. */
+/** A scenario needs progress throughout. Its links are slowed only by the `slow` fault. */
 const slowest = { apply: 12, sync: 5, roundTrip: 0 }
 /** Byzantine agreement takes more rounds, each as long as the slowest member of a quorum. */
 const byzantineTiming = { electionTimeoutMin: 800, heartbeatInterval: 100 }
