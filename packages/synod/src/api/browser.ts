@@ -20,6 +20,7 @@ export type {
   Index,
   InstallsSnapshots,
   Leads,
+  LinkDelays,
   Membership,
   MembershipChange,
   Milliseconds,

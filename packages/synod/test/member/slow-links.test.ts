@@ -1,22 +1,20 @@
 import { describe, expect, test, vi } from 'vitest'
-import { crc32, openFrame, present, type NodeId } from '../../src/core/index.ts'
+import type { EngineName } from '../../src/assembly/names/index.ts'
+import { crc32, openFrame, type NodeId } from '../../src/core/index.ts'
 import { defaultMemberOptions, readPeerMessage, type MemberOptions } from '../../src/member/index.ts'
-import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../src/protocols/multi-paxos/index.ts'
+import { defaultMultiPaxosOptions } from '../../src/protocols/multi-paxos/index.ts'
 import { defaultPbftOptions } from '../../src/protocols/pbft/index.ts'
 import { defaultRaftOptions } from '../../src/protocols/raft/index.ts'
-import type { EngineParts } from '../../src/testing/member-world.ts'
-import { raftParts } from '../../src/testing/raft-world.ts'
-import { TallyWorld } from '../../src/testing/tally-world.ts'
-import { pbftParts } from '../fixtures/pbft/pbft-cluster.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import { thorough } from '../../../../scripts/thorough.ts'
 
 // Goal: with default settings, long and narrow links break nothing, and requests take no more round trips than needed.
 // Method: whole members in the simulator. All times are virtual.
 
-const engines: Record<string, () => EngineParts<unknown, unknown>> = {
-  Raft: () => raftParts(defaultRaftOptions),
-  'Multi-Paxos': () => ({ codec: multiPaxosCodec, engine: (env) => new MultiPaxos(env, defaultMultiPaxosOptions) }),
-  PBFT: () => pbftParts({ ...defaultPbftOptions, fastFailover: true }),
+const engineOptions = {
+  raft: defaultRaftOptions,
+  multiPaxos: defaultMultiPaxosOptions,
+  pbft: { ...defaultPbftOptions, fastFailover: true },
 }
 
 type Link = { roundTrip: number; megabits: number }
@@ -25,17 +23,17 @@ const slowest = { roundTrip: 300, megabits: 10 }
 const exactly = (time: number) => ({ kind: 'uniform', min: time, max: time }) as const
 
 /** `a` leads. `linkTo` describes the links from earlier members in the alphabet. */
-function started(engine: string, linkTo: (id: NodeId) => Link, options: Partial<MemberOptions> = {}, size = 3) {
-  const members = ['a', 'b', 'c', 'd', 'e'].slice(0, engine === 'PBFT' ? 4 : size)
-  const parts = present(engines[engine], 'an engine')()
+function started(engine: EngineName, linkTo: (id: NodeId) => Link, options: Partial<MemberOptions> = {}, size = 3) {
+  const members = ['a', 'b', 'c', 'd', 'e'].slice(0, engine === 'pbft' ? 4 : size)
   const link = (from: NodeId, to: NodeId) => ({ type: 'link', between: [from, to], ...linkTo(to) }) as const
-  const cluster = new TallyWorld(members, parts, {
+  const cluster = new TallyCluster({
+    ...engineOptions,
+    engine,
+    nodes: members,
     options: { ...defaultMemberOptions, segmentBytes: 1024 * 1024, ...options },
     latency: exactly(0.01),
     syncTime: exactly(2),
-    bottlenecks: members.flatMap((to, i) =>
-      members.slice(0, i).map((from) => link(from, to)),
-    ),
+    bottlenecks: members.flatMap((to, i) => members.slice(0, i).map((from) => link(from, to))),
   })
   cluster.startAll()
   cluster.run(3000)
@@ -61,11 +59,11 @@ function started(engine: string, linkTo: (id: NodeId) => Link, options: Partial<
     expect(cluster.run(60_000, () => latencies.length === count * at.length)).toBe(true)
     return latencies
   }
-  const typeOf = (frame: Uint8Array) => readPeerMessage(openFrame(frame, crc32), parts.codec).type
+  const typeOf = (frame: Uint8Array) => readPeerMessage(openFrame(frame, crc32), cluster.present('b').codec).type
   return { cluster, load, carried, typeOf, last: members.at(-1) ?? '' }
 }
 
-describe.each(Object.keys(engines))('%s', (engine) => {
+describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
   test('the slowest supported links serve reads and writes at every member, under one leader', () => {
     const { cluster, load } = started(engine, () => slowest)
     const { term } = cluster.present('a').status
@@ -97,14 +95,14 @@ describe.each(Object.keys(engines))('%s', (engine) => {
     })
 
   thorough('a follower behind a narrow link is sent each value once, while the others go ahead', () => {
-    const far = engine === 'PBFT' ? 'd' : 'c'
+    const far = engine === 'pbft' ? 'd' : 'c'
     const { cluster, load, carried } = started(engine, (id) =>
       id === far ? slowest : { roundTrip: 1, megabits: 1000 },
     )
     load(['a'], 100_000, 40, 10)
     expect(cluster.agree()).toBe(true)
     // A lagging PBFT replica also fetches from each peer in turn.
-    expect((carried[`a>${far}`] ?? 0) / 4_000_000).toBeLessThan(engine === 'PBFT' ? 1.6 : 1.1)
+    expect((carried[`a>${far}`] ?? 0) / 4_000_000).toBeLessThan(engine === 'pbft' ? 1.6 : 1.1)
   })
 
   thorough('a leader that dies with large values in flight is replaced', () => {
@@ -115,7 +113,7 @@ describe.each(Object.keys(engines))('%s', (engine) => {
   })
 })
 
-describe.each(['Raft', 'Multi-Paxos'])('%s', (engine) => {
+describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
   test('requests between regions do not wait for each other', () => {
     const { load } = started(engine, () => regions)
     expect(Math.max(...load(['a'], 100, 200, 1))).toBeLessThan(1.15 * 62)
@@ -174,7 +172,7 @@ describe.each(['Raft', 'Multi-Paxos'])('%s', (engine) => {
 
 test('a snapshot transfer keeps many requests in flight', () => {
   const snapshots = { ...defaultMemberOptions.snapshots, entries: 10, keepEntries: 1, chunkBytes: 32 }
-  const { cluster, load, typeOf } = started('Raft', () => regions, { snapshots })
+  const { cluster, load, typeOf } = started('raft', () => regions, { snapshots })
   cluster.kill('c')
   load(['a'], 4, 4000, 0.05)
   cluster.run(1000)
