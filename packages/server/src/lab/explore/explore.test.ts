@@ -200,7 +200,7 @@ describe('invalid arguments exit with 2', () => {
     ],
     [
       ['paxos', '--acceptors', '3', '--accept-quorum', '5'],
-      'invalid combination of bounds for paxos: there are enough',
+      'invalid combination of bounds for paxos: quorum sizes must be between',
     ],
     [['paxos', '--proposers', '3', '--acceptors', '2'], 'paxos: there cannot be more proposers than acceptors'],
     [['dolev-strong', '--rounds', '9'], '--rounds must be from 0 to 5 for dolev-strong, not 9'],

@@ -51,85 +51,85 @@ export const attacks = [
 export type Attack = (typeof attacks)[number]
 
 /** A faulty replica's resources: its own environment and key, and the messages that it has received. */
-export interface Liar {
+export interface Attacker {
   readonly env: PbftEnvironment
   readonly replicas: readonly NodeId[]
   readonly options: PbftOptions
-  readonly heard: Message[]
+  readonly received: Message[]
   /** Sends the message after a delay. */
   later(delay: Milliseconds, to: NodeId, message: Message): void
 }
 
 /** The messages that the faulty replica sends to `to` in place of `message`. */
-export function distorted(liar: Liar, attack: Attack, to: NodeId, message: SingleMessage): readonly Message[] {
+export function distorted(attacker: Attacker, attack: Attack, to: NodeId, message: SingleMessage): readonly Message[] {
   switch (attack) {
     case 'equivocate':
-      return message.type === 'prePrepare' && halfOf(liar, to) === 1 ? otherProposal(liar, message) : [message]
+      return message.type === 'prePrepare' && halfOf(attacker, to) === 1 ? otherProposal(attacker, message) : [message]
     case 'silent':
       return []
     case 'selective':
-      return halfOf(liar, to) === liar.env.choose(2) ? [message] : []
+      return halfOf(attacker, to) === attacker.env.choose(2) ? [message] : []
     case 'slow':
-      liar.later(0.8 * liar.options.viewChangeTimeout, to, message)
+      attacker.later(0.8 * attacker.options.viewChangeTimeout, to, message)
       return []
     case 'replay': {
-      const old = liar.heard[liar.env.choose(Math.max(1, liar.heard.length))]
+      const old = attacker.received[attacker.env.choose(Math.max(1, attacker.received.length))]
       return old === undefined ? [message] : [message, old]
     }
     case 'stale':
-      return [forgetful(liar, message)]
+      return [forgetful(attacker, message)]
     case 'huge':
-      return liar.env.choose(2) === 0 ? [message] : alsoAs(to, enlarged(liar, message))
+      return attacker.env.choose(2) === 0 ? [message] : alsoAs(to, enlarged(attacker, message))
     case 'wrong-state':
-      return [corrupted(liar, message)]
+      return [corrupted(attacker, message)]
     case 'twins':
       return [message]
   }
 }
 
 /** An equivocator's response to a vote: a prepare and a commit for the same request, whatever it sent to others. */
-export function agreedTo(liar: Liar, vote: PrePrepare | Prepare | Commit): readonly Message[] {
-  return [signedPhase(liar, 'prepare', vote), signedPhase(liar, 'commit', vote)]
+export function agreedTo(attacker: Attacker, vote: PrePrepare | Prepare | Commit): readonly Message[] {
+  return [signedPhase(attacker, 'prepare', vote), signedPhase(attacker, 'commit', vote)]
 }
 
-function halfOf({ replicas }: Liar, to: NodeId): number {
+function halfOf({ replicas }: Attacker, to: NodeId): number {
   return replicas.indexOf(to) % 2
 }
 
 /** A different request for the same sequence number. It is the attacker's own, so that the attacker can sign it. */
-function otherProposal(liar: Liar, { view, sequence }: PrePrepare): readonly Message[] {
-  const request = ownRequest(liar, sequence)
-  const digest = digestOf(liar.env, request.command)
-  return [request, signedPhase(liar, 'prePrepare', { view, sequence, digest })]
+function otherProposal(attacker: Attacker, { view, sequence }: PrePrepare): readonly Message[] {
+  const request = ownRequest(attacker, sequence)
+  const digest = digestOf(attacker.env, request.command)
+  return [request, signedPhase(attacker, 'prePrepare', { view, sequence, digest })]
 }
 
-function ownRequest({ env, options }: Liar, sequence: number): Request {
+function ownRequest({ env, options }: Attacker, sequence: number): Request {
   const bytes = encodeUtf8('"a lie"')
   const command = { origin: env.self, sequence: 2 ** 50 + sequence, checksum: crc32(bytes), bytes }
   const signature = env.sign(requestStatement(options.instance, digestOf(env, command)))
   return { type: 'request', command, content: 'operations', signature }
 }
 
-const beginning = initialState([]).stable
+const initialCheckpoint = initialState([]).stable
 
-function forgetful(liar: Liar, message: SingleMessage): Message {
-  if (message.type === 'viewChange') return forgetfulViewChange(liar, message)
-  return message.type === 'newView' ? forgetfulNewView(liar, message) : message
+function forgetful(attacker: Attacker, message: SingleMessage): Message {
+  if (message.type === 'viewChange') return forgetfulViewChange(attacker, message)
+  return message.type === 'newView' ? forgetfulNewView(attacker, message) : message
 }
 
-function forgetfulViewChange({ env, options }: Liar, { view }: ViewChange): ViewChange {
-  const claim = { view, stable: beginning, prepared: [] }
+function forgetfulViewChange({ env, options }: Attacker, { view }: ViewChange): ViewChange {
+  const claim = { view, stable: initialCheckpoint, prepared: [] }
   const signature = env.sign(viewChangeStatement(options.instance, claim))
   return { type: 'viewChange', ...claim, signer: env.self, signature }
 }
 
 /** A new-view message that passes every check, but omits the requests that only the attacker has prepared. */
-function forgetfulNewView(liar: Liar, { view, viewChanges: asked }: NewView): NewView {
-  const { env, options } = liar
-  const viewChanges = asked.map((one) => (one.signer === env.self ? forgetfulViewChange(liar, one) : one))
+function forgetfulNewView(attacker: Attacker, { view, viewChanges: asked }: NewView): NewView {
+  const { env, options } = attacker
+  const viewChanges = asked.map((one) => (one.signer === env.self ? forgetfulViewChange(attacker, one) : one))
   const { stable, digests } = inheritanceOf(viewChanges)
   const prePrepares = digests.map((digest, i) =>
-    signedPhase(liar, 'prePrepare', { view, sequence: stable.sequence + 1 + i, digest }),
+    signedPhase(attacker, 'prePrepare', { view, sequence: stable.sequence + 1 + i, digest }),
   )
   const signature = env.sign(newViewStatement(options.instance, { view, viewChanges }))
   return { type: 'newView', view, viewChanges, prePrepares, signature }
@@ -140,24 +140,24 @@ function alsoAs(signer: NodeId, message: Message): readonly Message[] {
   return message.type === 'viewChange' ? [{ ...message, signer }, message] : [message]
 }
 
-function enlarged(liar: Liar, message: SingleMessage): Message {
-  const far = 2 ** 40 + liar.env.choose(2 ** 20)
+function enlarged(attacker: Attacker, message: SingleMessage): Message {
+  const far = 2 ** 40 + attacker.env.choose(2 ** 20)
   switch (message.type) {
     case 'request':
-      return ownRequest(liar, far)
+      return ownRequest(attacker, far)
     case 'prePrepare':
     case 'prepare':
     case 'commit':
       return signedPhase(
-        liar,
+        attacker,
         message.type,
-        liar.env.choose(2) === 0 ? { ...message, view: far } : { ...message, sequence: far },
+        attacker.env.choose(2) === 0 ? { ...message, view: far } : { ...message, sequence: far },
       )
     case 'checkpoint':
-      return signedCheckpoint(liar, { ...message, sequence: far * liar.options.checkpointInterval })
+      return signedCheckpoint(attacker, { ...message, sequence: far * attacker.options.checkpointInterval })
     case 'viewChange':
       // All replicas would ignore a view beyond the current configuration's range.
-      return forgetfulViewChange(liar, { ...message, view: message.view + 2 ** 20 })
+      return forgetfulViewChange(attacker, { ...message, view: message.view + 2 ** 20 })
     case 'status':
       return { ...message, view: far, decided: far, stable: far }
     case 'fetch':
@@ -177,34 +177,34 @@ function enlarged(liar: Liar, message: SingleMessage): Message {
   }
 }
 
-function signedCheckpoint({ env, options }: Liar, { sequence, digest }: Checkpoint): Checkpoint {
+function signedCheckpoint({ env, options }: Attacker, { sequence, digest }: Checkpoint): Checkpoint {
   const signature = env.sign(checkpointStatement(options.instance, { sequence, digest }))
   return { type: 'checkpoint', sequence, digest, signature }
 }
 
 /** Forges each signer's attestation with the attacker's own key. */
-function signedVouch({ env, options }: Liar, message: Vouch): Vouch {
+function signedVouch({ env, options }: Attacker, message: Vouch): Vouch {
   const signature = env.sign(snapshotStatement(options.instance, message))
   return { ...message, vouchers: message.vouchers.map(({ signer }) => ({ signer, signature })) }
 }
 
-function corrupted(liar: Liar, message: SingleMessage): Message {
-  const digest = liar.env.digest(Uint8Array.of(liar.env.choose(256)))
+function corrupted(attacker: Attacker, message: SingleMessage): Message {
+  const digest = attacker.env.digest(Uint8Array.of(attacker.env.choose(256)))
   switch (message.type) {
     case 'checkpoint':
-      return signedCheckpoint(liar, { ...message, digest })
+      return signedCheckpoint(attacker, { ...message, digest })
     case 'stabilized':
       return { ...message, stable: { ...message.stable, digest } }
     case 'entries':
-      return { ...message, entries: message.entries.map((entry) => ({ ...entry, request: ownRequest(liar, 1) })) }
+      return { ...message, entries: message.entries.map((entry) => ({ ...entry, request: ownRequest(attacker, 1) })) }
     case 'offer':
       return { ...message, snapshot: { ...message.snapshot, id: { ...message.snapshot.id, digest } } }
     case 'vouch':
-      return signedVouch(liar, { ...message, digest })
+      return signedVouch(attacker, { ...message, digest })
     case 'request':
-      return message.command.origin === liar.env.self
+      return message.command.origin === attacker.env.self
         ? message
-        : { ...message, command: { ...ownRequest(liar, 1).command, origin: message.command.origin } }
+        : { ...message, command: { ...ownRequest(attacker, 1).command, origin: message.command.origin } }
     case 'prePrepare':
     case 'prepare':
     case 'commit':

@@ -138,8 +138,8 @@ export function toleratesFaulty(
   voters: readonly NodeId[],
   liars: readonly NodeId[],
 ): boolean {
-  const lying = voters.filter((id) => liars.includes(id)).length
-  return lying <= 1 || staying.filter((id) => !liars.includes(id)).length > 2 * lying
+  const faultyCount = voters.filter((id) => liars.includes(id)).length
+  return faultyCount <= 1 || staying.filter((id) => !liars.includes(id)).length > 2 * faultyCount
 }
 
 /** The state of the replica that has executed the most. Ties go to the later configuration. */

@@ -17,7 +17,7 @@ import {
   type PbftOptions,
   type Proposal,
 } from '../../protocols/pbft/index.ts'
-import { agreedTo, distorted, type Attack, type Liar } from './attacks.ts'
+import { agreedTo, distorted, type Attack, type Attacker } from './attacks.ts'
 import { Twin } from './twins.ts'
 
 const nothing = (): void => undefined
@@ -48,14 +48,14 @@ export class StartedPbft extends Pbft {
   }
 }
 
-const heardMax = 100
+const receivedMax = 100
 
 /**
  * A faulty replica. It follows the protocol internally, but alters the messages that it sends. It has only its own key,
  * so it cannot sign for others.
  */
 export class LyingPbft extends StartedPbft {
-  private readonly liar: Liar
+  private readonly attacker: Attacker
   private readonly attack: Attack
   private readonly twin: Twin | undefined
   private readonly answered: string[] = []
@@ -67,25 +67,25 @@ export class LyingPbft extends StartedPbft {
       if (held.push({ to, message }) === 1) env.setTimer('liar', delay, delay)
     }
     const replicas = (): readonly NodeId[] => this.state.replicas
-    const liar: Liar = {
+    const attacker: Attacker = {
       env,
       get replicas() {
         return replicas()
       },
       options,
-      heard: [],
+      received: [],
       later,
     }
-    const tell = (to: NodeId, message: Message): void => {
-      if (message.type === 'bundle') return message.messages.forEach((one) => tell(to, one))
+    const sendDistorted = (to: NodeId, message: Message): void => {
+      if (message.type === 'bundle') return message.messages.forEach((one) => sendDistorted(to, one))
       if (to === env.self) return env.send(to, message)
       if (twin?.speaksTo(to) === true) return
-      for (const said of distorted(liar, attack, to, message)) env.sendAhead(to, said)
+      for (const altered of distorted(attacker, attack, to, message)) env.sendAhead(to, altered)
     }
     const twin = attack === 'twins' ? new Twin(env, options) : undefined
-    super(overlay(env, { send: tell, sendAhead: tell }), options, started)
+    super(overlay(env, { send: sendDistorted, sendAhead: sendDistorted }), options, started)
     this.twin = twin
-    this.liar = liar
+    this.attacker = attacker
     this.attack = attack
     this.held = held
   }
@@ -103,28 +103,28 @@ export class LyingPbft extends StartedPbft {
   override timeout(timer: TimerName): void {
     if (this.twin?.timeout(timer) === true) return
     if (timer !== 'liar') return super.timeout(timer)
-    for (const { to, message } of this.held.splice(0)) this.liar.env.sendAhead(to, message)
+    for (const { to, message } of this.held.splice(0)) this.attacker.env.sendAhead(to, message)
   }
 
   /** Two equivocators that responded to every vote would never stop. */
   private isNew({ view, sequence, digest }: Proposal, from: NodeId): boolean {
     const vote = `${from} ${view} ${sequence} ${digest}`
-    if (from === this.liar.env.self || this.answered.includes(vote)) return false
+    if (from === this.attacker.env.self || this.answered.includes(vote)) return false
     this.answered.push(vote)
-    if (this.answered.length > 10 * heardMax) this.answered.shift()
+    if (this.answered.length > 10 * receivedMax) this.answered.shift()
     return true
   }
 
   override receive(message: Message, from: NodeId): void {
     if (message.type === 'bundle') return message.messages.forEach((one) => this.receive(one, from))
-    const { env, heard } = this.liar
+    const { env, received } = this.attacker
     if (this.attack === 'replay') {
-      heard.push(message)
-      if (heard.length > heardMax) heard.splice(env.choose(heardMax), 1)
+      received.push(message)
+      if (received.length > receivedMax) received.splice(env.choose(receivedMax), 1)
     }
     const isProposal = message.type === 'prePrepare' || message.type === 'prepare' || message.type === 'commit'
     if (this.attack === 'equivocate' && isProposal && this.isNew(message, from))
-      for (const vote of agreedTo(this.liar, message)) env.sendAhead(from, vote)
+      for (const vote of agreedTo(this.attacker, message)) env.sendAhead(from, vote)
     if (this.twin?.speaksTo(from) === true) this.twin.receive(message, from)
     else super.receive(message, from)
   }

@@ -119,7 +119,7 @@ function deliverUnder(world: PbftWorld, attack: Attack, liars: string): (() => v
     const { env, options } = world.node(from)
     const later = (_: number, id: string, late: Message): void => void delayed.push(() => tell(world, from, id, late))
     for (const one of message.type === 'bundle' ? message.messages : [message])
-      tell(world, from, to, ...distorted({ env, options, replicas: world.ids, heard: [], later }, attack, to, one))
+      tell(world, from, to, ...distorted({ env, options, replicas: world.ids, received: [], later }, attack, to, one))
   }
   return delayed
 }

@@ -2,18 +2,18 @@ import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { Duration } from './draws.ts'
 
 /** When a fault begins, and how long it lasts. */
-interface Spell {
+interface Period {
   readonly at: Milliseconds
   /** The fault's duration in milliseconds. Every fault ends at the plan's `duration` at the latest. */
   readonly for: Milliseconds
 }
 
 /** Links are written `a>b`: the messages from a to b. */
-interface OnLinks extends Spell {
+interface OnLinks extends Period {
   readonly links: readonly string[]
 }
 
-interface OnNode extends Spell {
+interface OnNode extends Period {
   readonly node: NodeId
 }
 
@@ -43,7 +43,7 @@ export type Fault =
       /** The number of further disk changes after which the power fails. With 0, it fails immediately. */
       readonly operations: number
     })
-  | (Spell & {
+  | (Period & {
       readonly type: 'blackout'
       /** Nodes that are only killed, and so keep their unsynced writes. */
       readonly except: readonly NodeId[]

@@ -35,7 +35,7 @@ describe('plan events are described in words', () => {
   test.each(cases)('%o', (fault, text) => expect(faultText(fault, nodes)).toBe(text))
 
   test('an admin operation', () => {
-    const errand = {
+    const admin = {
       at: 1,
       nodes: ['a', 'b'],
       type: 'addVoter',
@@ -45,10 +45,10 @@ describe('plan events are described in words', () => {
       ],
       operation: 7,
     }
-    expect(adminOperationText(errand, (operation) => `add ${String(operation)}`)).toBe(
+    expect(adminOperationText(admin, (operation) => `add ${String(operation)}`)).toBe(
       'asks the first of a, b that is up: add 7; d is a new machine, started 1,200 ms later; e is a new machine, never started',
     )
-    expect(adminOperationText({ ...errand, nodes: ['a'], newcomers: [] }, String)).toBe('asks a: 7')
+    expect(adminOperationText({ ...admin, nodes: ['a'], newcomers: [] }, String)).toBe('asks a: 7')
   })
 
   test('a deviation and a duration', () => {
