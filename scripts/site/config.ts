@@ -5,11 +5,13 @@ import { anchorOf } from '../links.ts'
 import { sidebarOf } from './pages.ts'
 
 /**
- * Ranks guides above reference entries, whose many short headings would otherwise match best. VitePress sends this
- * function to the browser as text, so it cannot use anything outside its body.
+ * Ranks guides above reference entries, whose many short headings would otherwise match best, and the top of a guide
+ * above its sections. VitePress sends this function to the browser as text, so it cannot use anything outside its body.
  */
-function searchWeight(url: string): number {
-  if (/^\/(start|concepts|operate|build|learn)\//.test(url)) return 1
+function searchWeight(url: string, _term: string, section?: Record<string, unknown>): number {
+  const parents = section?.['titles']
+  const isTop = Array.isArray(parents) && parents.length === 0
+  if (/^\/(start|concepts|operate|build|learn)\//.test(url)) return isTop ? 1.5 : 1
   return url.startsWith('/reference/api/') ? 0.15 : 0.3
 }
 
@@ -21,6 +23,8 @@ export function siteConfig(input: string): UserConfig<DefaultTheme.Config> {
     base: './',
     outDir: join(input, '../site'),
     ignoreDeadLinks: [/playground\/index/, /^https?:\/\/(localhost|127\.0\.0\.1)/],
+    // Without a frame, the buttons in a screenshot look like part of the page.
+    head: [['style', {}, '.vp-doc img[src$=png] { border: 1px solid var(--vp-c-divider); border-radius: 8px }']],
     transformHead: ({ page }) => [
       ['link', { rel: 'icon', href: `${'../'.repeat(page.split('/').length - 1)}playground/icon.svg` }],
     ],
@@ -35,6 +39,10 @@ export function siteConfig(input: string): UserConfig<DefaultTheme.Config> {
           if (render === undefined) throw new Error(`markdown-it has no rule for ${kind}`)
           markdown.renderer.rules[kind] = (...given) => render(...given).replaceAll('{{', '&#123;&#123;')
         }
+        // As a quotation, a warning would be paler than the text around it.
+        markdown.core.ruler.before('block', 'warnings', (state) => {
+          state.src = state.src.replaceAll(/^> \*\*Warning:\*\*/gm, '> [!WARNING]\n>')
+        })
         // The playground is a page of its own, which the site's router must not handle.
         markdown.core.ruler.push('playground-links', ({ tokens }) => {
           for (const token of tokens.flatMap(({ children }) => children ?? []))
