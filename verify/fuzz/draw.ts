@@ -8,7 +8,7 @@ export class Draw {
     this.state = seeded((seed ^ Math.imul(index, 0x9e3779b1)) | 0)
   }
 
-  /** In [0, alternatives). */
+  /** Returns an integer in [0, alternatives). */
   below(alternatives: number): number {
     return choose(this.state, alternatives)
   }
@@ -17,10 +17,10 @@ export class Draw {
     return random(this.state) < probability
   }
 
-  of<T>(things: readonly T[]): T {
-    const thing = things[this.below(things.length)]
-    if (thing === undefined) throw new Error('there is nothing to draw from')
-    return thing
+  of<T>(items: readonly T[]): T {
+    const item = items[this.below(items.length)]
+    if (item === undefined) throw new Error('there is nothing to draw from')
+    return item
   }
 
   bytes(length: number): Uint8Array {
@@ -83,7 +83,7 @@ export function overwrite(draw: Draw, bytes: Uint8Array): void {
   }
 }
 
-/** The bytes as a socket or a file might deliver them. */
+/** Splits the bytes as a socket or a file might deliver them. */
 export function pieces(draw: Draw, bytes: Uint8Array): Uint8Array[] {
   const all: Uint8Array[] = []
   for (let at = 0; at < bytes.length; at += all.at(-1)?.length ?? 0)

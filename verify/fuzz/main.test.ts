@@ -8,8 +8,8 @@ import { protocolTargets } from './targets/protocols.ts'
 
 // Goal: the fuzzer covers every protocol, notices a bug, and can replay an input. `.ci/run` does the fuzzing itself.
 
-function fuzz(...words: string[]): SpawnSyncReturns<string> {
-  return spawnSync(process.execPath, ['-C', '@synod/source', 'verify/fuzz/main.ts', ...words], { encoding: 'utf8' })
+function fuzz(...args: string[]): SpawnSyncReturns<string> {
+  return spawnSync(process.execPath, ['-C', '@synod/source', 'verify/fuzz/main.ts', ...args], { encoding: 'utf8' })
 }
 
 test('every codec that a protocol declares has a target', () => {
@@ -37,7 +37,7 @@ test('edits are varied, and never change the original', () => {
 describe('the oracle', () => {
   const invalid = (): unknown => JSON.parse('{')
 
-  test('takes only a documented error for a rejection', () => {
+  test('treats only a documented error as a rejection', () => {
     expect(accepts(() => 1, SyntaxError)).toBe(true)
     expect(accepts(invalid, SyntaxError)).toBe(false)
     expect(() => accepts(invalid, RangeError)).toThrow(SyntaxError)
@@ -50,10 +50,16 @@ describe('the oracle', () => {
 })
 
 describe('the command', () => {
-  test('runs targets with and without checksums, and ends with a tally', () => {
+  test('runs targets with and without checksums, and ends with a summary', () => {
     const { status, stdout } = fuzz('raft', 'snapshot-file', '--minutes', '0.001', '--seed', '1')
     expect(stdout).toMatch(/^raft: \d+ inputs, \d+ accepted\nsnapshot-file: .*\n2 passed, 0 failed, 0 skipped$/m)
     expect(status).toBe(0)
+  })
+
+  test('runs a fixed number of inputs', () => {
+    expect(fuzz('raft', 'jwt', '--inputs', '1000', '--seed', '1').stdout).toMatch(
+      /^raft: 1000 inputs.*\njwt: 250 inputs/m,
+    )
   })
 
   test.each([
@@ -61,8 +67,8 @@ describe('the command', () => {
     [['--minutes', '0'], '--minutes 0'],
     [['--input', '3'], 'needs the --seed'],
     [['--what'], "Unknown option '--what'"],
-  ])('rejects %j', (words, why) => {
-    const { status, stderr } = fuzz(...words)
+  ])('rejects %j', (args, why) => {
+    const { status, stderr } = fuzz(...args)
     expect(status).toBe(2)
     expect(stderr).toContain(why)
   })

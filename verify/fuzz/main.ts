@@ -3,14 +3,15 @@ import { on } from 'node:events'
 import { inspect, parseArgs } from 'node:util'
 import { Worker } from 'node:worker_threads'
 import { targets } from './targets.ts'
-import type { Order, Report } from './worker.ts'
+import type { Job, Report } from './worker.ts'
 
 const usage = `Feeds edited inputs to decoders. A decoder may throw only its documented error, and must not hang or allocate much memory.
 
-  npm run fuzz -- [TARGET...] [--minutes N] [--seed S] [--input I]
+  npm run fuzz -- [TARGET...] [--minutes N | --inputs N] [--seed S] [--input I]
 
   TARGET       the targets to run; all by default, each for the same time
   --minutes N  the total time, 1 by default; fractions are allowed
+  --inputs N   runs N inputs per target instead (fewer for slow targets), so that a seed always gives the same result
   --seed S     determines the inputs; random by default, and printed
   --input I    runs only input I of the seed, to replay a failure
 
@@ -20,22 +21,24 @@ const hangMs = 30_000
 const heapMegabytes = 768
 const printedBytes = 256
 
-/** The command line is wrong. */
-class Misused extends Error {}
+/** The command line is invalid. */
+class UsageError extends Error {}
 
 interface Options {
   readonly names: readonly string[]
   readonly minutes: number
+  readonly inputs: number | undefined
   readonly seed: number
   readonly input: number | undefined
 }
 
-function read(words: string[]): Options | undefined {
+function read(args: string[]): Options | undefined {
   const { values, positionals } = parseArgs({
-    args: words,
+    args: args,
     allowPositionals: true,
     options: {
-      minutes: { type: 'string', default: '1' },
+      minutes: { type: 'string' },
+      inputs: { type: 'string' },
       seed: { type: 'string' },
       input: { type: 'string' },
       help: { type: 'boolean', short: 'h' },
@@ -43,29 +46,33 @@ function read(words: string[]): Options | undefined {
   })
   if (values.help === true) return undefined
   const unknown = positionals.find((name) => targets[name] === undefined)
-  if (unknown !== undefined) throw new Misused(`there is no target ${unknown}`)
-  const number = (name: string, text: string, isFine: (value: number) => boolean): number => {
+  if (unknown !== undefined) throw new UsageError(`there is no target ${unknown}`)
+  const number = (name: string, text: string, isValid: (value: number) => boolean): number => {
     const value = Number(text)
-    if (text === '' || !isFine(value)) throw new Misused(`--${name} ${text}: that is not a number of this kind`)
+    if (text === '' || !isValid(value)) throw new UsageError(`--${name} ${text}: invalid or out of range`)
     return value
   }
   const isIndex = (value: number): boolean => Number.isSafeInteger(value) && value >= 0 && value < 2 ** 31
   const input = values.input === undefined ? undefined : number('input', values.input, isIndex)
   if (input !== undefined && (values.seed === undefined || positionals.length !== 1))
-    throw new Misused('--input needs the --seed and the one target that it was found with')
+    throw new UsageError('--input needs the --seed and the one target that it was found with')
+  if (values.inputs !== undefined && values.minutes !== undefined)
+    throw new UsageError('use either --minutes or --inputs')
   return {
     names: positionals.length > 0 ? positionals : Object.keys(targets),
-    minutes: number('minutes', values.minutes, (value) => value > 0 && value < 100_000),
+    minutes: number('minutes', values.minutes ?? '1', (value) => value > 0 && value < 100_000),
+    inputs:
+      values.inputs === undefined ? undefined : number('inputs', values.inputs, (value) => isIndex(value) && value > 0),
     seed: values.seed === undefined ? Math.floor(Math.random() * 2 ** 31) : number('seed', values.seed, isIndex),
     input,
   }
 }
 
-/** Reports on each target of the order. A hang or a crash ends the thread, and is the last report. */
-async function* reportsOf(order: Omit<Order, 'current'>): AsyncGenerator<Report> {
+/** Reports on each target of the job. A hang or a crash ends the thread, and is the last report. */
+async function* reportsOf(job: Omit<Job, 'current'>): AsyncGenerator<Report> {
   const current = new Int32Array(new SharedArrayBuffer(4))
   const worker = new Worker(new URL('worker.ts', import.meta.url), {
-    workerData: { ...order, current },
+    workerData: { ...job, current },
     // The stack is as small as that of a main thread, where the decoders run.
     resourceLimits: { maxOldGenerationSizeMb: heapMegabytes, stackSizeMb: 1 },
   })
@@ -96,20 +103,20 @@ function describe(name: string, seed: number, report: Report): string {
   return `FAIL ${name}: ${why}\n${shown}replay: npm run fuzz -- ${name} --seed ${seed} --input ${index}\n`
 }
 
-async function main(words: string[]): Promise<number> {
-  const options = read(words)
+async function main(args: string[]): Promise<number> {
+  const options = read(args)
   if (options === undefined) {
     process.stdout.write(usage)
     return 0
   }
-  const { names, minutes, seed, input } = options
+  const { names, minutes, inputs, seed, input } = options
   process.stdout.write(`seed ${seed}\n`)
   const forMs = (minutes * 60_000) / names.length
   let failed = 0
   for (const withoutChecksums of [false, true]) {
     const left = names.filter((name) => (targets[name]?.withoutChecksums ?? false) === withoutChecksums)
     while (left.length > 0) {
-      for await (const report of reportsOf({ names: left, withoutChecksums, seed, input, forMs })) {
+      for await (const report of reportsOf({ names: left, withoutChecksums, seed, input, inputs, forMs })) {
         process.stdout.write(describe(left.shift() ?? '', seed, report))
         if (report.type === 'failed') failed++
         if (left.length === 0) break
@@ -123,8 +130,9 @@ async function main(words: string[]): Promise<number> {
 try {
   process.exitCode = await main(process.argv.slice(2))
 } catch (error) {
-  const isOurs = error instanceof Misused || (error as { code?: string }).code?.startsWith('ERR_PARSE_ARGS') === true
-  if (!isOurs) throw error
+  const isUsage =
+    error instanceof UsageError || (error as { code?: string }).code?.startsWith('ERR_PARSE_ARGS') === true
+  if (!isUsage) throw error
   process.stderr.write(`fuzz: ${(error as Error).message}\n\n${usage}`)
   process.exitCode = 2
 }

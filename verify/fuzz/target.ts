@@ -11,7 +11,7 @@ export interface Target {
   run(input: Uint8Array, draw: Draw): boolean | Promise<boolean>
 }
 
-/** By their names on the command line. */
+/** Targets by their names on the command line. */
 export type Targets = Readonly<Record<string, Target>>
 
 type ErrorClass = abstract new (...args: never[]) => Error
@@ -37,7 +37,7 @@ export function checkRoundTrip<T>(value: T, again: (value: T) => T): void {
   try {
     result = again(value)
   } catch (cause) {
-    // Wrapped, so that `accepts` does not take it for a rejection of the input.
+    // Wrapped, so that `accepts` does not treat it as a rejection of the input.
     throw new Error(`an accepted value cannot be encoded and decoded again: ${inspect(cause)}`, { cause })
   }
   if (!isDeepStrictEqual(result, value))

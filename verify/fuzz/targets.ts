@@ -29,3 +29,10 @@ export const targets: Targets = {
   jwt,
   bitcoin,
 }
+
+/** The approximate time per input, relative to a binary codec. `--inputs` is divided by it. */
+export function costOf(name: string): number {
+  if (/^(?:bbolt|etcd-wal|frames|http2|journal-recovery|recording|scenario|settings-file|signers-file)$/.test(name))
+    return 25
+  return /^(?:history|machine|store)-|^(?:client-messages|gateway|journal|jwt|pem|replay|txn)$/.test(name) ? 4 : 1
+}

@@ -41,7 +41,7 @@ function endOfValue(tokens: readonly string[], from: number): number {
   return tokens.length
 }
 
-/** A parser of text, with valid texts to begin from. */
+/** A target for a text parser. Inputs are edited copies of the valid texts. */
 export function textTarget(corpus: readonly string[], run: (text: string) => boolean): Target {
   return {
     input: (draw) => mutateText(draw, draw.of(corpus), corpus),

@@ -9,13 +9,15 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { Target } from './target.ts'
 
 /** The thread's parameters. */
-export interface Order {
+export interface Job {
   readonly names: readonly string[]
   readonly withoutChecksums: boolean
   readonly seed: number
   /** If set, only this input is run. */
   readonly input: number | undefined
-  /** How long each target runs. */
+  /** The number of inputs per target, before it is divided by the cost. */
+  readonly inputs: number | undefined
+  /** How long each target runs if `inputs` is not set. */
   readonly forMs: number
   /** Holds the number of the current input. */
   readonly current: Int32Array
@@ -28,7 +30,7 @@ export type Report =
 
 /** A target gets at least this many inputs, however slow the machine is. */
 const inputsMin = 200
-/** Limits for one input, all of which are small. The memory is that outside the heap, which has its own limit. */
+/** Limits for one input. The bytes are those allocated outside the heap, because the heap has its own limit. */
 const cpuMsMax = 2000
 const allocatedBytesMax = 128 * 1024 * 1024
 
@@ -36,9 +38,14 @@ function usage(): { readonly cpuMs: number; readonly bytes: number } {
   return { cpuMs: process.threadCpuUsage().user / 1000, bytes: getHeapStatistics().external_memory }
 }
 
-async function fuzz(target: Target, { seed, input: only, forMs, current }: Order): Promise<Report> {
+async function fuzz(
+  target: Target,
+  cost: number,
+  { seed, input: only, inputs: wanted, forMs, current }: Job,
+): Promise<Report> {
   const end = performance.now() + forMs
   let [inputs, accepted] = [0, 0]
+  const wantsMore = (): boolean => (wanted === undefined ? performance.now() < end : inputs * cost < wanted)
   do {
     const index = only ?? inputs
     Atomics.store(current, 0, index)
@@ -53,20 +60,20 @@ async function fuzz(target: Target, { seed, input: only, forMs, current }: Order
     } catch (error) {
       return { type: 'failed', index, input, why: inspect(error) }
     }
-    // Lets the timers expire that earlier inputs have set.
+    // Lets the timers of earlier inputs fire.
     if (++inputs % 256 === 0) await new Promise((resolve) => setImmediate(resolve))
-  } while (only === undefined && (inputs < inputsMin || performance.now() < end))
+  } while (only === undefined && (inputs < inputsMin || wantsMore()))
   if (only === undefined && accepted === 0)
     return {
       type: 'failed',
       index: 0,
-      why: 'no input was accepted, so the samples that inputs are made from are not valid',
+      why: 'no input was accepted, so the samples of this target are invalid',
     }
   return { type: 'done', inputs, accepted }
 }
 
-const order = workerData as Order
-if (order.withoutChecksums) {
+const job = workerData as Job
+if (job.withoutChecksums) {
   registerHooks({
     load: (url, context, nextLoad) =>
       url.endsWith('/src/core/checksum.ts')
@@ -76,11 +83,11 @@ if (order.withoutChecksums) {
 }
 // Imported only here, because the hook has no effect on a module that is already loaded.
 const { Draw } = await import('./draw.ts')
-const { targets } = await import('./targets.ts')
+const { costOf, targets } = await import('./targets.ts')
 const { crc32 } = await import('../../packages/synod/src/core/index.ts')
-if (order.withoutChecksums && crc32(Uint8Array.of(1)) !== 0) throw new Error('CRC-32 was not replaced')
-for (const name of order.names) {
+if (job.withoutChecksums && crc32(Uint8Array.of(1)) !== 0) throw new Error('CRC-32 was not replaced')
+for (const name of job.names) {
   const target = targets[name]
   if (target === undefined) throw new Error(`there is no target ${name}`)
-  parentPort?.postMessage(await fuzz(target, order), [])
+  parentPort?.postMessage(await fuzz(target, costOf(name), job), [])
 }

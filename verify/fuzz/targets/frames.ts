@@ -12,7 +12,7 @@ function framesIn(chunks: readonly Uint8Array[]): string {
   return `${found.join()} ${isAccepted ? 'accepted' : 'rejected'}`
 }
 
-/** The frames of a peer connection, each after its length. The result must not depend on where the socket splits them. */
+/** The frames of a peer connection, each prefixed with its length. The result must not depend on where the socket splits them. */
 export const frames: Target = {
   input(draw) {
     const all = Array.from({ length: 1 + draw.below(5) }, () =>

@@ -10,7 +10,7 @@ import {
 import { accepts, checkRoundTrip, type Target, type Targets } from '../target.ts'
 import { textTarget } from '../text.ts'
 
-/** What `synod check` does with a file. The models validate the operations, so checking is part of decoding. */
+/** Processes a file as `synod check` does. The models validate the operations, so checking is part of decoding. */
 function historyTarget(...corpus: readonly string[]): Target {
   const limits = { steps: 1000, milliseconds: Infinity, clock: () => 0 }
   return textTarget(corpus, (text) =>

@@ -30,7 +30,7 @@ function blockOf(draw: Draw, encoder: HeaderEncoder): Uint8Array {
   return Uint8Array.from(out.slice(0, blockMax))
 }
 
-/** The header blocks of one connection, each after a byte with its length. All blocks share the dynamic table. */
+/** The header blocks of one connection, each prefixed with a length byte. All blocks share the dynamic table. */
 export const hpack: Target = {
   input(draw) {
     const encoder = new HeaderEncoder()

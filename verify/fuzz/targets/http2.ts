@@ -68,7 +68,7 @@ class FakeSocket extends Socket {
     return this
   }
 
-  /** there is no clock here */
+  /** The fuzzer has no clock. */
   override setTimeout(): this {
     return this
   }
@@ -79,7 +79,7 @@ const echoPages: Pages = {
   answer: (asked) => asked.respond(200, { 'x-path': 'some' }, asked.body),
 }
 
-/** A server with one connection. The fuzzer decides when a turn of the event loop ends. */
+/** A server with one connection. The fuzzer decides when a tick of the event loop ends. */
 class World implements ServerContext {
   readonly kept: Unary[] = []
   readonly defects: unknown[] = []
@@ -148,11 +148,11 @@ class World implements ServerContext {
   }
 
   relieve(): void {
-    // a single client is bounded by its own limit
+    // A single client is bounded by its own limit.
   }
 
   closed(): void {
-    // nothing waits for this
+    // Nothing waits for this.
   }
 
   endTurn(): void {
@@ -213,10 +213,10 @@ function checkFrames(written: readonly Uint8Array[]): void {
   const bytes = Buffer.concat(written)
   let at = 0
   while (at + 9 <= bytes.length) at += 9 + bytes.readUIntBE(at, 3)
-  check(at === bytes.length, 'what is sent consists of whole frames')
+  check(at === bytes.length, 'the output consists of whole frames')
 }
 
-/** One connection from its first frame to its end, cut at random places, on a socket that sometimes accepts nothing. */
+/** One connection from its first frame to its end, split at random positions, on a socket that sometimes accepts nothing. */
 export const http2: Target = {
   input(draw) {
     if (draw.chance(0.05)) return draw.bytes(draw.below(300))
@@ -232,7 +232,7 @@ export const http2: Target = {
     for (let at = 0; at < input.length;) {
       const to = Math.min(input.length, at + 1 + draw.below(draw.of([3, 40, 2000])))
       socket.isStuck = draw.chance(0.1)
-      // the connection's buffer is reused as soon as the call returns
+      // The connection's buffer is reused as soon as the call returns.
       const chunk = Buffer.from(input.subarray(at, to))
       connection.receive(chunk)
       chunk.fill(0xee)
@@ -246,14 +246,14 @@ export const http2: Target = {
     world.endTurn()
     socket.loosen()
     world.endTurn()
-    check(!socket.paused || socket.destroyed, 'a socket that takes bytes is read')
+    check(!socket.paused || socket.destroyed, 'a socket that accepts writes is not paused')
     const isOpen = !socket.destroyed && !socket.writableEnded
     if (draw.chance(0.3)) connection.dismiss()
     socket.destroy()
     check(world.defects.length === 0, `no defect, but ${JSON.stringify(world.defects, errorText)}`)
     checkFrames(socket.written)
-    check(world.counts.streamsOpen === 0, `no stream is left, but ${world.counts.streamsOpen}`)
-    check(world.partialBytes === 0, `no byte is left counted, but ${world.partialBytes}`)
+    check(world.counts.streamsOpen === 0, `no open streams, but found ${world.counts.streamsOpen}`)
+    check(world.partialBytes === 0, `no buffered bytes, but found ${world.partialBytes}`)
     return isOpen
   },
 }

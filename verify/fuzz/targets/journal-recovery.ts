@@ -24,7 +24,7 @@ const benches = [3, 60, 400].map((records) => {
   return { bench, files: [...bench.disk.files.values()].map(({ bytes }) => Uint8Array.from(bytes)), records }
 })
 
-/** The number of a journal, then its files one after the other. Only some files are damaged. */
+/** An input is a journal's index, followed by its files. Only some files are damaged. */
 export const journalRecovery: Target = {
   input(draw) {
     const which = draw.below(benches.length)
@@ -41,7 +41,7 @@ export const journalRecovery: Target = {
     }
     const found = recovered(segments)
     checkScan(found, records)
-    // The same journal through a disk, on which every file keeps its length.
+    // Recovers the same journal from a disk, on which every file keeps its length.
     ;[...bench.disk.files.values()].forEach(({ bytes }, i) => {
       bytes.set(files[i] ?? [])
       const damage = segments[i]?.bytes
@@ -66,11 +66,11 @@ function checkScan(found: Scan<Record> | undefined, records: number): void {
   if (found === undefined) return
   let before = 0
   for (const item of found.items) {
-    if (item.type === 'hole') check(item.to >= item.from, 'a hole ends behind its beginning')
+    if (item.type === 'hole') check(item.to >= item.from, 'a hole ends after its start')
     if (item.type !== 'records') continue
     for (const { value } of item.records) {
       if (value === 0) continue
-      check(value > before && value <= records, `records in order, not ${value} behind ${before}`)
+      check(value > before && value <= records, `records in order, not ${value} after ${before}`)
       before = value
     }
   }

@@ -83,7 +83,7 @@ function toJson(name: MessageName, bytes: Uint8Array): string {
   return JSON.stringify(readAsJson(message(name), bytes))
 }
 
-/** What the gateway passes on must be valid protobuf, so a `WireError` is a bug here. */
+/** The gateway's output must be valid protobuf, so a `WireError` is a bug here. */
 function fromJson(name: MessageName, text: string): object {
   const out = new ProtoWriter()
   writeJson(out, message(name), new JsonReader(text))

@@ -36,7 +36,7 @@ function snapshotTarget(make: () => Machine, input: Target['input']): Target {
   }
 }
 
-/** Operations of a Byzantine member, each after its length. Applying them never throws; "accepted" means a changed state. */
+/** Operations of a Byzantine member, each prefixed with its length. Applying them never throws; "accepted" means a changed state. */
 function commandTarget(make: () => Machine, operations: readonly Uint8Array[]): Target {
   const idle = make()
   idle.apply(100, new Uint8Array(0), undefined)
@@ -120,7 +120,7 @@ function readRichValue(text: string): void {
   if (text.startsWith('~')) checkRoundTrip(encodeValue(value, 'it'), (again) => encodeValue(decodeValue(again), 'it'))
 }
 
-/** The records of a storage with files, one to a line: the key, a tab and the value. */
+/** The records of a storage with files, one per line: the key, a tab and the value. */
 const headRecords = [
   'head\t{"v":1,"commands":2,"lastSession":1,"lastEffect":2,"effects":[],"digests":{"next":4,"reports":[]},' +
     '"sessions":[{"number":1,"member":"a","opening":1,"lowest":2,"outcomes":[]}]}',
@@ -131,7 +131,17 @@ const headRecords = [
 function readHeadRecords(text: string): void {
   const lines = text.split('\n').map((line) => line.split('\t'))
   const head = new HeadRecords().read(new Map(lines.map(([key = '', value = '']) => [key, value])))
-  checkRoundTrip(head.effects.length > 0, () => new HeadRecords().read(recordsOf(head)).effects.length > 0)
+  checkRoundTrip(withoutNegativeZero(head), () => withoutNegativeZero(new HeadRecords().read(recordsOf(head))))
+}
+
+/** JSON writes -0 as 0. That is the only change that a round trip may make. */
+function withoutNegativeZero(value: unknown): unknown {
+  if (value === 0) return 0
+  if (typeof value !== 'object' || value === null || value instanceof Date || value instanceof Uint8Array) return value
+  if (Array.isArray(value)) return value.map(withoutNegativeZero)
+  if (value instanceof Set) return new Set([...value].map(withoutNegativeZero))
+  if (value instanceof Map) return new Map(withoutNegativeZero([...value]) as [unknown, unknown][])
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withoutNegativeZero(item)]))
 }
 
 /** The commands and snapshots of the three replicated state machines. */
