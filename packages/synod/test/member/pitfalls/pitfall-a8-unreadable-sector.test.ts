@@ -64,16 +64,25 @@ function votesAgain({ cluster, id }: Found): string[] {
   return cluster.logs.slice(from).filter((line) => line.startsWith(`${id} error`))
 }
 
+function blocksAfterHead(end: number): number[] {
+  return Array.from({ length: Math.ceil(end / blockBytes) - 1 }, (_, i) => (i + 1) * blockBytes)
+}
+
 const cannotRead = 'part of the journal is unreadable: replace the disk'
 
 test.each([
-  { where: 'in the middle of its journal', at: (end: number) => (blockBytes + end) / 2 },
-  { where: 'at its last record', at: (end: number) => end - 1 },
+  { where: 'in the middle of its journal', at: (end: number) => [(blockBytes + end) / 2] },
+  { where: 'at its last record', at: (end: number) => [end - 1] },
+  // In the cases above, a lost record may have its header in a readable block.
+  { where: 'under every record', at: blocksAfterHead },
 ])('a member with an unreadable sector $where does not vote until its peers have repaired it', ({ at }) => {
   const found = settled(42)
   const { name, end } = newest(found, 'journal-')
-  expect(found.cluster.node(found.id).disk.spoil(name, at(end))).toBe(true)
-  expect(starts(found)).toEqual(
+  for (const offset of at(end)) expect(found.cluster.node(found.id).disk.spoil(name, offset)).toBe(true)
+  const errors = starts(found)
+  // The read errors must reveal the loss. The recorded length of the journal may too, but it can be out of date.
+  expect(errors.filter((line) => line.includes('the end of the journal is lost'))).toEqual([])
+  expect(errors).toEqual(
     expect.arrayContaining([
       `${found.id} error ${cannotRead}`,
       `${found.id} error corrupt journal`,
