@@ -60,6 +60,8 @@ thorough('a small heap is enough to sort, watch and delete all keys', async () =
   const sorted = { ...all, sortTarget: 'VALUE', sortOrder: 'DESCEND' }
   expect(await client.call('KV/Range', { ...sorted, limit: '1' })).toMatchObject({ count: String(keys), more: true })
   expect(await client.call('KV/Range', sorted)).toMatchObject({ error: { code: 8 } })
+  const txn = Object(await client.call('KV/Txn', { success: [{ requestRange: { ...all, keysOnly: true } }] }))
+  expect(txn.responses[0].responseRange.kvs).toHaveLength(keys)
   const json = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, { method: 'POST', body: JSON.stringify(all) })
   expect(Object(await json.json()).kvs).toHaveLength(keys)
   const watch = client.stream('Watch/Watch')

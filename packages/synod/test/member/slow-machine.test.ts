@@ -38,6 +38,7 @@ test('a member that catches up pauses after each time slice, and takes snapshots
     return applied === 300
   })
   expect(applied).toBe(300)
+  expect(cluster.agree()).toBe(true)
   expect(most).toBeLessThanOrEqual(4)
   expect(snapshotAt.mock.calls[0]?.[0]).toBeLessThan(120)
 })
