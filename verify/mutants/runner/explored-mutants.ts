@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 
-/** How the explorer finds a mutant. */
+/** How the model checker finds a mutant. */
 export interface Caught {
   /** The model's name for `synod explore`. */
   readonly model: string
@@ -15,12 +15,12 @@ export interface Caught {
 }
 
 /**
- * Every mutant of a log engine, and those others that a bare protocol can show: found by the explorer, or outside of
+ * Every mutant of a log engine, and those others that a bare protocol can show: found by the model checker, or outside of
  * what it checks.
  */
 export interface ExploredMutants {
   readonly caught: Readonly<Record<string, Caught>>
-  /** Mutants by the reason why the explorer cannot find them. */
+  /** Mutants by the reason why the model checker cannot find them. */
   readonly outside: Readonly<Record<string, readonly string[]>>
 }
 

@@ -4,8 +4,8 @@ import { readExploredMutants } from './explored-mutants.ts'
 import { readMutants } from './mutant.ts'
 import { thorough } from '../../../scripts/thorough.ts'
 
-// Goal: of each bug of a log engine it is known whether a model checker finds it, and those that are near are found here. Method: the
-// record against the mutants; the script itself, for those that take few states.
+// Goal: explorer.json says for every engine mutant whether the model checker finds it. Method: compare the file with the
+// mutants, and repeat the shortest searches.
 
 const { caught, outside } = readExploredMutants()
 
@@ -14,19 +14,19 @@ describe('every mutant of a log engine', () => {
     /protocols\/(raft|multi-paxos)\//.test(`${module} ${by}`),
   )
 
-  test('is found by the explorer, or outside of what it looks at', () => {
+  test('is found by the model checker, or listed as out of its scope', () => {
     const named = new Set([...Object.keys(caught), ...Object.values(outside).flat()])
     expect(ofEngines.filter(({ name }) => !named.has(name)).map(({ name }) => name)).toEqual([])
   })
 
-  test('that is recorded is there, and recorded once', () => {
+  test('in explorer.json exists, and is listed once', () => {
     const known = new Set(readMutants().map(({ name }) => name))
     const names = [...Object.keys(caught), ...Object.values(outside).flat()]
     expect(names.filter((name, i) => !known.has(name) || names.indexOf(name) !== i)).toEqual([])
   })
 })
 
-thorough('those that take few states are found, by the shortest way', () => {
+thorough('mutants that need few states are found by the shortest path', () => {
   const script = ['-C', '@synod/source', 'verify/mutants/runner/mutant-explore.ts', '--at-most', '300']
   const { status, stdout } = spawnSync(process.execPath, script, { encoding: 'utf8' })
   expect(stdout).not.toContain('✗')

@@ -4,16 +4,16 @@ import { parseArgs } from 'node:util'
 import { readExploredMutants, rowOf, writeExploredMutants, type Caught } from './explored-mutants.ts'
 import { mutate, mutantNamed } from './mutant.ts'
 
-const usage = `Lets the explorer look for those mutants that are about a bare protocol.
+const usage = `Searches for the protocols' mutants with the model checker.
 
   npm run mutants:explorer [-- [--record] [--at-most STATES] [NAME...]]
 
-  NAME              only those whose name contains this
-  --at-most STATES  only those that were found in so many
-  --record          writes what is found to verify/mutants/explorer.json
+  NAME              run the mutants whose names contain this text
+  --at-most STATES  run the mutants that were found within this number of states
+  --record          write the results to verify/mutants/explorer.json
 
-Each is explored within the bounds that verify/mutants/explorer.json has for it, in a process of its own; and then once more
-without the bug, as many states, in which nothing may be violated.
+Each mutant is checked in its own process, within the bounds in verify/mutants/explorer.json. A control run then checks
+the same number of states without the bug, and must find no violation.
 
 Exit codes: 0 all were found as recorded, 1 some were not.
 `
@@ -43,7 +43,7 @@ function all(args: readonly string[]): number {
   for (const [name, was] of chosen) {
     const outcome = explored(name)
     const is = 'property' in outcome ? { ...was, ...outcome } : undefined
-    const why = objection(values.record === true ? is : was, outcome, explored(name, outcome.states))
+    const why = mismatch(values.record === true ? is : was, outcome, explored(name, outcome.states))
     if (is !== undefined) found[name] = is
     if (why !== undefined) failed++
     console.log(why === undefined ? `✓ ${rowOf(name, is ?? was).join('  ')}` : `✗ ${name}: ${why}`)
@@ -53,12 +53,12 @@ function all(args: readonly string[]): number {
   return failed === 0 ? 0 : 1
 }
 
-function objection(was: Caught | undefined, outcome: Explored, control: Explored): string | undefined {
+function mismatch(was: Caught | undefined, outcome: Explored, control: Explored): string | undefined {
   if (was === undefined || !('property' in outcome)) return `not found in ${outcome.states} states`
   if ('property' in control) return `${control.property} is violated without it, too`
   const { property, events, states } = outcome
   if (property === was.property && events === was.events && states === was.states) return undefined
-  return `recorded are ${was.events} events, ${was.states} states, "${was.property}"; it is ${events}, ${states}, "${property}"`
+  return `expected ${was.events} events, ${was.states} states, "${was.property}"; got ${events}, ${states}, "${property}"`
 }
 
 /** Explores with the bug; or without it, up to a number of states. */
@@ -78,15 +78,15 @@ function explored(name: string, states?: number): Explored {
 
 async function one(name: string, withoutBug: string | undefined): Promise<Explored> {
   if (withoutBug === undefined) mutate(mutantNamed(name))
-  // after the hook is installed: modules that are loaded before keep their text
+  // Imported only here, because a mutant has no effect on a module that is already loaded.
   const { search } = await import('synod/internal/explorer')
   const { ownModels } = await import('synod/internal/lab')
   const { model: wanted = '', bounds = {} } = readExploredMutants().caught[name] ?? {}
   const model = ownModels.find(({ name: its }) => its === wanted)
   if (model === undefined)
     throw new Error(`verify/mutants/explorer.json does not say in which model to look for ${name}`)
-  const usual = model.parameters.map((parameter) => [parameter.name, parameter.fallback] as const)
-  const space = model.space({ ...Object.fromEntries(usual), ...bounds })
+  const defaults = model.parameters.map((parameter) => [parameter.name, parameter.fallback] as const)
+  const space = model.space({ ...Object.fromEntries(defaults), ...bounds })
   const { states, findings } = search(space, { maxStates: Number(withoutBug ?? maxStates) })
   const found = findings.find(({ kind }) => kind === 'always')
   return found === undefined ? { states } : { property: found.property, events: found.path.length, states }

@@ -12,7 +12,7 @@ const shrinkMs = 57_000
 const mutant = mutantNamed(name)
 const isApplied = mutate(mutant)
 
-// after the hook is installed: modules that are loaded before keep their text
+// Imported only here, because a mutant has no effect on a module that is already loaded.
 const { drawPlan, shrink, simulate, sizeOf } = await import('synod/internal/simulator')
 const { raftSubject } = await import('synod/internal/lab/raft')
 report(isApplied() ? hunt() : { seeds: null, why: 'no simulated run loads its module' })

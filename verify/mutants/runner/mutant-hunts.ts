@@ -58,20 +58,20 @@ async function huntOne({ name }: Mutant, limits: HuntLimits): Promise<Hunted> {
     execArgv: ['-C', '@synod/source'],
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   })
-  let complaints = ''
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => (complaints += text))
+  let stderr = ''
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderr += text))
   const atMost = seconds + (limits.graceSeconds ?? graceSeconds)
   const hunted = await Promise.race([
     new Promise<Hunted>((resolve) => {
       child.once('message', (message: Hunted) => resolve(message))
       child.once('error', (error) => resolve({ why: `its process did not start: ${error.message}` }))
       child.once('close', (code, signal) =>
-        resolve({ why: `its process ended with ${code ?? signal} ${complaints.slice(-2000)}` }),
+        resolve({ why: `its process ended with ${code ?? signal} ${stderr.slice(-2000)}` }),
       )
     }),
     delay<Hunted>(
       1000 * atMost,
-      { seeds: null, why: `a run hangs: no answer in ${atMost} s` },
+      { seeds: null, why: `a run hangs: no result in ${atMost} s` },
       { signal: over.signal },
     ),
   ])

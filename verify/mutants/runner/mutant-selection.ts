@@ -1,22 +1,18 @@
 import { spawnSync } from 'node:child_process'
 import { basename } from 'node:path'
+import { UsageError } from './command.ts'
 import type { Mutant } from './mutant.ts'
 import { modules } from '../../../scripts/modules.ts'
 
-/** The command line is wrong. The message says why. */
-export class WrongCommand extends Error {
-  override readonly name = 'WrongCommand'
-}
-
 /**
  * The mutants that `words` select; all, if there are no words. A word is a file in `verify/mutants`, by its name or
- * its path, or else a part of a mutant's name. Throws `WrongCommand` for a word without a match.
+ * its path, or else a part of a mutant's name. Throws `UsageError` for a word without a match.
  */
 export function ofNames(mutants: readonly Mutant[], words: readonly string[]): readonly Mutant[] {
   const selected = words.flatMap((word) => {
     const inFile = mutants.filter(({ file }) => basename(file, '.txt') === basename(word, '.txt'))
     const found = inFile.length > 0 ? inFile : mutants.filter(({ name }) => name.includes(word))
-    if (found.length === 0) throw new WrongCommand(`no mutant is called ${word}: see the files in verify/mutants`)
+    if (found.length === 0) throw new UsageError(`no mutant is called ${word}: see the files in verify/mutants`)
     return found
   })
   return words.length === 0 ? mutants : [...new Set(selected)]
@@ -47,11 +43,11 @@ export function changedFiles(commit: string): string[] {
 function git(...args: readonly string[]): string[] {
   const { status, stdout, stderr, error } = spawnSync('git', args, { encoding: 'utf8' })
   if (error !== undefined) throw error
-  if (status !== 0) throw new WrongCommand(`git ${args.join(' ')}: ${stderr.trim()}`)
+  if (status !== 0) throw new UsageError(`git ${args.join(' ')}: ${stderr.trim()}`)
   return stdout.split('\n').filter((line) => line !== '')
 }
 
-/** The module of a file in the library, or the package of any other file; undefined for documents and data at the root. */
+/** The module of a file in the library, or the package of any other file. */
 function moduleOf(path: string): string {
   const [, place = '', module = ''] =
     /^(?:packages\/)?([a-z]+)\/(?:(?:src|test\/fixtures|test)\/([a-z]+)\/)?/.exec(path) ?? []

@@ -37,7 +37,7 @@ function found(seeds: number, events: number, seconds: number): Extract<Hunted, 
 
 const notFound: Hunted = { seeds: null, why: 'not found in 300 seeds' }
 
-describe('a hunt', () => {
+describe('a search', () => {
   let folder = ''
   beforeAll(() => (folder = mkdtempSync(join(tmpdir(), 'synod-hunts-'))))
   afterAll(() => rmSync(folder, { recursive: true }))
@@ -48,8 +48,8 @@ describe('a hunt', () => {
     const all: [string, Hunted][] = []
     const limits = { jobs: 2, seeds: 9, seconds: 0.2, graceSeconds: 0.1, hunt: pathToFileURL(path) }
     const mutants = [mutant('one'), mutant('two'), mutant('three')]
-    const patience = script.includes('for (;;)') ? {} : { graceSeconds: 60 }
-    await huntAll(mutants, { ...limits, ...patience, failsWithout: () => failsWithout }, ({ name }, hunted) => {
+    const grace = script.includes('for (;;)') ? {} : { graceSeconds: 60 }
+    await huntAll(mutants, { ...limits, ...grace, failsWithout: () => failsWithout }, ({ name }, hunted) => {
       all.push([name, hunted])
     })
     return all
@@ -63,28 +63,28 @@ describe('a hunt', () => {
     )
   })
 
-  test('that finds what fails without the mutant, too, has not found the mutant', async () => {
+  test('does not count a run that also fails without the mutant', async () => {
     const [[, hunted] = []] = await hunts(finding, true)
     expect(hunted).toEqual({ why: 'seed 3 fails without the mutant, too: one 9 0.2' })
   })
 
-  test('whose runs hang finds nothing, and does not hang itself', async () => {
+  test('is stopped if a run hangs', async () => {
     const [[, hunted] = []] = await hunts('for (;;);')
-    expect(hunted).toEqual({ seeds: null, why: expect.stringMatching(/^a run hangs: no answer in 0\.3/) })
+    expect(hunted).toEqual({ seeds: null, why: expect.stringMatching(/^a run hangs: no result in 0\.3/) })
   })
 
-  test('that dies has failed, and says what it said last', async () => {
+  test('reports the error output of a process that crashes', async () => {
     const [[, hunted] = []] = await hunts('throw new Error("not deterministic")')
     expect(hunted?.seeds).toBeUndefined()
     expect(hunted).toHaveProperty('why', expect.stringMatching(/ended with 1 [\s\S]*not deterministic/))
   })
 })
 
-describe('what is recorded', () => {
+describe('the record', () => {
   const before = { a: found(9, 9, 9), b: found(8, 8, 8), gone: found(7, 7, 7) }
   const known = new Set(['a', 'b', 'c', 'd'])
 
-  test('is what was found now, beside what was known of others that there are still, in the order of names', () => {
+  test('merges new results with old ones, drops deleted mutants, and is sorted by name', () => {
     const now = new Map<string, Hunted>([
       ['d', notFound],
       ['a', found(3, 2, 1.5)],
@@ -102,7 +102,7 @@ describe('what is recorded', () => {
     expect(Object.keys(JSON.parse(text))).toEqual(['a', 'b', 'd'])
   })
 
-  test('is shown in a table, with the median and the largest', () => {
+  test('is shown in a table, with the median and the maximum', () => {
     const all: Hunted[] = [found(3, 2, 1.5), notFound, found(40, 9, 12.34), { why: 'it died' }, found(1, 4, 0.2)]
     expect([huntHeadOf(5), ...all.map((one) => huntRowOf(mutant('a1'), one, 5)).slice(0, 4), huntTotals(all)]).toEqual([
       'mutant  seeds  events   shrunk  found by',

@@ -1,15 +1,15 @@
 import { existsSync, readFileSync } from 'node:fs'
 import type { Hunted } from './mutant-hunts.ts'
-import type { Verdict } from './mutant-trials.ts'
+import type { Verdict } from './test-pool.ts'
 import type { Mutant } from './mutant.ts'
 
 /**
  * By a mutant's name: the number of seeds until the simulator found it, the violated invariant, the number of events in
  * the shrunk run, and the seconds that shrinking took. null: not found.
  */
-export type Swarm = Readonly<Record<string, Sighting>>
+export type Swarm = Readonly<Record<string, SwarmResult>>
 
-interface Sighting {
+interface SwarmResult {
   readonly seeds: number | null
   readonly events: number | null
   readonly invariant: string | null
@@ -29,7 +29,7 @@ export function recorded(before: Swarm, hunts: ReadonlyMap<string, Hunted>, know
   const all = new Map(Object.entries(before).filter(([name]) => known.has(name)))
   for (const [name, hunted] of hunts) {
     if (hunted.seeds === undefined) continue
-    const { seeds, events, invariant, seconds } = { ...noSighting, ...hunted }
+    const { seeds, events, invariant, seconds } = { ...notFound, ...hunted }
     all.set(name, { seeds, events, invariant, seconds })
   }
   const lines = [...all].toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -42,20 +42,35 @@ export function headOf(width: number): string {
 }
 
 /** A mutant's line: its name, the time, the simulator's result, and the test that caught it. */
-export function rowOf({ name }: Mutant, { by, why, time }: Verdict, swarm: Swarm, width: number): string {
+export function rowOf(
+  { name }: Mutant,
+  trial: Verdict & { readonly milliseconds: number },
+  swarm: Swarm,
+  width: number,
+): string {
   const { seeds, events } = swarm[name] ?? { seeds: null, events: null }
-  const catcher = by === undefined ? `NOT CAUGHT: ${why.split('\n')[0]}` : `${shortened(by.file)}: ${by.test}`
-  return line(name, width, `${(time / 1000).toFixed(1)} s`, `${seeds ?? '-'}`, `${events ?? '-'}`, catcher)
+  const catcher =
+    trial.outcome === 'caught'
+      ? `${shortened(trial.by.file)}: ${trial.by.title}`
+      : `${trial.outcome.toUpperCase()}: ${trial.why.split('\n')[0]}`
+  return line(
+    name,
+    width,
+    `${(trial.milliseconds / 1000).toFixed(1)} s`,
+    `${seeds ?? '-'}`,
+    `${events ?? '-'}`,
+    catcher,
+  )
 }
 
 function line(name: string, width: number, time: string, seeds: string, events: string, by: string): string {
   return `${name.padEnd(width)}  ${time.padStart(6)}  ${seeds.padStart(6)}  ${events.padStart(6)}  ${by}`
 }
 
-const noSighting: Sighting = { seeds: null, events: null, invariant: null, seconds: null }
+const notFound: SwarmResult = { seeds: null, events: null, invariant: null, seconds: null }
 
 /** JSON on one line, formatted as our formatter does. */
-function spaced(one: Sighting): string {
+function spaced(one: SwarmResult): string {
   return `{ ${Object.entries(one)
     .map(([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`)
     .join(', ')} }`

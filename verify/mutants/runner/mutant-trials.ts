@@ -1,93 +1,85 @@
-import { spawn, type ChildProcess } from 'node:child_process'
-import { resolve as resolvePath } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { Mutant } from './mutant.ts'
+import { selectionOf, TestPool, type TestResult, type Verdict } from './test-pool.ts'
 import { sideBySide } from '../../side-by-side.ts'
-
-/** The test that failed, or the reason why none did. */
-export type Report =
-  | { readonly by: { readonly file: string; readonly test: string }; readonly why?: undefined }
-  | { readonly by?: undefined; readonly why: string }
-
-/** The result for a mutant, and the time in milliseconds. */
-export type Verdict = Report & { readonly time: number }
-
-export interface Order {
-  readonly mutant: Mutant
-  readonly processorSeconds: number
-}
-
-/** The first report after an order counts. With `idle`, the process is ready for the next order. */
-export type Message = { readonly type: 'report'; readonly report: Report } | { readonly type: 'idle' }
 
 export interface TrialLimits {
   /** The number of processes at a time. */
   readonly jobs: number
-  /**
-   * After this many seconds of processor time, a mutant counts as not caught. Other load on the machine makes no
-   * difference. A test that waits forever reaches its own time limit, and so fails.
-   */
-  readonly processorSeconds: number
+  /** The limit for one test file. */
+  readonly cpuSeconds: number
 }
 
+type OnTrial = (mutant: Mutant, verdict: Verdict, milliseconds: number) => void
+
+/** Mutants are not type-checked. After a rename, a test would catch the broken reference instead of the bug. */
+const missingName = /\S is not (?:defined|a function|a constructor)\b/
+
+/** The control run loads the source once for this many test files. */
+const filesPerControl = 25
+
 /**
- * Tries each mutant in a thread of its own. Calls `onResult` with the results in the order of the mutants, as early as
- * possible.
+ * Runs each mutant's test, and reports to `onTrial` in order. A control run then repeats the failed tests without a
+ * mutant. Returns the final verdicts, in which a catch counts only if its test passed in the control run.
  */
 export async function tryAll(
   mutants: readonly Mutant[],
-  { jobs, processorSeconds }: TrialLimits,
-  onResult: (mutant: Mutant, verdict: Verdict) => void,
-): Promise<void> {
-  // Starting Vitest costs more than most trials, so its processes are reused.
-  const idle: ChildProcess[] = []
-  const work = async (mutant: Mutant): Promise<Verdict> => {
+  limits: TrialLimits,
+  onTrial?: OnTrial,
+): Promise<Map<Mutant, Verdict>> {
+  const verdicts = await runTrials(mutants, limits, onTrial)
+  const catchers = [...verdicts.values()].flatMap((verdict) => (verdict.outcome === 'caught' ? [verdict.by] : []))
+  const failures = await runControl(catchers, limits)
+  for (const [mutant, verdict] of verdicts) {
+    if (verdict.outcome !== 'caught' || !failures.has(verdict.by.id)) continue
+    const why = `"${verdict.by.title}" also fails without the mutant: ${failures.get(verdict.by.id)}`
+    verdicts.set(mutant, { outcome: 'error', why })
+  }
+  return verdicts
+}
+
+async function runTrials(
+  mutants: readonly Mutant[],
+  { jobs, cpuSeconds }: TrialLimits,
+  onTrial?: OnTrial,
+): Promise<Map<Mutant, Verdict>> {
+  using pool = new TestPool({ bail: true, thorough: true })
+  const verdicts = new Map<Mutant, Verdict>()
+  const tryOne = async (mutant: Mutant): Promise<[Verdict, number]> => {
     const began = performance.now()
-    const child = idle.pop() ?? startProcess(mutant)
-    const { report, isIdle } = await tryOne(child, { mutant, processorSeconds })
-    if (isIdle) idle.push(child)
-    else child.kill('SIGKILL')
-    return { ...report, time: performance.now() - began }
+    const { verdict } = await pool.run({ mutant, files: [{ file: mutant.test, title: mutant.case }], cpuSeconds })
+    return [checkNames(verdict), performance.now() - began]
   }
-  try {
-    await sideBySide(mutants, jobs, work, onResult)
-  } finally {
-    for (const child of idle) child.kill('SIGKILL')
-  }
+  await sideBySide(mutants, jobs, tryOne, (mutant, [verdict, milliseconds]) => {
+    verdicts.set(mutant, verdict)
+    onTrial?.(mutant, verdict, milliseconds)
+  })
+  return verdicts
 }
 
-/** Its keys cover the text of a module, so a mutant never stands in for the original. */
-const compileCache = resolvePath('node_modules/.cache/node-compile')
-
-/** A test may hang after it has failed. Its process is replaced if it is not idle this long after the report. */
-const cleanupMs = 2000
-
-function startProcess(first: Mutant): ChildProcess {
-  return spawn(process.execPath, [fileURLToPath(new URL('mutant-trial.ts', import.meta.url))], {
-    env: { ...process.env, SYNOD_MUTANT: first.file, THOROUGH: '1', NODE_COMPILE_CACHE: compileCache },
-    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-  })
+function checkNames(verdict: Verdict): Verdict {
+  if (verdict.outcome !== 'caught' || !missingName.test(verdict.by.error ?? '')) return verdict
+  return { outcome: 'error', why: `the mutant uses a name that the source no longer has: ${verdict.by.error}` }
 }
 
-function tryOne(child: ChildProcess, order: Order): Promise<{ report: Report; isIdle: boolean }> {
-  return new Promise((resolve) => {
-    let report: Report | undefined
-    let cleanup: NodeJS.Timeout | undefined
-    let complaints = ''
-    const end = (isIdle: boolean, why: string): void => {
-      clearTimeout(cleanup)
-      child.removeAllListeners('message').removeAllListeners('close').removeAllListeners('error')
-      child.stderr?.removeAllListeners('data')
-      resolve({ report: report ?? { why: `${why} ${complaints.slice(-2000)}` }, isIdle })
-    }
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => (complaints += text))
-    child.on('error', (error) => end(false, `its process failed: ${error.message}`))
-    child.on('close', (code, signal) => end(false, `its process ended with ${code ?? signal} before any test did`))
-    child.on('message', (message: Message) => {
-      if (message.type === 'idle') return end(true, 'its test reported nothing')
-      report ??= message.report
-      cleanup ??= setTimeout(end, cleanupMs, false, '')
-    })
-    child.send(order)
-  })
+/** Returns the errors of the tests that did not pass, by test ID. */
+async function runControl(
+  tests: readonly TestResult[],
+  { jobs, cpuSeconds }: TrialLimits,
+): Promise<Map<string, string>> {
+  using pool = new TestPool({ bail: false, thorough: true })
+  const failures = new Map<string, string>()
+  const batches = Map.groupBy(selectionOf(tests), (_, i) => Math.floor(i / filesPerControl))
+  await sideBySide(
+    [...batches.values()],
+    jobs,
+    (files) => pool.run({ files, cpuSeconds: cpuSeconds * files.length }),
+    (files, { tests: results, verdict }) => {
+      const notRun = `it did not finish${'why' in verdict ? ` (${verdict.why})` : ''}`
+      for (const id of files.flatMap(({ ids = [] }) => ids)) {
+        const { error } = results.find((result) => result.id === id) ?? { error: notRun }
+        if (error !== undefined) failures.set(id, error)
+      }
+    },
+  )
+  return failures
 }

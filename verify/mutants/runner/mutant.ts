@@ -1,5 +1,5 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
-import { registerHooks } from 'node:module'
+import { registerHooks, type LoadHookSync } from 'node:module'
 import { dirname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
@@ -78,23 +78,29 @@ export function hasTitle(source: string, title: string): boolean {
   return false
 }
 
-/**
- * Puts the bug into its module when this thread loads it: production code has no switch for it. Modules that are loaded
- * before keep their text. The returned function tells whether the module has been loaded.
- */
-export function mutate(mutant: Mutation): () => boolean {
-  const mutated = pathToFileURL(resolve(mutant.module)).href
+/** Applies a mutation when this thread loads its module. The returned function tells whether that has happened. */
+export function mutate(mutation: Mutation): () => boolean {
   let isApplied = false
-  registerHooks({
-    load(url, context, nextLoad) {
-      const loaded = nextLoad(url, context)
-      // A test may load a second copy of a module, under a URL with a query.
-      if (url.split('?')[0] !== mutated) return loaded
-      isApplied = true
-      const { source } = loaded
-      const text = typeof source === 'string' ? source : new TextDecoder().decode(source ?? undefined)
-      return { ...loaded, source: text.replace(mutant.old, () => mutant.new) }
-    },
+  rewriteOnLoad(mutation.module, (text) => {
+    isApplied = true
+    return text.replace(mutation.old, () => mutation.new)
   })
   return () => isApplied
+}
+
+const rewrites = new Map<string, (text: string) => string>()
+
+/** Changes a module's text when this thread loads it. A module that is already loaded is not affected. */
+export function rewriteOnLoad(module: string, rewrite: (text: string) => string): void {
+  if (rewrites.size === 0) registerHooks({ load })
+  rewrites.set(pathToFileURL(resolve(module)).href, rewrite)
+}
+
+const load: LoadHookSync = (url, context, nextLoad) => {
+  const loaded = nextLoad(url, context)
+  // A test may load a second copy of a module, under a URL with a query.
+  const rewrite = rewrites.get(url.split('?')[0] ?? url)
+  if (rewrite === undefined) return loaded
+  const { source } = loaded
+  return { ...loaded, source: rewrite(typeof source === 'string' ? source : new TextDecoder().decode(source)) }
 }

@@ -59,7 +59,7 @@ describe('the mutants', () => {
     expect(titles.filter((title) => hasTitle(source, title))).toEqual(['a leader', 'raft elects'])
   })
 
-  test('what was recorded of the swarm is of mutants that there are', () => {
+  test('include every name in swarm.json', () => {
     expect(Object.keys(readSwarm()).filter((name) => !names.has(name))).toEqual([])
   })
 })
@@ -67,7 +67,7 @@ describe('the mutants', () => {
 describe('docs/contribute/pitfalls.md', () => {
   const page = 'docs/contribute/pitfalls.md'
 
-  test('lists the mutants. UPDATE=1 writes the list again', () => {
+  test('lists the mutants. UPDATE=1 regenerates the list', () => {
     const text = readFileSync(page, 'utf8')
     const current = text.replace(
       /(?<=<!-- made from mutants\/.*-->\n)[^]*(?=\n<!-- end -->)/,
@@ -77,7 +77,7 @@ describe('docs/contribute/pitfalls.md', () => {
     else expect(text).toBe(current)
   })
 
-  test('has every pitfall of the protocols that are here: by a mutant, or as one that the design makes impossible', () => {
+  test('lists every pitfall, with a mutant or as impossible by design', () => {
     const numbers = (letter: string, last: number): string[] =>
       Array.from({ length: last }, (_, i) => `${letter}${i + 1}`)
     const wanted = [
@@ -132,7 +132,7 @@ describe('the selection', () => {
   const member = mutant('f1-zero', 'packages/synod/src/member/reads.ts', 'packages/synod/test/member/member.test.ts')
   const all = [quorum, lessor, store, raft, member]
 
-  test('takes a part of a name, and refuses one that fits nothing', () => {
+  test('accepts part of a name, and rejects one without a match', () => {
     expect(ofNames(all, [])).toEqual(all)
     expect(ofNames(all, ['g', 'b1-commit'])).toEqual([lessor, store, raft])
     expect(() => ofNames(all, ['g', 'z9'])).toThrow('no mutant is called z9')
@@ -152,8 +152,8 @@ describe('the selection', () => {
     expect(ofChangedModules(all, [quorum.file])).toEqual([quorum, raft])
   })
 
-  test('takes all when what runs them has changed', () => {
-    expect(ofChangedModules(all, ['verify/mutants/runner/mutant-trial.ts'])).toEqual(all)
+  test('includes all mutants if the runner has changed', () => {
+    expect(ofChangedModules(all, ['verify/mutants/runner/test-pool.ts'])).toEqual(all)
   })
 })
 
@@ -162,8 +162,11 @@ describe('a trial', () => {
   beforeAll(() => (folder = mkdtempSync(join(tmpdir(), 'synod-mutants-'))))
   afterAll(() => rmSync(folder, { recursive: true }))
 
-  /** Each mutant replaces the body of a function that a test expects to return 1. */
-  async function outcomes(bodies: readonly string[], processorSeconds = 60): Promise<(string | undefined)[]> {
+  /** Each mutant replaces the body of a function that returns 1. */
+  async function outcomes(
+    bodies: readonly string[],
+    { cpuSeconds = 60, expected = 1, timeout = 60_000 } = {},
+  ): Promise<string[]> {
     const own = mkdtempSync(join(folder, 'trial-'))
     const [module, testFile] = [join(own, 'one.mjs'), join(own, 'one.test.mjs')]
     writeFileSync(module, 'export function one() { return 1 }')
@@ -171,32 +174,35 @@ describe('a trial', () => {
       testFile,
       `import { expect, test } from '${import.meta.resolve('vitest')}'
        import { one } from './one.mjs'
-       test('is one', () => expect(one()).toBe(1))`,
+       test('is one', async () => expect(await one()).toBe(${expected}), ${timeout})`,
     )
     const tried = bodies.map((body) => ({ ...mutant('wrong', module, testFile), old: 'return 1', new: body }))
-    const found: (string | undefined)[] = []
-    await tryAll(tried, { jobs: 1, processorSeconds }, (_, { by, why }) => void found.push(by?.test ?? why))
-    return found
+    const verdicts = await tryAll(tried, { jobs: 1, cpuSeconds })
+    return [...verdicts.values()].map((one) => `${one.outcome}: ${'by' in one ? one.by.title : one.why}`)
   }
 
-  test('judges each mutant by itself, although the process is reused', async () => {
-    expect(await outcomes(['return 2', 'return 2 - 1', 'return 3', 'return renamed', 'return {{'])).toEqual([
-      'is one',
-      'its test passes with it',
-      'is one',
-      expect.stringMatching('a name that the source no longer has'),
-      expect.stringMatching('no test failed, but'),
+  thorough('is independent of earlier trials, even if one crashed the process', async () => {
+    const crash = "process.kill(process.pid, 'SIGKILL')"
+    expect(await outcomes(['return 2', 'return 2 - 1', 'return renamed', 'return {{', crash, 'return 3'])).toEqual([
+      'caught: is one',
+      'survived: the tests pass',
+      expect.stringMatching('error: the mutant uses a name that the source no longer has'),
+      expect.stringMatching('error: outside a test'),
+      expect.stringMatching('error: the process exited with SIGKILL'),
+      'caught: is one',
     ])
   })
 
-  thorough('that loops is stopped, and its mutant counts as not caught', async () => {
-    expect(await outcomes(['for (;;);'], 2)).toEqual(['no test failed within 2 s of processor time'])
+  thorough('is not a catch if the test hangs or loops', async () => {
+    expect(await outcomes(['return new Promise(() => {})', 'for (;;);'], { cpuSeconds: 2, timeout: 10 })).toEqual([
+      'timeout: "is one" reached its time limit',
+      'timeout: over 2 s of CPU time',
+    ])
   })
 
-  thorough('whose process dies shows nothing, and the next gets a new process', async () => {
-    expect(await outcomes(["process.kill(process.pid, 'SIGKILL')", 'return 2'])).toEqual([
-      expect.stringMatching('ended with SIGKILL before any test did'),
-      'is one',
+  thorough('is not a catch if the test also fails in the control run', async () => {
+    expect(await outcomes(['return 2'], { expected: 3 })).toEqual([
+      expect.stringMatching('error: "is one" also fails without the mutant: expected 1 to be 3'),
     ])
   })
 })
@@ -206,18 +212,24 @@ describe('the table', () => {
     'b1-commit': { seeds: 12, events: 9, invariant: 'leader completeness', seconds: 4 },
     'b6-quorum': { seeds: null, events: null, invariant: null, seconds: null },
   }
-  const by = { file: 'packages/synod/src/protocols/raft/raft.test.ts', test: 'a leader commits' }
+  const by = {
+    file: 'packages/synod/src/protocols/raft/raft.test.ts',
+    id: '1',
+    title: 'a leader commits',
+    error: 'failed',
+    meta: {},
+  }
 
-  test('has a column for each thing that is asked of a mutant, and "-" for what is not known', () => {
+  test('aligns its columns, and shows "-" for unknown values', () => {
     expect(headOf(9)).toBe('mutant       time   seeds  events  caught by')
     expect([
-      rowOf(mutant('b1-commit'), { by, time: 1234 }, swarm, 9),
-      rowOf(mutant('b6-quorum'), { by, time: 700 }, swarm, 9),
-      rowOf(mutant('g7'), { why: 'its test passes with it', time: 60 }, swarm, 9),
+      rowOf(mutant('b1-commit'), { outcome: 'caught', by, milliseconds: 1234 }, swarm, 9),
+      rowOf(mutant('b6-quorum'), { outcome: 'caught', by, milliseconds: 700 }, swarm, 9),
+      rowOf(mutant('g7'), { outcome: 'survived', why: 'the tests pass', milliseconds: 60 }, swarm, 9),
     ]).toEqual([
       'b1-commit   1.2 s      12       9  protocols/raft/raft: a leader commits',
       'b6-quorum   0.7 s       -       -  protocols/raft/raft: a leader commits',
-      'g7          0.1 s       -       -  NOT CAUGHT: its test passes with it',
+      'g7          0.1 s       -       -  SURVIVED: the tests pass',
     ])
   })
 })

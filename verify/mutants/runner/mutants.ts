@@ -1,88 +1,51 @@
 import { availableParallelism } from 'node:os'
-import { parseArgs } from 'node:util'
-import { changedFiles, ofChangedModules, ofNames, WrongCommand } from './mutant-selection.ts'
+import { runCommand } from './command.ts'
+import { changedFiles, ofChangedModules, ofNames } from './mutant-selection.ts'
 import { headOf, readSwarm, rowOf } from './mutant-table.ts'
-import { tryAll, type Verdict } from './mutant-trials.ts'
-import { readMutants, type Mutant } from './mutant.ts'
+import { tryAll } from './mutant-trials.ts'
+import { readMutants, whyStale } from './mutant.ts'
 
-const usage = `Puts each bug of verify/mutants back into its module, and runs the test that must notice.
+/** Stops a mutant that loops. */
+const cpuSeconds = 120
 
-  npm run mutants [-- OPTIONS] [FOLDER | NAME...]
+/** Some tests mostly wait, so there is one more job than there are cores. */
+const defaults = { changed: '', jobs: availableParallelism() + 1 }
 
-  FOLDER          only those in this folder of verify/mutants, such as raft or store
-  NAME            only those whose name contains this
-  --changed REF   only those of modules that differ from this commit, and all of Raft's
-  --jobs N        so many at a time (default: one for each core, ${availableParallelism()} here)
-  --help          this text
+const usage = `Reintroduces each bug in verify/mutants, and runs the test that must catch it.
 
-A mutant must be caught within 120 seconds of processor time. The columns "seeds" and "events" come from verify/mutants/swarm.json: after how many
-seeds the simulator's swarm has found it, and how many events the shrunk run has; "-" where it was not measured.
+  npm run mutants [-- OPTIONS] [MODULE | NAME...]
 
-Exit codes: 0 all were caught, 1 some were not, 2 the command is wrong.
+  MODULE          run the mutants in this file of verify/mutants, such as raft or store
+  NAME            run the mutants whose names contain this text
+  --changed REF   run the mutants of modules that differ from this commit, and all of Raft's
+  --jobs N        the number of parallel processes (default: ${defaults.jobs})
+
+A mutant is caught if a test fails with it, and passes in a control run without it. A timeout is not a catch.
+The columns "seeds" and "events" are the results of "npm run mutants:swarm", if there are any.
+
+Exit codes: 0 all were caught, 1 some were not, 2 invalid command line.
 `
 
-/** It ends a mutant that loops. It is above the time limit of a test, so a test that polls in vain fails first. */
-const processorSeconds = 120
-
-interface Command {
-  readonly names: readonly string[]
-  readonly changed: string | undefined
-  readonly jobs: number
-  readonly help: boolean
-}
-
-function readCommand(args: readonly string[]): Command {
-  const options = { changed: { type: 'string' }, jobs: { type: 'string' }, help: { type: 'boolean' } } as const
-  const { values, positionals } = parsed(() => parseArgs({ args: [...args], allowPositionals: true, options }))
-  const jobs = Number(values.jobs ?? availableParallelism())
-  if (!Number.isInteger(jobs) || jobs < 1) throw new WrongCommand(`--jobs takes a number from 1 on, not ${values.jobs}`)
-  return { names: positionals, changed: values.changed, jobs, help: values.help === true }
-}
-
-function parsed<Result>(parse: () => Result): Result {
-  try {
-    return parse()
-  } catch (error) {
-    if (error instanceof TypeError) throw new WrongCommand(error.message, { cause: error })
-    throw error
-  }
-}
-
-function main(): Promise<number> | number {
-  const { names, changed, jobs, help } = readCommand(process.argv.slice(2))
-  if (help) {
-    console.log(usage)
-    return 0
-  }
+await runCommand(usage, defaults, async ({ changed, jobs }, names) => {
   const named = ofNames(readMutants(), names)
-  return run(changed === undefined ? named : ofChangedModules(named, changedFiles(changed)), jobs)
-}
-
-async function run(mutants: readonly Mutant[], jobs: number): Promise<number> {
+  const mutants = changed === '' ? named : ofChangedModules(named, changedFiles(changed))
   const swarm = readSwarm()
   const width = Math.max(0, ...mutants.map(({ name }) => name.length))
   console.log(headOf(width))
-  const survivors: [Mutant, Verdict][] = []
-  await tryAll(mutants, { jobs, processorSeconds }, (mutant, verdict) => {
-    console.log(rowOf(mutant, verdict, swarm, width))
-    if (verdict.by === undefined) survivors.push([mutant, verdict])
-  })
-  for (const [{ name, description, test }, { why }] of survivors) {
-    console.log(
-      `\nSURVIVED ${name}: ${description}\n  ${why}\n  again: THOROUGH=1 SYNOD_MUTANT=${name} npx vitest run ${test}`,
-    )
+  const current = mutants.filter((mutant) => whyStale(mutant) === undefined)
+  const verdicts = await tryAll(current, { jobs, cpuSeconds }, (mutant, verdict, milliseconds) =>
+    console.log(rowOf(mutant, { ...verdict, milliseconds }, swarm, width)),
+  )
+  let failed = 0
+  for (const mutant of mutants) {
+    const verdict = verdicts.get(mutant) ?? ({ outcome: 'stale', why: whyStale(mutant) } as const)
+    if (verdict.outcome === 'caught') continue
+    failed++
+    console.log(`\n${verdict.outcome.toUpperCase()} ${mutant.name}: ${mutant.description}\n  ${verdict.why}`)
+    console.log(`  repeat: THOROUGH=1 SYNOD_MUTANT=${mutant.name} npx vitest run ${mutant.test}`)
   }
-  const caught = mutants.length - survivors.length
-  // .ci/run adds up the first of these two lines
-  console.log(`\n${caught} passed, ${survivors.length} failed, 0 skipped`)
-  console.log(`${mutants.length} mutants, ${caught} caught`)
-  return survivors.length === 0 ? 0 : 1
-}
-
-try {
-  process.exitCode = await main()
-} catch (error) {
-  if (!(error instanceof WrongCommand)) throw error
-  console.error(`${error.message}\n"npm run mutants -- --help" shows what there is`)
-  process.exitCode = 2
-}
+  // .ci/run adds up the first of these two lines.
+  console.log(`\n${mutants.length - failed} passed, ${failed} failed, 0 skipped`)
+  console.log(`${mutants.length} mutants, ${mutants.length - failed} caught`)
+  return failed === 0 ? 0 : 1
+})
