@@ -8,7 +8,13 @@ function send(message: Message): void {
   process.send?.(message)
 }
 
+/** The CPU time at the start of the job's first file. Rebuilding the bundles before that does not count. */
+let began: NodeJS.CpuUsage | undefined
+
 const reporter: Reporter = {
+  onTestModuleQueued() {
+    began ??= process.cpuUsage()
+  },
   onTestCaseResult(test) {
     const { state, errors = [] } = test.result()
     if (state !== 'passed' && state !== 'failed') return
@@ -31,8 +37,9 @@ class InGivenOrder extends BaseSequencer {
 
 /** Tests run in another thread, so this one can measure the time even if they loop. */
 function limitTo(cpuSeconds: number): Disposable {
-  const began = process.cpuUsage()
+  began = undefined
   return setInterval(() => {
+    if (began === undefined) return
     const { user, system } = process.cpuUsage(began)
     if (user + system >= cpuSeconds * 1e6) send({ type: 'timeout' })
   }, 200)
