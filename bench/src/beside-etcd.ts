@@ -1,6 +1,6 @@
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
-import { barOf, judged, syncP50UsMax } from './bars.ts'
+import { targetFor, formatVerdict, syncP50UsMax } from './targets.ts'
 import { etcd, synod } from './cluster.ts'
 import { etcdNames, findEtcd } from './etcd-binaries.ts'
 import {
@@ -20,18 +20,18 @@ import { idleWatchers } from './watches/idle-watchers.ts'
 import { distinctRow, equalLoadRow, getRow, putRow, type Row } from './rows.ts'
 import { scratchFolder } from './scratch-folder.ts'
 
-const usage = `Synod beside etcd: two clusters on this machine, loaded in turn at their leaders, and the bars that Synod has to reach.
+const usage = `Compares Synod with etcd, and checks the targets. Two clusters run on this machine, and their leaders are loaded in turn.
 
   npm run bench -- etcd [options]
 
-  --etcd PATH      the etcd to compare with, or ${etcdNames.join(' or ')}: the newest, built by Go, or Debian's, unpacked into
-                   bench/.cache (default: built, which is etcd 3.7)
-  --rounds N       medians of so many rounds, each on fresh clusters, the order reversed every time (default 5)
-  --seconds N      how long each row takes, at least (default 4)
-  --rows TEXT      only rows whose name contains it, or one of several, separated by commas, such as "put c64,get"
-  --only SERVER    synod or etcd alone
-  --tls            both servers with certificates, for clients and between peers
-  --watchers N     during puts and gets, so many watches wait at the leader for other keys; not with --tls
+  --etcd PATH      the etcd to compare with, or ${etcdNames.join(' or ')}: etcd 3.7 built with Go, or Debian's package
+                   (default: built)
+  --rounds N       number of rounds, each on fresh clusters and in alternating order (default 5)
+  --seconds N      minimum duration of each row (default 4)
+  --rows A,B       only rows whose name contains one of these strings, such as "put c64,get"
+  --only SERVER    measure only synod or etcd
+  --tls            use TLS for clients and between peers
+  --watchers N     number of idle watches at the leader during puts and gets; not with --tls
 `
 
 const shapes = [
@@ -82,13 +82,13 @@ async function run(options: Options): Promise<number> {
   const version = firstLine(options.etcd, ['--version'])
   const { rounds, seconds, from, tls } = options
   console.log(
-    `${conditions(folder, syncUs)}; ${version} (${from})${tls ? '; TLS' : ''}; ${rounds} rounds of ${seconds} s a row\n`,
+    `${conditions(folder, syncUs)}; ${version} (${from})${tls ? '; TLS' : ''}; ${rounds} rounds of ${seconds} s per row\n`,
   )
   if (syncUs > syncP50UsMax)
-    console.log(`A sync takes ${Math.round(syncUs)} µs here: the bars are for disks of at most ${syncP50UsMax} µs.\n`)
+    console.log(`A sync takes ${Math.round(syncUs)} µs here: the targets assume at most ${syncP50UsMax} µs.\n`)
   console.log(await measured(threeMembers, 3, options, folder))
   const single = await measured(singleMember, 1, options, folder)
-  if (single !== '') console.log(`\nA single node:\n\n${single}`)
+  if (single !== '') console.log(`\nA single member:\n\n${single}`)
   const watches = await watched(options, folder)
   if (watches !== '') console.log(`\nWatches and leases:\n\n${watches}`)
   return 0
@@ -107,21 +107,21 @@ function read(args: string[]): Options {
   const rounds = wholeNumber('--rounds', values.rounds)
   const seconds = positive('--seconds', values.seconds)
   const rows = values.rows.split(',')
-  if (!allRows.some(({ name }) => isAsked(name, rows)))
+  if (!allRows.some(({ name }) => isSelected(name, rows)))
     throw new WrongOption(`--rows is ${values.rows}: rows are ${allRows.map(({ name }) => name).join(', ')}`)
   if (!['synod', 'etcd', undefined].includes(only)) throw new WrongOption(`--only is ${only}: expected synod or etcd`)
   const watchers = values.watchers === undefined ? undefined : wholeNumber('--watchers', values.watchers)
-  if (watchers !== undefined && tls) throw new WrongOption('--watchers does not go with --tls')
+  if (watchers !== undefined && tls) throw new WrongOption('--watchers cannot be combined with --tls')
   const { path, from } = findEtcd(values.etcd)
   return { etcd: path, from, rounds, seconds, rows, only, tls, watchers }
 }
 
-function isAsked(name: string, parts: readonly string[]): boolean {
+function isSelected(name: string, parts: readonly string[]): boolean {
   return parts.some((part) => name.includes(part))
 }
 
 async function measured(all: readonly Row[], size: number, options: Options, folder: string): Promise<string> {
-  const rows = all.filter(({ name }) => isAsked(name, options.rows))
+  const rows = all.filter(({ name }) => isSelected(name, options.rows))
   if (rows.length === 0) return ''
   const { rounds, seconds, watchers } = options
   const measure = async (cluster: LoadedCluster, of: Row): Promise<Measured> => {
@@ -133,8 +133,8 @@ async function measured(all: readonly Row[], size: number, options: Options, fol
 }
 
 async function watched(options: Options, folder: string): Promise<string> {
-  const rows = watchRows.filter(({ name }) => isAsked(name, options.rows))
-  // the clients of watches have no TLS
+  const rows = watchRows.filter(({ name }) => isSelected(name, options.rows))
+  // The watch clients do not support TLS.
   if (rows.length === 0 || options.tls) return ''
   return besideEtcd(clustersOf(3, options, folder), rows, options.rounds, options.seconds)
 }
@@ -147,10 +147,10 @@ function clustersOf(size: number, { tls, only, ...options }: Options, folder: st
   ].filter(({ name }) => only === undefined || only === name)
 }
 
-function table(rows: readonly Row[], results: Results, hasBars: boolean): string {
-  const head = '/s, p50 / p99 ms, CPU µs a request (leader + followers)'
+function table(rows: readonly Row[], results: Results, hasTargets: boolean): string {
+  const head = '/s, p50 / p99 ms, CPU µs per request (leader + followers)'
   const lines = [
-    `| load | etcd: ${head} | Synod: ${head} | ratio /s | CPU | generator µs | foreign | bar |`,
+    `| load | etcd: ${head} | Synod: ${head} | ratio /s | CPU | generator µs | other processes | target |`,
     '|---|---|---|---|---|---|---|---|',
   ]
   for (const row of rows) {
@@ -160,9 +160,9 @@ function table(rows: readonly Row[], results: Results, hasBars: boolean): string
     const cpu = theirs && ours ? `${(total(theirs.cpu) / total(ours.cpu)).toFixed(1)}x less` : ''
     const both = [theirs, ours].filter((one) => one !== undefined)
     const load = both.map(({ loadCpu }) => loadCpu.toFixed(1)).join(', ')
-    const foreign = both.map((one) => percent(one.foreign)).join(', ')
-    const bar = hasBars && theirs && ours ? judged(barOf(row), theirs, ours) : ''
-    lines.push(`| ${[row.name, columns(theirs), columns(ours), ratio, cpu, load, foreign, bar].join(' | ')} |`)
+    const otherCpuShare = both.map((one) => percent(one.otherCpuShare)).join(', ')
+    const target = hasTargets && theirs && ours ? formatVerdict(targetFor(row), theirs, ours) : ''
+    lines.push(`| ${[row.name, columns(theirs), columns(ours), ratio, cpu, load, otherCpuShare, target].join(' | ')} |`)
   }
   return lines.join('\n')
 }

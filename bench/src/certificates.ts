@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** An authority and a certificate for each member, made by openssl. etcd and Synod use the same ones. */
+/** A certificate authority and a certificate for each member, created with openssl for both etcd and Synod. */
 export class Certificates {
   readonly authorityFile: string
   private readonly folder: string

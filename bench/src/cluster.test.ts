@@ -16,7 +16,7 @@ afterEach(async () => {
   }
 })
 
-/** A "server" that runs the given program, and a list that gets a line when it exits by itself. */
+/** Returns a fake server that runs the given program, and a list that records its unexpected exits. */
 function serverOf(program: string): { server: ServerProcess; deaths: string[] } {
   const folder = mkdtempSync(join(tmpdir(), 'synod-cluster-test-'))
   const place: Place = { name: 'n1', clientPort: 1, peerPort: 2, knownPeerPort: 3 }
@@ -30,7 +30,7 @@ function serverOf(program: string): { server: ServerProcess; deaths: string[] } 
 
 const prints = "console.log('up', process.argv.slice(1).join(' ')); setInterval(() => {}, 1000)"
 
-test('a member gets the flags of etcd, and is known by the port of the network', async () => {
+test("a member is started with etcd's flags, and advertises its proxy port", async () => {
   const { server } = serverOf(prints)
   server.start()
   await expect.poll(() => server.logTail(1)).toContain('up')
@@ -41,7 +41,7 @@ test('a member gets the flags of etcd, and is known by the port of the network',
   )
 })
 
-test('kill ends a member, frozen or not, and does not report that it exited by itself', async () => {
+test('kill stops a running or frozen member without reporting an unexpected exit', async () => {
   const { server, deaths } = serverOf(prints)
   for (const frozen of [false, true]) {
     server.start()
@@ -54,15 +54,15 @@ test('kill ends a member, frozen or not, and does not report that it exited by i
   expect(deaths).toEqual([])
 })
 
-test('a member that ends by itself is noticed', async () => {
+test('an unexpected exit is reported', async () => {
   const { server, deaths } = serverOf('process.exit(7)')
   server.start()
-  await expect.poll(() => deaths).toEqual(['ended by itself with exit code 7'])
+  await expect.poll(() => deaths).toEqual(['exited unexpectedly with exit code 7'])
   expect(server.running).toBe(false)
-  expect(() => server.pid).toThrow('n1 does not run')
+  expect(() => server.pid).toThrow('n1 is not running')
 })
 
-test('free ports are different ones', async () => {
+test('freePorts returns distinct ports', async () => {
   const ports = await freePorts(20)
   expect(new Set(ports).size).toBe(20)
 })
@@ -92,7 +92,7 @@ thorough('Ctrl-C leaves no member and no folder behind', async () => {
   expect(existsSync(folder)).toBe(true)
   run.kill('SIGINT')
   expect(await once(run, 'exit')).toEqual([130, null])
-  // without a process that reaps it, a dead one stays as a zombie
+  // A dead process remains a zombie until it is reaped.
   const state = (): string => spawnSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).stdout
   await expect.poll(state).toMatch(/^(Z|$)/)
   expect(existsSync(folder)).toBe(false)

@@ -34,7 +34,7 @@ export function etcd(path: string): ServerCommand {
   return { program: path, arguments: [] }
 }
 
-/** The name and the ports of a member. The other members may reach it at another port than the one on which it listens. */
+/** A member's name and ports. The advertised peer port differs from the listening port if there is a proxy. */
 export interface Place {
   readonly name: string
   readonly clientPort: number
@@ -46,13 +46,14 @@ export interface Place {
 const handedOut = new Set<number>()
 
 /**
- * Free ports that no earlier call has returned. The system does not give them to sockets that ask for any port, so that a member
- * which was killed finds its own ports free when it starts again. The environment may name others: BENCH_PORTS.
+ * Returns free ports that no earlier call has returned. They are outside the ephemeral range, so a killed member finds
+ * its ports still free when it restarts. BENCH_PORTS overrides the range.
  */
 export async function freePorts(count: number): Promise<number[]> {
   const range = process.env['BENCH_PORTS'] ?? '20000-31999'
   const [, from, to] = (/^(\d+)-(\d+)$/.exec(range) ?? []).map(Number)
-  if (from === undefined || to === undefined) throw new Error(`BENCH_PORTS is ${range}: expected such as 20000-31999`)
+  if (from === undefined || to === undefined)
+    throw new Error(`BENCH_PORTS is ${range}: expected a range such as 20000-31999`)
   const size = to - from + 1
   const offset = Math.floor(Math.random() * size)
   const ports: number[] = []
@@ -74,7 +75,7 @@ async function isFree(port: number): Promise<boolean> {
   })
 }
 
-/** A member in a process of its own, which can be killed, stopped, and started again on the same directory. */
+/** A member's process, which can be killed, frozen, and restarted on the same directory. */
 export class ServerProcess {
   readonly place: Place
   readonly endpoint: Endpoint
@@ -127,24 +128,24 @@ export class ServerProcess {
 
   get pid(): number {
     const pid = this.child?.pid
-    if (pid === undefined) throw new Error(`${this.name} does not run`)
+    if (pid === undefined) throw new Error(`${this.name} is not running`)
     return pid
   }
 
-  /** `flags`: for this start only. */
+  /** Starts the process. `flags` apply only to this start. */
   start(flags: readonly string[] = []): void {
-    if (this.child !== undefined) throw new Error(`${this.name} runs already`)
+    if (this.child !== undefined) throw new Error(`${this.name} is already running`)
     exitOnSignals()
     mkdirSync(dirname(this.logFile), { recursive: true })
     const log = openSync(this.logFile, 'a')
     const child = spawn(this.command.program, [...this.command.arguments, ...this.flags, ...flags], {
       stdio: ['ignore', log, log],
       env: { ...process.env, ...this.command.environment },
-      // a process group of its own: Ctrl-C reaches only the run, which then ends its members
+      // With a separate process group, Ctrl-C reaches only the parent, which then kills its members.
       detached: true,
     })
     closeSync(log)
-    // Members never outlive the run, however it ends. They end before their folder is removed.
+    // Kill the member when this process exits, before another listener removes its directory.
     const reap = (): boolean => child.kill('SIGKILL')
     process.prependOnceListener('exit', reap)
     this.child = child
@@ -159,7 +160,7 @@ export class ServerProcess {
         resolve()
       }
       child.once('error', (error) => ended(`could not be started: ${error.message}`, null))
-      child.once('exit', (code, signal) => ended(`ended by itself with ${signal ?? `exit code ${code}`}`, code))
+      child.once('exit', (code, signal) => ended(`exited unexpectedly with ${signal ?? `exit code ${code}`}`, code))
     })
   }
 
@@ -200,9 +201,8 @@ export class ServerProcess {
 let exitsOnSignals = false
 
 /**
- * Makes Ctrl-C and SIGTERM end this process by `process.exit`, whose listeners kill the members, unless the program has
- * a listener of its own at that moment. Call it only when there are members: a simulation would not react to a signal
- * for a long time.
+ * Makes Ctrl-C and SIGTERM call `process.exit`, whose listeners kill the members, unless the program has its own signal
+ * listener. Call it only when there are members: a simulation blocks the event loop, and would delay the exit.
  */
 export function exitOnSignals(): void {
   if (exitsOnSignals) return
@@ -214,20 +214,22 @@ export function exitOnSignals(): void {
     })
 }
 
-/** Resolves with the leader once all running members agree on one. Throws after `timeoutMs`, with their last answers. */
+/**
+ * Resolves with the leader once all running members agree on one. Throws after `timeoutMs`, with their last responses.
+ */
 export async function awaitLeader(members: readonly ServerProcess[], timeoutMs: number): Promise<ServerProcess> {
   const deadline = performance.now() + timeoutMs
   for (;;) {
-    const said = await Promise.allSettled(members.map((member) => member.status(1000)))
-    const leaders = new Set(said.map((one) => (one.status === 'fulfilled' ? one.value.leader : 0n)))
+    const statuses = await Promise.allSettled(members.map((member) => member.status(1000)))
+    const leaders = new Set(statuses.map((one) => (one.status === 'fulfilled' ? one.value.leader : 0n)))
     const [leader] = leaders
-    const at = said.findIndex((one) => one.status === 'fulfilled' && one.value.memberId === leader)
+    const at = statuses.findIndex((one) => one.status === 'fulfilled' && one.value.memberId === leader)
     const found = members[at]
     if (leaders.size === 1 && found !== undefined) return found
     if (performance.now() > deadline) {
-      const texts = said.map((one, i) => {
-        const answer = one.status === 'fulfilled' ? `leader ${one.value.leader}` : String(one.reason)
-        return `${members[i]?.name}: ${answer}\n${members[i]?.logTail(5)}`
+      const texts = statuses.map((one, i) => {
+        const response = one.status === 'fulfilled' ? `leader ${one.value.leader}` : String(one.reason)
+        return `${members[i]?.name}: ${response}\n${members[i]?.logTail(5)}`
       })
       throw new Error(`no common leader after ${timeoutMs} ms:\n${texts.join('\n')}`)
     }

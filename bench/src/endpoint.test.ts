@@ -28,26 +28,26 @@ async function failure(endpoint: Endpoint): Promise<CallFailed> {
   return result
 }
 
-test('an answer is its bytes', async () => {
+test('a call resolves with the bytes of the response', async () => {
   const { endpoint } = await endpointOf((call, request) => call.respond(request))
   expect([...(await endpoint.call('/test/Call', Uint8Array.of(7, 8), 1000))]).toEqual([7, 8])
 })
 
 test.each([
-  ['a rejection that the server calls so', 14, { 'synod-outcome': 'rejected' }, true],
-  ['an outcome that the server does not know', 14, { 'synod-outcome': 'unknown' }, false],
-  ['no word about the outcome', 14, {}, false],
-  ['an overloaded server that says no more', 8, {}, false],
-  ['a deadline that is over', 4, {}, false],
-  ['a request that is at fault', 3, {}, true],
-  ['a revision that is compacted', 11, {}, true],
-  ['a call that the server does not have', 12, {}, true],
+  ['a failure marked as rejected is certain', 14, { 'synod-outcome': 'rejected' }, true],
+  ['a failure marked as unknown is uncertain', 14, { 'synod-outcome': 'unknown' }, false],
+  ['a failure without an outcome trailer is uncertain', 14, {}, false],
+  ['an overload without an outcome trailer is uncertain', 8, {}, false],
+  ['an exceeded deadline is uncertain', 4, {}, false],
+  ['an invalid argument is a certain failure', 3, {}, true],
+  ['a compacted revision is a certain failure', 11, {}, true],
+  ['an unimplemented method is a certain failure', 12, {}, true],
 ])('%s', async (_what, code, trailers, certain) => {
   const { endpoint } = await endpointOf((call) => call.fail(code, 'no', trailers))
   expect(await failure(endpoint)).toMatchObject({ message: `${code} no`, certain })
 })
 
-test('a call that is not answered in time is unknown', async () => {
+test('a call that times out has an unknown outcome', async () => {
   const { endpoint } = await endpointOf(() => {})
   expect((await failure(endpoint)).certain).toBe(false)
 })
@@ -58,7 +58,7 @@ test('a call to a port without a listener is certainly not applied', async () =>
   expect((await failure(endpoint)).certain).toBe(true)
 })
 
-test('a call whose connection breaks is unknown, and the next one connects again', async () => {
+test('a broken connection gives an unknown outcome, and the next call reconnects', async () => {
   const { endpoint: behind } = await endpointOf((call, request) => call.respond(request))
   let connections = 0
   const front = createServer((socket) => {
@@ -68,7 +68,7 @@ test('a call whose connection breaks is unknown, and the next one connects again
     for (const side of [socket, onward]) side.on('error', () => side.destroy())
     socket.pipe(onward).pipe(socket)
     if (connections > 1) return
-    // A call follows when the server has answered the greeting.
+    // The first chunk is the HTTP/2 preface, and the second is the call.
     let pieces = 0
     socket.on('data', () => {
       if (++pieces === 2) socket.destroy()

@@ -1,10 +1,10 @@
 import { SecureChannel } from './secure-channel.ts'
 import { connect, type GrpcChannel, GrpcError } from 'synod/internal/grpc'
 
-/** A call that got no answer, or was refused. */
+/** A call that got an error or no response. */
 export class CallFailed extends Error {
   override readonly name = 'CallFailed'
-  /** Whether the request was certainly not applied: it never left, the server says so, or the request itself is wrong. */
+  /** Whether the request was certainly not applied, because it was never sent, was rejected, or is invalid. */
   readonly certain: boolean
 
   constructor({ code, message, mayHaveBeenSent, trailers }: GrpcError) {
@@ -13,23 +13,23 @@ export class CallFailed extends Error {
   }
 }
 
-// Codes of requests that are wrong or that an early check refused: invalid argument, not found, failed precondition,
-// out of range, unimplemented.
+// gRPC codes that mean a request was not applied: invalid argument, not found, failed precondition, out of range and
+// unimplemented.
 const definiteCodes: ReadonlySet<number> = new Set([3, 5, 9, 11, 12])
 
-/** A member's client port. Connects for the first call, and again after the connection broke. */
+/** A member's client port. Connects on the first call, and reconnects after a failure. */
 export class Endpoint {
   readonly port: number
   private readonly authority: Buffer | undefined
   private channel: Pick<GrpcChannel, 'unary' | 'close' | 'closed'> | undefined
 
-  /** With an authority's certificate: uses TLS, and accepts only servers with a certificate of that authority. */
+  /** Given a CA certificate, the endpoint uses TLS and verifies the server against it. */
   constructor(port: number, authority?: Buffer) {
     this.port = port
     this.authority = authority
   }
 
-  /** Resolves with the bytes of the answer. Rejects with `CallFailed`. */
+  /** Resolves with the bytes of the response. Rejects with `CallFailed`. */
   async call(path: string, message: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     if (this.channel === undefined || this.channel.closed) this.channel = this.connected()
     try {

@@ -23,7 +23,7 @@ export const paths = {
   memberPromote: '/etcdserverpb.Cluster/MemberPromote',
 } as const
 
-/** A key in the answer to a read. */
+/** A key in a range response. */
 export interface KeyValue {
   readonly key: string
   readonly value: string
@@ -39,7 +39,7 @@ export interface RangeOptions {
   readonly prefix?: boolean
   /** Every key from `key` on. */
   readonly toEnd?: boolean
-  /** The most keys in the answer. */
+  /** Maximum number of keys in the response. */
   readonly limit?: number
   readonly revision?: number
   readonly serializable?: boolean
@@ -60,23 +60,23 @@ export interface TxnOptions {
   readonly failure?: readonly TxnOperation[]
 }
 
-export interface RangeAnswer {
+export interface RangeResponse {
   readonly revision: number
   readonly found: readonly KeyValue[]
   readonly count: number
 }
 
-export interface TxnAnswer {
+export interface TxnResponse {
   readonly revision: number
   readonly succeeded: boolean
-  /** The answers to the reads of the branch that ran, in order. */
-  readonly ranges: readonly RangeAnswer[]
+  /** The responses to the reads of the branch that ran, in order. */
+  readonly ranges: readonly RangeResponse[]
 }
 
 export interface StatusAnswer {
   readonly memberId: bigint
   readonly revision: number
-  /** 0: the member knows of no leader. */
+  /** 0 if the member knows of no leader. */
   readonly leader: bigint
   readonly raftTerm: number
   readonly version: string
@@ -107,7 +107,7 @@ const modRevisionTarget = 2
 export function txnRequest({ guard, success, failure = [] }: TxnOptions): Uint8Array {
   const out = new MessageWriter()
   if (guard !== undefined) {
-    const compare = new MessageWriter().int(2, modRevisionTarget).bytes(3, guard.key).chosen(6, guard.modRevision)
+    const compare = new MessageWriter().int(2, modRevisionTarget).bytes(3, guard.key).oneofInt(6, guard.modRevision)
     out.message(1, compare.done())
   }
   for (const operation of success) out.message(2, requestOperation(operation))
@@ -122,7 +122,7 @@ function requestOperation(operation: TxnOperation): Uint8Array {
   return out.message(3, deleteRequest(operation.delete)).done()
 }
 
-/** `physical`: the answer comes once the old revisions are gone. */
+/** With `physical`, the server responds only after the old revisions are removed. */
 export function compactRequest(revision: number, physical: boolean = false): Uint8Array {
   return new MessageWriter().int(1, revision).int(2, physical).done()
 }
@@ -140,7 +140,7 @@ export function leaseIdRequest(id: bigint): Uint8Array {
   return new MessageWriter().int(1, id).done()
 }
 
-/** How long a lease that was granted or renewed lasts; 0: it is no more. */
+/** Returns the TTL of a granted or renewed lease, or 0 if the lease no longer exists. */
 export function readLeaseSeconds(bytes: Uint8Array): number {
   return new Message(bytes).int(3)
 }
@@ -150,13 +150,13 @@ export function lockRequest(name: string, lease: bigint): Uint8Array {
   return new MessageWriter().bytes(1, name).int(2, lease).done()
 }
 
-/** The revision in the header, which every answer has. */
+/** Returns the revision in the header of any response. */
 export function readRevision(bytes: Uint8Array): number {
   return new Message(bytes).message(1).int(3)
 }
 
-export function readRange(bytes: Uint8Array): RangeAnswer {
-  return rangeAnswer(new Message(bytes))
+export function readRange(bytes: Uint8Array): RangeResponse {
+  return rangeResponse(new Message(bytes))
 }
 
 export function readDeleted(bytes: Uint8Array): { revision: number; deleted: number } {
@@ -164,12 +164,12 @@ export function readDeleted(bytes: Uint8Array): { revision: number; deleted: num
   return { revision: message.message(1).int(3), deleted: message.int(2) }
 }
 
-export function readTxn(bytes: Uint8Array): TxnAnswer {
+export function readTxn(bytes: Uint8Array): TxnResponse {
   const message = new Message(bytes)
   return {
     revision: message.message(1).int(3),
     succeeded: message.int(2) === 1,
-    ranges: message.messages(3).flatMap((response) => response.messages(1).map(rangeAnswer)),
+    ranges: message.messages(3).flatMap((response) => response.messages(1).map(rangeResponse)),
   }
 }
 
@@ -198,7 +198,7 @@ export interface MemberAnswer {
   readonly isLearner: boolean
 }
 
-/** Asks for a linearizable answer. */
+/** Requests a linearizable member list. */
 export function memberListRequest(): Uint8Array {
   return new MessageWriter().int(1, true).done()
 }
@@ -226,7 +226,7 @@ export function readMemberList(bytes: Uint8Array): MemberAnswer[] {
   }))
 }
 
-function rangeAnswer(message: Message): RangeAnswer {
+function rangeResponse(message: Message): RangeResponse {
   const found = message.messages(2).map((kv) => ({
     key: kv.text(1),
     value: kv.text(5),

@@ -21,14 +21,16 @@ export interface FoundEtcd {
 export const etcdNames: readonly string[] = sources.map(({ name }) => name)
 
 /**
- * Finds the etcd that `asked`, the value of `option`, names: a path, or the name of a source. The default is etcd 3.7,
- * to which the targets refer. Throws `WrongOption` if it cannot be had.
+ * Resolves `asked`, the value of `option`, which is a path or the name of a source. The default is etcd 3.7, to which
+ * the targets refer. Throws `WrongOption` if that etcd is unavailable.
  */
 export function findEtcd(asked: string = 'built', option: string = '--etcd'): FoundEtcd {
   const source = sources.find(({ name }) => name === asked)
   if (source === undefined) {
     if (!existsSync(asked))
-      throw new WrongOption(`${option} is ${asked}: there is no such file, and it is none of ${etcdNames.join(', ')}`)
+      throw new WrongOption(
+        `${option} is ${asked}: there is no such file. Expected a path or one of ${etcdNames.join(', ')}`,
+      )
     return { path: asked, from: `named by ${option}` }
   }
   const made = spawnSync(join(scripts, source.script), { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })

@@ -2,9 +2,8 @@ import { cpus } from 'node:os'
 import { catalogue, search, type Chosen, type Explorable } from 'synod/internal/explorer'
 import { explorableRaft } from 'synod/internal/lab/raft'
 
-// The speed of the explorer on one core: distinct states per second, by processor time, which other processes on the
-// machine change little, and by the clock. Each row is the best of some searches in one process, after one that warms
-// up.
+// Measures the model checker on one core, in distinct states per second of CPU time and of elapsed time. CPU time is
+// less affected by other processes. Each row is the best of several searches, after a warm-up.
 
 const rounds = 3
 
@@ -12,7 +11,7 @@ interface Row {
   readonly states: number
   readonly complete: boolean
   readonly seconds: number
-  readonly processor: number
+  readonly cpuSeconds: number
   readonly statistics: Readonly<Record<string, number>>
 }
 
@@ -22,34 +21,34 @@ function measure(model: Explorable, chosen: Chosen, maxStates: number): Row {
   const { states, complete } = search(space, { stop: 'never', maxStates })
   const { user, system } = process.cpuUsage(used)
   const statistics = space.statistics()
-  return { states, complete, seconds: (performance.now() - began) / 1e3, processor: (user + system) / 1e6, statistics }
+  return { states, complete, seconds: (performance.now() - began) / 1e3, cpuSeconds: (user + system) / 1e6, statistics }
 }
 
 function best(model: Explorable, chosen: Chosen, maxStates = Infinity): Row {
   measure(model, chosen, 100_000)
   const rows = Array.from({ length: rounds }, () => measure(model, chosen, maxStates))
-  return rows.reduce((fast, row) => (row.processor < fast.processor ? row : fast))
+  return rows.reduce((fast, row) => (row.cpuSeconds < fast.cpuSeconds ? row : fast))
 }
 
-function print(name: string, { states, complete, seconds, processor, statistics }: Row): void {
+function print(name: string, { states, complete, seconds, cpuSeconds, statistics }: Row): void {
   const { 'handler runs': runs = 0, transitions = 1 } = statistics
   const hits = (100 * (1 - runs / transitions)).toFixed(3)
   const rate = (time: number): string => Math.round(states / time).toLocaleString('en')
   const all = complete ? 'all' : 'the first'
   console.log(
-    `| ${name} | ${all} ${states} | ${rate(seconds)} | ${rate(processor)} | ${transitions} | ${runs} | ${hits} % |`,
+    `| ${name} | ${all} ${states} | ${rate(seconds)} | ${rate(cpuSeconds)} | ${transitions} | ${runs} | ${hits} % |`,
   )
 }
 
 function named(name: string): Explorable {
   const found = [explorableRaft, ...catalogue].find((model) => model.name === name)
-  if (found === undefined) throw new Error(`there is no model ${name}`)
+  if (found === undefined) throw new Error(`unknown model ${name}`)
   return found
 }
 
 export function main(): void {
   console.log(`> ${cpus()[0]?.model ?? 'unknown'}, one core; Node ${process.versions.node}\n`)
-  console.log('| model | states | a second | a second of processor time | look-ups | handler runs | hits |')
+  console.log('| model | states | per second | per second of CPU time | look-ups | handler runs | hits |')
   console.log('| --- | --- | --- | --- | --- | --- | --- |')
   print('paxos-register --clients 3', best(named('paxos-register'), { clients: 3, servers: 3 }))
   print(

@@ -54,9 +54,9 @@ function read(args: string[]): Options {
 
 async function run(options: Options): Promise<number> {
   const folder = scratchFolder()
-  const make = { requestsMin: 2000 }
-  const theirs = await measure(new LoadedCluster('etcd', etcd(options.etcd), folder, make), options.rounds)
-  const ours = await measure(new LoadedCluster('synod', synod, folder, make), options.rounds)
+  const clusterOptions = { requestsMin: 2000 }
+  const theirs = await measure(new LoadedCluster('etcd', etcd(options.etcd), folder, clusterOptions), options.rounds)
+  const ours = await measure(new LoadedCluster('synod', synod, folder, clusterOptions), options.rounds)
   console.log(`${firstLine(options.etcd, ['--version'])}; median (and worst) of ${options.rounds} rounds\n`)
   console.log('| Time without writes after | etcd, ms | Synod, ms | ratio | target |\n|---|---|---|---|---|')
   const cell = (gaps: number[]): string => `${median(gaps).toFixed(0)} (${Math.max(...gaps).toFixed(0)})`

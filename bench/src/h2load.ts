@@ -8,7 +8,7 @@ export interface Load {
   readonly requests: number
   readonly connections: number
   readonly streams: number
-  /** Requests a second, over all connections, sent on time even if answers are late. */
+  /** Requests per second, over all connections, sent on time even if responses are late. */
   readonly rate?: number | undefined
   /** The file that gets the latency of each request. */
   readonly logFile: string
@@ -19,24 +19,24 @@ export interface LoadResult {
   readonly requestsPerSecond: number
   readonly p50Ms: number
   readonly p99Ms: number
-  /** Bytes of bodies in the answers. */
+  /** Total size of the response bodies. */
   readonly dataBytes: number
-  /** The processor time of h2load itself. */
+  /** The CPU time of h2load itself. */
   readonly cpuUs: number
 }
 
-/** Runs h2load. Throws if a request got no HTTP answer. h2load cannot tell whether an answer was an error of gRPC. */
+/** Runs h2load. Throws if a request got no HTTP response. h2load cannot detect gRPC errors. */
 export async function h2load(load: Load): Promise<LoadResult> {
   const { requests, connections, streams, rate: asked, bodyFile, logFile, url } = load
   const pace = asked === undefined ? {} : { '--rps': asked / connections }
   const numbers = { '-n': requests, '-c': connections, '-m': streams, ...pace }
   const sizes = Object.entries(numbers).flatMap(([flag, number]) => [flag, String(number)])
   const headers = ['-H', 'content-type: application/grpc', '-H', 'te: trailers']
-  // without this, h2load would also offer HTTP/1.1 over TLS
+  // Without --npn-list, h2load would also offer HTTP/1.1 over TLS.
   const args = [...sizes, ...headers, '--npn-list=h2', '-d', bodyFile, '--log-file', logFile, url]
-  // h2load appends to it
+  // h2load appends to its log.
   rmSync(logFile, { force: true })
-  // bash's own `time` measures the processor time of the load generator
+  // bash's `time` measures the load generator's CPU time.
   const script = 'TIMEFORMAT="cpu %U %S"; time h2load "$@"'
   const output = await textOf('bash', ['-c', script, 'h2load', ...args])
   const [, rate] = /finished in [^,]+, ([\d.]+) req\/s/.exec(output) ?? []

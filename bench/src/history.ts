@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { check, IncrementalChecker, modelOf, parseHistories, Recorder, store } from 'synod/internal/history'
 import type { History, StoreOperation, StoreResult } from 'synod/internal/history'
 
-// How long the history checker takes: for the published histories that the tests judge, and for histories of the
-// simulator. Each figure is the median of several runs in one process, after one that warms up; parsing is not counted.
+// Measures the linearizability checker on published and generated histories. Each figure is the median of several runs
+// after a warm-up, and excludes parsing.
 
 const folder = join(import.meta.dirname, '../../packages/synod/testdata/histories')
 const rounds = 5
@@ -50,7 +50,10 @@ function medianOf(run: () => number): number {
   return times[rounds >>> 1] ?? Number.NaN
 }
 
-/** Ten clients that put and get, as the simulator records them. Each answer comes nine operations after the invocation. */
+/**
+ * Ten clients that put and get, as the simulator records them. Each response comes nine operations after the
+ * invocation.
+ */
 function storeHistory(operations: number): History<StoreOperation, StoreResult> {
   const recorder = new Recorder<StoreOperation, StoreResult>('store')
   const keys = 50
@@ -98,7 +101,7 @@ export function main(): void {
   const long = storeHistory(5000)
   const rows = [
     measure('all 102 + 6 + 9 histories', [...jepsen, ...keyValues, ...cases]),
-    measure('102 of Jepsen against etcd 2.0', jepsen),
+    measure('102 Jepsen histories of etcd 2.0', jepsen),
     measure('c50-bad', read('porcupine-kv', 'c50-bad.txt')),
     measure('c50-ok', read('porcupine-kv', 'c50-ok.txt')),
     measure('store, 500 operations', [storeHistory(500)]),

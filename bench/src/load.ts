@@ -7,24 +7,29 @@ import type { Call, GeneratorPlan, GeneratorResult } from './generator/plan.ts'
 import { h2load, type LoadResult } from './h2load.ts'
 import type { Row } from './rows.ts'
 
-/** The server that a load goes to. */
-export interface Target {
+/** The server that receives per load. */
+export interface Destination {
   readonly port: number
-  /** The file with the authority's certificate; with it the load uses TLS. */
+  /** Path of the CA certificate. If set, the load uses TLS. */
   readonly authorityFile: string | undefined
 }
 
 export const value = 'v'.repeat(256)
 export const key = 'key00001'
 
-/** Runs a row once, with the generator that it needs. Throws if a request was not answered. */
-export async function runLoad(of: Row, target: Target, requests: number, folder: string): Promise<LoadResult> {
+/** Runs per row once, with the generator that it needs. Throws if a request was not answered. */
+export async function runLoad(
+  of: Row,
+  destination: Destination,
+  requests: number,
+  folder: string,
+): Promise<LoadResult> {
   if (of.keys === undefined) {
     const bodyFile = join(folder, 'body.bin')
     writeBody(of, bodyFile)
-    const scheme = target.authorityFile === undefined ? 'http' : 'https'
+    const scheme = destination.authorityFile === undefined ? 'http' : 'https'
     return h2load({
-      url: `${scheme}://127.0.0.1:${target.port}${of.path}`,
+      url: `${scheme}://127.0.0.1:${destination.port}${of.path}`,
       bodyFile,
       requests,
       connections: of.connections,
@@ -33,13 +38,13 @@ export async function runLoad(of: Row, target: Target, requests: number, folder:
       logFile: join(folder, 'latencies.tsv'),
     })
   }
-  return generate(planOf(of, target, requests, of.keys))
+  return generate(planOf(of, destination, requests, of.keys))
 }
 
-function planOf(of: Row, target: Target, requests: number, keys: number): GeneratorPlan {
+function planOf(of: Row, destination: Destination, requests: number, keys: number): GeneratorPlan {
   return {
-    port: target.port,
-    authority: target.authorityFile,
+    port: destination.port,
+    authority: destination.authorityFile,
     operation: of.body,
     path: of.path,
     connections: of.connections,
@@ -56,32 +61,32 @@ function planOf(of: Row, target: Target, requests: number, keys: number): Genera
 
 const generator = join(import.meta.dirname, 'generator/main.ts')
 
-/** Runs our own generator in a process of its own. */
+/** Runs our own generator in a separate process. */
 export async function generate(plan: GeneratorPlan): Promise<LoadResult> {
   const result = await resultOf(spawnGenerator(plan))
-  if (result.failed > 0) throw new Error(`${result.failed} of ${plan.requests} requests had no answer with a message`)
+  if (result.failed > 0) throw new Error(`${result.failed} of ${plan.requests} requests got no response message`)
   return result
 }
 
 const openEndedMax = 10_000_000
 
-/** A load by our own generator that goes on until it is stopped. */
+/** A load from our own generator that runs until it is stopped. */
 export class OpenEndedLoad {
   private readonly generator: Generator
   private readonly result: Promise<GeneratorResult>
 
-  constructor(of: Row, target: Target) {
-    this.generator = spawnGenerator({ ...planOf(of, target, openEndedMax, of.keys ?? 1), openEnded: true })
+  constructor(of: Row, destination: Destination) {
+    this.generator = spawnGenerator({ ...planOf(of, destination, openEndedMax, of.keys ?? 1), openEnded: true })
     this.result = resultOf(this.generator)
-    // `stop` reports it
+    // `stop` reports the error.
     this.result.catch(() => {})
   }
 
-  /** Resolves with all requests, once they are answered. */
+  /** Waits for the requests in flight, and returns all requests. */
   async stop(): Promise<readonly Call[]> {
     this.generator.stdin.end()
     const { calls = [], failed } = await this.result
-    if (failed > 0) console.error(`${failed} of ${calls.length} requests had no answer with a message`)
+    if (failed > 0) console.error(`${failed} of ${calls.length} requests got no response message`)
     return calls
   }
 }

@@ -4,12 +4,12 @@ import { median } from './median.ts'
 import { Certificates } from './certificates.ts'
 import { awaitLeader, freePorts, type ServerCommand, ServerProcess } from './cluster.ts'
 import { compactRequest, paths, rangeRequest, readRevision } from './etcd-api.ts'
-import { key, runLoad, type Target, value } from './load.ts'
+import { key, runLoad, type Destination, value } from './load.ts'
 import { cpuUs, machineUs } from './machine.ts'
 import { putRow, type Row } from './rows.ts'
 
 /**
- * One row of one cluster in one round. Processor time is in microseconds per request: the leader's, then each
+ * One row of one cluster in one round. CPU time is in microseconds per request: the leader's, then each
  * follower's.
  */
 export interface Measured {
@@ -18,57 +18,54 @@ export interface Measured {
   readonly p99Ms: number
   readonly cpu: readonly number[]
   readonly loadCpu: number
-  /** The share of the machine's processor time that neither the servers nor the load generator used. */
-  readonly foreign: number
+  /** The share of the machine's CPU time that neither the servers nor the load generator used. */
+  readonly otherCpuShare: number
 }
 
 /** A row is measured again if other processes used more than this share. */
-const foreignMax = 0.1
+const otherCpuShareMax = 0.1
 const attempts = 3
-const requestsMinUsual = 20_000
+const defaultRequestsMin = 20_000
 /**
- * The number of requests that warm up each row, in the row's own form. V8 compiles a turn of the event loop by how
- * often it ran, and a turn handles one request of a single client, but a hundred of many clients. A row with a given
- * rate warms up for this time instead.
+ * Number of warm-up requests for each row, sent with the row's own concurrency. V8 optimizes code by how often it runs,
+ * and a tick handles one request from a single client, but a hundred from many clients. A fixed-rate row warms up for
+ * at most `ownWarmUpSeconds`.
  */
 const ownWarmUp = 20_000
 const ownWarmUpSeconds = 8
 
-/** The properties of a cluster under test. */
-export interface Make {
+/** Options for a cluster under test. */
+export interface ClusterOptions {
   /** The number of members; default: 3. */
   readonly size?: number
   /** Whether clients and peers use TLS. */
   readonly tls?: boolean
-  /**
-   * How many requests each row has, and warms up with, at least: fewer for a cluster that answers slowly. With 0, the
-   * cluster starts cold.
-   */
+  /** Minimum number of requests per row, which also limits the warm-up. With 0, the cluster starts cold. */
   readonly requestsMin?: number
-  /** The same for rows with a single client; default: as for the others. */
+  /** The minimum for rows with a single client. Defaults to `requestsMin`. */
   readonly singleClientMin?: number
-  /** Whether old revisions stay after a load. A large store is busy for a while with their compaction. */
+  /** Whether to skip the compaction after each load, which would keep a large store busy. */
   readonly keepsHistory?: boolean
   readonly quotaBytes?: number
   /** Added to this process's environment, for each member. */
   readonly environment?: (name: string) => Readonly<Record<string, string>>
 }
 
-/** A cluster under test, in processes of its own. */
+/** A cluster under test, with one process per member. */
 export class LoadedCluster {
   readonly name: string
   members: readonly ServerProcess[] = []
   private readonly command: ServerCommand
-  /** For the cluster's data, its logs and the bodies of requests. */
+  /** Holds the cluster's data, logs and request bodies. */
   readonly folder: string
-  /** Requests a second when each row was last measured; determines the size of the next run. */
+  /** Requests per second when each row was last measured; determines the size of the next run. */
   private readonly rates = new Map<string, number>()
   /** Rows that these processes have served before. */
   private readonly warm = new Set<string>()
 
   private readonly names: readonly string[]
   private readonly certificates: Certificates | undefined
-  private readonly environment: NonNullable<Make['environment']>
+  private readonly environment: NonNullable<ClusterOptions['environment']>
   private readonly requestsMin: number
   private readonly singleClientMin: number
   private readonly keepsHistory: boolean
@@ -81,12 +78,12 @@ export class LoadedCluster {
     {
       size = 3,
       tls = false,
-      requestsMin = requestsMinUsual,
+      requestsMin = defaultRequestsMin,
       singleClientMin = requestsMin,
       keepsHistory = false,
       quotaBytes = 8 * 2 ** 30,
       environment,
-    }: Make = {},
+    }: ClusterOptions = {},
   ) {
     this.keepsHistory = keepsHistory
     this.quotaBytes = quotaBytes
@@ -126,7 +123,7 @@ export class LoadedCluster {
     else await this.warmUp(Math.min(30_000, 2 * this.requestsMin))
   }
 
-  /** Brings compiled code and full buffers to the state of a cluster that has run for a while. */
+  /** Sends puts so that V8 optimizes the code and buffers reach their steady size. */
   async warmUp(requests: number): Promise<void> {
     await this.load(await this.leader(), warmUp, requests)
   }
@@ -146,28 +143,28 @@ export class LoadedCluster {
   async measure(of: Row, seconds: number): Promise<Measured> {
     for (let attempt = 1; ; attempt++) {
       const leader = await this.leader()
-      if (!this.warm.has(of.name)) await this.load(leader, of, Math.min(ownWarmUpOf(of), 2 * this.leastFor(of)))
+      if (!this.warm.has(of.name)) await this.load(leader, of, Math.min(ownWarmUpOf(of), 2 * this.minRequestsFor(of)))
       this.warm.add(of.name)
       const requests = of.rate === undefined ? this.requestsFor(of, seconds) : Math.ceil(of.rate * seconds)
       const measured = await this.load(leader, of, requests)
       const term = await this.leader()
-      if (measured.foreign <= foreignMax && term === leader) return measured
+      if (measured.otherCpuShare <= otherCpuShareMax && term === leader) return measured
       if (attempt === attempts) {
-        console.error(`${this.name} ${of.name}: ${percent(measured.foreign)} of the machine was used by others`)
+        console.error(`${this.name} ${of.name}: ${percent(measured.otherCpuShare)} of the machine was used by others`)
         return measured
       }
     }
   }
 
   requestsFor(of: Row, seconds: number): number {
-    return Math.max(this.leastFor(of), Math.ceil((this.rates.get(of.name) ?? 0) * seconds))
+    return Math.max(this.minRequestsFor(of), Math.ceil((this.rates.get(of.name) ?? 0) * seconds))
   }
 
-  private leastFor({ connections, streams }: Row): number {
+  private minRequestsFor({ connections, streams }: Row): number {
     return connections * streams === 1 ? this.singleClientMin : this.requestsMin
   }
 
-  targetOf(member: ServerProcess): Target {
+  destinationOf(member: ServerProcess): Destination {
     return { port: member.place.clientPort, authorityFile: this.certificates?.authorityFile }
   }
 
@@ -183,17 +180,17 @@ export class LoadedCluster {
       p99Ms,
       dataBytes,
       cpuUs: loadUs,
-    } = await runLoad(of, this.targetOf(leader), requests, this.folder)
+    } = await runLoad(of, this.destinationOf(leader), requests, this.folder)
     const used = inOrder.map(({ pid }, i) => cpuUs(pid) - (cpuBefore[i] ?? 0))
     const machineAfter = machineUs()
-    const answer = await leader.endpoint.call(paths.range, rangeRequest({ key }), 10_000)
-    const grown = readRevision(answer) - before
+    const response = await leader.endpoint.call(paths.range, rangeRequest({ key }), 10_000)
+    const grown = readRevision(response) - before
     const expected = of.body === 'put' ? requests : 0
     if (grown !== expected) throw new Error(`${this.name} ${of.name}: ${requests} requests made ${grown} revisions`)
     if (of.body !== 'put' && of.keys === undefined && dataBytes < requests * value.length) {
-      throw new Error(`${this.name} ${of.name}: ${requests} answers had only ${dataBytes} bytes: they were errors`)
+      throw new Error(`${this.name} ${of.name}: ${requests} responses had only ${dataBytes} bytes: they were errors`)
     }
-    // old revisions of one key are no part of the comparison
+    // Compact, so that old revisions do not affect later rows.
     if (grown > 0 && !this.keepsHistory)
       await leader.endpoint.call(paths.compact, compactRequest(before + grown), 30_000)
     this.rates.set(of.name, requestsPerSecond)
@@ -204,7 +201,7 @@ export class LoadedCluster {
       p99Ms,
       cpu: used.map((us) => us / requests),
       loadCpu: loadUs / requests,
-      foreign: Math.max(0, busy) / (machineAfter.total - machineBefore.total),
+      otherCpuShare: Math.max(0, busy) / (machineAfter.total - machineBefore.total),
     }
   }
 }
@@ -218,13 +215,13 @@ const warmUp: Row = putRow(64, 4)
 /** The rounds of each row of each cluster, by `name row`. */
 export type Results<Result = Measured> = ReadonlyMap<string, readonly Result[]>
 
-/** Measures the clusters in turns, in reverse order every second round, so that a drift of the machine affects both. */
+/** Measures the clusters in turn, in alternating order, so that drift in the machine's speed affects all alike. */
 export async function measureAll<Of extends { readonly name: string }, Result, Cluster extends LoadedCluster>(
   clusters: readonly Cluster[],
   rows: readonly Of[],
   rounds: number,
   measure: (cluster: Cluster, of: Of) => Promise<Result>,
-  told: (result: Result) => string,
+  format: (result: Result) => string,
 ): Promise<Results<Result>> {
   const results = new Map<string, Result[]>()
   for (let round = 1; round <= rounds; round++) {
@@ -235,7 +232,7 @@ export async function measureAll<Of extends { readonly name: string }, Result, C
         const measured = await measure(cluster, of)
         const name = `${cluster.name} ${of.name}`
         results.set(name, [...(results.get(name) ?? []), measured])
-        console.error(`round ${round}: ${name.padEnd(32)} ${told(measured)}`)
+        console.error(`round ${round}: ${name.padEnd(32)} ${format(measured)}`)
       }
     }
     for (const cluster of order) await cluster.stop()
@@ -261,7 +258,7 @@ export function medians(measured: readonly Measured[] | undefined): Measured | u
     p99Ms: of((one) => one.p99Ms),
     cpu: first.cpu.map((_, i) => of((one) => one.cpu[i] ?? 0)),
     loadCpu: of((one) => one.loadCpu),
-    foreign: of((one) => one.foreign),
+    otherCpuShare: of((one) => one.otherCpuShare),
   }
 }
 

@@ -3,13 +3,13 @@ import { closeSync, fdatasyncSync, fsyncSync, openSync, readFileSync, rmSync, st
 import { cpus, release, totalmem } from 'node:os'
 import { join } from 'node:path'
 
-/** The kernel counts processor time in hundredths of a second, so only runs of some seconds give useful figures. */
+/** The kernel counts CPU time in hundredths of a second, so only runs of some seconds give useful figures. */
 const tickUs = 10_000
 
-/** Processor time that a process and all its threads have used, in microseconds. */
+/** CPU time that a process and all its threads have used, in microseconds. */
 export function cpuUs(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-  // the command's name is in parentheses and may contain anything, spaces too
+  // The command name is in parentheses, and may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   return (Number(fields[11]) + Number(fields[12])) * tickUs
 }
@@ -22,9 +22,9 @@ export function residentBytes(pid: number): number {
 const sectorBytes = 512
 
 /**
- * What all programs have written so far to the disk that has this folder; NaN if it lies on none, such as in memory.
+ * Returns the bytes that all processes have written to this folder's disk, or NaN if it is not on a disk.
  *
- * The kernel also counts for each process, but whole folios: up to megabytes for each page that changes.
+ * The kernel's per-process counter is unsuitable: it counts whole folios, up to megabytes for each dirty page.
  */
 export function diskBytes(folder: string): number {
   const { dev } = statSync(folder)
@@ -36,7 +36,7 @@ export function diskBytes(folder: string): number {
   return sectorBytes * Number(fields?.[9] ?? Number.NaN)
 }
 
-/** Processor time of the whole machine: the used part, and the total. */
+/** CPU time of the whole machine: the used part, and the total. */
 export function machineUs(): { busy: number; total: number } {
   const [line = ''] = readFileSync('/proc/stat', 'utf8').split('\n')
   const ticks = line.split(/\s+/).slice(1, 9).map(Number)
@@ -45,7 +45,7 @@ export function machineUs(): { busy: number; total: number } {
   return { busy: (total - idle) * tickUs, total: total * tickUs }
 }
 
-/** The median time of an append of 256 bytes and its fdatasync, to a file that was filled with zeros before. */
+/** Returns the median time to write and sync 256 bytes in a zero-filled file. */
 export function syncP50Us(directory: string): number {
   const file = join(directory, 'sync-probe')
   const fd = openSync(file, 'w')
@@ -67,7 +67,7 @@ export function syncP50Us(directory: string): number {
   }
 }
 
-/** The conditions without which a result means nothing: machine, versions and disk. */
+/** Describes the machine, the disk and the software versions, to be printed with each result. */
 export function conditions(directory: string, syncUs: number = syncP50Us(directory)): string {
   const [cpu] = cpus()
   const gib = Math.round(totalmem() / 2 ** 30)

@@ -8,10 +8,10 @@ function bench(...args: readonly string[]): { status: number | null; stdout: str
   return spawnSync(process.execPath, ['-C', '@synod/source', program, ...args], { encoding: 'utf8' })
 }
 
-test('a bench is asked for by name, and other names are refused with a list', () => {
+test('a benchmark is selected by name, and an unknown name prints the list', () => {
   expect(bench('nothing')).toMatchObject({
     status: 2,
-    stderr: expect.stringMatching(/there is no nothing\n.*raft-vs-/s),
+    stderr: expect.stringMatching(/unknown benchmark nothing\n.*raft-vs-/s),
   })
   expect(bench('--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('etcd') })
   expect(bench('explorer', '--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('no options') })
@@ -19,23 +19,23 @@ test('a bench is asked for by name, and other names are refused with a list', ()
 })
 
 const wrong: [string[], string][] = [
-  [['raft-vs-multi-paxos', '--seeds', '0'], '--seeds is 0: expected a whole number above 0'],
-  [['raft-vs-multi-paxos', '--only', 'speed'], '--only names speed: there are cost, outages'],
+  [['raft-vs-multi-paxos', '--seeds', '0'], '--seeds is 0: expected a positive integer'],
+  [['raft-vs-multi-paxos', '--only', 'speed'], '--only names speed: expected one of cost, outages'],
   [
     ['etcd', '--etcd', '/nowhere/etcd'],
-    '--etcd is /nowhere/etcd: there is no such file, and it is none of built, debian',
+    '--etcd is /nowhere/etcd: there is no such file. Expected a path or one of built, debian',
   ],
-  [['replicate', '--rounds', '0'], '--rounds is 0: expected a whole number above 0'],
+  [['replicate', '--rounds', '0'], '--rounds is 0: expected a positive integer'],
   [['failover', '--round', '1'], "Unknown option '--round'"],
   [['capacity', '--keys', '1e12'], '--keys is 1000000000000: they need about'],
   [['scale', '--keys', '1000'], '--keys is 1000: expected more than 1000'],
   [['scale', '--keys', '1e12'], '--keys is 1000000000000: the members need about'],
   [['raft-vs-pbft', '--rows', 'c3'], '--rows is c3: rows are put c1 m1, put c64 m1'],
-  [['scale', '--rows', 'puts,sun'], '--rows names sun: there are memory, puts'],
+  [['scale', '--rows', 'puts,sun'], '--rows names sun: expected one of memory, puts'],
   [['scale', '--beside', '/nowhere/etcd'], '--beside is /nowhere/etcd: there is no such file'],
-  [['etcd', '--rounds', 'many'], '--rounds is many: expected a whole number above 0'],
+  [['etcd', '--rounds', 'many'], '--rounds is many: expected a positive integer'],
 ]
 
-test.each(wrong)('%j is wrong', (args, why) => {
-  expect(bench(...args)).toMatchObject({ status: 2, stderr: expect.stringContaining(why) })
+test.each(wrong)('%j is rejected', (args, reason) => {
+  expect(bench(...args)).toMatchObject({ status: 2, stderr: expect.stringContaining(reason) })
 })

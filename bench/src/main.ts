@@ -1,7 +1,4 @@
-/**
- * One benchmark: what it measures, in a line, and its program, which gets the rest of the command line and returns the
- * exit code.
- */
+/** A benchmark's one-line description, and a function that takes its arguments and returns the exit code. */
 interface Bench {
   readonly about: string
   run(options: string[]): Promise<number>
@@ -10,62 +7,63 @@ interface Bench {
 /** Benchmarks by name. Only the chosen one is loaded. */
 const benches: Readonly<Record<string, Bench>> = {
   etcd: {
-    about: 'Synod beside etcd: clusters of three members and of one, loaded in turn, and the bars',
+    about: 'Synod against etcd: throughput, latency and CPU time with three members and with one',
     run: async (options) => (await import('./beside-etcd.ts')).main(options),
   },
   failover: {
-    about: 'Synod beside etcd: time without writes after kill -9, SIGSTOP and SIGTERM of the leader',
+    about: 'Synod against etcd: time without writes after kill -9, SIGSTOP and SIGTERM of the leader',
     run: async (options) => (await import('./failover.ts')).main(options),
   },
   everyday: {
-    about: 'Synod beside etcd: latency at a low rate, leases at a follower, CPU and memory under a Kubernetes mix',
+    about: 'Synod against etcd: latency at a low rate, leases at a follower, CPU and memory under a Kubernetes mix',
     run: async (options) => (await import('./everyday/main.ts')).main(options),
   },
   large: {
-    about: 'Synod beside etcd: puts and watches beside large reads; CPU for 1 MB values and for a backup',
+    about: 'Synod against etcd: puts and watches during large reads; CPU for 1 MB values and for a backup',
     run: async (options) => (await import('./large/main.ts')).main(options),
   },
   startup: {
-    about: 'fixed costs: the time of `synod get`, the memory of an idle member, and a restart beside etcd',
+    about: 'fixed costs: the time of `synod get`, the memory of an idle member, and a restart against etcd',
     run: async (options) => (await import('./startup.ts')).main(options),
   },
   store: {
-    about: 'what a store of many keys costs: memory, processor time, and its longest steps',
+    about: 'memory, CPU time and longest pauses of a store with many keys',
     run: async (options) => (await import('./store.ts')).main(options),
   },
   scale: {
-    about: 'Synod beside etcd with a million keys: memory, restarts, snapshots, large reads, a wiped follower',
+    about: 'Synod against etcd with a million keys: memory, restarts, snapshots, large reads, a wiped follower',
     run: async (options) => (await import('./scale/main.ts')).main(options),
   },
   capacity: {
-    about: 'one member with 30 million small keys: memory, a restart, and how long large deletions hold it up',
+    about: 'one member with 30 million small keys: memory, a restart, and how long large deletions block it',
     run: async (options) => (await import('./scale/capacity.ts')).main(options),
   },
   'raft-vs-multi-paxos': {
-    about:
-      'the two engines, in turn: load, crashes and laggards of processes; messages and partitions of simulated worlds',
+    about: 'Raft against Multi-Paxos: load, crashes, catch-up, message counts and partitions',
     run: async (options) => (await import('./engines/raft-vs-multi-paxos.ts')).main(options),
   },
   replicate: {
-    about: "commands a second of replicate(), beside the server's puts or two Go libraries",
+    about: "throughput of replicate(), against the server's puts or two Go libraries",
     run: async (options) => (await import('./replicate/main.ts')).main(options),
   },
   sqlite: {
-    about: 'inserts a second of sqlite() beside an unreplicated database, and its memory with a 2 GB database',
+    about: 'inserts per second of sqlite() against an unreplicated database, and its memory with a 2 GB database',
     run: async (options) => (await import('./replicate/sqlite.ts')).main(options),
   },
   'raft-vs-pbft': {
-    about: 'what it costs that one of four members may lie, beside three members with Raft',
+    about: 'the cost of Byzantine fault tolerance: four PBFT members against three Raft members',
     run: async (options) => (await import('./engines/raft-vs-pbft.ts')).main(options),
   },
-  simulator: withoutOptions('how fast the simulator is, every invariant on', async () =>
+  simulator: withoutOptions('the speed of the simulator with all invariants enabled', async () =>
     (await import('./simulator.ts')).main(),
   ),
   'simulate-cluster': withoutOptions("the CPU time of one seed of a user's test", async () =>
     (await import('./simulate-cluster.ts')).main(),
   ),
-  explorer: withoutOptions('how many states a second are explored', async () => (await import('./explorer.ts')).main()),
-  history: withoutOptions('how long it takes to judge a history', async () => (await import('./history.ts')).main()),
+  explorer: withoutOptions('the speed of the model checker', async () => (await import('./explorer.ts')).main()),
+  history: withoutOptions('the speed of the linearizability checker', async () =>
+    (await import('./history.ts')).main(),
+  ),
 }
 
 function withoutOptions(about: string, run: () => Promise<void>): Bench {
@@ -73,10 +71,10 @@ function withoutOptions(about: string, run: () => Promise<void>): Bench {
     about,
     run: async ([option]) => {
       if (option === '--help' || option === '-h') {
-        process.stdout.write(`It measures ${about}. It has no options.\n`)
+        process.stdout.write(`Measures ${about}. This benchmark has no options.\n`)
         return 0
       }
-      if (option !== undefined) return misused(`it has no options, and was given ${option}`)
+      if (option !== undefined) return usageError(`this benchmark has no options, but got ${option}`)
       await run()
       return 0
     },
@@ -87,11 +85,11 @@ function usage(): string {
   const names = Object.keys(benches)
   const width = Math.max(...names.map(({ length }) => length)) + 2
   const lines = names.map((name) => `  ${name.padEnd(width)}${benches[name]?.about ?? ''}\n`)
-  return `How fast it all is. docs/operate/performance.md has what was measured.\n\n  npm run bench -- NAME [options]    (--help: what they are)\n\n${lines.join('')}`
+  return `Synod's benchmarks. docs/operate/performance.md has the results.\n\n  npm run bench -- NAME [options]    (NAME --help lists the options)\n\n${lines.join('')}`
 }
 
-function misused(why: string): number {
-  process.stderr.write(`bench: ${why}\n\n${usage()}`)
+function usageError(reason: string): number {
+  process.stderr.write(`bench: ${reason}\n\n${usage()}`)
   return 2
 }
 
@@ -101,7 +99,7 @@ async function main([name = '', ...options]: readonly string[]): Promise<number>
     return 0
   }
   const bench = Object.hasOwn(benches, name) ? benches[name] : undefined
-  if (bench === undefined) return misused(name === '' ? 'which one?' : `there is no ${name}`)
+  if (bench === undefined) return usageError(name === '' ? 'missing benchmark name' : `unknown benchmark ${name}`)
   return bench.run(options)
 }
 

@@ -1,13 +1,13 @@
 import { parseArgs, type ParseArgsConfig } from 'node:util'
 
-/** The command line is wrong. The message says why. */
+/** An invalid command line. */
 export class WrongOption extends Error {
   override readonly name = 'WrongOption'
 }
 
 /** A program with options. */
 export interface Program<Chosen> {
-  /** The name in front of error messages. */
+  /** The prefix of error messages. */
   readonly name: string
   readonly usage: string
   /** Throws `WrongOption`. */
@@ -17,8 +17,8 @@ export interface Program<Chosen> {
 }
 
 /**
- * Runs a program and returns the exit code: 0 after `--help`, 2 for a wrong command line, and otherwise the program's
- * own.
+ * Runs a program and returns the exit code: 0 after `--help`, 2 for an invalid command line, and otherwise the
+ * program's own.
  */
 export async function runProgram<Chosen>(program: Program<Chosen>, args: string[]): Promise<number> {
   if (args.includes('--help') || args.includes('-h')) {
@@ -56,10 +56,10 @@ export function positive(option: string, text: string): number {
   return number
 }
 
-/** Throws `WrongOption` unless the text is a whole number above 0. */
+/** Throws `WrongOption` unless the text is a positive integer. */
 export function wholeNumber(option: string, text: string): number {
   const number = Number(text)
   if (!Number.isSafeInteger(number) || number < 1)
-    throw new WrongOption(`${option} is ${text}: expected a whole number above 0`)
+    throw new WrongOption(`${option} is ${text}: expected a positive integer`)
   return number
 }

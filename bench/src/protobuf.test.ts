@@ -4,12 +4,12 @@ import { Message, MessageWriter } from './protobuf.ts'
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
-test('integers are varints of 64 bits, negative ones in two s complement', () => {
+test("integers are 64-bit varints in two's complement", () => {
   const bytes = new MessageWriter()
     .int(1, 300)
     .int(2, -2)
     .int(3, 0)
-    .chosen(4, 0)
+    .oneofInt(4, 0)
     .int(5, 2n ** 64n - 1n)
     .done()
   expect(hex(bytes)).toBe('08ac0210feffffffffffffffff01200028ffffffffffffffffff01')
@@ -17,17 +17,17 @@ test('integers are varints of 64 bits, negative ones in two s complement', () =>
   expect([message.int(1), message.int(2), message.int(3), message.id(5)]).toEqual([300, -2, 0, 2n ** 64n - 1n])
 })
 
-test('the last of several equal fields counts, and all of them can be had', () => {
+test('the last occurrence of a field wins, and all() returns every occurrence', () => {
   const message = new Message(new MessageWriter().bytes(1, 'a').bytes(1, 'b').int(2, 1).int(2, 2).done())
   expect([message.text(1), message.all(1).length, message.int(2)]).toEqual(['b', 2, 2])
 })
 
-test('fields of fixed width are passed over', () => {
+test('fixed-width fields are skipped', () => {
   expect(new Message(Uint8Array.from([9, 1, 2, 3, 4, 5, 6, 7, 8, 21, 1, 2, 3, 4, 24, 7])).int(3)).toBe(7)
 })
 
 test.each([
-  ['a cut varint', [8, 128]],
+  ['a truncated varint', [8, 128]],
   ['a varint of eleven bytes', [8, ...Array.from({ length: 11 }, () => 255)]],
   ['a length beyond the end', [10, 5, 1]],
   ['a group', [11]],
@@ -35,8 +35,8 @@ test.each([
   expect(() => new Message(Uint8Array.from(bytes))).toThrow(Error)
 })
 
-// By hand, from the numbers in rpc.proto.
-test('requests have the bytes of the wire format', () => {
+// The expected bytes are derived from the field numbers in rpc.proto.
+test("requests are encoded in etcd's wire format", () => {
   expect(hex(putRequest('k', 'v'))).toBe('0a016b120176')
   const range = rangeRequest({ key: 'k/', prefix: true, revision: 7, serializable: true })
   expect(hex(range)).toBe('0a026b2f12026b3020073801')
@@ -48,7 +48,7 @@ test('requests have the bytes of the wire format', () => {
   expect(hex(guarded)).toBe('0a0710021a016b300012051a030a016b1a050a030a016b')
 })
 
-test('answers are read by field number', () => {
+test('responses are decoded by field number', () => {
   const header = new MessageWriter()
     .int(1, 5n)
     .int(2, 2n ** 63n)

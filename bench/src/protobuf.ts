@@ -13,11 +13,11 @@ export class MessageWriter {
 
   /** bool, enum, int32, int64, uint64. A negative number takes ten bytes. */
   int(number: number, value: number | bigint | boolean): this {
-    return BigInt(value) === 0n ? this : this.chosen(number, value)
+    return BigInt(value) === 0n ? this : this.oneofInt(number, value)
   }
 
   /** A number that is written even if it is 0, because it belongs to a oneof. */
-  chosen(number: number, value: number | bigint | boolean): this {
+  oneofInt(number: number, value: number | bigint | boolean): this {
     this.varint(BigInt(number << 3))
     return this.varint(BigInt.asUintN(64, BigInt(value)))
   }
@@ -47,7 +47,7 @@ export class MessageWriter {
   }
 }
 
-/** A decoded message, with its fields in their order on the wire. Throws for bytes that are no message. */
+/** A decoded message, with its fields in wire order. The constructor throws for malformed input. */
 export class Message {
   private readonly fields: readonly Field[]
 
@@ -55,12 +55,12 @@ export class Message {
     this.fields = parse(bytes)
   }
 
-  /** The last field with this number counts. */
+  /** If the field is repeated, the last occurrence wins. */
   int(number: number): number {
     return Number(BigInt.asIntN(64, this.id(number)))
   }
 
-  /** All 64 bits, without a sign. */
+  /** Returns an unsigned 64-bit field. */
   id(number: number): bigint {
     const value = this.fields.findLast((field) => field.number === number)?.value
     return typeof value === 'bigint' ? value : 0n

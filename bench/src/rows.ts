@@ -7,11 +7,11 @@ export interface Row {
   readonly body: 'put' | 'range' | 'serializable range'
   readonly connections: number
   readonly streams: number
-  /** Open loop: so many requests a second, even if answers are late. Without it each answer starts the next request. */
+  /** Requests per second (open loop). By default, each response starts the next request. */
   readonly rate?: number
   /**
-   * The number of different keys, drawn at random, with a `grpc-timeout` that changes every time; our own generator
-   * sends them. Without it h2load sends the same request with the same key.
+   * Number of distinct keys, which our own generator draws at random and sends with a varying `grpc-timeout`. By
+   * default, h2load repeats one request.
    */
   readonly keys?: number
   /** How our own generator makes the keys: see `GeneratorPlan`. */
@@ -29,10 +29,10 @@ export function getRow(kind: 'linearizable' | 'serializable', connections: numbe
   return row(`get ${kind}`, paths.range, body, connections, streams)
 }
 
-/** Puts at a rate that both servers can sustain, over so many connections that no connection waits for its answers. */
+/** Puts at a rate that both servers can sustain, over enough connections that none waits for responses. */
 export function equalLoadRow(rate: number): Row {
   const connections = 50
-  return { ...putRow(connections, 100), name: `put ${rate} a second`, rate }
+  return { ...putRow(connections, 100), name: `put ${rate} per second`, rate }
 }
 
 /** Puts of different keys, encoded as Go's clients encode them. */

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-/** A new folder, which is removed when this process ends: also after Ctrl-C, if the process has members by then. */
+/** Creates a folder that is removed on exit. Once a member has been started, that includes Ctrl-C. */
 export function scratchFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'synod-bench-'))
-  // members that were killed just now may still be writing
+  // Members that were just killed may still be writing.
   process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 10 }))
   return folder
 }

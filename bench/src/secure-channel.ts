@@ -5,7 +5,7 @@ const unavailable = 14
 const unknown = 2
 const deadlineExceeded = 4
 
-/** Unary calls over TLS by Node's own HTTP/2, for the few questions to a server between two loads. */
+/** Unary calls over TLS with Node's HTTP/2 client, for the few control requests between loads. */
 export class SecureChannel {
   private readonly session: ClientHttp2Session
   private failure = 'the connection is closed'
@@ -32,18 +32,18 @@ export class SecureChannel {
     body.set(message, 5)
     const pieces: Buffer[] = []
     return new Promise((resolve, reject) => {
-      const fail = (code: number, why: string): void => reject(new GrpcError(code, why, true))
+      const fail = (code: number, reason: string): void => reject(new GrpcError(code, reason, true))
       let status: string | undefined
-      const look = (fields: Readonly<Record<string, string | string[] | number | undefined>>): void => {
-        const said = fields['grpc-status']
-        if (said !== undefined) status = `${String(said)} ${String(fields['grpc-message'] ?? '')}`
+      const readStatus = (fields: Readonly<Record<string, string | string[] | number | undefined>>): void => {
+        const code = fields['grpc-status']
+        if (code !== undefined) status = `${String(code)} ${String(fields['grpc-message'] ?? '')}`
       }
       call.setTimeout(timeout, () => {
         call.close()
-        fail(deadlineExceeded, `no answer within ${timeout} ms`)
+        fail(deadlineExceeded, `no response within ${timeout} ms`)
       })
-      call.on('response', look)
-      call.on('trailers', look)
+      call.on('response', readStatus)
+      call.on('trailers', readStatus)
       call.on('data', (bytes: Buffer) => pieces.push(bytes))
       call.on('error', () => fail(unavailable, this.failure))
       call.on('close', () => {

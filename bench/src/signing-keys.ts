@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { synod } from './cluster.ts'
 
-/** Makes the keys with which these members sign, by `certificates create`. Returns the settings of each member. */
+/** Creates signing keys with `synod certificates create`. The returned function gives a member's environment. */
 export function createSigningKeys(
   directory: string,
   names: readonly string[],

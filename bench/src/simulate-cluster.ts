@@ -5,7 +5,7 @@ import type { World } from '@synod/server/testing'
 
 // The cost of a user's test: `npm run bench -- simulate-cluster`. It counts the CPU time of the whole process.
 
-const aimSeconds = 0.2
+const targetSeconds = 0.2
 const firstSeeds = 20
 const allSeeds = 200
 
@@ -30,12 +30,14 @@ async function scenario(world: World): Promise<void> {
 }
 
 export async function main(): Promise<void> {
-  console.log(`three members, two clients, one simulated minute (aim: ${aimSeconds} s of CPU time a seed)`)
+  console.log(`three members, two clients, one simulated minute (target: ${targetSeconds} s of CPU time per seed)`)
   const began = process.cpuUsage()
   const report = (seeds: number): void => {
     const { user, system } = process.cpuUsage(began)
     const seconds = (user + system) / 1e6 / seeds
-    console.log(`  a test of ${seeds} seeds: ${seconds.toFixed(3)} s a seed${seconds > aimSeconds ? ', missed' : ''}`)
+    console.log(
+      `  a test of ${seeds} seeds: ${seconds.toFixed(3)} s per seed${seconds > targetSeconds ? ', missed' : ''}`,
+    )
   }
   await simulateCluster({ members: 3, seeds: allSeeds }, async (world) => {
     await scenario(world)

@@ -3,7 +3,7 @@ import { drawPlan, simulate, type Plan } from 'synod/internal/simulator'
 import { raftSubject } from 'synod/internal/lab/raft'
 
 // The speed of the simulator on one core, with every invariant checked after every event: `npm run bench -- simulator`.
-// It counts the processor time of the whole process, so that helper threads on other cores are no advantage. Best of
+// It counts the CPU time of the whole process, so that helper threads on other cores are no advantage. Best of
 // six rounds: V8 still compiles during the first ones, which does not matter in a campaign of hours, and other
 // processes on the machine make some rounds slower.
 
@@ -13,15 +13,15 @@ const hour = 3_600_000
 /** The plans of each round, and the goal in simulated hours per second. */
 interface Load {
   readonly name: string
-  readonly aim: number
+  readonly target: number
   readonly plans: readonly Plan[]
 }
 
 const loads: readonly Load[] = [
-  { name: 'three quiet nodes, heartbeats every 100 ms', aim: 3, plans: [quiet()] },
+  { name: 'three idle members, heartbeats every 100 ms', target: 3, plans: [quiet()] },
   {
-    name: "the swarm's mix, seeds 1 to 20, five nodes, 10 operations a second",
-    aim: 0.5,
+    name: 'random faults, seeds 1 to 20, five members, 10 operations per second',
+    target: 0.5,
     plans: Array.from({ length: 20 }, (_, i) => drawPlan(raftSubject, i + 1, { nodes: 5, load: 10 })),
   },
 ]
@@ -44,11 +44,11 @@ function quiet(): Plan {
 interface Round {
   readonly hours: number
   readonly events: number
-  /** Seconds of processor time. */
+  /** Seconds of CPU time. */
   readonly seconds: number
 }
 
-/** Throws if an invariant is violated: a run that ends early is not fast. */
+/** Throws if an invariant is violated, because a run that ends early would distort the result. */
 function play({ plans }: Load): Round {
   let [simulated, events] = [0, 0]
   const began = process.cpuUsage()
@@ -63,13 +63,13 @@ function play({ plans }: Load): Round {
   return { hours: simulated / hour, events, seconds: (user + system) / 1e6 }
 }
 
-function report({ name, aim }: Load, { hours, events, seconds }: Round): void {
+function report({ name, target }: Load, { hours, events, seconds }: Round): void {
   const speed = hours / seconds
   console.log(`${name}:`)
   console.log(
-    `  ${speed.toFixed(2)} simulated hours a second (aim ${aim}${speed < aim ? ', missed' : ''}): ` +
+    `  ${speed.toFixed(2)} simulated hours per second (target ${target}${speed < target ? ', missed' : ''}): ` +
       `${hours.toFixed(2)} hours, ${events} events in ${seconds.toFixed(2)} s, ` +
-      `${((1e6 * seconds) / events).toFixed(2)} µs an event`,
+      `${((1e6 * seconds) / events).toFixed(2)} µs per event`,
   )
 }
 

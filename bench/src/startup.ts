@@ -11,7 +11,7 @@ import { median } from './median.ts'
 import { readOptions, runProgram, wholeNumber } from './options.ts'
 import { scratchFolder } from './scratch-folder.ts'
 
-const usage = `Fixed costs: one \`synod get\` and an idle member's memory beside a bare node, and a restart beside etcd.
+const usage = `Fixed costs: one \`synod get\` and an idle member's memory against an empty Node.js process, and a restart against etcd.
 
   npm run bench -- startup [options]
 
@@ -51,18 +51,18 @@ function read(args: string[]): Options {
 
 async function run(options: Options): Promise<number> {
   const folder = scratchFolder()
-  const make = { requestsMin: 500 }
-  const theirs = new LoadedCluster('etcd', etcd(options.etcd), folder, make)
+  const clusterOptions = { requestsMin: 500 }
+  const theirs = new LoadedCluster('etcd', etcd(options.etcd), folder, clusterOptions)
   const etcdRestartMs = await restartMs(theirs, options.rounds)
   await theirs.stop()
-  const ours = new LoadedCluster('synod', options.synod, folder, make)
+  const ours = new LoadedCluster('synod', options.synod, folder, clusterOptions)
   const synodRestartMs = await restartMs(ours, options.rounds)
   const bareBytes = await bareNodeBytes()
   const memberBytes = Math.max(...ours.members.map(({ pid }) => residentBytes(pid)))
   const { bareMs, getMs } = commandTimes(options, await ours.leader())
   await ours.stop()
   console.log(`${firstLine(options.etcd, ['--version'])}; Node.js ${process.versions.node}; medians\n`)
-  console.log('| | beside | its figure | Synod | ratio | target |\n|---|---|---|---|---|---|')
+  console.log('| | baseline | its figure | Synod | ratio | target |\n|---|---|---|---|---|---|')
   printRow('`synod get`, ms', 'node', bareMs, getMs, 3)
   printRow('The largest of three idle members, MiB', 'node', bareBytes / 2 ** 20, memberBytes / 2 ** 20, 2)
   printRow('Restart of three members to the first write, ms', 'etcd', etcdRestartMs, synodRestartMs, 1)

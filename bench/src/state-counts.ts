@@ -62,7 +62,7 @@ function own(): Row[] {
   )
 }
 
-/** Searches a row's state space, and prints the result. */
+/** Searches per row's state space, and prints the result. */
 function check(row: Row): Counts {
   const { space, options } = row.space()
   const began = performance.now()

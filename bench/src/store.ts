@@ -4,10 +4,9 @@ import { appendOperation, encodeOperation, putOf, rangeOf, ReplicatedStore } fro
 import type { Operation } from 'synod/internal/store'
 import { readOptions, runProgram, WrongOption } from './options.ts'
 
-// What a store of many keys costs, without a server around it: memory, processor time of this thread, and the longest
-// step between two turns of the event loop.
+// Measures a large store without a server: its memory, this thread's CPU time, and the longest step within one tick.
 
-const usage = `What a store of many keys costs: memory, processor time, and its longest steps.
+const usage = `Measures the memory, CPU time and longest pauses of a store with many keys.
 
   npm run bench -- store [--keys 1000000]    random keys of 20 bytes, values of 256
 `
@@ -43,23 +42,23 @@ class StoreBench {
   }
 
   /** Calls `step` until it returns false. */
-  private measure(name: string, count: number, step: (turn: number) => boolean): Row {
-    let [all, longest, turn] = [0, 0, 0]
+  private measure(name: string, count: number, step: (tick: number) => boolean): Row {
+    let [all, longest, tick] = [0, 0, 0]
     for (let more = true; more;) {
       const before = threadTime()
-      more = step(turn++)
-      const taken = threadTime() - before
-      all += taken
-      longest = Math.max(longest, taken)
+      more = step(tick++)
+      const elapsed = threadTime() - before
+      all += elapsed
+      longest = Math.max(longest, elapsed)
     }
     return { name, count, microseconds: all / count, longest: longest / 1000 }
   }
 
-  /** A hundred operations a turn, as a member applies them under load. */
+  /** A hundred operations per tick, as a member applies them under load. */
   private each(name: string, count: number, one: (index: number) => unknown): Row {
-    return this.measure(name, count, (turn) => {
-      for (let i = 100 * turn; i < Math.min(count, 100 * turn + 100); i++) one(i)
-      return 100 * turn + 100 < count
+    return this.measure(name, count, (tick) => {
+      for (let i = 100 * tick; i < Math.min(count, 100 * tick + 100); i++) one(i)
+      return 100 * tick + 100 < count
     })
   }
 
@@ -69,8 +68,8 @@ class StoreBench {
     const command = new Writer()
     appendOperation(command, one.control.subarray(0, one.length))
     const bytes = command.control.subarray(0, command.length)
-    return this.measure(name, count, (turn) =>
-      turn === 0 ? this.machine.applyInSteps(++this.index, bytes, undefined) : this.machine.proceed(),
+    return this.measure(name, count, (tick) =>
+      tick === 0 ? this.machine.applyInSteps(++this.index, bytes, undefined) : this.machine.proceed(),
     )
   }
 
@@ -80,26 +79,26 @@ class StoreBench {
     const { store } = this.machine
     yield this.each('put of a new key', count, (i) => store.apply(putOf(this.key(i), value)))
     yield this.each('get', some, () => store.range(rangeOf(this.key(this.random() % count))))
-    yield this.each('put of a known key', some, () => store.apply(putOf(this.key(this.random() % count), value)))
+    yield this.each('put of an existing key', some, () => store.apply(putOf(this.key(this.random() % count), value)))
     const source = this.machine.snapshot()
     const pieces: Uint8Array[] = []
-    yield this.measure('snapshot, a revision', store.log.count, () => {
+    yield this.measure('snapshot, per revision', store.log.count, () => {
       const piece = source.next()
       if (piece !== undefined) pieces.push(piece)
       return piece !== undefined
     })
     source.close()
     const sink = new ReplicatedStore(crc32).install()
-    yield this.measure('restore, a revision', store.log.count, (turn) => {
-      const piece = pieces[turn]
+    yield this.measure('restore, per revision', store.log.count, (tick) => {
+      const piece = pieces[tick]
       if (piece === undefined) return sink.prepare?.() === true
       sink.write(piece)
       return true
     })
     const all = { key: Buffer.from('a'), rangeEnd: Buffer.from('{') }
-    yield this.apply('deletion of a range, a key', count, { type: 'deleteRange', ...all, prevKv: false })
+    yield this.apply('range deletion, per key', count, { type: 'deleteRange', ...all, prevKv: false })
     store.apply({ type: 'compact', revision: store.revision, physical: true })
-    yield this.measure('compaction, a revision', store.log.count, () => store.reclaim(2))
+    yield this.measure('compaction, per revision', store.log.count, () => store.reclaim(2))
   }
 }
 
@@ -120,7 +119,8 @@ export async function main(args: string[]): Promise<number> {
       usage,
       read: (options) => {
         const { keys = '1000000' } = readOptions(options, { keys: { type: 'string' } })
-        if (!/^[1-9]\d{2,7}$/.test(keys)) throw new WrongOption(`--keys ${keys}: a number from 100 to 99999999`)
+        if (!/^[1-9]\d{2,7}$/.test(keys))
+          throw new WrongOption(`--keys is ${keys}: expected an integer from 100 to 99999999`)
         return Number(keys)
       },
       run: async (keys) => {
@@ -133,7 +133,7 @@ export async function main(args: string[]): Promise<number> {
           const { rss, heapUsed } = process.memoryUsage()
           const heap = (heapUsed - before.heapUsed) / keys
           process.stdout.write(
-            `memory a key: ${((rss - before.rss) / keys).toFixed(0)} bytes, ${heap.toFixed(0)} of them V8's heap\n`,
+            `memory per key: ${((rss - before.rss) / keys).toFixed(0)} bytes, ${heap.toFixed(0)} of them V8's heap\n`,
           )
         }
         return 0

@@ -7,17 +7,17 @@ export const changeCases = ['a follower', 'the leader'] as const
 export type ChangeCase = (typeof changeCases)[number]
 
 export interface Change {
-  /** The time until the administrator got the answer, and until the old members were no longer needed. */
+  /** Time until the response arrived, and until the old membership was no longer needed. */
   readonly answered: Milliseconds
   readonly over: Milliseconds
   /** The longest time without an acknowledged put, from the request to one second after the change was complete. */
-  readonly without: Milliseconds
-  /** Frames sent until the change was complete, without those that the clients' puts cost in the same time. */
+  readonly downtime: Milliseconds
+  /** Frames sent until the change was complete, excluding the usual traffic of the clients' puts. */
   readonly frames: number
 }
 
-const patience = 60_000
-const newcomer = 'new'
+const timeout = 60_000
+const joiningMember = 'new'
 const client = { size: 256, pause: 10 }
 
 export function measureChange(engine: EngineName, of: ChangeCase, seed: number): Change {
@@ -33,48 +33,48 @@ export function measureChange(engine: EngineName, of: ChangeCase, seed: number):
         else throw new Error(`seed ${seed}: ${outcome.message}`)
       }),
     )
-  world.add(newcomer)
-  world.start(newcomer)
+  world.add(joiningMember)
+  world.start(joiningMember)
   let joined = false
-  change([{ type: 'addLearner', id: newcomer, contact: '' }], () => (joined = true))
+  change([{ type: 'addLearner', id: joiningMember, contact: '' }], () => (joined = true))
   const applied = (id: string): number => world.member(id)?.applied ?? 0
-  if (!world.run(patience, () => joined && applied(newcomer) >= applied(leader)))
+  if (!world.run(timeout, () => joined && applied(joiningMember) >= applied(leader)))
     throw new Error(`seed ${seed}: the learner did not join`)
   let longest: Milliseconds = 0
   let last: Milliseconds | undefined
-  world.clients([...nodes.filter((id) => id !== leaving), newcomer], client, () => {
+  world.clients([...nodes.filter((id) => id !== leaving), joiningMember], client, () => {
     if (last === undefined) return
     longest = Math.max(longest, world.now - last)
     last = world.now
   })
   world.run(1000)
-  world.taken()
+  world.takeTally()
   world.run(1000)
-  const usual = world.taken().frames / 1000
+  const usual = world.takeTally().frames / 1000
   const began = world.now
   last = began
   let answered: Milliseconds | undefined
   change(
     [
-      { type: 'promote', id: newcomer },
+      { type: 'promote', id: joiningMember },
       { type: 'remove', id: leaving },
     ],
     () => (answered = world.now - began),
   )
   const isOver = (): boolean => {
-    const { membership, committedMembership } = world.member(newcomer)?.status ?? {}
+    const { membership, committedMembership } = world.member(joiningMember)?.status ?? {}
     if (answered === undefined || membership === undefined || committedMembership === undefined) return false
     const { voters } = committedMembership
-    return voters.includes(newcomer) && !voters.includes(leaving) && !isJoint(membership)
+    return voters.includes(joiningMember) && !voters.includes(leaving) && !isJoint(membership)
   }
-  if (!world.run(patience, isOver)) throw new Error(`seed ${seed}: the change is not over`)
+  if (!world.run(timeout, isOver)) throw new Error(`seed ${seed}: the membership change did not complete`)
   const over = world.now - began
-  const { frames } = world.taken()
+  const { frames } = world.takeTally()
   world.run(1000)
-  return { answered: answered ?? NaN, over, without: longest, frames: frames - usual * over }
+  return { answered: answered ?? NaN, over, downtime: longest, frames: frames - usual * over }
 }
 
-/** The leader has not learned yet that the learner has everything that was decided at the last heartbeat: try again. */
+/** Whether to retry, because the leader does not know yet that the learner has caught up. */
 function isTooEarly(outcome: Failure): boolean {
   return outcome instanceof Rejected && outcome.detail.code === 'not-caught-up'
 }

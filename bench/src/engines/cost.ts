@@ -1,7 +1,7 @@
 import type { NodeId } from 'synod/internal/core'
 import { measuredWorld, type AnyWorld, type EngineName, type Tally } from './measured-world.ts'
 
-/** A kind of load whose cost is measured in a world without faults. */
+/** A workload whose cost is measured in a simulation without faults. */
 export interface CostCase {
   readonly name: string
   readonly nodes: number
@@ -26,7 +26,7 @@ export interface Cost {
   readonly bytes: number
   readonly syncs: number
   readonly milliseconds: number
-  /** Frames by their kind of message. */
+  /** Frames by message type. */
   readonly kinds: ReadonlyMap<string, number>
 }
 
@@ -40,10 +40,10 @@ export function measureCost(engine: EngineName, of: CostCase, operations: number
   world.watchDisks()
   const at = of.at === 'leader' ? leader : (world.options.nodes.find((id) => id !== leader) ?? leader)
   repeat(world, of, at, Math.ceil(operations / 10))
-  world.taken()
+  world.takeTally()
   const began = world.now
   repeat(world, of, at, operations)
-  return perOperation(world.taken(), operations, world.now - began)
+  return perOperation(world.takeTally(), operations, world.now - began)
 }
 
 /** Each client has one operation in flight. */
@@ -54,7 +54,7 @@ function repeat(world: AnyWorld, { clients, operation }: CostCase, at: NodeId, o
     if (asked === operations) return
     asked++
     const done = (ok: boolean): void => {
-      if (!ok) throw new Error('an operation failed in a world where nothing goes wrong')
+      if (!ok) throw new Error('an operation failed in a simulation without faults')
       answered++
       world.schedule.after(0, ask)
     }
@@ -63,7 +63,7 @@ function repeat(world: AnyWorld, { clients, operation }: CostCase, at: NodeId, o
   }
   for (let client = 0; client < clients; client++) world.schedule.after(0, ask)
   if (!world.run(60 * operations, () => answered === operations))
-    throw new Error(`${answered} of ${operations} answered`)
+    throw new Error(`only ${answered} of ${operations} operations completed`)
 }
 
 function perOperation(tally: Tally, operations: number, took: number): Cost {

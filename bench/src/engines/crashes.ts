@@ -4,21 +4,21 @@ import { CallFailed, Endpoint } from '../endpoint.ts'
 import type { LoadedCluster } from '../loaded-cluster.ts'
 import { putRow } from '../rows.ts'
 
-/** The effect of a crash of the leader's process, by `kill -9`, on clients of the other members. */
+/** How `kill -9` of the leader affects the clients of the other members. */
 export interface Crash {
-  /** Milliseconds from the kill to the first answer to a put that was sent after it. */
-  readonly without: number
+  /** Milliseconds from the kill to the first response to a put that was sent after it. */
+  readonly downtime: number
   /**
    * Milliseconds from the restart of the killed process until it answers a client, and until it has applied everything
    * that was decided before the restart.
    */
   readonly serves: number
-  readonly level: number
+  readonly caughtUp: number
 }
 
 const callTimeoutMs = 1000
-const patienceMs = 30_000
-/** A large store takes minutes. */
+const timeoutMs = 30_000
+/** A member with a large store takes minutes to restart. */
 const restartMaxMs = 900_000
 const clientsAtEach = 2
 
@@ -26,12 +26,12 @@ const clientsAtEach = 2
 export async function crashLeader(cluster: LoadedCluster): Promise<Crash> {
   const leader = await cluster.leader()
   const others = cluster.members.filter((member) => member !== leader)
-  // the kill comes at a random time between two heartbeats
+  // Kill the leader at a random time between two heartbeats.
   await sleep(100 + 200 * Math.random())
   const { promise: service, resolve, reject } = Promise.withResolvers<number>()
   let diedAt = Infinity
-  const served = (askedAt: number): void => {
-    if (askedAt >= diedAt) resolve(performance.now() - diedAt)
+  const served = (sentAt: number): void => {
+    if (sentAt >= diedAt) resolve(performance.now() - diedAt)
   }
   const clients = others.flatMap(({ place }) =>
     Array.from({ length: clientsAtEach }, () => new Client(place.clientPort, served)),
@@ -41,16 +41,16 @@ export async function crashLeader(cluster: LoadedCluster): Promise<Crash> {
   await leader.kill()
   const timer = setTimeout(
     () => reject(new Error(`${cluster.name}: no service after ${leader.name} was killed`)),
-    patienceMs,
+    timeoutMs,
   )
-  const without = await service
+  const downtime = await service
   clearTimeout(timer)
   await Promise.all(clients.map((client) => client.stop()))
-  return { without, ...(await restart(cluster, leader)) }
+  return { downtime, ...(await restart(cluster, leader)) }
 }
 
-/** Kills a follower, writes so many puts without it, and starts it again. */
-export async function missPuts(cluster: LoadedCluster, puts: number): Promise<Omit<Crash, 'without'>> {
+/** Kills a follower, writes `puts` puts while it is down, and restarts it. */
+export async function missPuts(cluster: LoadedCluster, puts: number): Promise<Omit<Crash, 'downtime'>> {
   const leader = await cluster.leader()
   const follower = cluster.members.find((member) => member !== leader) ?? leader
   await follower.kill()
@@ -58,12 +58,12 @@ export async function missPuts(cluster: LoadedCluster, puts: number): Promise<Om
   return restart(cluster, follower)
 }
 
-/** Starts a member that is not running, with these flags for once. */
+/** Restarts a stopped member, and times its recovery. `flags` apply only to this start. */
 export async function restart(
   cluster: LoadedCluster,
   member: ServerProcess,
   flags: readonly string[] = [],
-): Promise<Omit<Crash, 'without'>> {
+): Promise<Omit<Crash, 'downtime'>> {
   const leader = await cluster.leader()
   const goal = await revisionOf(leader, false)
   const began = performance.now()
@@ -73,9 +73,9 @@ export async function restart(
     try {
       const revision = await revisionOf(member, true)
       serves ??= performance.now() - began
-      if (revision >= goal) return { serves, level: performance.now() - began }
+      if (revision >= goal) return { serves, caughtUp: performance.now() - began }
     } catch (error) {
-      // the member does not listen yet
+      // The member is not listening yet.
       if (!(error instanceof CallFailed)) throw error
     }
     await sleep(5)
@@ -87,14 +87,14 @@ async function revisionOf({ endpoint }: ServerProcess, serializable: boolean): P
   return readRevision(await endpoint.call(paths.range, rangeRequest({ key: 'probe', serializable }), callTimeoutMs))
 }
 
-/** Sends one put after the other to one member until it is stopped. */
+/** Sends sequential puts to one member until it is stopped. */
 class Client {
   private readonly endpoint: Endpoint
-  private readonly served: (askedAt: number) => void
+  private readonly served: (sentAt: number) => void
   private isOver = false
   private readonly running: Promise<void>
 
-  constructor(port: number, served: (askedAt: number) => void) {
+  constructor(port: number, served: (sentAt: number) => void) {
     this.endpoint = new Endpoint(port)
     this.served = served
     this.running = this.run()
@@ -102,12 +102,12 @@ class Client {
 
   private async run(): Promise<void> {
     while (!this.isOver) {
-      const askedAt = performance.now()
+      const sentAt = performance.now()
       try {
         await this.endpoint.call(paths.put, putRequest('probe', 'x'), callTimeoutMs)
-        this.served(askedAt)
+        this.served(sentAt)
       } catch (error) {
-        // no member serves: this is the time that is measured
+        // Calls are expected to fail during the outage that is being measured.
         if (!(error instanceof CallFailed)) throw error
       }
       await sleep(5)

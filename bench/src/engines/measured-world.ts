@@ -8,11 +8,11 @@ import { MemberWorld, type EngineParts } from 'synod/internal/testing'
 export const engineNames = ['raft', 'multi-paxos'] as const
 export type EngineName = (typeof engineNames)[number]
 
-/** What members sent to each other, and what their disks did. */
+/** Counts of peer traffic and disk syncs. */
 export interface Tally {
   frames: number
   bytes: number
-  /** Frames and bytes by kind of message. */
+  /** Frames and bytes by message type. */
   readonly kinds: Map<string, { frames: number; bytes: number }>
   syncs: number
 }
@@ -23,10 +23,10 @@ export interface MeasuredWorldOptions {
   readonly options?: Partial<MemberOptions>
 }
 
-/** A world of either engine: both have the same methods and measure the same things. */
+/** A simulated cluster with either engine. */
 export type AnyWorld = MeasuredWorld<raft.Message, raft.Durable> | MeasuredWorld<multiPaxos.Message, multiPaxos.Durable>
 
-/** Uses the settings of production. The same seed gives both engines the same machines, links and disks. */
+/** Uses production settings. The same seed gives both engines the same machines, links and disks. */
 export function measuredWorld(engine: EngineName, options: MeasuredWorldOptions): AnyWorld {
   switch (engine) {
     case 'raft':
@@ -53,9 +53,9 @@ interface MeasuredEngine<Message, Durable> extends EngineParts<Message, Durable>
 const latency = { kind: 'uniform', min: 0.1, max: 1 } as const
 const syncTime = { kind: 'uniform', min: 0.1, max: 2 } as const
 
-/** Production's members and store over either engine, on virtual machines; counts all that members send. */
+/** Production members and stores on simulated machines, with counters for their traffic. */
 class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, StoreContext> {
-  /** Counts of all members since the last `taken`. */
+  /** Totals for all members since the last `takeTally`. */
   private tally = emptyTally()
 
   constructor({ seed, nodes, options }: MeasuredWorldOptions, engine: MeasuredEngine<Message, Durable>) {
@@ -78,7 +78,7 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
     }
   }
 
-  /** Whether a frame of this many bytes passes. Replace it to let a member miss frames. */
+  /** Decides whether a frame is delivered. Replace it to drop frames. */
   passes: (from: NodeId, to: NodeId, bytes: number) => boolean = () => true
 
   private sent(from: NodeId, to: NodeId, bytes: number, kind: string): boolean {
@@ -101,16 +101,16 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
     const leaders: NodeId[] = []
     const seen = new Set<number>()
     this.onEvent = ({ id, member, halted }) => {
-      const standing = halted === undefined ? member?.status : undefined
-      if (standing?.leading !== true || seen.has(standing.term)) return
-      seen.add(standing.term)
+      const status = halted === undefined ? member?.status : undefined
+      if (status?.leading !== true || seen.has(status.term)) return
+      seen.add(status.term)
       leaders.push(id)
     }
     return leaders
   }
 
-  /** What members sent and wrote since the last call. */
-  taken(): Tally {
+  /** Returns the counts since the last call, and resets them. */
+  takeTally(): Tally {
     const { tally } = this
     this.tally = emptyTally()
     return tally
@@ -125,7 +125,7 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
     this.untilServed()
     this.run(2000)
     const leader = this.leader()
-    if (leader === undefined) throw new Error('a leader that served is gone')
+    if (leader === undefined) throw new Error('the cluster lost its leader after startup')
     return leader
   }
 
@@ -133,7 +133,7 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
   private untilServed(): void {
     let served = false
     for (let tries = 0; !served; tries++) {
-      if (tries > 100) throw new Error('there is no leader, or it serves no client')
+      if (tries > 100) throw new Error('the cluster did not acknowledge any put')
       this.run(10_000, () => this.leader() !== undefined)
       const at = this.leader()
       if (at === undefined) continue
@@ -142,7 +142,7 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
     }
   }
 
-  /** Sends a put to a member, if it runs. `answered` may never be called. */
+  /** Sends a put to a member, if it is running. `answered` may never be called. */
   put(at: NodeId, size: number, answered: (ok: boolean) => void): void {
     this.ask(at, (member) => member.submit(putBytes(size), contextOf(answered)))
   }
@@ -166,15 +166,15 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
   }
 
   /**
-   * One client at each of these members, until `stop` is called: each sends a request, waits for the answer, pauses and
-   * sends the next one.
+   * Starts a client at each of these members, and returns a function that stops them. Each client sends a put, waits
+   * for the response, pauses, and repeats.
    */
-  clients(at: readonly NodeId[], { size, pause }: ClientOptions, served: (askedAt: Milliseconds) => void): () => void {
+  clients(at: readonly NodeId[], { size, pause }: ClientOptions, served: (sentAt: Milliseconds) => void): () => void {
     let isOver = false
     for (const id of at) {
       const ask = (): void => {
         if (isOver) return
-        const askedAt = this.now
+        const sentAt = this.now
         let isSettled = false
         const next = (after: Milliseconds): void => {
           if (isSettled) return
@@ -182,10 +182,10 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
           this.schedule.after(after, ask)
         }
         this.put(id, size, (ok) => {
-          if (ok && !isOver) served(askedAt)
+          if (ok && !isOver) served(sentAt)
           next(pause)
         })
-        this.schedule.after(clientPatience, () => next(0))
+        this.schedule.after(clientTimeout, () => next(0))
       }
       this.schedule.after(0, ask)
     }
@@ -196,13 +196,13 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
 }
 
 export interface ClientOptions {
-  /** Bytes of a value. */
+  /** Value size in bytes. */
   readonly size: number
   readonly pause: Milliseconds
 }
 
-/** After this time without an answer a client sends the request again, perhaps to another member. */
-const clientPatience = 500
+/** A client that gets no response within this time sends its next request. */
+const clientTimeout = 500
 
 function emptyTally(): Tally {
   return { frames: 0, bytes: 0, kinds: new Map(), syncs: 0 }

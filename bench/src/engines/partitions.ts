@@ -9,8 +9,8 @@ export type PartitionCase = (typeof partitionCases)[number]
 export interface Partitioned {
   /** Time without an acknowledged put: the longest, and in total. */
   readonly longest: Milliseconds
-  readonly without: Milliseconds
-  /** The number of members whose own clients got an answer in the last five seconds. */
+  readonly downtime: Milliseconds
+  /** The number of members whose own clients got a response in the last five seconds. */
   readonly served: number
   /** How often a member became leader. */
   readonly elections: number
@@ -19,8 +19,8 @@ export interface Partitioned {
 }
 
 const lastSeconds: Milliseconds = 5000
-const patience = 60_000
-/** A client at each member. Two answers that are no further apart than this count as continuous service. */
+const timeout = 60_000
+/** Each member has a client. Responses at most `service` apart count as continuous service. */
 const client = { size: 256, pause: 20 }
 const service: Milliseconds = 100
 
@@ -35,22 +35,22 @@ export function measurePartition(
   const leader = world.begin()
   const hub = nodes.find((id) => id !== leader) ?? leader
   const answeredAt = new Map<NodeId, Milliseconds>()
-  let [longest, without] = [0, 0]
+  let [longest, downtime] = [0, 0]
   let last: Milliseconds | undefined
-  let askedLast = 0
-  const served = (at: NodeId | undefined, askedAt: Milliseconds): void => {
+  let lastSentAt = 0
+  const served = (at: NodeId | undefined, sentAt: Milliseconds): void => {
     if (at !== undefined) answeredAt.set(at, world.now)
-    askedLast = Math.max(askedLast, askedAt)
+    lastSentAt = Math.max(lastSentAt, sentAt)
     if (last === undefined) return
     const gap = world.now - last
     longest = Math.max(longest, gap)
-    if (gap > service) without += gap
+    if (gap > service) downtime += gap
     last = world.now
   }
-  for (const id of nodes) world.clients([id], client, (askedAt) => served(id, askedAt))
+  for (const id of nodes) world.clients([id], client, (sentAt) => served(id, sentAt))
   world.run(1000)
   if (of === 'constrained election') {
-    // the member misses what is decided meanwhile, but for less time than an election timeout
+    // Make the hub lag, by isolating it for less than an election timeout.
     for (const id of nodes) if (id !== hub) world.sever(hub, id)
     world.run(500)
     world.cut.clear()
@@ -65,8 +65,8 @@ export function measurePartition(
   const healedAt = world.now
   const inTheEnd = [...answeredAt.values()].filter((at) => at > healedAt - lastSeconds).length
   world.cut.clear()
-  if (!world.run(patience, () => askedLast >= healedAt)) throw new Error(`seed ${seed}: no service once healed`)
-  return { longest, without, served: inTheEnd, elections, healed: world.now - healedAt }
+  if (!world.run(timeout, () => lastSentAt >= healedAt)) throw new Error(`seed ${seed}: no service once healed`)
+  return { longest, downtime, served: inTheEnd, elections, healed: world.now - healedAt }
 }
 
 /** The links that are cut, in both directions. `hub` is the member that still reaches a quorum. */
@@ -74,13 +74,13 @@ function cutIn(of: PartitionCase, leader: NodeId, hub: NodeId, nodes: readonly N
   const spokes = nodes.filter((id) => id !== hub)
   const between = pairs(spokes)
   switch (of) {
-    // the leader keeps one link, to the only member that still reaches a quorum
+    // The leader reaches only the hub.
     case 'quorum loss':
       return between
-    // that member reaches the other followers but not the leader, and lags behind all of them
+    // The hub reaches the other followers but not the leader, and lags behind all of them.
     case 'constrained election':
       return [...between, [hub, leader]]
-    // leader - hub - third
+    // The leader and the third member reach only the hub.
     case 'chain':
       return between
   }

@@ -15,14 +15,14 @@ import { crashLeader, missPuts, type Crash } from './crashes.ts'
 import { engineNames } from './measured-world.ts'
 import { quantile, table } from './tables.ts'
 
-/** The extent of measurements with real processes. */
-export interface Effort {
+/** Settings for measurements with real processes. */
+export interface Settings {
   /** The folder for data and logs. */
   readonly folder: string
-  /** Only rows of load whose name contains this text are measured. */
+  /** Only load rows whose name contains this text are measured. */
   readonly rows: string
   readonly rounds: number
-  /** The least duration of each row. */
+  /** Minimum duration of each row. */
   readonly seconds: number
   readonly crashes: number
   /** The number of puts that a follower misses. */
@@ -37,8 +37,8 @@ const allRows = [
   getRow('linearizable', 64, 1),
 ]
 
-/** Tables of measurements with real processes, by name. Each compares both engines in one run, in turns. */
-export const processes: Readonly<Record<string, (effort: Effort) => Promise<string>>> = {
+/** Measurements with real processes, by name. Each alternates between the two engines, and returns a table. */
+export const processes: Readonly<Record<string, (settings: Settings) => Promise<string>>> = {
   load: async ({ folder, rounds, seconds, rows: part }) => {
     const rows = allRows.filter(({ name }) => name.includes(part))
     const results = await measureAll(
@@ -48,7 +48,7 @@ export const processes: Readonly<Record<string, (effort: Effort) => Promise<stri
       async (cluster, of) => cluster.measure(of, seconds),
       columns,
     )
-    const head = '/s, p50 / p99 ms, CPU µs a request (leader + followers)'
+    const head = '/s, p50 / p99 ms, CPU µs per request (leader + followers)'
     return table(
       [
         'load',
@@ -56,7 +56,7 @@ export const processes: Readonly<Record<string, (effort: Effort) => Promise<stri
         `Multi-Paxos: ${head}`,
         'ratio /s (each round)',
         'ratio of CPU (each round)',
-        'foreign',
+        'other processes',
       ],
       rows.map(({ name }) => loadColumns(name, results)),
     )
@@ -64,7 +64,7 @@ export const processes: Readonly<Record<string, (effort: Effort) => Promise<stri
   crashes: async ({ folder, crashes }) => {
     const all = await inTurn(folder, 'crashes', [], crashes, crashLeader)
     return table(
-      ['engine', 'crashes', 'without service: median, p99, worst', 'the killed one serves again', 'and is level'],
+      ['engine', 'crashes', 'without service: median, p99, worst', 'restarted member serves after', 'caught up after'],
       [...all].map(([name, crashed]) =>
         [name, `${crashed.length}`, withoutService(crashed)].concat(restarted(crashed)),
       ),
@@ -74,13 +74,13 @@ export const processes: Readonly<Record<string, (effort: Effort) => Promise<stri
     const lines: string[][] = []
     for (const [by, flags] of [
       ['from the log', []],
-      ['by a snapshot', ['--snapshot-count', '100']],
+      ['from a snapshot', ['--snapshot-count', '100']],
     ] as const) {
       const title = `restarts ${by}`
       const all = await inTurn(folder, title, flags, rounds, async (cluster) => missPuts(cluster, puts))
       for (const [name, recovered] of all) lines.push([`${puts} puts, ${by}`, name, ...restarted(recovered)])
     }
-    return table(['a follower has missed', 'engine', 'serves after: median, worst', 'is level after'], lines)
+    return table(['a follower has missed', 'engine', 'serves after: median, worst', 'caught up after'], lines)
   },
 }
 
@@ -88,7 +88,7 @@ function clusters(folder: string): LoadedCluster[] {
   return engineNames.map((name) => new LoadedCluster(name, withEngine(name), folder))
 }
 
-/** Measures one cluster of each engine in turns, in reverse order every second time. */
+/** Measures one cluster of each engine in turn, in alternating order. */
 async function inTurn<T>(
   folder: string,
   title: string,
@@ -111,12 +111,12 @@ async function inTurn<T>(
 }
 
 function withoutService(all: readonly Crash[]): string {
-  const times = all.map(({ without }) => without)
+  const times = all.map(({ downtime }) => downtime)
   return `${[0.5, 0.99, 1].map((q) => quantile(times, q).toFixed(0)).join(', ')} ms`
 }
 
-function restarted(all: readonly Omit<Crash, 'without'>[]): string[] {
-  return (['serves', 'level'] as const).map((field) => {
+function restarted(all: readonly Omit<Crash, 'downtime'>[]): string[] {
+  return (['serves', 'caughtUp'] as const).map((field) => {
     const times = all.map((one) => one[field])
     return `${[0.5, 1].map((q) => quantile(times, q).toFixed(0)).join(', ')} ms`
   })
@@ -128,13 +128,13 @@ function loadColumns(name: string, results: Results): string[] {
     const ratios = (paxos ?? []).map((one, round) => of(one) / of(raft?.[round] ?? one))
     return `${median(ratios).toFixed(2)} (${ratios.map((ratio) => ratio.toFixed(2)).join(', ')})`
   }
-  const foreign = [raft, paxos].map((rounds) => percent(medians(rounds)?.foreign ?? Number.NaN)).join(', ')
+  const otherCpuShare = [raft, paxos].map((rounds) => percent(medians(rounds)?.otherCpuShare ?? Number.NaN)).join(', ')
   return [
     name,
     columns(medians(raft)),
     columns(medians(paxos)),
     spread(({ perSecond }) => perSecond),
     spread(({ cpu }) => total(cpu)),
-    foreign,
+    otherCpuShare,
   ]
 }

@@ -4,31 +4,31 @@ import { processes } from './processes.ts'
 import { simulated } from './simulated.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 
-const usage = `Raft and Multi-Paxos behind one server: same load, same faults, in turn. docs/concepts/engines.md says what follows from it.
+const usage = `Compares Raft and Multi-Paxos in the same server, under the same load and faults. See docs/concepts/engines.md.
 
   npm run bench -- raft-vs-multi-paxos
 
-Simulated worlds, in which everything is exact and the same seed draws the same machines for both:
-  cost          messages, bytes and syncs of each operation
-  outages       time without service after the leader's death; what an election says
+Deterministic simulations, with the same seeds for both engines:
+  cost          messages, bytes and syncs per operation
+  outages       downtime and election traffic after a leader crash
   partitions    quorum loss, constrained election, chain
-  laggards      a member that has missed something
-  repairs       a member that cannot read a record of its journal
-  changes       a voter is exchanged under load
+  laggards      catch-up of a lagging member
+  repairs       repair of a damaged journal record
+  changes       replacement of a voter under load
 
-Three-node clusters of processes on this machine:
+Three-member clusters of real processes:
   load          h2load at the leader
-  crashes       kill -9 of the leader, again and again
-  restarts      a follower that has missed puts
+  crashes       repeated kill -9 of the leader
+  restarts      restart of a follower that has missed puts
 
-  --only NAMES     of these, with commas between them
-  --seeds N        how many worlds; a twentieth of them where each takes long (default 400)
-  --operations N   in each world whose cost is counted (default 2000)
-  --rows TEXT      of load, those whose name contains it, such as "put" or "c64"
-  --rounds N       of load and restarts (default 5)
-  --seconds N      how long each row of load takes, at least (default 4)
-  --crashes N      of each engine (default 20)
-  --puts N         that a follower misses (default 200000)
+  --only A,B       run only these measurements
+  --seeds N        number of seeds; slow simulations use a twentieth of them (default 400)
+  --operations N   number of operations per row of cost (default 2000)
+  --rows TEXT      only load rows whose name contains TEXT, such as "put" or "c64"
+  --rounds N       number of rounds of load and restarts (default 5)
+  --seconds N      minimum duration of each load row (default 4)
+  --crashes N      number of crashes per engine (default 20)
+  --puts N         number of puts that the follower misses (default 200000)
 `
 
 const defaults = {
@@ -61,7 +61,7 @@ async function run({ names, numbers, rows }: Chosen): Promise<number> {
 interface Chosen {
   readonly names: readonly string[]
   readonly numbers: Numbers
-  /** Only rows of load whose name contains this text are measured. */
+  /** Only load rows whose name contains this text are measured. */
   readonly rows: string
 }
 
@@ -75,6 +75,6 @@ function read(args: string[]): Chosen {
   }
   const names = given['only']?.split(',') ?? allNames
   const unknown = names.find((name) => !allNames.includes(name))
-  if (unknown !== undefined) throw new WrongOption(`--only names ${unknown}: there are ${allNames.join(', ')}`)
+  if (unknown !== undefined) throw new WrongOption(`--only names ${unknown}: expected one of ${allNames.join(', ')}`)
   return { names, numbers, rows: given['rows'] ?? '' }
 }

@@ -12,42 +12,42 @@ import { crashLeader } from './crashes.ts'
 import { quantile, table } from './tables.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 
-const usage = `What it costs that one of four members may lie: four members with PBFT beside three with Raft, in turn.
+const usage = `Measures the cost of Byzantine fault tolerance: four PBFT members against three Raft members.
 
   npm run bench -- raft-vs-pbft
 
-  --rows TEXT      such as "put c64" or "crashes": only rows whose name contains it (default: all)
-  --rounds N       of the load (default 3)
-  --seconds N      how long each row takes, at least (default 4)
-  --crashes N      of the leader of each cluster (default 10)
+  --rows TEXT      only rows whose name contains TEXT, such as "put c64" or "crashes" (default: all)
+  --rounds N       number of rounds of load (default 3)
+  --seconds N      minimum duration of each row (default 4)
+  --crashes N      number of leader crashes per cluster (default 10)
 `
 
-interface Effort {
+interface Settings {
   readonly rows: string
   readonly rounds: number
   readonly seconds: number
   readonly crashes: number
 }
 
-/** The loads, and the least share of Raft's requests a second that PBFT should reach. */
+/** The loads, each with PBFT's target throughput as a fraction of Raft's. */
 const rows = [
-  { row: putRow(1, 1), bar: 0.15 },
-  { row: putRow(64, 1), bar: 0.35 },
-  { row: putRow(8, 32), bar: 0.5 },
-  { row: putRow(100, 10), bar: 0.6 },
-  { row: getRow('linearizable', 64, 1), bar: 0.6 },
+  { row: putRow(1, 1), target: 0.15 },
+  { row: putRow(64, 1), target: 0.35 },
+  { row: putRow(8, 32), target: 0.5 },
+  { row: putRow(100, 10), target: 0.6 },
+  { row: getRow('linearizable', 64, 1), target: 0.6 },
 ]
 /** With PBFT, a single client completes only a few hundred requests per second, so its rows are shorter. */
 const singleClientMin = 1000
-const withOneSilent = { row: putRow(64, 1), bar: 0.9 }
-const besideAll = `PBFT ${withOneSilent.row.name}`
+const withOneSilent = { row: putRow(64, 1), target: 0.9 }
+const healthyBaseline = `PBFT ${withOneSilent.row.name}`
 
 /** Returns the exit code. */
 export async function main(args: string[]): Promise<number> {
   return runProgram({ name: 'bench raft-vs-pbft', usage, read, run }, args)
 }
 
-function read(args: string[]): Effort {
+function read(args: string[]): Settings {
   const given: Readonly<Record<string, string | undefined>> = readOptions(args, {
     rows: { type: 'string' },
     rounds: { type: 'string' },
@@ -66,9 +66,9 @@ function read(args: string[]): Effort {
   }
 }
 
-async function run(effort: Effort): Promise<number> {
+async function run(settings: Settings): Promise<number> {
   const folder = scratchFolder()
-  console.log(`> ${conditions(folder)}; ${JSON.stringify(effort)}`)
+  console.log(`> ${conditions(folder)}; ${JSON.stringify(settings)}`)
   // Each cluster is the smallest that tolerates one faulty member.
   const raft = new LoadedCluster('Raft', withEngine('raft'), folder, { singleClientMin })
   const pbft = new LoadedCluster('PBFT', withEngine('pbft'), folder, {
@@ -77,9 +77,9 @@ async function run(effort: Effort): Promise<number> {
     quotaBytes: budgetLimits.storeBytes,
     environment: createSigningKeys(mkdtempSync(join(folder, 'keys-')), ['n1', 'n2', 'n3', 'n4']),
   })
-  const chosen = rows.filter(({ row }) => row.name.includes(effort.rows))
-  if (chosen.length > 0) console.log(`\n${await measureLoad(raft, pbft, chosen, effort)}`)
-  if ('crashes'.includes(effort.rows)) console.log(`\n${await measureCrashes(raft, pbft, effort.crashes)}`)
+  const chosen = rows.filter(({ row }) => row.name.includes(settings.rows))
+  if (chosen.length > 0) console.log(`\n${await measureLoad(raft, pbft, chosen, settings)}`)
+  if ('crashes'.includes(settings.rows)) console.log(`\n${await measureCrashes(raft, pbft, settings.crashes)}`)
   return 0
 }
 
@@ -87,7 +87,7 @@ async function measureLoad(
   raft: LoadedCluster,
   pbft: LoadedCluster,
   chosen: typeof rows,
-  { rounds, seconds }: Effort,
+  { rounds, seconds }: Settings,
 ): Promise<string> {
   const isSilentChosen = chosen.some(({ row }) => row.name === withOneSilent.row.name)
   const results = new Map<string, Measured[]>()
@@ -107,19 +107,19 @@ async function measureLoad(
     }
     for (const cluster of order) await cluster.stop()
   }
-  const line = (title: string, own: string, beside: string, bar: number): string[] => {
+  const line = (title: string, own: string, beside: string, target: number): string[] => {
     const [some, others] = [results.get(own) ?? [], results.get(beside) ?? []]
     const ratios = some.map((one, i) => one.perSecond / (others[i] ?? one).perSecond)
     const costs = some.map((one, i) => total(one.cpu) / total((others[i] ?? one).cpu))
     const shown = [ratios, costs].map((all) => median(all).toFixed(2))
-    return [title, columns(medians(others)), columns(medians(some)), ...shown, String(bar)]
+    return [title, columns(medians(others)), columns(medians(some)), ...shown, String(target)]
   }
   return table(
-    ['load', 'beside', 'PBFT', 'ratio /s', 'ratio of CPU', 'at least'],
+    ['load', 'baseline', 'PBFT', 'ratio /s', 'ratio of CPU', 'at least'],
     [
-      ...chosen.map(({ row, bar }) => line(row.name, `PBFT ${row.name}`, `Raft ${row.name}`, bar)),
+      ...chosen.map(({ row, target }) => line(row.name, `PBFT ${row.name}`, `Raft ${row.name}`, target)),
       ...(isSilentChosen
-        ? [line(`${silentTitle}, beside PBFT with all`, `PBFT ${silentTitle}`, besideAll, withOneSilent.bar)]
+        ? [line(`${silentTitle}, against healthy PBFT`, `PBFT ${silentTitle}`, healthyBaseline, withOneSilent.target)]
         : []),
     ],
   )
@@ -133,9 +133,9 @@ async function measureCrashes(raft: LoadedCluster, pbft: LoadedCluster, crashes:
   for (const cluster of both) await cluster.start('crashes')
   for (let time = 0; time < crashes; time++) {
     for (const cluster of time % 2 === 0 ? both : both.toReversed()) {
-      const { without } = await crashLeader(cluster)
-      times.get(cluster)?.push(without)
-      console.error(`${cluster.name}: ${without.toFixed(0)} ms without service`)
+      const { downtime } = await crashLeader(cluster)
+      times.get(cluster)?.push(downtime)
+      console.error(`${cluster.name}: ${downtime.toFixed(0)} ms without service`)
     }
   }
   for (const cluster of both) await cluster.stop()

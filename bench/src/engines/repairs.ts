@@ -15,14 +15,14 @@ export const repairCases: readonly RepairCase[] = [
 ]
 
 export interface Repaired {
-  /** The time from its start until it is repaired and has caught up; undefined: it does not while the others are down. */
+  /** Time from the restart until the member is repaired and caught up, or undefined if that never happens. */
   readonly took: Milliseconds | undefined
   readonly bytes: number
 }
 
-const patience = 20_000
+const timeout = 20_000
 const client = { size: 256, pause: 10 }
-/** they fill about three times as many bytes of the journal, so many readable records follow the damage */
+/** These commands fill about three times `damagedAt` bytes, so many readable records follow the damage. */
 const commands = 500
 const damagedAt = 64 * 1024
 
@@ -33,7 +33,7 @@ export function measureRepair(engine: EngineName, { down }: RepairCase, seed: nu
   const [damaged = leader, ...others] = nodes.filter((id) => id !== leader)
   let answered = 0
   world.clients([leader], client, () => void answered++)
-  if (!world.run(100 * commands, () => answered >= commands)) throw new Error(`seed ${seed}: the load did not go on`)
+  if (!world.run(100 * commands, () => answered >= commands)) throw new Error(`seed ${seed}: the puts stalled`)
   world.kill(damaged)
   for (const id of others.slice(0, down)) world.kill(id)
   world.node(damaged).disk.corrupt('journal-0000000001', damagedAt, 1)
@@ -46,7 +46,7 @@ export function measureRepair(engine: EngineName, { down }: RepairCase, seed: nu
   }
   const began = world.now
   world.start(damaged)
-  if (!world.run(patience, () => isRepairing() === true)) throw new Error(`seed ${seed}: no damage was noticed`)
-  const isWhole = world.run(patience, () => isRepairing() === false && (world.member(damaged)?.applied ?? 0) >= goal)
-  return { took: isWhole ? world.now - began : undefined, bytes }
+  if (!world.run(timeout, () => isRepairing() === true)) throw new Error(`seed ${seed}: no damage was noticed`)
+  const isRepaired = world.run(timeout, () => isRepairing() === false && (world.member(damaged)?.applied ?? 0) >= goal)
+  return { took: isRepaired ? world.now - began : undefined, bytes }
 }

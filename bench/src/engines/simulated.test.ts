@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { costCases, measureCost } from './cost.ts'
 import { changeCases, measureChange } from './changes.ts'
-import { laggardCases, measureRecovery } from './laggards.ts'
+import { catchUpCases, measureRecovery } from './laggards.ts'
 import { engineNames } from './measured-world.ts'
 import { measureOutage, outageCases } from './outages.ts'
 import { measurePartition } from './partitions.ts'
@@ -23,21 +23,21 @@ thorough('a member that lags behind is never elected by Raft, and learns before 
   const behind = outageCases.find(({ laggedFor }) => laggedFor > 0)
   if (behind === undefined) throw new Error('there is such a case')
   const leads = engineNames.map((engine) =>
-    Array.from({ length: 8 }, (_, i) => measureOutage(engine, behind, i + 1).laggardLeads),
+    Array.from({ length: 8 }, (_, i) => measureOutage(engine, behind, i + 1).laggingMemberLeads),
   )
   expect(leads[0]).not.toContain(true)
   expect(leads[1]).toContain(true)
 })
 
 describe.each(engineNames)('%s', (engine) => {
-  test.each(laggardCases.filter(({ missed }) => missed < 1000))('brings up to date who $name', (of) => {
+  test.each(catchUpCases.filter(({ missed }) => missed < 1000))('brings up to date who $name', (of) => {
     expect(measureRecovery(engine, of, 1).took).toBeLessThan(1000)
   })
 
   test.each(changeCases)('exchanges %s under load', (of) => {
-    const { answered, over, without } = measureChange(engine, of, 1)
+    const { answered, over, downtime } = measureChange(engine, of, 1)
     expect(over).toBeGreaterThanOrEqual(answered)
-    expect(without).toBeLessThan(1000)
+    expect(downtime).toBeLessThan(1000)
   })
 })
 

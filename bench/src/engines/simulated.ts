@@ -1,6 +1,6 @@
 import { changeCases, measureChange } from './changes.ts'
 import { costCases, measureCost, type Cost } from './cost.ts'
-import { laggardCases, measureRecovery } from './laggards.ts'
+import { catchUpCases, measureRecovery } from './laggards.ts'
 import { engineNames } from './measured-world.ts'
 import { measureOutage, outageCases } from './outages.ts'
 import { measurePartition, partitionCases } from './partitions.ts'
@@ -30,13 +30,13 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
       outageCases.flatMap((of) =>
         engineNames.map((engine) => {
           const all = each(of.size > 4096 ? fewer(seeds) : seeds, (seed) => measureOutage(engine, of, seed))
-          const laggard = all.filter(({ laggardLeads }) => laggardLeads).length
+          const lagging = all.filter(({ laggingMemberLeads }) => laggingMemberLeads).length
           return [
             of.name,
             engine,
-            `${quantiles(all.map(({ without }) => without))} ms of ${all.length}`,
+            `${quantiles(all.map(({ downtime }) => downtime))} ms of ${all.length}`,
             mean(all.map(({ terms }) => terms)).toFixed(2),
-            of.laggedFor > 0 ? `${((100 * laggard) / all.length).toFixed(0)} %` : '',
+            of.laggedFor > 0 ? `${((100 * lagging) / all.length).toFixed(0)} %` : '',
             `${mean(all.map(({ electionFrames }) => electionFrames)).toFixed(1)}, ${mean(all.map(({ electionBytes }) => electionBytes)).toFixed(0)}`,
           ]
         }),
@@ -69,7 +69,7 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
   laggards: ({ seeds }) =>
     table(
       ['laggard', 'engine', 'until level: median, worst', 'frames', 'bytes'],
-      laggardCases.flatMap((of) =>
+      catchUpCases.flatMap((of) =>
         engineNames.map((engine) => {
           const all = each(fewer(seeds), (seed) => measureRecovery(engine, of, seed))
           return [
@@ -126,7 +126,7 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
             engine,
             `${worst(all.map(({ answered }) => answered))} ms`,
             `${worst(all.map(({ over }) => over))} ms`,
-            `${worst(all.map(({ without }) => without))} ms`,
+            `${worst(all.map(({ downtime }) => downtime))} ms`,
             mean(all.map(({ frames }) => frames)).toFixed(0),
           ]
         }),

@@ -82,7 +82,7 @@ function watchAll({ place }: ServerProcess, onEvents: (bytes: number) => void): 
   return channel
 }
 
-/** Guarded updates of watched objects, beside gets, lists and compactions. Then everything is deleted. */
+/** Conditional updates of watched objects, mixed with gets, lists and compactions. Then everything is deleted. */
 export async function kubernetes(members: Members): Promise<Figure[]> {
   const servers = new ApiServers(members)
   const resident = (): number => Math.max(...members.map(({ pid }) => residentBytes(pid))) / 2 ** 20

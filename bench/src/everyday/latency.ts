@@ -18,7 +18,7 @@ export async function latency([leader]: Members): Promise<Figure[]> {
     times.push(performance.now() - began)
   })
   return [
-    { name: `Median put at ${perSecond} requests a second, ms`, value: median(puts), target: { atMost: 1 } },
-    { name: `Median get at ${perSecond} requests a second, ms`, value: median(gets), target: { atMost: 1 } },
+    { name: `Median put at ${perSecond} requests per second, ms`, value: median(puts), target: { atMost: 1 } },
+    { name: `Median get at ${perSecond} requests per second, ms`, value: median(gets), target: { atMost: 1 } },
   ]
 }

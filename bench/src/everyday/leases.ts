@@ -23,9 +23,9 @@ export async function leases([, follower]: Members): Promise<Figure[]> {
   const [many, one, asked] = [await rate(clientsMax, renew), await rate(1, renew), await rate(1, askTime)]
   channel.close()
   return [
-    { name: 'Renewals a second at a follower, 1 client', value: one, target: { atLeast: 1 } },
-    { name: `Renewals a second at a follower, ${clientsMax} clients`, value: many, target: { atLeast: 1.5 } },
-    { name: '`TimeToLive` a second at a follower, 1 client', value: asked, target: { atLeast: 1 } },
+    { name: 'Renewals per second at a follower, 1 client', value: one, target: { atLeast: 1 } },
+    { name: `Renewals per second at a follower, ${clientsMax} clients`, value: many, target: { atLeast: 1.5 } },
+    { name: '`TimeToLive` per second at a follower, 1 client', value: asked, target: { atLeast: 1 } },
   ]
 }
 

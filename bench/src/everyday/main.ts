@@ -42,15 +42,15 @@ function read(args: string[]): Options {
   })
   const only = values.only.split(',')
   const unknown = only.find((name) => !workloads.has(name))
-  if (unknown !== undefined) throw new WrongOption(`--only names ${unknown}: there are ${names.join(', ')}`)
+  if (unknown !== undefined) throw new WrongOption(`--only names ${unknown}: expected one of ${names.join(', ')}`)
   return { only, rounds: wholeNumber('--rounds', values.rounds), etcd: findEtcd(values.etcd).path }
 }
 
 async function run(options: Options): Promise<number> {
   const folder = scratchFolder()
-  const make = { requestsMin: 0 }
-  const theirs = new LoadedCluster('etcd', etcd(options.etcd), folder, make)
-  const ours = new LoadedCluster('synod', synod, folder, make)
+  const clusterOptions = { requestsMin: 0 }
+  const theirs = new LoadedCluster('etcd', etcd(options.etcd), folder, clusterOptions)
+  const ours = new LoadedCluster('synod', synod, folder, clusterOptions)
   const figures = new Map([theirs, ours].map((cluster): [LoadedCluster, Figure[]] => [cluster, []]))
   for (let round = 1; round <= options.rounds; round++)
     for (const cluster of round % 2 === 1 ? [theirs, ours] : [ours, theirs])

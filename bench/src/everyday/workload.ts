@@ -17,15 +17,15 @@ export type Members = readonly [ServerProcess, ServerProcess, ServerProcess]
 
 export type Workload = (members: Members) => Promise<Figure[]>
 
-/** Each client repeats its call, one at a time, while `goesOn` holds. Returns the number of calls. */
+/** Each client repeats its call, one at a time, while `shouldContinue` holds. Returns the number of calls. */
 export async function repeated(
   clients: number,
-  goesOn: (started: number) => boolean,
+  shouldContinue: (started: number) => boolean,
   call: (client: number, n: number) => Promise<unknown>,
 ): Promise<number> {
   let started = 0
   const run = async (client: number): Promise<void> => {
-    while (goesOn(started)) await call(client, started++)
+    while (shouldContinue(started)) await call(client, started++)
   }
   await Promise.all(Array.from({ length: clients }, async (_, client) => run(client)))
   return started

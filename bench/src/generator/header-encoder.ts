@@ -2,7 +2,7 @@
 interface Constant {
   readonly bytes: Buffer
   readonly size: number
-  /** The number of its insertion into the dynamic table; 0: not inserted yet. */
+  /** The sequence number of its insertion into the dynamic table, or 0 before the first one. */
   at: number
 }
 
@@ -13,9 +13,9 @@ const timeoutName = Buffer.from('grpc-timeout')
 const timeoutLength = 8
 
 /**
- * Encodes headers like gRPC's Go client (HPACK, RFC 7541, without Huffman). Every field goes into the dynamic table,
- * also `grpc-timeout`, which changes with each request. So no two blocks are equal, and the constant fields leave the
- * table now and then. Writes into the caller's buffer and keeps no strings: it must cost less than what it measures.
+ * Encodes headers like gRPC's Go client (HPACK, RFC 7541, without Huffman coding). Every field goes into the dynamic
+ * table, including `grpc-timeout`, which changes with each request. No two blocks are equal, and the constant fields
+ * are periodically evicted. To stay cheaper than the server, it writes into the caller's buffer and creates no strings.
  */
 export class HeaderEncoder {
   private readonly constants: readonly Constant[]
@@ -37,7 +37,7 @@ export class HeaderEncoder {
   /** Writes the block of the next request at `at` and returns its end. The timeout has seven digits, in microseconds. */
   write(out: Buffer, at: number, timeoutUs: number): number {
     this.at = at
-    out[this.at++] = 0x83 // :method POST, as RFC 7541's static table has it
+    out[this.at++] = 0x83 // :method POST, from RFC 7541's static table
     out[this.at++] = 0x86 // :scheme http
     for (const constant of this.constants) {
       if (constant.at > this.evicted) {
@@ -103,6 +103,6 @@ export class HeaderEncoder {
 }
 
 function text(string: string): Buffer {
-  if (string.length > 126) throw new Error(`a header of ${string.length} bytes is longer than this encoder writes`)
+  if (string.length > 126) throw new Error(`a header of ${string.length} bytes is too long for this encoder`)
   return Buffer.concat([Buffer.from([string.length]), Buffer.from(string)])
 }

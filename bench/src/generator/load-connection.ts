@@ -3,10 +3,10 @@ import { HeaderEncoder } from './header-encoder.ts'
 
 /** Shared by all connections. */
 export interface LoadSource {
-  /** Writes the body of the next request and returns its end; undefined: there are no more requests. */
+  /** Writes the next request body. Returns its end offset, or undefined if there are no more requests. */
   body(out: Buffer, at: number): number | undefined
   timeoutUs(): number
-  answered(ms: number, isWhole: boolean): void
+  completed(ms: number, hasMessage: boolean): void
 }
 
 const frameHead = 9
@@ -18,10 +18,7 @@ const maxConcurrentStreams = 3
 const settingBytes = 6
 const blockBytesMax = 512
 
-/**
- * A connection that keeps a number of calls in flight. Of an answer it reads only whether there is a message, and the
- * end.
- */
+/** A connection that keeps calls in flight. It checks only that each response has a message, and when it ends. */
 export class LoadConnection {
   private readonly socket: Duplex
   private readonly source: LoadSource
@@ -42,8 +39,8 @@ export class LoadConnection {
    */
   private streamsMax = 0
   /** For each call that waits for the server's window or for a stream, the time at which it was due. */
-  private readonly owed: number[] = []
-  private again = false
+  private readonly queuedAt: number[] = []
+  private isClosedLoop = false
   dataBytes = 0
   failure: string | undefined
 
@@ -73,37 +70,37 @@ export class LoadConnection {
     this.frame(6, settings, 0, 0)
     this.end = this.out.writeUInt16BE(4, this.end) // INITIAL_WINDOW_SIZE
     this.end = this.out.writeUInt32BE(window, this.end)
-    this.widen(window)
+    this.growWindow(window)
     this.send()
-    socket.on('data', (bytes: Buffer) => this.hear(bytes))
+    socket.on('data', (bytes: Buffer) => this.receive(bytes))
   }
 
-  /** Closed loop: keeps `count` calls in flight; each answer starts the next call. */
+  /** Starts a closed loop with `streams` calls in flight. Each response starts the next call. */
   begin(): void {
-    this.again = true
+    this.isClosedLoop = true
     this.call(this.streams)
   }
 
   /** Starts `count` more calls, as soon as the server allows it. Their latency counts from now, including this wait. */
   call(count: number): void {
     const now = performance.now()
-    for (let i = 0; i < count; i++) this.owed.push(now)
-    this.ask()
+    for (let i = 0; i < count; i++) this.queuedAt.push(now)
+    this.startQueued()
     this.send()
   }
 
-  private ask(): void {
+  private startQueued(): void {
     while (this.sendWindow >= this.bodyBytesMax && this.began.size < this.streamsMax) {
-      const due = this.owed.shift()
+      const due = this.queuedAt.shift()
       if (due === undefined) return
       this.reserve(2 * frameHead + blockBytesMax + this.bodyBytesMax)
       const { out } = this
       const head = this.end
       const body = head + frameHead + blockBytesMax
-      // the body first, into a place of its own: without a body there is no call
+      // Write the body first, past the space for the headers, because there may be no request left.
       const bodyEnd = this.source.body(out, body)
       if (bodyEnd === undefined) {
-        this.owed.length = 0
+        this.queuedAt.length = 0
         return
       }
       const id = this.nextId
@@ -120,30 +117,30 @@ export class LoadConnection {
     }
   }
 
-  private hear(bytes: Buffer): void {
+  private receive(bytes: Buffer): void {
     const all = this.rest.length === 0 ? bytes : Buffer.concat([this.rest, bytes])
     let at = 0
     while (all.length - at >= frameHead) {
       const length = all.readUIntBE(at, 3)
       if (all.length - at < frameHead + length) break
-      this.take(all[at + 3] ?? 0, all[at + 4] ?? 0, all.readUInt32BE(at + 5), all, at + frameHead, length)
+      this.onFrame(all[at + 3] ?? 0, all[at + 4] ?? 0, all.readUInt32BE(at + 5), all, at + frameHead, length)
       at += frameHead + length
     }
     this.rest = at === all.length ? Buffer.alloc(0) : all.subarray(at)
-    this.ask()
+    this.startQueued()
     this.send()
   }
 
-  private take(type: number, flags: number, id: number, bytes: Buffer, at: number, length: number): void {
+  private onFrame(type: number, flags: number, id: number, bytes: Buffer, at: number, length: number): void {
     if (type === data) this.message(id, length)
-    if ((type === data || type === headers) && (flags & endStream) !== 0) return this.over(id)
-    if (type === rstStream) return this.over(id)
+    if ((type === data || type === headers) && (flags & endStream) !== 0) return this.finishCall(id)
+    if (type === rstStream) return this.finishCall(id)
     if (type === windowUpdate && id === 0) this.sendWindow += bytes.readUInt32BE(at)
     if (type === settings && (flags & ack) === 0) {
-      this.obey(bytes.subarray(at, at + length))
+      this.applySettings(bytes.subarray(at, at + length))
       this.frame(0, settings, ack, 0)
     }
-    if (type === goAway) this.failure = `the server went away: HTTP/2 error ${bytes.readUInt32BE(at + 4)}`
+    if (type === goAway) this.failure = `the server sent GOAWAY with HTTP/2 error ${bytes.readUInt32BE(at + 4)}`
     if (type === ping && (flags & ack) === 0) {
       this.frame(length, ping, ack, 0)
       this.reserve(length)
@@ -151,8 +148,8 @@ export class LoadConnection {
     }
   }
 
-  /** a server that names no limit has none (RFC 9113, §6.5.2) */
-  private obey(list: Buffer): void {
+  /** Streams are unlimited unless the server sets a limit (RFC 9113, §6.5.2). */
+  private applySettings(list: Buffer): void {
     if (this.streamsMax === 0) this.streamsMax = Number.POSITIVE_INFINITY
     for (let at = 0; at < list.length; at += settingBytes) {
       if (list.readUInt16BE(at) === maxConcurrentStreams) this.streamsMax = list.readUInt32BE(at + 2)
@@ -165,20 +162,20 @@ export class LoadConnection {
     const began = this.began.get(id)
     if (began !== undefined && began > 0 && length > 0) this.began.set(id, -began)
     if (this.unreported < window / 4) return
-    this.widen(this.unreported)
+    this.growWindow(this.unreported)
     this.unreported = 0
   }
 
-  private over(id: number): void {
+  private finishCall(id: number): void {
     const began = this.began.get(id)
     if (began === undefined) return
     this.began.delete(id)
     const now = performance.now()
-    this.source.answered(now - Math.abs(began), began < 0)
-    if (this.again) this.owed.push(now)
+    this.source.completed(now - Math.abs(began), began < 0)
+    if (this.isClosedLoop) this.queuedAt.push(now)
   }
 
-  private widen(by: number): void {
+  private growWindow(by: number): void {
     this.frame(4, windowUpdate, 0, 0)
     this.end = this.out.writeUInt32BE(by, this.end)
   }
@@ -198,11 +195,11 @@ export class LoadConnection {
     this.out = larger
   }
 
-  /** Writes everything that one read caused in one go. */
+  /** Sends all buffered frames in one write. */
   private send(): void {
     if (this.end === 0) return
     this.socket.write(this.out.subarray(0, this.end))
-    // the kernel still needs the bytes that it has not taken yet
+    // The socket still references the buffer, so it cannot be reused.
     if (this.socket.writableLength > 0) this.out = Buffer.alloc(this.out.length)
     this.end = 0
   }

@@ -5,26 +5,26 @@ import { connect as connectTls } from 'node:tls'
 import { LoadConnection, type LoadSource } from './load-connection.ts'
 import type { Call, GeneratorPlan, GeneratorResult } from './plan.ts'
 
-/** Runs in a process of its own, so that it shares no thread with what it measures. */
+/** Runs in a separate process, so that it shares no thread with the system under test. */
 async function run(plan: GeneratorPlan): Promise<GeneratorResult> {
   const bodies = bodiesOf(plan)
   const latencies = new Float64Array(plan.requests)
   const calls: Call[] = []
-  let [asked, answered, failed, requests] = [0, 0, 0, plan.requests]
+  let [sent, completed, failed, requests] = [0, 0, 0, plan.requests]
   let finished: (() => void) | undefined
   const source: LoadSource = {
     body: (out, at) => {
-      if (asked === requests) return undefined
-      asked++
+      if (sent === requests) return undefined
+      sent++
       return bodies.write(out, at)
     },
-    // between 4.1 and 5 seconds, and rarely the same twice in a row
-    timeoutUs: () => 4_100_000 + ((asked * 7919) % 900_000),
-    answered: (ms, isWhole) => {
-      latencies[answered++] = ms
+    // Between 4.1 and 5 seconds, and different for consecutive requests.
+    timeoutUs: () => 4_100_000 + ((sent * 7919) % 900_000),
+    completed: (ms, hasMessage) => {
+      latencies[completed++] = ms
       if (plan.openEnded === true) calls.push({ at: performance.timeOrigin + performance.now() - ms, took: ms })
-      if (!isWhole) failed++
-      if (answered === requests) finished?.()
+      if (!hasMessage) failed++
+      if (completed === requests) finished?.()
     },
   }
   const connections: LoadConnection[] = []
@@ -34,10 +34,10 @@ async function run(plan: GeneratorPlan): Promise<GeneratorResult> {
     streams: plan.streams,
     bodyBytesMax: bodies.length,
   }
-  let lost: (why: string) => void = () => {}
-  const over = new Promise<void>((resolve, reject) => {
+  let lost: (reason: string) => void = () => {}
+  const done = new Promise<void>((resolve, reject) => {
     finished = resolve
-    lost = (why) => reject(new Error(why))
+    lost = (reason) => reject(new Error(reason))
   })
   for (let i = 0; i < plan.connections; i++) {
     const socket = await connected(plan, lost)
@@ -51,19 +51,19 @@ async function run(plan: GeneratorPlan): Promise<GeneratorResult> {
   else callAtRate(connections, plan.rate, plan.requests)
   if (plan.openEnded === true) {
     const end = (): void => {
-      requests = asked
-      if (answered === requests) finished?.()
+      requests = sent
+      if (completed === requests) finished?.()
     }
     process.stdin.on('end', end).resume()
   }
-  await over
+  await done
   const seconds = (performance.now() - began) / 1000
   const { user, system } = process.cpuUsage(cpuBefore)
-  const sorted = latencies.subarray(0, answered).toSorted()
+  const sorted = latencies.subarray(0, completed).toSorted()
   return {
-    requestsPerSecond: answered / seconds,
-    p50Ms: sorted[Math.floor(0.5 * answered)] ?? Number.NaN,
-    p99Ms: sorted[Math.floor(0.99 * answered)] ?? Number.NaN,
+    requestsPerSecond: completed / seconds,
+    p50Ms: sorted[Math.floor(0.5 * completed)] ?? Number.NaN,
+    p99Ms: sorted[Math.floor(0.99 * completed)] ?? Number.NaN,
     dataBytes: connections.reduce((sum, one) => sum + one.dataBytes, 0),
     cpuUs: user + system,
     failed,
@@ -82,7 +82,7 @@ function callAtRate(connections: readonly LoadConnection[], rate: number, reques
   }, 1)
 }
 
-async function connected({ port, authority }: GeneratorPlan, lost: (why: string) => void): Promise<Duplex> {
+async function connected({ port, authority }: GeneratorPlan, lost: (reason: string) => void): Promise<Duplex> {
   return new Promise((resolve) => {
     const socket =
       authority === undefined
@@ -114,18 +114,18 @@ function bodiesOf({ operation, keys, keyBytes = 8, firstKey, valueBytes, seed }:
     length: template.length,
     write(out, at) {
       out.set(template, at)
-      // a linear congruential generator: its upper bits are random enough for keys
+      // The upper bits of a linear congruential generator are random enough for keys.
       state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
       const number = next === undefined ? Math.floor((state / 2 ** 32) * keys) : next++
       writeDigits(out, at + keyEnd, number)
-      // an odd factor gives each number of 32 bits another one
+      // Multiplying by an odd number permutes the 32-bit integers.
       if (keyBytes === 20) writeDigits(out, at + keyEnd - 10, Math.imul(number, 2_654_435_761) >>> 0)
       return at + template.length
     },
   }
 }
 
-/** Over zeros, which stay where the number has no more digits. */
+/** Writes a decimal number that ends at `end`. The buffer already holds the leading zeros. */
 function writeDigits(out: Buffer, end: number, number: number): void {
   for (let [digit, rest] = [end - 1, number]; rest > 0; digit--) {
     out[digit] = 0x30 + (rest % 10)

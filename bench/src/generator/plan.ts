@@ -1,48 +1,42 @@
 /** The parameters of one load of our own generator, passed to its process as JSON. */
 export interface GeneratorPlan {
   readonly port: number
-  /**
-   * The authority's certificate, in PEM. With it the generator uses TLS and accepts only servers with a certificate of
-   * that authority.
-   */
+  /** Path of the CA certificate. If set, the generator uses TLS and verifies the server. */
   readonly authority?: string | undefined
   readonly operation: 'put' | 'range' | 'serializable range'
   readonly path: string
   readonly connections: number
   readonly streams: number
-  /**
-   * Open loop: so many requests a second, over all connections in turn. Without it each stream sends its next request
-   * after an answer.
-   */
+  /** Requests per second across all connections (open loop). By default, each response starts the next request. */
   readonly rate?: number | undefined
   readonly requests: number
-  /** Ends the load, before so many requests, when standard input ends. The result then has each call. */
+  /** Whether the load stops early when standard input closes. The result then lists every call. */
   readonly openEnded?: boolean
   /** The number of different keys, drawn at random. */
   readonly keys: number
-  /** The length of a key; default: 8. Keys of 20 bytes have random places in the order of all keys. */
+  /** Key length, 8 by default. Consecutively numbered 20-byte keys are scattered across the key space. */
   readonly keyBytes?: 8 | 20 | undefined
-  /** Each key once, from this number on, instead of keys drawn at random. */
+  /** If set, keys are used once each starting at this number, instead of being drawn at random. */
   readonly firstKey?: number | undefined
   readonly valueBytes: number
   readonly seed: number
 }
 
-/** A request that was answered. Times are in milliseconds; `at` counts from the epoch. */
+/** A completed request. Times are in milliseconds, and `at` counts from the epoch. */
 export interface Call {
   readonly at: number
   readonly took: number
 }
 
-/** The generator's output, as JSON. Times are in milliseconds, processor time in microseconds. */
+/** The generator's output, as JSON. Times are in milliseconds, CPU time in microseconds. */
 export interface GeneratorResult {
   readonly requestsPerSecond: number
   readonly p50Ms: number
   readonly p99Ms: number
   readonly dataBytes: number
   readonly cpuUs: number
-  /** The number of calls whose answer had no message. */
+  /** The number of calls whose response had no message. */
   readonly failed: number
-  /** Of an open-ended load only. */
+  /** Present only for an open-ended load. */
   readonly calls?: readonly Call[]
 }

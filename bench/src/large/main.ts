@@ -44,7 +44,7 @@ function read(args: string[]): Options {
   })
   const names = values.rows?.split(',')
   const unknown = names?.find((name) => !rows.some((row) => row.name === name))
-  if (unknown !== undefined) throw new WrongOption(`--rows names ${unknown}: there are ${rowNames}`)
+  if (unknown !== undefined) throw new WrongOption(`--rows names ${unknown}: expected one of ${rowNames}`)
   return {
     rounds: wholeNumber('--rounds', values.rounds),
     seconds: positive('--seconds', values.seconds),
@@ -56,10 +56,10 @@ function read(args: string[]): Options {
 async function run(options: Options): Promise<number> {
   const folder = scratchFolder()
   const fill = options.rows.every(({ hasOwnKeys }) => hasOwnKeys === true) ? [] : fillRequests()
-  const make = { requestsMin: 2000 }
+  const clusterOptions = { requestsMin: 2000 }
   const clusters = [
-    new LoadedCluster('etcd', etcd(options.etcd), folder, make),
-    new LoadedCluster('synod', synod, folder, make),
+    new LoadedCluster('etcd', etcd(options.etcd), folder, clusterOptions),
+    new LoadedCluster('synod', synod, folder, clusterOptions),
   ]
   const figures = new Map(clusters.map((cluster): [LoadedCluster, number[][]] => [cluster, []]))
   for (let round = 1; round <= options.rounds; round++) {

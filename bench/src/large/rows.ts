@@ -57,13 +57,13 @@ export async function repeat(count: number, call: (number: number) => Promise<un
   await Promise.all(Array.from({ length: 4 }, caller))
 }
 
-/** Throws if the response is too short to have what was asked for. */
+/** Throws if the response is too short to contain the requested data. */
 async function read(channel: GrpcChannel, path: string, request: Uint8Array, leastBytes: number): Promise<void> {
   const { length } = await channel.unary(path, request)
   if (length < leastBytes) throw new Error(`${path} returned ${length} bytes: expected at least ${leastBytes}`)
 }
 
-/** Calls `call` again and again until `work` is done. */
+/** Calls `call` repeatedly until `work` is done. */
 async function during<Result>(work: Promise<Result>, call: () => Promise<unknown>): Promise<Result> {
   const state = { isDone: false }
   const result = work.finally(() => (state.isDone = true))
@@ -141,7 +141,7 @@ const largePut = (): Uint8Array => putRequest('large', text(megabyte))
 /** All keys. Fields 5 and 6 of the request are its sort order and target, and 10 is its lowest mod revision. */
 const many = (): MessageWriter => new MessageWriter().bytes(1, 'many/').bytes(2, 'many0')
 /** "The mod revision of every key is greater than 0." */
-const allExist = new MessageWriter().int(1, 1).int(2, 2).bytes(3, 'many/').chosen(6, 0).bytes(64, 'many0').done()
+const allExist = new MessageWriter().int(1, 1).int(2, 2).bytes(3, 'many/').oneofInt(6, 0).bytes(64, 'many0').done()
 
 export const rows: readonly Row[] = [
   {
@@ -155,31 +155,31 @@ export const rows: readonly Row[] = [
   },
   {
     name: 'sorted',
-    about: 'Put p99 beside a read sorted by revision',
+    about: 'Put p99 during a read sorted by revision',
     target: 0.5,
     measure: putsBeside(paths.range, many().int(5, 2).int(6, 3).done()),
   },
   {
     name: 'by-value',
-    about: 'Put p99 beside a read sorted by value',
+    about: 'Put p99 during a read sorted by value',
     target: 0.5,
     measure: putsBeside(paths.range, many().int(5, 1).int(6, 4).done()),
   },
   {
     name: 'filtered',
-    about: 'Put p99 beside a filtered read',
+    about: 'Put p99 during a filtered read',
     target: 0.5,
     measure: putsBeside(paths.range, many().int(10, 2).done()),
   },
   {
     name: 'txn',
-    about: 'Put p99 beside a read in a transaction',
+    about: 'Put p99 during a read in a transaction',
     target: 0.5,
     measure: putsBeside(paths.txn, txnRequest({ success: [{ range: { key: 'many/', prefix: true } }] })),
   },
   {
     name: 'compare',
-    about: 'Put p99 beside a write that compares all keys',
+    about: 'Put p99 during a write that compares all keys',
     measure: putsBeside(
       paths.txn,
       Buffer.concat([
@@ -189,7 +189,7 @@ export const rows: readonly Row[] = [
       0,
     ),
   },
-  { name: 'watch', about: 'Worst watch delay beside ten 5 MB reads', target: 1, hasOwnKeys: true, measure: watchDelay },
+  { name: 'watch', about: 'Worst watch delay during ten 5 MB reads', target: 1, hasOwnKeys: true, measure: watchDelay },
   {
     name: 'get',
     about: 'CPU for a get of 1 MB',

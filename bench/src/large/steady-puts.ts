@@ -3,7 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { Endpoint } from '../endpoint.ts'
 import { paths, putRequest } from '../etcd-api.ts'
 
-// A thread that sends 100 puts a second, so that receiving large responses does not add to their latency. It gets a
+// A thread that sends 100 puts per second, so that receiving large responses does not add to their latency. It gets a
 // duration in milliseconds, and returns the latencies.
 
 const putEveryMs = 10

@@ -1,9 +1,9 @@
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { answerParent, valueOf } from './load.ts'
+import { serveParent, valueOf } from './load.ts'
 
-/** What is used of npm's antietcd: a store of etcd's kind that runs inside the process of its user. */
+/** The parts that we use of npm's antietcd, an embedded etcd-like store. */
 interface AntiEtcd {
   readonly cluster: { readonly synced: boolean; readonly raft: { readonly state: string } }
   start(): Promise<void>
@@ -20,15 +20,15 @@ const store = new AntiEtcd({
   cluster,
   ip: '127.0.0.1',
   port: Number(new URL(cluster[node] ?? '').port),
-  // Each change is synced before its answer, as `replicate` does it.
+  // Each change is synced before it is acknowledged, as in `replicate`.
   data,
-  // So that 1,000 callers get answers on a slow machine, too.
+  // Long enough for 1,000 callers on a slow machine.
   replication_timeout: 30_000,
   use_base64: 0,
 })
 await store.start()
 
-await answerParent({
+await serveParent({
   get leads() {
     return store.cluster.synced && store.cluster.raft.state === 'leader'
   },
@@ -37,7 +37,7 @@ await answerParent({
       try {
         return await store.put({ key: 'key00001', value: valueOf(number) })
       } catch (error) {
-        // While a follower connects, it asks its caller to repeat the request.
+        // antietcd asks callers to retry while a follower is connecting.
         if (!(error instanceof Error && 'code' in error && error.code === 503)) throw error
         await sleep(10)
       }

@@ -1,5 +1,5 @@
 import { replicate } from 'synod'
-import { answerParent } from './load.ts'
+import { serveParent } from './load.ts'
 
 // The same counter as in go-member.
 
@@ -14,7 +14,7 @@ const counter = await replicate({
   },
 })
 
-await answerParent({
+await serveParent({
   get leads() {
     return counter.leads
   },

@@ -49,7 +49,7 @@ async function update(bank: Bank, size: number, commands: number): Promise<numbe
   return (user + system) / commands
 }
 
-/** Prints the longest interval between two turns of the event loop while `work` runs. */
+/** Prints the longest interval between two ticks of the event loop while `work` runs. */
 async function watch<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
   const began = performance.now()
   let [cpu, time, cpuMax, timeMax] = [process.threadCpuUsage(), began, 0, 0]

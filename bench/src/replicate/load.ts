@@ -1,17 +1,17 @@
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-// A member's process reads one `Question` per line of its standard input, as JSON, and writes one `Answer` per line. It
+// A member's process reads one `LoadRequest` per line of its standard input, as JSON, and writes one `LoadResponse` per line. It
 // first writes `null` when it has started, and exits at the end of its input.
 
 /** Asks the process to measure its throughput, if it leads. */
-export interface Question {
+export interface LoadRequest {
   readonly callers: number
   readonly seconds: number
 }
 
-/** Commands a second, or null if another member leads. */
-export type Answer = number | null
+/** Commands per second, or null if another member leads. */
+export type LoadResponse = number | null
 
 /** A replicated store in this process. */
 export interface Store {
@@ -36,7 +36,7 @@ class Load {
     this.store = store
   }
 
-  async measure({ callers, seconds }: Question): Promise<Answer> {
+  async measure({ callers, seconds }: LoadRequest): Promise<LoadResponse> {
     if (!this.store.leads) return null
     await this.rest
     const began = performance.now()
@@ -48,18 +48,18 @@ class Load {
       }
     }
     this.rest = Promise.all(Array.from({ length: callers }, call))
-    // A slow store needs long for the last responses to a thousand callers.
+    // Do not wait for the last responses, which takes long with a slow store and a thousand callers.
     await Promise.race([this.rest, sleep(1000 * seconds)])
     load.isOver = true
     return load.answered / ((performance.now() - began) / 1000)
   }
 }
 
-/** Loads the store whenever the parent of this process asks. */
-export async function answerParent(store: Store): Promise<never> {
+/** Runs each load that the parent process requests. */
+export async function serveParent(store: Store): Promise<never> {
   const load = new Load(store)
   console.log('null')
   for await (const line of createInterface(process.stdin))
-    console.log(JSON.stringify(await load.measure(JSON.parse(line) as Question)))
+    console.log(JSON.stringify(await load.measure(JSON.parse(line) as LoadRequest)))
   process.exit()
 }

@@ -10,17 +10,17 @@ import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
 import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
 import { putRow } from '../rows.ts'
-import type { Answer, Question } from './load.ts'
+import type { LoadResponse, LoadRequest } from './load.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 
-const usage = `Commands a second of \`replicate\` beside those of something else: three processes each, loaded in turn at their leaders.
+const usage = `Compares the throughput of \`replicate\` with another system. Each has three processes, and is loaded at its leader.
 
   npm run bench -- replicate [options]
 
-  --rounds N     medians of so many rounds, each on fresh clusters (default 3)
-  --seconds N    how long each row takes, at least (default 3)
-  --requests N   how many puts each row of the server has, at least (default 20000): fewer on a busy machine, 1000 or more
-  --beside WHAT  server: the server's own puts (default); antietcd: that package, which npm installs into a temporary folder;
+  --rounds N     number of rounds, each on fresh clusters (default 3)
+  --seconds N    minimum duration of each row (default 3)
+  --requests N   minimum number of puts in each of the server's rows, at least 1000 (default 20000)
+  --beside NAME  server: Synod's server (default); antietcd: the npm package, installed into a temporary folder;
                  go: a counter on hashicorp/raft and on dragonboat, which needs Go (about 90 s with --seconds 1)
 `
 
@@ -48,26 +48,26 @@ function read(args: string[]): Options {
   if (!Object.hasOwn(comparisons, beside))
     throw new WrongOption(`--beside is ${beside}: expected ${Object.keys(comparisons).join(' or ')}`)
   const least = wholeNumber('--requests', requests)
-  if (least < 1000) throw new WrongOption(`--requests is ${requests}: each of 1000 callers needs one`)
+  if (least < 1000) throw new WrongOption(`--requests is ${requests}: expected at least 1000, one for each caller`)
   return { rounds: wholeNumber('--rounds', rounds), seconds: positive('--seconds', seconds), requests: least, beside }
 }
 
-/** Commands a second for each number of callers, on a fresh cluster in this folder. */
+/** Commands per second for each number of callers, on a fresh cluster in this folder. */
 type Round = (folder: string) => Promise<readonly number[]>
 
-/** One table. `own` is the program of a member of `replicate`, and `others` are by column title. */
+/** One table. `own` is the program that runs a `replicate` member, and `others` are keyed by column title. */
 interface Comparison {
   readonly own: string
   readonly others: Readonly<Record<string, Round>>
 }
 
-/** With what `replicate` is compared. `folder`: an empty one, for what it needs. */
+/** The systems to compare `replicate` with. Each may install its files in `folder`. */
 const comparisons: Readonly<Record<string, (options: Options, folder: string) => Comparison>> = {
-  server: (options) => ({ own: 'member.ts', others: { 'server: puts a second': server(options) } }),
+  server: (options) => ({ own: 'member.ts', others: { 'server: puts per second': server(options) } }),
   antietcd: ({ seconds }, folder) => {
     install('antietcd@1.3.1', folder)
     const round = replicas(inNode('antietcd-member.ts'), seconds, folder)
-    return { own: 'member.ts', others: { 'antietcd: puts a second': round } }
+    return { own: 'member.ts', others: { 'antietcd: puts per second': round } }
   },
   go: ({ seconds }) => {
     const build = join(import.meta.dirname, '../../build-go-member')
@@ -91,9 +91,9 @@ function server({ requests, seconds }: Options): Round {
 async function run(options: Options): Promise<number> {
   const { rounds, seconds, beside } = options
   const folder = scratchFolder()
-  console.log(`${conditions(folder)}; ${rounds} rounds of ${seconds} s a row\n`)
+  console.log(`${conditions(folder)}; ${rounds} rounds of ${seconds} s per row\n`)
   const { own = '', others } = comparisons[beside]?.(options, join(folder, 'other')) ?? {}
-  const columns = Object.entries({ 'replicate: commands a second': replicas(inNode(own), seconds), ...others }).map(
+  const columns = Object.entries({ 'replicate: commands per second': replicas(inNode(own), seconds), ...others }).map(
     ([title, measure]) => ({ title, measure, results: [] as (readonly number[])[] }),
   )
   for (let round = 1; round <= rounds; round++)
@@ -114,7 +114,7 @@ function inNode(file: string): readonly string[] {
   return [process.execPath, '-C', '@synod/source', join(import.meta.dirname, file)]
 }
 
-/** `command`: starts one member. `more`: the last words of its command line. */
+/** `command` starts one member, and `more` is appended to its arguments. */
 function replicas(command: readonly string[], seconds: number, ...more: readonly string[]): Round {
   return async (folder) => {
     mkdirSync(folder)
@@ -126,7 +126,7 @@ function replicas(command: readonly string[], seconds: number, ...more: readonly
     try {
       await Promise.all(members.map(async (member) => member.read()))
       const perSecond: number[] = []
-      // Compiled code, as the server's rows have it: from many commands, and from those of the row's own kind.
+      // Warm up as the server's rows do: first with many callers, then with each row's own concurrency.
       await ask(members, { callers: 64, seconds })
       for (const count of callers) {
         await ask(members, { callers: count, seconds })
@@ -139,28 +139,28 @@ function replicas(command: readonly string[], seconds: number, ...more: readonly
   }
 }
 
-/** Synod has no dependencies, and what it is compared with is none either. */
+/** Installs a package on demand, so that it need not be a dependency of the repository. */
 function install(what: string, folder: string): void {
-  const words = ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--prefix', folder, what]
-  execFileSync('npm', words, { stdio: ['ignore', 'ignore', 'inherit'] })
+  const commandLine = ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--prefix', folder, what]
+  execFileSync('npm', commandLine, { stdio: ['ignore', 'ignore', 'inherit'] })
 }
 
 interface MemberProcess {
-  write(question: Question): void
-  read(): Promise<Answer>
+  write(request: LoadRequest): void
+  read(): Promise<LoadResponse>
   stop(): Promise<void>
 }
 
-function startMember([program = '', ...words]: readonly string[]): MemberProcess {
-  const child = spawn(program, words, { stdio: ['pipe', 'pipe', 'inherit'] })
+function startMember([program = '', ...commandLine]: readonly string[]): MemberProcess {
+  const child = spawn(program, commandLine, { stdio: ['pipe', 'pipe', 'inherit'] })
   const exited = once(child, 'exit')
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
   return {
-    write: (question) => void child.stdin.write(`${JSON.stringify(question)}\n`),
+    write: (request) => void child.stdin.write(`${JSON.stringify(request)}\n`),
     read: async () => {
       const line = await lines.next()
-      if (line.done === true) throw new Error(`a member has exited early: ${[program, ...words].join(' ')}`)
-      return JSON.parse(line.value) as Answer
+      if (line.done === true) throw new Error(`a member has exited early: ${[program, ...commandLine].join(' ')}`)
+      return JSON.parse(line.value) as LoadResponse
     },
     stop: async () => {
       child.kill()
@@ -170,12 +170,12 @@ function startMember([program = '', ...words]: readonly string[]): MemberProcess
 }
 
 /** Loads the leader. */
-async function ask(members: readonly MemberProcess[], question: Question): Promise<number> {
+async function ask(members: readonly MemberProcess[], request: LoadRequest): Promise<number> {
   for (;;) {
     for (const member of members) {
-      member.write(question)
-      const answer = await member.read()
-      if (answer !== null) return answer
+      member.write(request)
+      const response = await member.read()
+      if (response !== null) return response
     }
     await sleep(100)
   }

@@ -1,5 +1,5 @@
 import { replicate } from 'synod'
-import { answerParent, valueOf } from './load.ts'
+import { serveParent, valueOf } from './load.ts'
 
 type State = Readonly<Record<string, string>>
 
@@ -17,7 +17,7 @@ const store = await replicate({
   },
 })
 
-await answerParent({
+await serveParent({
   get leads() {
     return store.leads
   },

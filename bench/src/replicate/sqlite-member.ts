@@ -48,13 +48,13 @@ setInterval(() => {
 
 async function load(
   callers: number,
-  goesOn: (inserts: number) => boolean,
+  shouldContinue: (inserts: number) => boolean,
   rows: readonly string[],
   pause = 0,
 ): Promise<number> {
   let inserts = 0
   const call = async (): Promise<void> => {
-    while (goesOn(inserts)) {
+    while (shouldContinue(inserts)) {
       await member.propose(rows)
       inserts += rows.length
       if (pause > 0) await sleep(pause)

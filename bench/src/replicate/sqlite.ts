@@ -11,7 +11,7 @@ import { scratchFolder } from '../scratch-folder.ts'
 import type { Report, Task } from './sqlite-member.ts'
 import { insertSql, rowOf, schema } from './sqlite-table.ts'
 
-const usage = `Inserts a second of sqlite() on three members with 64 callers, beside one unreplicated database that syncs each insert.
+const usage = `Inserts per second of sqlite() on three members with 64 callers, against one unreplicated database that syncs each insert.
 Then the memory and the longest event loop stall while a large database is filled, sent to a new member, and reopened.
 
   npm run bench -- sqlite [options]
@@ -74,7 +74,7 @@ async function compareInserts(folder: string, { rounds, seconds }: Options): Pro
   await Promise.all(members.map(stop))
   rmSync(folder, { recursive: true })
   const [own, other] = [median(ours), median(theirs)]
-  console.log('| sqlite(): inserts a second | unreplicated | ratio |\n|---|---|---|')
+  console.log('| sqlite(): inserts per second | unreplicated | ratio |\n|---|---|---|')
   console.log(`| ${Math.round(own)} | ${Math.round(other)} | ${(own / other).toFixed(2)} |\n`)
 }
 
@@ -122,8 +122,8 @@ async function addressesOf(names: readonly string[]): Promise<Record<string, str
 }
 
 async function start(folder: string, name: string, members: object, ...more: readonly string[]): Promise<ChildProcess> {
-  const words = [name, join(folder, name), JSON.stringify(members), ...more]
-  const member = fork(join(import.meta.dirname, 'sqlite-member.ts'), words, { execArgv: ['-C', '@synod/source'] })
+  const commandLine = [name, join(folder, name), JSON.stringify(members), ...more]
+  const member = fork(join(import.meta.dirname, 'sqlite-member.ts'), commandLine, { execArgv: ['-C', '@synod/source'] })
   // This also ends a wait for its next message.
   member.on('exit', (code) => !member.killed && member.emit('error', new Error(`${name} has exited with code ${code}`)))
   await once(member, 'message')

@@ -19,15 +19,15 @@ import { MessageWriter } from '../protobuf.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import { stepMaxMs } from './growing-cluster.ts'
 
-const usage = `One member with very many small keys: its memory, and the longest wait of a client beside long operations.
+const usage = `Measures one member with very many small keys: its memory, and how long large operations block a client.
 
-  npm run bench -- capacity [--keys 30000000]    random keys of 20 bytes, values of 64; the quota is 8 GiB
+  npm run bench -- capacity [--keys 30000000]    random 20-byte keys with 64-byte values; the quota is 8 GiB
 `
 
 const putsPerTxn = 125
 const value = 'v'.repeat(64)
-/** A member takes less memory for a key. */
-const bytesAKey = 300
+/** An upper bound on a member's memory per key. */
+const bytesPerKey = 300
 const placeholder = '........'
 
 /** Returns the exit code. */
@@ -37,9 +37,9 @@ export async function main(args: string[]): Promise<number> {
 
 function read(args: string[]): number {
   const keys = wholeNumber('--keys', readOptions(args, { keys: { type: 'string', default: '30000000' } }).keys)
-  if (keys * bytesAKey > freemem())
+  if (keys * bytesPerKey > freemem())
     throw new WrongOption(
-      `--keys is ${keys}: they need about ${((keys * bytesAKey) / 2 ** 30).toFixed(1)} GiB of memory`,
+      `--keys is ${keys}: they need about ${((keys * bytesPerKey) / 2 ** 30).toFixed(1)} GiB of memory`,
     )
   return keys
 }
@@ -71,7 +71,7 @@ async function run(keys: number): Promise<number> {
     await call(paths.leaseGrant, leaseGrantRequest(1n, 3600))
     await putKeys(member, keys, keys + 100_000, 1n)
   })
-  await step('end that lease', async () => call(paths.leaseRevoke, leaseIdRequest(1n)))
+  await step('revoke that lease', async () => call(paths.leaseRevoke, leaseIdRequest(1n)))
   const restart = async (): Promise<unknown> => {
     await member.kill()
     member.start()
@@ -87,7 +87,7 @@ function hex(number: number): string {
   return Math.floor(number).toString(16).padStart(placeholder.length, '0')
 }
 
-/** In transactions that differ only in their keys: to encode each put would take longer than the member does. */
+/** Patches the keys into a prebuilt transaction, because encoding each put would be slower than the member. */
 async function putKeys({ endpoint }: ServerProcess, from: number, to: number, lease = 0n): Promise<void> {
   const put = new MessageWriter().message(2, putRequest(`${placeholder}/of-capacity`, value, lease)).done()
   const one = Buffer.from(new MessageWriter().message(2, put).done())
@@ -96,7 +96,7 @@ async function putKeys({ endpoint }: ServerProcess, from: number, to: number, le
   const client = async (): Promise<void> => {
     while (next < to) {
       const txn = Buffer.alloc(one.length * Math.min(putsPerTxn, to - next), one)
-      // An odd factor maps the numbers of 32 bits onto each other.
+      // Multiplying by an odd number permutes the 32-bit integers.
       for (let at = keyAt; at < txn.length; at += one.length) txn.write(hex(Math.imul(next++, 0x9e37_79b1) >>> 0), at)
       await endpoint.call(paths.txn, txn, stepMaxMs)
     }
@@ -104,7 +104,9 @@ async function putKeys({ endpoint }: ServerProcess, from: number, to: number, le
   await Promise.all(Array.from({ length: 8 }, client))
 }
 
-/** In milliseconds. The client asks for the member's status, which waits for nothing but the event loop. */
+/**
+ * Returns the highest latency of a status request during `action`, in milliseconds. This measures event loop stalls.
+ */
 async function longestWait({ place }: ServerProcess, action: () => Promise<unknown>): Promise<number> {
   const endpoint = new Endpoint(place.clientPort)
   const done = new AbortController()

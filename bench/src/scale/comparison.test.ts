@@ -20,15 +20,15 @@ function compared(kept: number): Comparison {
   return new Comparison(rows, new Map(results))
 }
 
-test('each figure is shown over the number of keys, and its last value is judged', () => {
+test('the table shows each figure by key count, and checks the last value against its target', () => {
   expect(compared(0.5).table()).toBe(
-    `|  | server | 1,000 keys | 4,000 keys | ratio | bar |
+    `|  | server | 1,000 keys | 4,000 keys | ratio | target |
 | --- | --- | --- | --- | --- | --- |
-| resident memory of a member, bytes a key | etcd |  | 1,000 |  |  |
+| resident memory of a member, bytes per key | etcd |  | 1,000 |  |  |
 |  | Synod |  | 800 | 0.8 | ≤ 0.8x etcd's: met |
-| puts a second, 256 at a time | etcd | 100 | 90 |  |  |
+| puts per second, 256 at a time | etcd | 100 | 90 |  |  |
 |  | Synod | 400 | 200 | 2.2 |  |
-| puts a second, to those with 1,000 keys | etcd |  | 0.9 |  |  |
+| puts per second, relative to a store with 1,000 keys | etcd |  | 0.9 |  |  |
 |  | Synod |  | 0.5 | 0.56 | ≥ 0.7: **missed** |
 `,
   )

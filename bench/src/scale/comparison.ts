@@ -2,9 +2,9 @@ import { table } from '../engines/tables.ts'
 import type { Panel } from './plot.ts'
 import type { Results } from '../loaded-cluster.ts'
 import { median } from '../median.ts'
-import { allFigures, type FigureName, judged, type Values } from './figures.ts'
+import { allFigures, type FigureName, formatVerdict, type Values } from './figures.ts'
 
-/** A row at a number of keys; its name has both. */
+/** A row at one key count. Its name includes the count. */
 interface MeasuredRow {
   readonly name: string
   readonly keys: number
@@ -13,7 +13,7 @@ interface MeasuredRow {
 const servers = ['etcd', 'synod'] as const
 type Server = (typeof servers)[number]
 
-/** Both servers' figures over the number of keys. */
+/** Both servers' figures by key count. */
 export class Comparison {
   private readonly sizes: readonly number[]
   private readonly rows: readonly MeasuredRow[]
@@ -25,17 +25,23 @@ export class Comparison {
     this.sizes = [...new Set(rows.map(({ keys }) => keys))]
   }
 
-  /** In Markdown, with Synod's last value judged by its bar. */
+  /** Returns a Markdown table, with Synod's last value checked against its target. */
   table(): string {
-    const head = ['', 'server', ...this.sizes.map((size) => `${size.toLocaleString('en')} keys`), 'ratio', 'bar']
+    const head = ['', 'server', ...this.sizes.map((size) => `${size.toLocaleString('en')} keys`), 'ratio', 'target']
     const last = this.sizes.at(-1) ?? 0
-    const lines = allFigures.flatMap(([name, { title, bar }]) => {
+    const lines = allFigures.flatMap(([name, { title, target }]) => {
       const [theirs, ours] = servers.map((server) => this.value(server, name, last)) as [number, number]
       if (Number.isNaN(theirs) && Number.isNaN(ours)) return []
       const cells = (server: Server): string[] => this.sizes.map((size) => textOf(this.value(server, name, size)))
       return [
         [title, 'etcd', ...cells('etcd'), '', ''],
-        ['', 'Synod', ...cells('synod'), textOf(ours / theirs), bar === undefined ? '' : judged(bar, theirs, ours)],
+        [
+          '',
+          'Synod',
+          ...cells('synod'),
+          textOf(ours / theirs),
+          target === undefined ? '' : formatVerdict(target, theirs, ours),
+        ],
       ]
     })
     return table(head, lines)
@@ -55,7 +61,7 @@ export class Comparison {
     })
   }
 
-  /** The median of all rounds; NaN: not measured. */
+  /** Returns the median of all rounds, or NaN if the figure was not measured. */
   private value(server: Server, name: FigureName, size: number): number {
     const rounds = this.rows
       .filter(({ keys }) => keys === size)

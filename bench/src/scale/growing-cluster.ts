@@ -9,28 +9,28 @@ import { putRow, type Row } from '../rows.ts'
 const keyBytes = 20
 export const putBytes: number = keyBytes + value.length
 
-/** So many keys fit into every cache; what a larger store still does is compared with it. */
+/** The baseline for larger stores: a key count that fits in the CPU caches. */
 export const fewKeys = 1000
 
-/** What a large store may take for one step, such as a compaction or a start. */
+/** Timeout for one step on a large store, such as a compaction or a restart. */
 export const stepMaxMs = 900_000
-/** From the start of a load until it counts. */
-const beforehandMs = 1500
+/** How long a load runs before the measurement begins. */
+const warmUpMs = 1500
 
-/** A time in milliseconds since the epoch. */
+/** A time interval, in milliseconds since the epoch. */
 export interface Interval {
   readonly from: number
   readonly to: number
 }
 
-/** A load, and the time of what went on beside it. */
-export interface Meanwhile {
+/** A load, and the interval of the action that ran during it. */
+export interface BackgroundLoad {
   readonly interval: Interval
-  /** All of the load: it begins earlier, and ends later. */
+  /** All puts of the load, including those before and after the interval. */
   readonly puts: readonly Call[]
 }
 
-/** Members that get more and more keys, of 20 bytes each, with values of 256. */
+/** A cluster that is filled in stages with 20-byte keys and 256-byte values. */
 export class GrowingCluster extends LoadedCluster {
   private keys = 0
   private loads = 0
@@ -47,7 +47,7 @@ export class GrowingCluster extends LoadedCluster {
     await super.start(title)
   }
 
-  /** Writes each missing key once, after a compaction of what earlier loads have left. */
+  /** Compacts the revisions of earlier loads, and then writes each missing key once. */
   async grow(keys: number): Promise<void> {
     if (keys <= this.keys) return
     const leader = await this.leader()
@@ -58,10 +58,10 @@ export class GrowingCluster extends LoadedCluster {
   }
 
   /** Waits for `action` while the leader gets puts of random keys. */
-  async whilePutting(row: Row, action: () => Promise<unknown>): Promise<Meanwhile> {
-    const target = this.targetOf(await this.leader())
-    const load = new OpenEndedLoad({ ...row, keys: this.keys, keyBytes, seed: ++this.loads }, target)
-    await sleep(beforehandMs)
+  async whilePutting(row: Row, action: () => Promise<unknown>): Promise<BackgroundLoad> {
+    const destination = this.destinationOf(await this.leader())
+    const load = new OpenEndedLoad({ ...row, keys: this.keys, keyBytes, seed: ++this.loads }, destination)
+    await sleep(warmUpMs)
     const from = Date.now()
     await action()
     const interval = { from, to: Date.now() }
@@ -69,7 +69,7 @@ export class GrowingCluster extends LoadedCluster {
   }
 }
 
-/** Whether a put was under way in one of these times. */
+/** Whether a put was in flight during one of these intervals. */
 export function isWithin({ at, took }: Call, intervals: readonly Interval[]): boolean {
   return intervals.some(({ from, to }) => at <= to && at + took >= from)
 }

@@ -15,18 +15,18 @@ import { scaleRows } from './rows.ts'
 const names = Object.keys(scaleRows)
 const rowLines = Object.entries(scaleRows).map(([name, { about }]) => `    ${name.padEnd(10)}${about}\n`)
 
-const usage = `Synod beside etcd with many keys: keys of 20 bytes, values of 256.
+const usage = `Compares Synod with etcd on a large store, with 20-byte keys and 256-byte values.
 
   npm run bench -- scale [options]
 
-  --keys N         the most keys; the rows are also measured at a quarter and a sixteenth (default 1000000)
+  --keys N         largest key count; rows are also measured at a quarter and a sixteenth (default 1000000)
   --rows A,B       only these rows (default: all)
 ${rowLines.join('')}
-  --members N      of each server: 3, or 1, which needs a third of the memory and has no follower (default 3)
+  --members N      cluster size: 3, or 1, which needs a third of the memory and has no follower (default 3)
   --beside ETCD    the etcd to compare with: a path, or ${etcdNames.join(' or ')} (default: built)
-  --seconds N      how long a load takes that has no end by itself (default 4)
-  --rounds N       medians of so many rounds, each on fresh clusters (default 1)
-  --svg FILE       also draw the results over the number of keys in this file
+  --seconds N      duration of each open-ended load (default 4)
+  --rounds N       number of rounds, each on fresh clusters (default 1)
+  --svg FILE       also plot the results by key count in this file
 `
 
 /** Returns the exit code. */
@@ -45,8 +45,8 @@ interface Chosen {
   readonly svg: string | undefined
 }
 
-/** A member of either server takes less memory for a key, and less on the disk. */
-const bytesAKey = 1300
+/** An upper bound on the memory and disk space per key, for either server. */
+const bytesPerKey = 1300
 
 function read(args: string[]): Chosen {
   const { svg, ...values } = readOptions(args, {
@@ -62,13 +62,13 @@ function read(args: string[]): Chosen {
   if (keys <= fewKeys) throw new WrongOption(`--keys is ${keys}: expected more than ${fewKeys}`)
   const members = wholeNumber('--members', values.members)
   if (members !== 1 && members !== 3) throw new WrongOption(`--members is ${members}: expected 1 or 3`)
-  const memory = 2 * members * bytesAKey * keys
+  const memory = 2 * members * bytesPerKey * keys
   const [needed, free] = [memory, freemem()].map((bytes) => (bytes / 2 ** 30).toFixed(1))
   if (memory > freemem())
     throw new WrongOption(`--keys is ${keys}: the members need about ${needed} GiB of memory, and ${free} are free`)
   const rows = values.rows.split(',').filter((name) => members > 1 || name !== 'follower')
   const unknown = rows.find((name) => !names.includes(name))
-  if (unknown !== undefined) throw new WrongOption(`--rows names ${unknown}: there are ${names.join(', ')}`)
+  if (unknown !== undefined) throw new WrongOption(`--rows names ${unknown}: expected one of ${names.join(', ')}`)
   const [seconds, rounds] = [positive('--seconds', values.seconds), wholeNumber('--rounds', values.rounds)]
   return { keys, members, rows, seconds, rounds, svg, beside: findEtcd(values.beside, '--beside') }
 }
@@ -77,7 +77,7 @@ async function run({ keys: most, members, rows, seconds, rounds, svg, beside }: 
   exitOnSignals()
   const folder = scratchFolder()
   const version = firstLine(beside.path, ['--version'])
-  console.log(`${conditions(folder)}; ${version} (${beside.from}); ${seconds} s a load; rounds: ${rounds}\n`)
+  console.log(`${conditions(folder)}; ${version} (${beside.from}); ${seconds} s per load; rounds: ${rounds}\n`)
   const sizes = [fewKeys, ...[16, 4, 1].map((part) => Math.round(most / part)).filter((size) => size > fewKeys)]
   const measured = sizes.flatMap((keys, i) =>
     Object.entries(scaleRows)

@@ -16,7 +16,7 @@ export interface Panel {
   readonly lines: readonly Line[]
 }
 
-/** Diagrams beside and below each other, as one picture. */
+/** Renders the diagrams in a grid, as one SVG image. */
 export function picture(panels: readonly Panel[], title: string): string {
   const columns = 2
   const rows = Math.ceil(panels.length / columns)

@@ -19,49 +19,51 @@ import { diskBytes, residentBytes } from '../machine.ts'
 import { median } from '../median.ts'
 import { equalLoadRow, putRow } from '../rows.ts'
 import type { Values } from './figures.ts'
-import { fewKeys, type GrowingCluster, isWithin, type Meanwhile, putBytes, stepMaxMs } from './growing-cluster.ts'
+import { fewKeys, type GrowingCluster, isWithin, type BackgroundLoad, putBytes, stepMaxMs } from './growing-cluster.ts'
 import { SnapshotWatch } from './snapshot-watch.ts'
 
-/** One measurement at a number of keys. */
+/** A measurement that is repeated at several key counts. */
 interface ScaleRow {
   readonly about: string
-  /** With which numbers of keys it is run; default: all but the first, which is 1,000. */
+  /** The key counts at which it runs. By default, all except the first, which is 1,000. */
   readonly at?: 'all' | 'last'
-  readonly measure: (cluster: GrowingCluster, effort: Effort) => Promise<Values>
+  readonly measure: (cluster: GrowingCluster, settings: Settings) => Promise<Values>
 }
 
-export interface Effort {
-  /** How many the cluster has. */
+export interface Settings {
+  /** The number of keys in the cluster. */
   readonly keys: number
-  /** How long a load takes that has no end by itself. */
+  /** The duration of an open-ended load. */
   readonly ms: number
 }
 
-/** As many puts as the members can take. */
+/** A load that saturates the members. */
 const busy = putRow(8, 32)
-/** Few enough that both servers have time for other work. */
+/** A load that leaves both servers time for other work. */
 const steady = equalLoadRow(1000)
-/** A disk is quiet if it writes no more than this in a second. It is waited for so long at most. */
+/** A disk counts as idle below `quietBytes` per second. We wait up to `quietMaxMs` for that. */
 const quietBytes = 1e6
 const quietMaxMs = 30_000
-/** For the members' next snapshots. */
+/** How long to wait for every member to write a snapshot. */
 const snapshotMaxMs = 300_000
 
-/** In their order: memory first, since the others leave old revisions, and last what leaves most of them. */
+/**
+ * In execution order. Memory is first because the other rows leave old revisions, and those that leave most are last.
+ */
 export const scaleRows: Readonly<Record<string, ScaleRow>> = {
   memory: {
-    about: 'resident memory of a member for a key',
+    about: "a member's resident memory per key",
     measure: async ({ members }, { keys }) => ({
       memory: total(members.map(({ pid }) => residentBytes(pid))) / members.length / keys,
     }),
   },
   puts: {
-    about: 'puts a second',
+    about: 'puts per second',
     at: 'all',
-    measure: async (cluster, { ms }) => ({ puts: await putsASecond(cluster, ms) }),
+    measure: async (cluster, { ms }) => ({ puts: await putsPerSecond(cluster, ms) }),
   },
   bytes: {
-    about: 'bytes written to disk for a byte put, by one client',
+    about: 'write amplification with one client',
     measure: async (cluster, { ms }) => {
       const written = await writtenBy(cluster)
       const { puts } = await cluster.whilePutting(putRow(1, 1), async () => sleep(ms))
@@ -69,7 +71,7 @@ export const scaleRows: Readonly<Record<string, ScaleRow>> = {
     },
   },
   range: {
-    about: 'p99 of puts while another client reads 100,000 keys at once, again and again',
+    about: 'p99 of puts while another client repeatedly reads 100,000 keys',
     measure: async (cluster, { ms }) => {
       const { endpoint } = await cluster.leader()
       const request = rangeRequest({ key: '\0', toEnd: true, limit: 100_000 })
@@ -81,19 +83,19 @@ export const scaleRows: Readonly<Record<string, ScaleRow>> = {
     },
   },
   follower: {
-    about: 'a wiped follower until it is level again, under load; p99 of puts meanwhile',
+    about: 'catch-up time of a wiped follower under load, and p99 of puts meanwhile',
     measure: async (cluster) => {
       const leader = await cluster.leader()
       const follower = cluster.members.find((member) => member !== leader) ?? leader
       await follower.kill()
       rmSync(follower.directory, { recursive: true })
       await replace(leader, follower)
-      let level = 0
+      let caughtUp = 0
       const load = await cluster.whilePutting(steady, async () => {
         const started = await restart(cluster, follower, ['--initial-cluster-state', 'existing'])
-        level = started.level / 1000
+        caughtUp = started.caughtUp / 1000
       })
-      return { follower: level, besideFollower: p99(during(load)) }
+      return { follower: caughtUp, besideFollower: p99(during(load)) }
     },
   },
   restart: {
@@ -110,34 +112,34 @@ export const scaleRows: Readonly<Record<string, ScaleRow>> = {
     },
   },
   snapshot: {
-    about: 'p99 of puts while a snapshot is written, to that without; bytes written for a byte put',
+    about: 'p99 of puts with and without a snapshot in progress; write amplification',
     at: 'last',
     measure: measureSnapshots,
   },
   kept: {
-    about: 'puts a second, to those of a second cluster with 1,000 keys, in alternation',
+    about: 'throughput relative to a second cluster with 1,000 keys',
     at: 'last',
     measure: measureKept,
   },
 }
 
-async function putsASecond(cluster: GrowingCluster, ms: number): Promise<number> {
+async function putsPerSecond(cluster: GrowingCluster, ms: number): Promise<number> {
   const load = await cluster.whilePutting(busy, async () => sleep(ms))
   return (1000 * during(load).length) / ms
 }
 
 const pairsOfLoads = 5
 
-/** The machine's speed drifts while a large store is filled, so the row `puts` of minutes before is no measure. */
-async function measureKept(cluster: GrowingCluster, { ms }: Effort): Promise<Values> {
+/** Uses per second cluster as the baseline, because the machine's speed has drifted since the first `puts` row. */
+async function measureKept(cluster: GrowingCluster, { ms }: Settings): Promise<Values> {
   const small = cluster.another(`${cluster.name}-small`)
   const ratios: number[] = []
   try {
     await small.start(String(Date.now()))
     await small.grow(fewKeys)
     for (let i = 0; i < pairsOfLoads; i++) {
-      const few = await putsASecond(small, ms)
-      ratios.push((await putsASecond(cluster, ms)) / few)
+      const few = await putsPerSecond(small, ms)
+      ratios.push((await putsPerSecond(cluster, ms)) / few)
     }
   } finally {
     await small.stop()
@@ -147,17 +149,17 @@ async function measureKept(cluster: GrowingCluster, { ms }: Effort): Promise<Val
 }
 
 /**
- * Loads the members until each has written a snapshot, and for five times the usual time at least: the first snapshot
- * also has puts of earlier loads.
+ * Loads the members until each has written a snapshot. It runs for at least five times the usual duration, because the
+ * first snapshot also contains puts from earlier loads.
  */
-async function measureSnapshots(cluster: GrowingCluster, { ms }: Effort): Promise<Values> {
+async function measureSnapshots(cluster: GrowingCluster, { ms }: Settings): Promise<Values> {
   const watch = new SnapshotWatch(cluster.members)
   const written = await writtenBy(cluster)
   const { interval, puts } = await cluster.whilePutting(busy, async () => {
     const [least, end] = [Date.now() + 5 * ms, Date.now() + snapshotMaxMs]
     while (Date.now() < (watch.allFinished ? least : end)) {
       await sleep(20)
-      watch.look()
+      watch.poll()
     }
   })
   const writtenByMany = written(puts)
@@ -172,17 +174,17 @@ async function measureSnapshots(cluster: GrowingCluster, { ms }: Effort): Promis
   return { writtenByMany, withoutSnapshot: without, snapshot: beside / without }
 }
 
-/** Counts from now on: returns what a member has written for each byte of these puts. */
+/** Starts counting disk writes. The returned function gives a member's write amplification for the given puts. */
 async function writtenBy(cluster: GrowingCluster): Promise<(puts: readonly Call[]) => number> {
   const written = (): number => diskBytes(cluster.folder)
-  // first what earlier loads have left to do, such as a segment for later puts
+  // Wait for background work from earlier loads, such as preallocating a segment.
   const end = Date.now() + quietMaxMs
   for (let before = 0; written() - before > quietBytes && Date.now() < end; await sleep(1000)) before = written()
   const before = written()
   return (puts) => (written() - before) / cluster.members.length / (puts.length * putBytes)
 }
 
-/** Exchanges the follower, which has lost its directory, for a new member at its address. */
+/** Replaces the wiped follower with a new member at the same address. */
 async function replace({ endpoint }: ServerProcess, { place }: ServerProcess): Promise<void> {
   const url = `http://127.0.0.1:${place.knownPeerPort}`
   const call = async (path: string, message: Uint8Array): Promise<Uint8Array> => endpoint.call(path, message, 10_000)
@@ -197,14 +199,14 @@ async function replace({ endpoint }: ServerProcess, { place }: ServerProcess): P
       else if (member.id === lost) await call(paths.memberRemove, memberIdRequest(lost))
       else return
     } catch (error) {
-      // for some seconds after a change of its connections, etcd refuses to change its members
+      // etcd rejects membership changes for a few seconds after a peer connects or disconnects.
       if (!(error instanceof CallFailed) || Date.now() > end) throw error
       await sleep(200)
     }
   }
 }
 
-/** Resolves with the time of a member's first answer to a linearizable read. */
+/** Resolves with the time of a member's first response to a linearizable read. */
 async function firstRead({ endpoint }: ServerProcess): Promise<number> {
   for (const end = performance.now() + stepMaxMs; ;) {
     try {
@@ -217,8 +219,8 @@ async function firstRead({ endpoint }: ServerProcess): Promise<number> {
   }
 }
 
-/** The puts that were under way in the time of a load that counts. */
-function during({ puts, interval }: Meanwhile): readonly Call[] {
+/** Returns the puts that were in flight during the measured interval. */
+function during({ puts, interval }: BackgroundLoad): readonly Call[] {
   return puts.filter((put) => isWithin(put, [interval]))
 }
 

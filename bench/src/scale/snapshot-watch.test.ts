@@ -16,13 +16,13 @@ function directory(): string {
   return folder
 }
 
-test("a snapshot is written from its first byte to its name; etcd's is there at once", () => {
+test('a Synod snapshot is in progress until it is renamed, and an etcd snapshot appears at once', () => {
   const [ours, theirs] = [directory(), directory()]
   mkdirSync(join(theirs, 'member/snap'), { recursive: true })
   writeFileSync(join(theirs, 'member/snap/db'), '')
   const watch = new SnapshotWatch([{ directory: ours }, { directory: theirs }])
   const seen = (): number => {
-    watch.look()
+    watch.poll()
     return watch.intervals.length
   }
   expect(seen()).toBe(0)

@@ -9,13 +9,13 @@ const snapshotName = /^(snapshot|increment)-|\.snap$/
 
 type Watched = Pick<ServerProcess, 'directory'>
 
-/** Sees when members write snapshots, by the names in their directories. */
+/** Detects when members write snapshots, by polling their directories. */
 export class SnapshotWatch {
   private readonly members: readonly Watched[]
   private readonly seen: string[]
   private readonly finished: number[]
-  private lookedAt = Date.now()
-  /** From one look to the next, with a snapshot that was begun, was growing or was finished. */
+  private polledAt = Date.now()
+  /** The polling intervals in which a snapshot was in progress. */
   readonly intervals: Interval[] = []
 
   constructor(members: readonly Watched[]) {
@@ -24,19 +24,19 @@ export class SnapshotWatch {
     this.finished = members.map(() => 0)
   }
 
-  look(): void {
+  poll(): void {
     const now = Date.now()
     const found = this.members.map(snapshotsOf)
     const busy = found.map((names, i) => names !== this.seen[i] || names.includes('-aside'))
-    if (busy.includes(true)) this.intervals.push({ from: this.lookedAt, to: now })
+    if (busy.includes(true)) this.intervals.push({ from: this.polledAt, to: now })
     for (const [i, names] of found.entries()) {
       if (names !== this.seen[i] && !names.includes('-aside')) this.finished[i] = (this.finished[i] ?? 0) + 1
       this.seen[i] = names
     }
-    this.lookedAt = now
+    this.polledAt = now
   }
 
-  /** Whether each member has finished a snapshot since the first look. */
+  /** Whether every member has finished a snapshot since polling began. */
   get allFinished(): boolean {
     return !this.finished.includes(0)
   }
@@ -47,7 +47,7 @@ function snapshotsOf({ directory }: Watched): string {
     try {
       return readdirSync(folder)
     } catch (error) {
-      // each of the two servers has one of these folders
+      // Only etcd has the second folder.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
       return []
     }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { MessageWriter } from '../protobuf.ts'
 import { countFields } from './clients.ts'
 
-test('the events of a response are counted, whatever else it has', () => {
+test('countFields counts the events in a response and skips other fields', () => {
   const event = new MessageWriter()
     .message(2, new MessageWriter().bytes(1, 'k').bytes(5, 'v'.repeat(300)).done())
     .done()

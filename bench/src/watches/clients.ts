@@ -4,12 +4,12 @@ import { Message, MessageWriter } from '../protobuf.ts'
 import { ExpiringLeases } from './expiring-leases.ts'
 import { p99Of, type Measured, type WatchPlan, type WatchResult, type WatchRow } from './plan.ts'
 
-type Events = Extract<WatchRow, { does: 'events' }>
-type Renewals = Extract<WatchRow, { does: 'keep-alives' }>
+type Events = Extract<WatchRow, { type: 'events' }>
+type Renewals = Extract<WatchRow, { type: 'keep-alives' }>
 
 const valueBytes = 256
 const eventsField = 11
-/** Left out for a lease that is lost. */
+/** This field is absent if the lease has expired. */
 const ttlField = 3
 
 const keyOf = (number: number): string => `watched${String(number).padStart(6, '0')}`
@@ -40,10 +40,10 @@ class EventClients {
     const streams = this.channels.map((channel) =>
       channel.stream('/etcdserverpb.Watch/Watch', {
         message: (message) => {
-          if (this.created === watchers) return this.hear(message)
+          if (this.created === watchers) return this.receive(message)
           if (new Message(message).int(3) === 1 && ++this.created === watchers) resolve()
         },
-        ended: (error) => reject(new Error(`a stream of watches has ended: ${error?.message}`)),
+        ended: (error) => reject(new Error(`a watch stream has ended: ${error?.message}`)),
       }),
     )
     for (let i = 0; i < watchers; i++) {
@@ -53,18 +53,19 @@ class EventClients {
     return promise
   }
 
-  /** Puts for so long, and resolves when all events have arrived. */
+  /** Sends puts for `seconds`, and resolves when all events have arrived. */
   async run(seconds: number): Promise<Measured> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const [sentBefore, deliveredBefore] = [this.sentAt.length, this.delivered]
     this.latencies = []
     const { watchers, keys, changed, rate, putsInFlight } = this.row
     const eventsOfPut = watchers / keys
-    // More revisions that wait for their events would measure how history is read.
+    // If the watchers fell further behind, the row would measure reads from history.
     const revisionsBehind = 2 * putsInFlight
     const request = (number: number): Uint8Array =>
       putRequest(keyOf(number % changed), String(number).padEnd(valueBytes))
-    // The clients share the processors with the servers. Only a latency needs the number of a put in its value.
+    // Reuse encoded requests, because the clients share the CPUs with the servers. Only latency rows number their
+    // values.
     const prepared = rate === undefined ? Array.from({ length: changed }, (_, number) => request(number)) : []
     const began = performance.now()
     const end = began + seconds * 1000
@@ -95,7 +96,7 @@ class EventClients {
     return { count, seconds: (performance.now() - began) / 1000, p99Ms: p99Of(this.latencies) }
   }
 
-  private hear(message: Uint8Array): void {
+  private receive(message: Uint8Array): void {
     if (this.row.rate === undefined) {
       this.delivered += countFields(message, eventsField)
       this.next()
@@ -109,7 +110,7 @@ class EventClients {
   }
 }
 
-/** How often a response has the field with this number. Decodes nothing. */
+/** Counts the occurrences of a field in a message, without decoding it. */
 export function countFields(message: Uint8Array, number: number): number {
   let at = 0
   const varint = (): number => {
@@ -158,40 +159,40 @@ class RenewingClients {
   }
 }
 
-/** Renews each lease again as soon as its last renewal is answered. Answers come in the order of the requests. */
+/** Renews each lease as soon as its last renewal completes. Responses arrive in request order. */
 async function renew(channel: GrpcChannel, leases: readonly bigint[], end: number, latencies: number[]): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
-  const underWay = leases.map((id) => ({ request: leaseIdRequest(id), sentAt: performance.now() }))
+  const inFlightRenewals = leases.map((id) => ({ request: leaseIdRequest(id), sentAt: performance.now() }))
   const stream = channel.stream(paths.leaseKeepAlive, {
     message: (message) => {
-      const renewal = underWay.shift()
+      const renewal = inFlightRenewals.shift()
       if (renewal === undefined || countFields(message, ttlField) === 0) return reject(new Error('a lease was lost'))
       const now = performance.now()
       latencies.push(now - renewal.sentAt)
       if (now < end) {
         renewal.sentAt = now
-        underWay.push(renewal)
+        inFlightRenewals.push(renewal)
         stream.send(renewal.request)
-      } else if (underWay.length === 0) {
+      } else if (inFlightRenewals.length === 0) {
         resolve()
         stream.cancel()
       }
     },
-    ended: (error) => reject(new Error(`a stream of renewals has ended: ${error?.message}`)),
+    ended: (error) => reject(new Error(`a keep-alive stream has ended: ${error?.message}`)),
   })
-  for (const { request } of underWay) stream.send(request)
+  for (const { request } of inFlightRenewals) stream.send(request)
   return promise
 }
 
-/** Tells the parent that everything is open, or is warm, and waits until it has read the members' memory and processor time. */
+/** Tells the parent that a phase is complete, and waits until it has sampled the members' memory and CPU time. */
 async function ready(): Promise<void> {
   process.send?.('ready')
   await new Promise((resolve) => process.once('message', resolve))
 }
 
 function clientsOf(row: WatchRow, port: number): EventClients | RenewingClients | ExpiringLeases {
-  if (row.does === 'events') return new EventClients(row, port)
-  return row.does === 'expiry' ? new ExpiringLeases(row.leases, port) : new RenewingClients(row, port)
+  if (row.type === 'events') return new EventClients(row, port)
+  return row.type === 'expiry' ? new ExpiringLeases(row.leases, port) : new RenewingClients(row, port)
 }
 
 async function main({ row, port, seconds, warmUpSeconds }: WatchPlan): Promise<void> {

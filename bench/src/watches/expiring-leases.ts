@@ -25,7 +25,7 @@ export class ExpiringLeases {
     await this.writer.unary(paths.put, putRequest('beside', ''))
   }
 
-  /** Lasts until the leases have ended. Does nothing for 0 seconds. */
+  /** Runs until the leases have expired. Does nothing for 0 seconds. */
   async run(seconds: number): Promise<Measured> {
     if (seconds === 0) return { count: 0, seconds, p99Ms: 0 }
     let granted = 0

@@ -1,7 +1,9 @@
 import { connect } from 'synod/internal/grpc'
 import { Message, MessageWriter } from '../protobuf.ts'
 
-/** Watches so many keys that no load changes, until the result is disposed of. The server looks for them at each put. */
+/**
+ * Watches `count` keys that never change, until the result is disposed. The server must match each put against them.
+ */
 export async function idleWatchers(port: number, count: number): Promise<Disposable> {
   const channel = connect('127.0.0.1', port)
   const { promise, resolve, reject } = Promise.withResolvers<void>()
@@ -10,7 +12,7 @@ export async function idleWatchers(port: number, count: number): Promise<Disposa
     message: (message) => {
       if (new Message(message).int(3) === 1 && ++created === count) resolve()
     },
-    ended: (error) => reject(new Error(`a stream of watches has ended: ${error?.message}`)),
+    ended: (error) => reject(new Error(`a watch stream has ended: ${error?.message}`)),
   })
   for (let i = 0; i < count; i++)
     stream.send(new MessageWriter().message(1, new MessageWriter().bytes(1, `idle${i}`).done()).done())

@@ -1,24 +1,24 @@
 /** One load of watches or leases, at the leader. */
 export type WatchRow =
-  /** Watchers, of so many keys in turn, hear of puts to the first `changed` of these keys. */
+  /** Watchers are spread evenly over `keys` keys. Puts go to the first `changed` of them. */
   | {
       readonly name: string
-      readonly does: 'events'
+      readonly type: 'events'
       /** Each has one stream. */
       readonly connections: number
       readonly watchers: number
       readonly keys: number
       readonly changed: number
       readonly putsInFlight: number
-      /** Puts a second. Without it there are as many as the watchers can follow. */
+      /** Puts per second. By default, as many as the watchers can keep up with. */
       readonly rate?: number
     }
-  /** Each connection renews so many leases of its own, again and again. */
-  | { readonly name: string; readonly does: 'keep-alives'; readonly connections: number; readonly leases: number }
-  /** So many leases with a key each end together, while a client puts 100 times a second. */
-  | { readonly name: string; readonly does: 'expiry'; readonly leases: number }
+  /** Each connection repeatedly renews its own `leases` leases. */
+  | { readonly name: string; readonly type: 'keep-alives'; readonly connections: number; readonly leases: number }
+  /** Many leases, each with one key, expire together while a client sends 100 puts per second. */
+  | { readonly name: string; readonly type: 'expiry'; readonly leases: number }
 
-/** What the process of the clients gets, as JSON. */
+/** The input of the client process, as JSON. */
 export interface WatchPlan {
   readonly row: WatchRow
   readonly port: number
@@ -26,7 +26,7 @@ export interface WatchPlan {
   readonly warmUpSeconds: number
 }
 
-/** What it sends when its time is over: the number of events or renewals. Times are in milliseconds. */
+/** The output of the client process. `count` is the number of events or renewals. */
 export interface WatchResult {
   readonly count: number
   readonly seconds: number

@@ -86,7 +86,7 @@ test.each([
   },
 )
 
-// `npm run bench -- etcd --rows "leases end"` measures how long the puts take meanwhile.
+// `npm run bench -- etcd --rows "leases expire"` measures how long the puts take meanwhile.
 test('20,000 leases expire, even if the leader changes midway, while puts and renewals continue', async () => {
   const cluster = await new RealCluster({ heartbeatInterval: 100, electionTimeout: 2000 }).start(3)
   onTestFinished(async () => cluster.stop())
