@@ -1,2 +1,2 @@
-/** For the tests of other packages, which import packages by their names alone. */
+/** Re-exported for the tests of other packages, which may not import the server's files by path. */
 export { despiteSpawns, freePorts } from '../packages/server/test/fixtures/ports.ts'

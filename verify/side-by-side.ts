@@ -1,4 +1,4 @@
-/** Works on all items in order, `jobs` at a time. Calls `onResult` with each result in that order, as early as possible. */
+/** Processes the items, `jobs` at a time. Calls `onResult` in item order, as soon as each result is available. */
 export async function sideBySide<Item, Result>(
   items: readonly Item[],
   jobs: number,

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { spawn, spawnSync } from 'node:child_process'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { thorough } from '../../scripts/thorough.ts'
-import { freePorts, type Place, ServerProcess } from './cluster.ts'
+import { freePorts, type MemberAddress, ServerProcess } from './cluster.ts'
 
 const opened: { process: ServerProcess; folder: string }[] = []
 
@@ -19,7 +19,7 @@ afterEach(async () => {
 /** Returns a fake server that runs the given program, and a list that records its unexpected exits. */
 function serverOf(program: string): { server: ServerProcess; deaths: string[] } {
   const folder = mkdtempSync(join(tmpdir(), 'synod-cluster-test-'))
-  const place: Place = { name: 'n1', clientPort: 1, peerPort: 2, knownPeerPort: 3 }
+  const place: MemberAddress = { name: 'n1', clientPort: 1, peerPort: 2, advertisedPeerPort: 3 }
   const command = { program: process.execPath, arguments: ['-e', program, '--'] }
   const server = new ServerProcess(command, place, [place], folder)
   const deaths: string[] = []
@@ -80,7 +80,7 @@ thorough('Ctrl-C leaves no member and no folder behind', async () => {
     import { ServerProcess } from ${JSON.stringify(join(import.meta.dirname, 'cluster.ts'))}
     import { scratchFolder } from ${JSON.stringify(join(import.meta.dirname, 'scratch-folder.ts'))}
     const folder = scratchFolder()
-    const place = { name: 'n1', clientPort: 1, peerPort: 2, knownPeerPort: 3 }
+    const place = { name: 'n1', clientPort: 1, peerPort: 2, advertisedPeerPort: 3 }
     const server = { program: process.execPath, arguments: ['-e', ${JSON.stringify(prints)}, '--'] }
     const member = new ServerProcess(server, place, [place], folder)
     member.start()

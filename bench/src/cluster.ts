@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { refreshCommand } from '../../scripts/build/fresh-bundle.ts'
 import type { Certificates } from './certificates.ts'
-import { paths, readStatus, type StatusAnswer } from './etcd-api.ts'
+import { paths, readStatus, type StatusResponse } from './etcd-api.ts'
 import { Endpoint } from './endpoint.ts'
 
 /** How a server is started. etcd's own flags are appended. */
@@ -35,11 +35,11 @@ export function etcd(path: string): ServerCommand {
 }
 
 /** A member's name and ports. The advertised peer port differs from the listening port if there is a proxy. */
-export interface Place {
+export interface MemberAddress {
   readonly name: string
   readonly clientPort: number
   readonly peerPort: number
-  readonly knownPeerPort: number
+  readonly advertisedPeerPort: number
 }
 
 /** A caller may listen on its ports later, so a port that looks free may already be taken. */
@@ -77,7 +77,7 @@ async function isFree(port: number): Promise<boolean> {
 
 /** A member's process, which can be killed, frozen, and restarted on the same directory. */
 export class ServerProcess {
-  readonly place: Place
+  readonly place: MemberAddress
   readonly endpoint: Endpoint
   readonly directory: string
   readonly logFile: string
@@ -91,8 +91,8 @@ export class ServerProcess {
 
   constructor(
     command: ServerCommand,
-    place: Place,
-    all: readonly Place[],
+    place: MemberAddress,
+    all: readonly MemberAddress[],
     dataDir: string,
     extra: readonly string[] = [],
     certificates?: Certificates,
@@ -110,8 +110,8 @@ export class ServerProcess {
       '--listen-client-urls': url(place.clientPort),
       '--advertise-client-urls': url(place.clientPort),
       '--listen-peer-urls': url(place.peerPort),
-      '--initial-advertise-peer-urls': url(place.knownPeerPort),
-      '--initial-cluster': all.map(({ name, knownPeerPort }) => `${name}=${url(knownPeerPort)}`).join(','),
+      '--initial-advertise-peer-urls': url(place.advertisedPeerPort),
+      '--initial-cluster': all.map(({ name, advertisedPeerPort }) => `${name}=${url(advertisedPeerPort)}`).join(','),
       '--initial-cluster-token': 'bench',
     })
       .flat()
@@ -187,7 +187,7 @@ export class ServerProcess {
     this.child?.kill('SIGCONT')
   }
 
-  async status(timeoutMs: number): Promise<StatusAnswer> {
+  async status(timeoutMs: number): Promise<StatusResponse> {
     return readStatus(await this.endpoint.call(paths.status, new Uint8Array(), timeoutMs))
   }
 

@@ -73,7 +73,7 @@ export interface TxnResponse {
   readonly ranges: readonly RangeResponse[]
 }
 
-export interface StatusAnswer {
+export interface StatusResponse {
   readonly memberId: bigint
   readonly revision: number
   /** 0 if the member knows of no leader. */
@@ -173,7 +173,7 @@ export function readTxn(bytes: Uint8Array): TxnResponse {
   }
 }
 
-export function readStatus(bytes: Uint8Array): StatusAnswer {
+export function readStatus(bytes: Uint8Array): StatusResponse {
   const message = new Message(bytes)
   const header = message.message(1)
   return {
@@ -191,7 +191,7 @@ export function readHashKv(bytes: Uint8Array): { hash: number; compactRevision: 
 }
 
 /** A member in the cluster's list. */
-export interface MemberAnswer {
+export interface ListedMember {
   readonly id: bigint
   readonly name: string
   readonly peerUrls: readonly string[]
@@ -217,7 +217,7 @@ export function readMemberAdd(bytes: Uint8Array): bigint {
   return new Message(bytes).message(2).id(1)
 }
 
-export function readMemberList(bytes: Uint8Array): MemberAnswer[] {
+export function readMemberList(bytes: Uint8Array): ListedMember[] {
   return new Message(bytes).messages(2).map((member) => ({
     id: member.id(1),
     name: member.text(2),

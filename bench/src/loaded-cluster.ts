@@ -104,7 +104,7 @@ export class LoadedCluster {
     const ports = await freePorts(2 * this.names.length)
     const places = this.names.map((name, i) => {
       const peerPort = ports[2 * i + 1] ?? 0
-      return { name, clientPort: ports[2 * i] ?? 0, peerPort, knownPeerPort: peerPort }
+      return { name, clientPort: ports[2 * i] ?? 0, peerPort, advertisedPeerPort: peerPort }
     })
     const extra = ['--log-level', 'error', '--quota-backend-bytes', String(this.quotaBytes), ...flags]
     const dataDir = join(this.folder, `${this.name}-${title}`)

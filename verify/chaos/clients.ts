@@ -7,7 +7,7 @@ import { Requests } from './requests.ts'
 import { Watchers } from './watchers.ts'
 import { Workload, type WorkloadOptions } from './workload.ts'
 
-/** All clients of a run: they read and write, watch, and hold a lock in turn. */
+/** All clients of a run: readers and writers, watchers, and lock holders. */
 export class Clients {
   private readonly requests = new Requests()
   private readonly workload: Workload
@@ -29,12 +29,12 @@ export class Clients {
     return this.requests.operations
   }
 
-  /** Waits until a client gets the lock. `false`: none did for so long. */
+  /** Waits until a client acquires the lock. Returns false on timeout. */
   async lockChangesHands(withinMs: number): Promise<boolean> {
     return this.holders.changesHands(withinMs)
   }
 
-  /** Resolves when each client has its last answer or has timed out. */
+  /** Resolves when each client's last request has completed or timed out. */
   async stop(): Promise<void> {
     await Promise.all([this.workload.stop(), this.holders.stop(), this.frozen.stop()])
     this.watchers.stop()
@@ -52,8 +52,8 @@ export class Clients {
   summary(): string {
     const { holds, freezes, refused } = this.frozen
     return (
-      `watching clients were told ${this.watchers.events} times, and the lock changed hands ${this.holders.turns} times\n` +
-      `${holds.length} turns of client processes, whose holder was frozen ${freezes} times: ${refused} late writes refused`
+      `watchers received ${this.watchers.events} notifications, and the lock changed hands ${this.holders.acquisitions} times\n` +
+      `client processes acquired their lock ${holds.length} times and were frozen ${freezes} times; ${refused} late writes were fenced off`
     )
   }
 }

@@ -1,16 +1,16 @@
 import { join } from 'node:path'
-import { freePorts, type Place, type ServerCommand, ServerProcess } from '../../bench/src/cluster.ts'
+import { freePorts, type MemberAddress, type ServerCommand, ServerProcess } from '../../bench/src/cluster.ts'
 import { createSigningKeys } from '../../bench/src/signing-keys.ts'
 import type { Network } from './proxy.ts'
 
-/** What the processes of a cluster's members are started with. */
+/** Options for starting a cluster's members. */
 export interface ClusterMembersOptions {
   readonly command: ServerCommand
   readonly directory: string
   readonly network: Network
-  /** Whether the members sign what they say. Only the first members get keys. */
+  /** Whether the members sign their messages. Only the initial members get keys. */
   readonly signs: boolean
-  /** Called when a process ends that was neither killed by this run nor removed from the cluster. */
+  /** Called when a member exits without having been killed or removed. */
   exited(member: ServerProcess, how: string): void
   /** Called for each member when its process starts for the first time. */
   started(member: ServerProcess): void
@@ -21,7 +21,7 @@ export class ClusterMembers {
   /** The members that faults hit and clients call. */
   readonly current: ServerProcess[] = []
   private readonly options: ClusterMembersOptions
-  /** Processes of members that were removed, or may have been: they may exit by themselves, with code 0. */
+  /** Members that were or may have been removed, and are therefore allowed to exit with code 0. */
   private readonly mayExit = new Set<ServerProcess>()
   private readonly removed: ServerProcess[] = []
   private count = 0
@@ -33,7 +33,7 @@ export class ClusterMembers {
 
   /** Starts the members of a new cluster. */
   async startCluster(count: number): Promise<void> {
-    const places: Place[] = []
+    const places: MemberAddress[] = []
     for (let i = 0; i < count; i++) places.push(await this.newPlace())
     const { signs, directory } = this.options
     const names = places.map(({ name }) => name)
@@ -41,24 +41,24 @@ export class ClusterMembers {
     for (const place of places) this.start(this.process(place, places, []))
   }
 
-  /** The name and the ports of a new member, with the port at which the other members reach it. */
-  async newPlace(): Promise<Place> {
+  /** Allocates a new member's name and ports, including its proxy port. */
+  async newPlace(): Promise<MemberAddress> {
     const name = `n${++this.count}`
     const [clientPort = 0, peerPort = 0] = await freePorts(2)
-    const knownPeerPort = await this.options.network.listen(name, { host: '127.0.0.1', port: peerPort })
-    return { name, clientPort, peerPort, knownPeerPort }
+    const advertisedPeerPort = await this.options.network.listen(name, { host: '127.0.0.1', port: peerPort })
+    return { name, clientPort, peerPort, advertisedPeerPort }
   }
 
   /** Starts a member that was added to the cluster. */
-  startAdded(place: Place): ServerProcess {
+  startAdded(place: MemberAddress): ServerProcess {
     const places = [...this.current.map((member) => member.place), place]
     const member = this.process(place, places, ['--initial-cluster-state', 'existing'])
     this.start(member)
     return member
   }
 
-  private process(place: Place, places: readonly Place[], more: readonly string[]): ServerProcess {
-    // a low count, so that members take snapshots and shorten their logs many times in a run
+  private process(place: MemberAddress, places: readonly MemberAddress[], more: readonly string[]): ServerProcess {
+    // A low count makes members take snapshots and compact their logs many times in a run.
     const extra = ['--snapshot-count', '2000', '--log-level', 'warn', ...more]
     const { command, directory } = this.options
     const environment = { ...command.environment, ...this.keysOf(place.name) }
@@ -67,7 +67,7 @@ export class ClusterMembers {
 
   private start(member: ServerProcess): void {
     member.onDeath = (how, exitCode) => {
-      // A new member gives up when no other member that knows it answers. Whatever manages the service starts it again.
+      // A joining member exits if it cannot reach a peer that knows it. Restart it, as a service manager would.
       if (exitCode === 1 && /cannot get the membership|has no member at/.test(member.logTail(12))) member.start()
       else if (!this.mayExit.has(member) || exitCode !== 0) this.options.exited(member, how)
     }
@@ -76,12 +76,12 @@ export class ClusterMembers {
     this.options.started(member)
   }
 
-  /** Call it before removing the member from the cluster: its process may exit from now on. */
+  /** Allows the member's process to exit. Call this before removing the member from the cluster. */
   expectExit(member: ServerProcess): void {
     this.mayExit.add(member)
   }
 
-  /** The member was removed from the cluster: no fault hits its process any more, and no client calls it. */
+  /** Stops directing faults and clients at a member that was removed from the cluster. */
   remove(member: ServerProcess): void {
     const at = this.current.indexOf(member)
     if (at < 0) return

@@ -11,7 +11,10 @@ export interface FaultTargets {
   readonly network: Network
   readonly observer: Observer
   readonly meter: Meter
-  /** Whether the network can be broken. Needs members that greet each other as Synod's do: the proxy reads their ids. */
+  /**
+   * Whether to inject network faults. This works only with Synod, because the proxy reads member IDs from its
+   * handshake.
+   */
   readonly partitions: boolean
   log(line: string): void
 }
@@ -21,7 +24,7 @@ const processFaults = [
   'kill the leader',
   'kill a follower',
   'kill all',
-  'kill again and again',
+  'kill repeatedly',
   'freeze the leader',
   'freeze a follower',
   'freeze all',
@@ -32,8 +35,8 @@ const networkFaults = [
   'isolate a follower',
   'cut one link',
   'cut one direction',
-  'cut the way to the leader',
-  'cut the way from the leader',
+  'cut links to the leader',
+  'cut links from the leader',
   'delay one link',
   'delay all links',
   'reset all connections',
@@ -43,31 +46,30 @@ type ProcessFault = (typeof processFaults)[number]
 type NetworkFault = (typeof networkFaults)[number]
 
 /** How long a fault lasts, and how long until the next one of its kind, in milliseconds. */
-const durationMs = { least: 300, most: 6000 }
-const pauseMs = { least: 500, most: 5000 }
+const durationMs = { min: 300, max: 6000 }
+const pauseMs = { min: 500, max: 5000 }
 
 /**
- * Two loops break things at the same time: one kills and freezes processes, the other cuts and slows the network. Some
- * kills of a leader wait until the network is whole and keep it whole, which measures the time without service after a
- * leader's death alone.
+ * Injects process faults and network faults in two concurrent loops. Network faults are suspended while the leader is
+ * killed, so that the run can measure failover time.
  */
 export class Faults {
   /** How often each kind of fault happened. */
   readonly counts = new Map<string, number>()
   private readonly targets: FaultTargets
-  private readonly dice: RandomState
-  private readonly networkDice: RandomState
+  private readonly rng: RandomState
+  private readonly networkRng: RandomState
   private stopped = false
   private wake: () => void = () => {}
   private readonly stopping: Promise<void>
   private running: Promise<unknown> = Promise.resolve()
   private networkBroken = false
-  private networkIsSpared = false
+  private networkFaultsSuspended = false
 
   constructor(victims: FaultTargets, seed: number) {
     this.targets = victims
-    this.dice = seeded(seed)
-    this.networkDice = seeded(seed + 1)
+    this.rng = seeded(seed)
+    this.networkRng = seeded(seed + 1)
     this.stopping = new Promise((resolve) => (this.wake = resolve))
   }
 
@@ -77,7 +79,7 @@ export class Faults {
     this.running = Promise.all(loops)
   }
 
-  /** Mends everything and leaves all members running. */
+  /** Ends all faults, and leaves all members running. */
   async stop(): Promise<void> {
     this.stopped = true
     this.wake()
@@ -91,9 +93,9 @@ export class Faults {
 
   private async breakProcesses(): Promise<void> {
     for (;;) {
-      await this.sleep(between(this.dice, pauseMs))
+      await this.sleep(between(this.rng, pauseMs))
       if (this.stopped) return
-      const kind = processFaults[choose(this.dice, processFaults.length)] ?? 'kill the leader'
+      const kind = processFaults[choose(this.rng, processFaults.length)] ?? 'kill the leader'
       this.note(kind)
       await this.processFault(kind)
     }
@@ -101,14 +103,14 @@ export class Faults {
 
   private async breakNetwork(): Promise<void> {
     for (;;) {
-      await this.sleep(between(this.networkDice, pauseMs))
+      await this.sleep(between(this.networkRng, pauseMs))
       if (this.stopped) return
-      if (this.networkIsSpared) continue
-      const kind = networkFaults[choose(this.networkDice, networkFaults.length)] ?? 'cut one link'
+      if (this.networkFaultsSuspended) continue
+      const kind = networkFaults[choose(this.networkRng, networkFaults.length)] ?? 'cut one link'
       this.note(kind)
       this.networkBroken = true
       this.networkFault(kind)
-      await this.sleep(between(this.networkDice, durationMs))
+      await this.sleep(between(this.networkRng, durationMs))
       this.targets.network.heal()
       this.networkBroken = false
     }
@@ -116,25 +118,25 @@ export class Faults {
 
   private async processFault(kind: ProcessFault): Promise<void> {
     const { members } = this.targets
-    const lasts = between(this.dice, durationMs)
+    const lasts = between(this.rng, durationMs)
     switch (kind) {
       case 'kill the leader':
         return this.killLeader(lasts)
       case 'kill a follower':
-        return this.kill([this.follower(this.dice)], lasts)
+        return this.kill([this.follower(this.rng)], lasts)
       case 'kill all':
         return this.kill([...members], lasts / 4)
-      case 'kill again and again': {
-        // may hit the member again while it still recovers
-        const victim = members[choose(this.dice, members.length)]
+      case 'kill repeatedly': {
+        // This may kill the member again during its recovery.
+        const victim = members[choose(this.rng, members.length)]
         if (victim === undefined) return
-        for (let i = 0; i < 4; i++) await this.kill([victim], random(this.dice) * 400, random(this.dice) * 1500)
+        for (let i = 0; i < 4; i++) await this.kill([victim], random(this.rng) * 400, random(this.rng) * 1500)
         return
       }
       case 'freeze the leader':
-        return this.freeze([this.leader(this.dice)], lasts)
+        return this.freeze([this.leader(this.rng)], lasts)
       case 'freeze a follower':
-        return this.freeze([this.follower(this.dice)], lasts)
+        return this.freeze([this.follower(this.rng)], lasts)
       case 'freeze all':
         return this.freeze([...members], lasts / 4)
     }
@@ -142,12 +144,12 @@ export class Faults {
 
   private networkFault(kind: NetworkFault): void {
     const { members, network } = this.targets
-    const dice = this.networkDice
-    const leader = this.leader(dice).name
-    const from = members[choose(dice, members.length)]?.name ?? leader
+    const rng = this.networkRng
+    const leader = this.leader(rng).name
+    const from = members[choose(rng, members.length)]?.name ?? leader
     const others = (one: string): string[] => members.map(({ name }) => name).filter((name) => name !== one)
-    const to = others(from)[choose(dice, members.length - 1)] ?? leader
-    const delayMs = 5 + choose(dice, 200)
+    const to = others(from)[choose(rng, members.length - 1)] ?? leader
+    const delayMs = 5 + choose(rng, 200)
     const each = (pairs: readonly (readonly [string, string])[], act: (a: string, b: string) => void): void => {
       for (const [a, b] of pairs) act(a, b)
     }
@@ -158,7 +160,7 @@ export class Faults {
       case 'isolate the leader':
         return each([...out(leader), ...into(leader)], cut)
       case 'isolate a follower': {
-        const follower = this.follower(dice).name
+        const follower = this.follower(rng).name
         return each([...out(follower), ...into(follower)], cut)
       }
       case 'cut one link':
@@ -171,9 +173,9 @@ export class Faults {
         )
       case 'cut one direction':
         return cut(from, to)
-      case 'cut the way to the leader':
+      case 'cut links to the leader':
         return each(into(leader), cut)
-      case 'cut the way from the leader':
+      case 'cut links from the leader':
         return each(out(leader), cut)
       case 'delay one link':
         return each(
@@ -193,28 +195,28 @@ export class Faults {
     }
   }
 
-  /** Keeps the network whole from a moment before the leader's death until a write is served again. */
+  /** Kills the leader. The network stays healthy from shortly before until a write succeeds again. */
   private async killLeader(downMs: number): Promise<void> {
     const { meter } = this.targets
-    this.networkIsSpared = true
+    this.networkFaultsSuspended = true
     while (this.networkBroken && !this.stopped) await this.sleep(50)
-    // members that were cut off need time to catch up with the leader
+    // Members that were partitioned need time to catch up.
     await this.sleep(2500)
-    const leader = this.leader(this.dice)
+    const leader = this.leader(this.rng)
     const served = this.stopped ? Promise.resolve(true) : meter.leaderDies(20_000)
     const dead = this.kill([leader], downMs)
     if (!(await served)) {
       const states = await Promise.all(this.targets.members.map(stateOf))
-      this.targets.log(`nothing was served for 20 s after the death of the leader: ${states.join(', ')}`)
+      this.targets.log(`no write succeeded for 20 s after the leader was killed: ${states.join(', ')}`)
     }
-    this.networkIsSpared = false
+    this.networkFaultsSuspended = false
     await dead
   }
 
   private async kill(victims: readonly ServerProcess[], downMs: number, thenMs = 0): Promise<void> {
     await Promise.all(victims.map((victim) => victim.kill()))
     await this.sleep(downMs)
-    // a member that was removed or replaced meanwhile is not started again
+    // Do not restart a member that was removed or replaced in the meantime.
     for (const victim of victims) if (this.targets.members.includes(victim) && !victim.running) victim.start()
     await this.sleep(thenMs)
   }
@@ -225,17 +227,17 @@ export class Faults {
     for (const victim of victims) victim.thaw()
   }
 
-  private leader(dice: RandomState): ServerProcess {
+  private leader(rng: RandomState): ServerProcess {
     const { members, observer } = this.targets
-    const chosen = observer.leader ?? members[choose(dice, members.length)]
-    if (chosen === undefined) throw new Error('a cluster has members')
+    const chosen = observer.leader ?? members[choose(rng, members.length)]
+    if (chosen === undefined) throw new Error('the cluster has no members')
     return chosen
   }
 
-  private follower(dice: RandomState): ServerProcess {
-    const leader = this.leader(dice)
+  private follower(rng: RandomState): ServerProcess {
+    const leader = this.leader(rng)
     const followers = this.targets.members.filter((member) => member !== leader)
-    return followers[choose(dice, followers.length)] ?? leader
+    return followers[choose(rng, followers.length)] ?? leader
   }
 
   private note(kind: string): void {
@@ -250,11 +252,11 @@ export class Faults {
   }
 }
 
-function between(dice: RandomState, { least, most }: { readonly least: number; readonly most: number }): number {
-  return least + (most - least) * random(dice) ** 2
+function between(rng: RandomState, { min, max }: { readonly min: number; readonly max: number }): number {
+  return min + (max - min) * random(rng) ** 2
 }
 
-/** What a member says of its leader: an outage is explained by that. */
+/** Describes a member's role and term, to help explain an outage. */
 async function stateOf(member: ServerProcess): Promise<string> {
   if (!member.running) return `${member.name} is down`
   try {
@@ -263,6 +265,6 @@ async function stateOf(member: ServerProcess): Promise<string> {
     return `${member.name} ${follows} in term ${raftTerm}`
   } catch (error) {
     if (!(error instanceof CallFailed)) throw error
-    return `${member.name} does not answer`
+    return `${member.name} does not respond`
   }
 }

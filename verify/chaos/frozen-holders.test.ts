@@ -1,20 +1,20 @@
 import { expect, test } from 'vitest'
 import { checkHolds } from './frozen-holders.ts'
 
-// Goal: two clients that have one lock at a time are found. Method: turns of two clients.
+// The check must detect two clients that hold a lock at the same time.
 
 test.each([
   { what: 'in turn', second: { token: 5, from: 30, until: 40 }, broken: [] },
   {
-    what: 'at a time',
+    what: 'at the same time',
     second: { token: 5, from: 15, until: 40 },
     broken: ['the signal of token 3 allows a write 5 ms after token 5 has the lock'],
   },
   {
-    what: 'with one token',
+    what: 'with the same token',
     second: { token: 3, from: 30, until: 40 },
     broken: ['the holder after token 3 has token 3'],
   },
-])('clients have a lock $what', ({ second, broken }) => {
+])('two clients hold a lock $what', ({ second, broken }) => {
   expect(checkHolds([second, { token: 3, from: 10, until: 20 }])).toEqual(broken)
 })

@@ -7,31 +7,31 @@ import type { HolderReport } from './frozen-holder.ts'
 import { clientLock, type Violation } from './history.ts'
 
 const processes = 3
-/** Their leases last for two seconds: some pauses are shorter. */
-const frozenMs = { least: 500, span: 5000 }
+/** Leases last two seconds, so some freezes are shorter and some longer. */
+const frozenMs = { min: 500, span: 5000 }
 const thawedMs = 1500
 
-/** The turn of one client, by the clock that all processes share. */
+/** The period in which one client held the lock, on the machine's monotonic clock. */
 export interface Hold {
   readonly token: number
-  /** When the client knew that it has the lock. */
+  /** When the client learned that it held the lock. */
   readonly from: number
-  /** When its signal allowed a write for the last time. */
+  /** When the lock's signal last allowed a write. */
   until: number
 }
 
 /**
- * Processes that take a lock in turn by `@synod/client`, and are stopped and continued. This process is what the lock
- * protects: it refuses a token below the greatest that it has seen.
+ * Processes that compete for a lock through `@synod/client`, and are frozen and resumed. This process plays the
+ * protected resource: it rejects a fencing token below the highest that it has seen.
  */
 export class FrozenHolders {
   /** How often the holder of the lock was frozen. */
   freezes = 0
-  /** How many writes came too late. */
+  /** Number of writes that were rejected for a stale token. */
   refused = 0
   readonly holds: Hold[] = []
   private readonly ports: () => readonly number[]
-  private readonly dice: RandomState
+  private readonly rng: RandomState
   private readonly children: ChildProcess[] = []
   private readonly failures: string[] = []
   private holder: ChildProcess | undefined
@@ -41,7 +41,7 @@ export class FrozenHolders {
 
   constructor({ ports, seed }: { readonly ports: () => readonly number[]; readonly seed: number }) {
     this.ports = ports
-    this.dice = seeded(seed * 1019)
+    this.rng = seeded(seed * 1019)
   }
 
   start(): void {
@@ -49,9 +49,9 @@ export class FrozenHolders {
       const child = fork(join(import.meta.dirname, 'frozen-holder.ts'))
       this.children.push(child)
       process.once('exit', () => child.kill('SIGKILL'))
-      child.on('message', (said: HolderReport) => this.hear(child, said))
+      child.on('message', (message: HolderReport) => this.receive(child, message))
       child.on('exit', (code) => {
-        if (!this.end.signal.aborted) this.failures.push(`a client process ended by itself with exit code ${code}`)
+        if (!this.end.signal.aborted) this.failures.push(`a client process exited unexpectedly with code ${code}`)
       })
       this.takeLock(child)
     }
@@ -62,9 +62,9 @@ export class FrozenHolders {
     if (child.connected) child.send(this.ports().map((port) => `127.0.0.1:${port}`))
   }
 
-  private hear(child: ChildProcess, said: HolderReport): void {
-    if (said.type === 'over') return this.takeLock(child)
-    const { type, token, at } = said
+  private receive(child: ChildProcess, message: HolderReport): void {
+    if (message.type === 'done') return this.takeLock(child)
+    const { type, token, at } = message
     if (type === 'held') {
       this.holder = child
       this.holds.push({ token, from: at, until: at })
@@ -76,21 +76,21 @@ export class FrozenHolders {
     else this.greatest = token
   }
 
-  /** Stops the holder of the lock again and again, often for longer than its lease lasts. */
+  /** Repeatedly freezes the lock holder, often for longer than its lease's TTL. */
   private async freeze(): Promise<void> {
     const { signal } = this.end
     while (!signal.aborted) {
-      await sleep(random(this.dice) * thawedMs)
+      await sleep(random(this.rng) * thawedMs)
       const { holder } = this
       if (holder === undefined) continue
       this.freezes++
       holder.kill('SIGSTOP')
-      await sleep(frozenMs.least + choose(this.dice, frozenMs.span))
+      await sleep(frozenMs.min + choose(this.rng, frozenMs.span))
       holder.kill('SIGCONT')
     }
   }
 
-  /** Ends the processes, and waits until their leases have ended, so that no key vanishes while the history is read. */
+  /** Kills the processes and waits for their leases to expire, so that no key vanishes while the history is read. */
   async stop(): Promise<void> {
     this.end.abort()
     await this.freezing
@@ -121,7 +121,7 @@ async function isFree(client: Client): Promise<boolean> {
   }
 }
 
-/** Each holder has a greater token, and the signal of the one before was aborted by then. */
+/** Checks that fencing tokens increase, and that each holder stopped writing before the next acquired the lock. */
 export function checkHolds(holds: readonly Hold[]): string[] {
   const found: string[] = []
   const inTurn = holds.toSorted((a, b) => a.from - b.from)

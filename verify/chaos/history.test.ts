@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
-  type Asked,
+  type Request,
   type Change,
   check,
   type Guard,
@@ -11,7 +11,7 @@ import {
   type Version,
 } from './history.ts'
 
-/** A store that does everything right, and a recorder of what its clients see. */
+/** A correct store that records its clients' operations. */
 class Recorder {
   readonly operations: Operation[] = []
   readonly history: Revision[] = []
@@ -41,8 +41,8 @@ class Recorder {
     this.revision = revision
   }
 
-  record(asked: Asked, outcome: Outcome, invoked: number = this.clock++): void {
-    this.operations.push({ client: 1, asked, invoked, answered: this.clock++, outcome })
+  record(request: Request, outcome: Outcome, invoked: number = this.clock++): void {
+    this.operations.push({ client: 1, request, invoked, completed: this.clock++, outcome })
   }
 
   put(key: string, value: string, guard?: Guard): void {
@@ -70,7 +70,7 @@ class Recorder {
   }
 }
 
-function write(changes: readonly Change[], guard?: Guard): Asked {
+function write(changes: readonly Change[], guard?: Guard): Request {
   return guard === undefined ? { type: 'write', changes } : { type: 'write', changes, guard }
 }
 
@@ -89,8 +89,8 @@ function twoPuts(): Recorder {
   return run
 }
 
-describe('a history that is true', () => {
-  test('has no violation, whatever was asked', () => {
+describe('a valid history', () => {
+  test('has no violations for any sequence of operations', () => {
     const step = fc.record({ kind: fc.nat(7), key: fc.constantFrom('a', 'b', 'c'), applied: fc.boolean() })
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
@@ -122,18 +122,18 @@ describe('a history that is true', () => {
     )
   })
 
-  test('may answer concurrent writes in any order', () => {
+  test('may acknowledge concurrent writes in any order', () => {
     const run = new Recorder()
     run.apply([{ key: 'a', value: 'first' }])
     run.apply([{ key: 'a', value: 'second' }])
     run.operations.push(
-      { client: 1, asked: write([{ key: 'a', value: 'second' }]), invoked: 0, answered: 2, outcome: ok(3, true) },
-      { client: 2, asked: write([{ key: 'a', value: 'first' }]), invoked: 1, answered: 3, outcome: ok(2, true) },
+      { client: 1, request: write([{ key: 'a', value: 'second' }]), invoked: 0, completed: 2, outcome: ok(3, true) },
+      { client: 2, request: write([{ key: 'a', value: 'first' }]), invoked: 1, completed: 3, outcome: ok(2, true) },
     )
     expect(run.rules()).toEqual([])
   })
 
-  test('may show an old state to a serializable read, and a named revision to any read', () => {
+  test('may return stale data to a serializable read, and a requested past revision to any read', () => {
     const run = twoPuts()
     const one = { key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 1 }
     run.record({ type: 'read', keys: ['a', 'b'], serializable: true }, ok(2, false, [one]))
@@ -142,36 +142,36 @@ describe('a history that is true', () => {
   })
 })
 
-describe('a history that is false', () => {
+describe('a violation is reported if', () => {
   test('an acknowledged write is missing', () => {
     const run = twoPuts()
     run.record(write([{ key: 'a', value: 'lost' }]), ok(3, true))
-    expect(run.rules()).toContain('an acknowledged write stays')
+    expect(run.rules()).toContain('an acknowledged write is never lost')
   })
 
   test('the last acknowledged write is missing, and its revision with it', () => {
     const run = twoPuts()
     run.history.pop()
-    expect(run.rules()).toEqual(['an acknowledged revision stays'])
+    expect(run.rules()).toEqual(['an acknowledged revision is never lost'])
   })
 
-  test('an acknowledged write is at another revision than its answer names', () => {
+  test('an acknowledged write is not at the revision in its response', () => {
     const run = twoPuts()
     run.apply([{ key: 'a', value: 'moved' }])
     run.record(write([{ key: 'a', value: 'moved' }]), ok(5, true))
     run.apply([{ key: 'c', value: 'between' }])
     run.record(write([{ key: 'c', value: 'between' }]), unknown)
-    expect(run.rules()).toContain('an acknowledged write stays')
+    expect(run.rules()).toContain('an acknowledged write is never lost')
   })
 
-  test('a read misses what was acknowledged before it was asked', () => {
+  test('a read misses a write that was acknowledged before it began', () => {
     const run = twoPuts()
     const stale = { key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 1 }
     run.record({ type: 'read', keys: ['a'], serializable: false }, ok(2, false, [stale]))
     expect(run.rules()).toEqual(['a read is never stale'])
   })
 
-  test('a read goes behind another read', () => {
+  test('a read returns older data than an earlier read', () => {
     const run = new Recorder()
     run.record(write([{ key: 'a', value: '1' }]), unknown)
     run.apply([{ key: 'a', value: '1' }])
@@ -181,18 +181,18 @@ describe('a history that is false', () => {
   })
 
   test.each([
-    ['another value', { value: '9' }],
-    ['another mod revision', { modRevision: 3 }],
-    ['another create revision', { createRevision: 1 }],
-    ['another version', { version: 2 }],
-  ])('a read shows %s than its revision has', (_what, wrong) => {
+    ['a wrong value', { value: '9' }],
+    ['a wrong mod revision', { modRevision: 3 }],
+    ['a wrong create revision', { createRevision: 1 }],
+    ['a wrong version', { version: 2 }],
+  ])('a read returns %s', (_what, wrong) => {
     const run = twoPuts()
     const shown = { key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 1, ...wrong }
     run.record({ type: 'read', keys: ['a'], serializable: true }, ok(3, false, [shown]))
     expect(run.rules()).toEqual(['a read is exact at its revision'])
   })
 
-  test('a read leaves out a key, or shows one that it was not asked for', () => {
+  test('a read omits a key, or returns one that was not requested', () => {
     const run = twoPuts()
     run.record({ type: 'read', keys: ['a'], serializable: false }, ok(3, false))
     run.record({ type: 'read', keys: [], serializable: false }, ok(3, false, [...run.state.values()].slice(0, 1)))
@@ -215,24 +215,24 @@ describe('a history that is false', () => {
     run.apply([{ key: 'a', value: undefined }])
     run.put('a', '3')
     run.apply([{ key: 'a', value: undefined }])
-    expect(run.rules()).toEqual(['each change was asked for'])
+    expect(run.rules()).toEqual(['every change was requested'])
   })
 
-  test('two answers to writes name the same revision', () => {
+  test('two writes are acknowledged at the same revision', () => {
     const run = twoPuts()
     run.record(write([{ key: 'b', value: '2' }]), ok(3, true), 2)
     expect(run.rules()).toContain('a revision belongs to one write')
   })
 
-  test('the answer to a write names a revision that was known before the write was invoked', () => {
+  test('a write is acknowledged at a revision that existed before it began', () => {
     const run = twoPuts()
     const [first] = run.operations
     if (first === undefined) throw new Error('nothing was recorded')
-    run.operations[0] = { ...first, invoked: 90, answered: 91 }
+    run.operations[0] = { ...first, invoked: 90, completed: 91 }
     expect(run.rules()).toEqual(['revisions respect real time'])
   })
 
-  test('an unknown write is found before what was acknowledged when it was asked', () => {
+  test('an unknown write is ordered before a write that completed before it began', () => {
     const run = new Recorder()
     run.apply([{ key: 'a', value: 'early' }])
     run.put('b', '2')
@@ -240,12 +240,12 @@ describe('a history that is false', () => {
     expect(run.rules()).toEqual(['revisions respect real time'])
   })
 
-  test('an unknown deletion is found before what was acknowledged when it was asked', () => {
+  test('an unknown deletion is ordered before a write that completed before it began', () => {
     const run = twoPuts()
     run.apply([{ key: 'a', value: undefined }])
     run.put('b', '3')
     run.record({ type: 'delete', key: 'a' }, unknown)
-    expect(run.rules()).toEqual(['each change was asked for'])
+    expect(run.rules()).toEqual(['every change was requested'])
   })
 
   test('a rejected write is applied', () => {
@@ -259,16 +259,16 @@ describe('a history that is false', () => {
     const run = twoPuts()
     run.record({ type: 'delete', key: 'a' }, rejected)
     run.apply([{ key: 'a', value: undefined }])
-    expect(run.rules()).toEqual(['each change was asked for'])
+    expect(run.rules()).toEqual(['every change was requested'])
   })
 
   test('an acknowledged deletion deleted nothing', () => {
     const run = twoPuts()
     run.record({ type: 'delete', key: 'c' }, ok(3, true))
-    expect(run.rules()).toContain('a write is applied whole')
+    expect(run.rules()).toContain('a write is applied atomically')
   })
 
-  test('a deletion that found nothing says so of a key that was there', () => {
+  test('a deletion reports that an existing key was absent', () => {
     const run = twoPuts()
     run.record({ type: 'delete', key: 'a' }, ok(3, false))
     expect(run.rules()).toEqual(['a read is exact at its revision'])
@@ -277,7 +277,7 @@ describe('a history that is false', () => {
   test.each([
     ['an acknowledged', ok(2, true)],
     ['an unknown', unknown],
-  ])('%s write is applied by half', (_what, outcome) => {
+  ])('%s write is partly applied', (_what, outcome) => {
     const run = new Recorder()
     run.apply([{ key: 'a', value: '1' }])
     run.record(
@@ -288,32 +288,32 @@ describe('a history that is false', () => {
       outcome,
       0,
     )
-    expect(run.rules()).toEqual(['a write is applied whole'])
+    expect(run.rules()).toEqual(['a write is applied atomically'])
   })
 
-  test('an answer calls a false comparison true, or a true one false', () => {
+  test('a comparison has the wrong result', () => {
     const run = twoPuts()
     run.put('c', '3', { key: 'a', modRevision: 7 })
     run.record(
       write([{ key: 'c', value: '4' }], { key: 'a', modRevision: 2 }),
       ok(4, false, [...run.state.values()].slice(0, 1)),
     )
-    expect(run.rules()).toEqual(['a comparison is true', 'a comparison is true'])
+    expect(run.rules()).toEqual(['a comparison has the correct result', 'a comparison has the correct result'])
   })
 
   test('a write without a condition changed nothing', () => {
     const run = twoPuts()
     run.record(write([{ key: 'a', value: '9' }]), ok(3, false))
-    expect(run.rules()).toEqual(['a comparison is true'])
+    expect(run.rules()).toEqual(['a comparison has the correct result'])
   })
 
   test('the history has a gap, an empty revision, or a wrong version', () => {
     const gap = twoPuts()
     gap.history.shift()
-    expect(gap.rules()).toContain('the history is whole')
+    expect(gap.rules()).toContain('the history is consistent')
     const empty = twoPuts()
     empty.history.push({ revision: 4, puts: [], deleted: [] })
-    expect(empty.rules()).toContain('the history is whole')
+    expect(empty.rules()).toContain('the history is consistent')
     const wrong = new Recorder()
     wrong.put('a', '1')
     wrong.history[0] = {
@@ -321,12 +321,12 @@ describe('a history that is false', () => {
       deleted: [],
       puts: [{ key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 2 }],
     }
-    expect(wrong.rules()).toContain('the history is whole')
+    expect(wrong.rules()).toContain('the history is consistent')
   })
 
   test('the history has a change that no operation asked for', () => {
     const run = twoPuts()
     run.apply([{ key: 'a', value: 'from nowhere' }])
-    expect(run.rules()).toEqual(['each change was asked for'])
+    expect(run.rules()).toEqual(['every change was requested'])
   })
 })

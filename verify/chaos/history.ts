@@ -16,8 +16,8 @@ export interface Version {
 }
 
 /**
- * What a write does to one key; without a value it deletes the key. Values are unique in a run, so a value identifies
- * its write.
+ * A change to one key, which is a deletion if there is no value. Values are unique in a run, so each identifies its
+ * write.
  */
 export interface Change {
   readonly key: string
@@ -25,17 +25,17 @@ export interface Change {
 }
 
 /** A client's request. */
-export type Asked =
+export type Request =
   /**
-   * Makes all changes in one revision; at least one of them has a value. With a guard: only if the guard's key was last
-   * changed at the guard's revision.
+   * Applies all changes in one revision. At least one is a put. A guard makes the write conditional on a key's mod
+   * revision.
    */
   | { readonly type: 'write'; readonly changes: readonly Change[]; readonly guard?: Guard }
   /** Makes a revision only if the key exists. The history does not show which request made it. */
   | { readonly type: 'delete'; readonly key: string }
-  /** `at`: a past revision that the client asked for. Without it, the read shows the state at the time of the answer. */
+  /** Reads at the past revision `at`, or by default at the current revision. */
   | { readonly type: 'read'; readonly keys: readonly string[]; readonly serializable: boolean; readonly at?: number }
-  /** Makes the key `name/lease`, without a value, and waits until no older one is left. The end of the lease deletes it. */
+  /** Creates the empty key `name/lease`, and waits until it is the oldest. The key is deleted with its lease. */
   | { readonly type: 'lock'; readonly name: string; readonly lease: string }
 
 export interface Guard {
@@ -43,21 +43,21 @@ export interface Guard {
   readonly modRevision: number
 }
 
-/** What a client learned from the answer, or from its absence. */
+/** The outcome of a request, as its client saw it. */
 export type Outcome =
-  /** `revision`: the answer's. `changed`: whether the request made this revision. `found`: the keys in the answer. */
+  /** `changed` is whether the request created `revision`, and `found` has the keys in the response. */
   | { readonly type: 'ok'; readonly revision: number; readonly changed: boolean; readonly found: readonly Version[] }
   /** Certainly not applied. */
   | { readonly type: 'rejected'; readonly reason: string }
-  /** Applied, or not, or not yet. */
+  /** May have been applied, or may still be. */
   | { readonly type: 'unknown'; readonly reason: string }
 
-/** One call of one client. `invoked` and `answered` are positions in the order of all calls and answers. */
+/** One call of one client. `invoked` and `completed` are positions in the order of all requests and responses. */
 export interface Operation {
   readonly client: number
-  readonly asked: Asked
+  readonly request: Request
   readonly invoked: number
-  readonly answered: number
+  readonly completed: number
   readonly outcome: Outcome
 }
 
@@ -85,20 +85,20 @@ const emptyRevision = 1
 export function check(operations: readonly Operation[], history: readonly Revision[]): Violation[] {
   const writers = new Map<string, Operation>()
   for (const operation of operations) {
-    if (operation.asked.type !== 'write') continue
-    for (const { value } of operation.asked.changes) if (value !== undefined) writers.set(value, operation)
+    if (operation.request.type !== 'write') continue
+    for (const { value } of operation.request.changes) if (value !== undefined) writers.set(value, operation)
   }
   const timeline = new Timeline(history, writers)
   const checker = new Checker(timeline)
   checker.realTime(operations)
   for (const operation of operations) checker.operation(operation)
   checker.deletions()
-  checker.unexplained(new Set(operations.flatMap(({ asked }) => (asked.type === 'lock' ? [lockKey(asked)] : []))))
+  checker.unexplained(new Set(operations.flatMap(({ request }) => (request.type === 'lock' ? [lockKey(request)] : []))))
   return [...timeline.violations, ...checker.violations]
 }
 
 /**
- * The final history, indexed by revision, value and key. Also checks that it fits together: each change of a key raises
+ * The final history, indexed by revision, value and key. Also checks that it is consistent: each change of a key raises
  * its version by one, and a key that is created again starts at version 1.
  */
 class Timeline {
@@ -125,7 +125,7 @@ class Timeline {
     this.last = expected
   }
 
-  /** The key's state after `revision`; `undefined`: it did not exist. */
+  /** Returns the key's state at `revision`, or undefined if it did not exist. */
   at(key: string, revision: number): Version | undefined {
     const versions = this.keys.get(key) ?? []
     let low = 0
@@ -177,7 +177,7 @@ class Timeline {
   }
 
   private broken(message: string): void {
-    this.violations.push({ rule: 'the history is whole', message, operations: [] })
+    this.violations.push({ rule: 'the history is consistent', message, operations: [] })
   }
 }
 
@@ -185,7 +185,7 @@ class Timeline {
 class Checker {
   readonly violations: Violation[] = []
   private readonly timeline: Timeline
-  /** For each operation, the highest revision that an answer had named before the operation was invoked. */
+  /** For each operation, the highest revision in any response before the operation was invoked. */
   private readonly floors = new Map<Operation, number>()
   /** The operation that made each revision: an acknowledged one, or an unacknowledged one whose value is there. */
   private readonly owners = new Map<number, Operation>()
@@ -195,18 +195,18 @@ class Checker {
     this.timeline = timeline
   }
 
-  /** An operation that was answered before another one was invoked comes before it. */
+  /** Computes `floors`. An operation must be ordered after all that completed before it was invoked. */
   realTime(operations: readonly Operation[]): void {
-    const byAnswer = operations
+    const byCompletion = operations
       .filter(({ outcome }) => outcome.type === 'ok')
-      .toSorted((a, b) => a.answered - b.answered)
+      .toSorted((a, b) => a.completed - b.completed)
     let acknowledged = 0
     let next = 0
     for (const operation of operations.toSorted((a, b) => a.invoked - b.invoked)) {
       for (
-        let other = byAnswer[next];
-        other !== undefined && other.answered < operation.invoked;
-        other = byAnswer[next]
+        let other = byCompletion[next];
+        other !== undefined && other.completed < operation.invoked;
+        other = byCompletion[next]
       ) {
         if (other.outcome.type === 'ok') acknowledged = Math.max(acknowledged, other.outcome.revision)
         next++
@@ -216,26 +216,26 @@ class Checker {
   }
 
   operation(operation: Operation): void {
-    const { asked, outcome } = operation
+    const { request, outcome } = operation
     if (outcome.type === 'ok') {
       if (outcome.revision > this.timeline.last) {
         this.violated(
-          'an acknowledged revision stays',
+          'an acknowledged revision is never lost',
           `revision ${outcome.revision} was acknowledged, and the history ends at ${this.timeline.last}`,
           operation,
         )
       } else if (outcome.changed) this.acknowledgedWrite(operation, outcome.revision)
       else this.acknowledgedRead(operation, outcome.revision, outcome.found)
-    } else if (asked.type === 'write') {
-      this.unacknowledged(operation, asked.changes, asked.guard)
-    } else if (asked.type === 'delete' && outcome.type === 'unknown') {
+    } else if (request.type === 'write') {
+      this.unacknowledged(operation, request.changes, request.guard)
+    } else if (request.type === 'delete' && outcome.type === 'unknown') {
       this.unknownDeletes.push(operation)
     }
   }
 
   /**
-   * Finds an operation for each deletion that no acknowledged one made: an unknown deletion of the same key that was
-   * invoked before this revision was acknowledged.
+   * Attributes each unexplained deletion to a delete of the same key that has an unknown outcome, and was invoked
+   * before any client saw that revision.
    */
   deletions(): void {
     const floor = (operation: Operation): number => this.floors.get(operation) ?? 0
@@ -244,7 +244,7 @@ class Checker {
     let next = 0
     for (const { revision, puts, deleted } of this.timeline.revisions.values()) {
       for (let one = candidates[next]; one !== undefined && floor(one) < revision; one = candidates[++next]) {
-        if (one.asked.type === 'delete') waiting.set(one.asked.key, [...(waiting.get(one.asked.key) ?? []), one])
+        if (one.request.type === 'delete') waiting.set(one.request.key, [...(waiting.get(one.request.key) ?? []), one])
       }
       const [key] = deleted
       if (this.owners.has(revision) || puts.length > 0 || deleted.length !== 1 || key === undefined) continue
@@ -253,7 +253,7 @@ class Checker {
     }
   }
 
-  /** Each revision needs an operation that asked for it. Keys of locks come and go while clients wait. */
+  /** Reports revisions that no operation accounts for. Lock keys are exempt, because expiring leases delete them. */
   unexplained(locks: ReadonlySet<string>): void {
     for (const { revision, puts, deleted } of this.timeline.revisions.values()) {
       if (this.owners.has(revision)) continue
@@ -262,7 +262,7 @@ class Checker {
       )
         continue
       const what = [...puts.map(({ key, value }) => `${key} = ${value}`), ...deleted.map((key) => `${key} deleted`)]
-      this.violated('each change was asked for', `no operation asked for revision ${revision}: ${what.join(', ')}`)
+      this.violated('every change was requested', `no operation asked for revision ${revision}: ${what.join(', ')}`)
     }
   }
 
@@ -271,52 +271,57 @@ class Checker {
     if (revision <= floor) {
       this.violated(
         'revisions respect real time',
-        `it was acknowledged at revision ${revision}, though an answer had named ${floor} before it was invoked`,
+        `the write was acknowledged at revision ${revision}, but a client had seen revision ${floor} before it began`,
         operation,
       )
     }
-    const { asked } = operation
+    const { request } = operation
     const changes =
-      asked.type === 'write' ? asked.changes : asked.type === 'delete' ? [{ key: asked.key, value: undefined }] : []
+      request.type === 'write'
+        ? request.changes
+        : request.type === 'delete'
+          ? [{ key: request.key, value: undefined }]
+          : []
     const places = changes.flatMap(({ value }) => (value === undefined ? [] : [this.timeline.writtenAt.get(value)]))
     const elsewhere = places.find((place) => place !== revision)
     if (places.length > 0 && places.every((place) => place === undefined)) {
       this.violated(
-        'an acknowledged write stays',
-        `it was acknowledged at revision ${revision}, and is nowhere in the history`,
+        'an acknowledged write is never lost',
+        `the write was acknowledged at revision ${revision}, but is not in the history`,
         operation,
       )
     } else if (elsewhere !== undefined) {
       this.violated(
-        'an acknowledged write stays',
-        `it was acknowledged at revision ${revision}, and is in the history at ${elsewhere}`,
+        'an acknowledged write is never lost',
+        `the write was acknowledged at revision ${revision}, but is in the history at ${elsewhere}`,
         operation,
       )
     } else {
       this.expectChanges(operation, revision, changes)
     }
-    if (asked.type === 'write') this.expectGuard(operation, revision, asked.guard, true)
+    if (request.type === 'write') this.expectGuard(operation, revision, request.guard, true)
     this.own(revision, operation)
   }
 
   private acknowledgedRead(operation: Operation, revision: number, found: readonly Version[]): void {
-    const { asked } = operation
+    const { request } = operation
     const floor = this.floors.get(operation) ?? 0
-    const linearizable = asked.type !== 'read' || !asked.serializable
+    const linearizable = request.type !== 'read' || !request.serializable
     if (linearizable && revision < floor) {
       this.violated(
         'a read is never stale',
-        `it was answered at revision ${revision}, though an answer had named ${floor} before it was invoked`,
+        `the read returned revision ${revision}, but a client had seen revision ${floor} before it began`,
         operation,
       )
     }
-    if (asked.type === 'write' && asked.guard === undefined) {
-      this.violated('a comparison is true', `it says that it changed nothing, and it had no condition`, operation)
+    if (request.type === 'write' && request.guard === undefined) {
+      this.violated('a comparison has the correct result', `an unconditional write reported no change`, operation)
     }
-    if (asked.type === 'write') this.expectGuard(operation, revision, asked.guard, false)
-    // a deletion that found nothing is a read of an absent key; a write whose guard failed shows the guarded key
-    const keys = keysInAnswer(asked)
-    const at = asked.type === 'read' ? (asked.at ?? revision) : revision
+    if (request.type === 'write') this.expectGuard(operation, revision, request.guard, false)
+    // A deletion that found nothing counts as a read of an absent key. A write whose guard failed reads the guarded
+    // key.
+    const keys = keysInResponse(request)
+    const at = request.type === 'read' ? (request.at ?? revision) : revision
     const seen = new Map(found.map((version) => [version.key, version]))
     for (const key of new Set([...keys, ...seen.keys()])) {
       const wanted = keys.includes(key) ? this.timeline.at(key, at) : undefined
@@ -324,7 +329,7 @@ class Checker {
       if (same(wanted, got)) continue
       this.violated(
         'a read is exact at its revision',
-        `at revision ${at} it shows ${described(key, got)}, and the history has ${described(key, wanted)}`,
+        `at revision ${at} the read shows ${described(key, got)}, but the history shows ${described(key, wanted)}`,
         operation,
       )
     }
@@ -338,7 +343,7 @@ class Checker {
     if (operation.outcome.type === 'rejected') {
       this.violated(
         'a rejected write is never applied',
-        `it was rejected, and is in the history at revision ${revision}`,
+        `the write was rejected, but is in the history at revision ${revision}`,
         operation,
       )
     }
@@ -346,7 +351,7 @@ class Checker {
     if (revision <= floor) {
       this.violated(
         'revisions respect real time',
-        `it is in the history at revision ${revision}, though an answer had named ${floor} before it was invoked`,
+        `the write is in the history at revision ${revision}, but a client had seen revision ${floor} before it began`,
         operation,
       )
     }
@@ -361,18 +366,20 @@ class Checker {
       ...(record?.puts ?? []).map(({ key, value }) => `${key} = ${value}`),
       ...(record?.deleted ?? []).map((key) => `${key} deleted`),
     ].toSorted()
-    // deleting an absent key is no change
+    // Deleting an absent key changes nothing.
     const wanted = changes
       .filter(
         ({ key, value }) =>
-          value !== undefined || operation.asked.type === 'delete' || this.timeline.at(key, revision - 1) !== undefined,
+          value !== undefined ||
+          operation.request.type === 'delete' ||
+          this.timeline.at(key, revision - 1) !== undefined,
       )
       .map(({ key, value }) => (value === undefined ? `${key} deleted` : `${key} = ${value}`))
       .toSorted()
     if (wanted.join('\n') === got.join('\n')) return
     this.violated(
-      'a write is applied whole',
-      `revision ${revision} should be {${wanted.join(', ')}}, and is {${got.join(', ')}}`,
+      'a write is applied atomically',
+      `revision ${revision} should be {${wanted.join(', ')}}, but is {${got.join(', ')}}`,
       operation,
     )
   }
@@ -382,8 +389,8 @@ class Checker {
     const modRevision = this.timeline.at(guard.key, held ? revision - 1 : revision)?.modRevision ?? 0
     if ((modRevision === guard.modRevision) === held) return
     this.violated(
-      'a comparison is true',
-      `it ${held ? 'held' : 'failed'} for ${guard.key} = revision ${guard.modRevision}, which was last changed at ${modRevision}`,
+      'a comparison has the correct result',
+      `the guard ${held ? 'held' : 'failed'} for ${guard.key} = revision ${guard.modRevision}, but the key was last changed at ${modRevision}`,
       operation,
     )
   }
@@ -399,18 +406,18 @@ class Checker {
   }
 }
 
-function lockKey({ name, lease }: Extract<Asked, { type: 'lock' }>): string {
+function lockKey({ name, lease }: Extract<Request, { type: 'lock' }>): string {
   return `${name}/${lease}`
 }
 
-function keysInAnswer(asked: Asked): readonly string[] {
-  switch (asked.type) {
+function keysInResponse(request: Request): readonly string[] {
+  switch (request.type) {
     case 'read':
-      return asked.keys
+      return request.keys
     case 'delete':
-      return [asked.key]
+      return [request.key]
     case 'write':
-      return asked.guard === undefined ? [] : [asked.guard.key]
+      return request.guard === undefined ? [] : [request.guard.key]
     case 'lock':
       return []
   }

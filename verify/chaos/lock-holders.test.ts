@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Revision } from './history.ts'
 import { checkFence } from './lock-holders.ts'
 
-// Goal: a write under a lock's fence by any client but the holder is found. Method: short histories with one such write.
+// The check must detect a fenced write by any client other than the lock holder.
 
 const put =
   (key: string, value = '') =>
@@ -20,12 +20,12 @@ test.each([
   {
     what: 'too early',
     changes: [put('lock/b'), put('lock/a'), write('a')],
-    broken: ['chaos/lock/a passes it at revision 4, and the lock is of chaos/lock/b'],
+    broken: ['chaos/lock/a wrote at revision 4, but the lock holder was chaos/lock/b'],
   },
   {
     what: 'too late',
     changes: [put('lock/b'), end('lock/b'), write('b')],
-    broken: ['chaos/lock/b passes it at revision 4, and the lock is of undefined'],
+    broken: ['chaos/lock/b wrote at revision 4, but the lock holder was undefined'],
   },
 ])('holders write $what', ({ changes, broken }) => {
   expect(checkFence(history(...changes))).toEqual(broken)

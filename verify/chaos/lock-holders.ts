@@ -7,14 +7,13 @@ import { prefix, type Requests } from './requests.ts'
 const lock = `${prefix}lock`
 const fenced = `${prefix}fenced`
 const holders = 4
-/** Their operations have other numbers than those of the workload's clients. */
+/** Keeps their client numbers apart from those of the workload. */
 const firstNumber = 1000
-const leaseSeconds = { least: 2, span: 3 }
+const leaseSeconds = { min: 2, span: 3 }
 const callTimeoutMs = 3000
 /** A client that waits longer for the lock gives up, and tries again with another lease. */
-const patienceMs = 8000
+const lockTimeoutMs = 8000
 
-/** What the holders need of a run. */
 export interface LockHoldersOptions {
   /** The client ports of the current members. */
   readonly ports: () => readonly number[]
@@ -22,12 +21,12 @@ export interface LockHoldersOptions {
 }
 
 /**
- * Clients that take a lock in turn, by leases, and write under its fence: on the condition that the key of their lock was
- * created at the revision that they know. Some stand still for longer than their lease lasts, and then write.
+ * Clients that compete for a lock and make fenced writes, which are conditional on the revision of their lock key. Some
+ * pause for longer than their lease's TTL, and then try to write.
  */
 export class LockHolders {
-  /** How often a client was told that it has the lock. */
-  turns = 0
+  /** Number of times that a client acquired the lock. */
+  acquisitions = 0
   private readonly options: LockHoldersOptions
   private readonly requests: Requests
   private readonly early: string[] = []
@@ -45,15 +44,15 @@ export class LockHolders {
     this.running = Promise.all(Array.from({ length: holders }, (_, i) => this.client(i)))
   }
 
-  /** Waits until a client gets the lock. `false`: none did for so long. */
+  /** Waits until a client acquires the lock. Returns false on timeout. */
   async changesHands(withinMs: number): Promise<boolean> {
-    const { turns } = this
+    const { acquisitions } = this
     const deadline = performance.now() + withinMs
-    while (this.turns === turns && performance.now() < deadline) await pause(100)
-    return this.turns > turns
+    while (this.acquisitions === acquisitions && performance.now() < deadline) await pause(100)
+    return this.acquisitions > acquisitions
   }
 
-  /** Ends all leases, so that no key vanishes while the history is read. */
+  /** Revokes all leases, so that no key vanishes while the history is read. */
   async stop(): Promise<void> {
     this.stopped = true
     await this.running
@@ -63,58 +62,58 @@ export class LockHolders {
   check(history: readonly Revision[]): Violation[] {
     const violation = (rule: string) => (message: string) => ({ rule, message, operations: [] })
     return [
-      ...this.early.map(violation('a lease lasts as long as it was promised')),
-      ...checkFence(history).map(violation('one holder of a lock passes the fence')),
+      ...this.early.map(violation('a lease never expires early')),
+      ...checkFence(history).map(violation('only the lock holder can make a fenced write')),
     ]
   }
 
   private async client(number: number): Promise<void> {
     const { seed, ports } = this.options
-    const dice = seeded(seed * 1013 + number)
+    const rng = seeded(seed * 1013 + number)
     while (!this.stopped) {
-      const id = [1 + choose(dice, 0x7ffffffe), choose(dice, 0x7fffffff)].map((part) => part.toString(16)).join('')
-      const lease = new LockLease(id, ports, choose(dice, 8))
+      const id = [1 + choose(rng, 0x7ffffffe), choose(rng, 0x7fffffff)].map((part) => part.toString(16)).join('')
+      const lease = new LockLease(id, ports, choose(rng, 8))
       this.open.add(lease)
-      const endpoint = new Endpoint(ports()[choose(dice, ports().length)] ?? 0)
-      if (await lease.grant(leaseSeconds.least + choose(dice, leaseSeconds.span)))
-        await this.hold(firstNumber + number, lease, endpoint, dice)
+      const endpoint = new Endpoint(ports()[choose(rng, ports().length)] ?? 0)
+      if (await lease.grant(leaseSeconds.min + choose(rng, leaseSeconds.span)))
+        await this.hold(firstNumber + number, lease, endpoint, rng)
       endpoint.close()
-      // the others leave their locks to the end of the lease
-      if (choose(dice, 2) === 0 && (await lease.revoke())) this.open.delete(lease)
+      // Half of the time, let the lease expire instead of revoking it.
+      if (choose(rng, 2) === 0 && (await lease.revoke())) this.open.delete(lease)
       else await lease.stop()
-      await pause(random(dice) * 500)
+      await pause(random(rng) * 500)
     }
   }
 
-  private async hold(client: number, lease: LockLease, endpoint: Endpoint, dice: RandomState): Promise<void> {
-    const sending = { endpoint, timeoutMs: callTimeoutMs, asTxn: false }
+  private async hold(client: number, lease: LockLease, endpoint: Endpoint, rng: RandomState): Promise<void> {
+    const sendOptions = { endpoint, timeoutMs: callTimeoutMs, asTxn: false }
     const key = `${lock}/${lease.id}`
-    const asked = { type: 'lock', name: lock, lease: lease.id } as const
-    const locked = await this.requests.send(client, asked, { ...sending, timeoutMs: patienceMs })
+    const request = { type: 'lock', name: lock, lease: lease.id } as const
+    const locked = await this.requests.send(client, request, { ...sendOptions, timeoutMs: lockTimeoutMs })
     if (locked.type !== 'ok') return
-    this.turns++
-    const read = await this.requests.send(client, { type: 'read', keys: [key], serializable: false }, sending)
+    this.acquisitions++
+    const read = await this.requests.send(client, { type: 'read', keys: [key], serializable: false }, sendOptions)
     if (read.type !== 'ok') return
     const [held] = read.found
     if (held === undefined) return this.lost(lease, key)
     const guard = { key, modRevision: held.modRevision }
-    const writes = 1 + choose(dice, 6)
+    const writes = 1 + choose(rng, 6)
     for (let n = 1; n <= writes && !this.stopped; n++) {
-      lease.isRenewed = choose(dice, 5) > 0
-      await pause(lease.isRenewed ? random(dice) * 1000 : random(dice) * 6000)
+      lease.isRenewed = choose(rng, 5) > 0
+      await pause(lease.isRenewed ? random(rng) * 1000 : random(rng) * 6000)
       const changes = [{ key: fenced, value: `${key} ${n}` }]
-      const written = await this.requests.send(client, { type: 'write', changes, guard }, sending)
+      const written = await this.requests.send(client, { type: 'write', changes, guard }, sendOptions)
       if (written.type === 'ok' && !written.changed) return this.lost(lease, key)
     }
   }
 
   private lost({ promisedUntil }: LockLease, key: string): void {
     const leftMs = Math.round(promisedUntil - performance.now())
-    if (leftMs > 0) this.early.push(`${key} is gone ${leftMs} ms before its lease may end`)
+    if (leftMs > 0) this.early.push(`${key} was deleted ${leftMs} ms before its lease was due to expire`)
   }
 }
 
-/** A write under the fence names the key of its holder's lock. That key must be there, and none may be older. */
+/** A fenced write's value contains its writer's lock key. Checks that this key exists and is the oldest. */
 export function checkFence(history: readonly Revision[]): string[] {
   const found: string[] = []
   const queue = new Set<string>()
@@ -124,7 +123,7 @@ export function checkFence(history: readonly Revision[]): string[] {
       if (key !== fenced) continue
       const [first] = queue
       const [writer] = value.split(' ')
-      if (writer !== first) found.push(`${writer} passes it at revision ${revision}, and the lock is of ${first}`)
+      if (writer !== first) found.push(`${writer} wrote at revision ${revision}, but the lock holder was ${first}`)
     }
     for (const key of deleted) queue.delete(key)
   }

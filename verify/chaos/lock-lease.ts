@@ -4,41 +4,41 @@ import { leaseGrantRequest, leaseIdRequest, paths, readLeaseSeconds } from '../.
 const callTimeoutMs = 1000
 const renewalMs = 500
 
-/** A lease that a client renews at any member, unless it stands still. */
+/** A lease that is renewed at any member while `isRenewed` is true. */
 export class LockLease {
   /** In hexadecimal. */
   readonly id: string
   isRenewed = true
-  /** The client was told that the lease is no more. */
+  /** Whether a member has reported that the lease no longer exists. */
   hasEnded = false
-  /** No member may end the lease before this moment of `performance.now`. */
+  /** The lease must not expire before this `performance.now()` time. */
   promisedUntil = 0
   private readonly ports: () => readonly number[]
   private endpoint: Endpoint | undefined
-  private turn: number
+  private nextMember: number
   private stopped = false
   private renewing: Promise<void> = Promise.resolve()
 
-  constructor(id: string, ports: () => readonly number[], turn: number) {
+  constructor(id: string, ports: () => readonly number[], nextMember: number) {
     this.id = id
     this.ports = ports
-    this.turn = turn
+    this.nextMember = nextMember
   }
 
-  /** `false`: no member granted it in time, or the answer was lost. */
+  /** Returns false if the grant failed or timed out. */
   async grant(seconds: number): Promise<boolean> {
-    const granted = await this.ask(paths.leaseGrant, leaseGrantRequest(BigInt(`0x${this.id}`), seconds))
+    const granted = await this.call(paths.leaseGrant, leaseGrantRequest(BigInt(`0x${this.id}`), seconds))
     if (granted) this.renewing = this.renew()
     return granted
   }
 
-  /** Ends the lease and its keys. `false`: no member says that it has ended. */
+  /** Revokes the lease, which deletes its keys. Returns false unless a member confirms that it is gone. */
   async revoke(): Promise<boolean> {
     await this.stop()
-    return (await this.ask(paths.leaseRevoke, leaseIdRequest(BigInt(`0x${this.id}`)))) || this.hasEnded
+    return (await this.call(paths.leaseRevoke, leaseIdRequest(BigInt(`0x${this.id}`)))) || this.hasEnded
   }
 
-  /** The lease ends when its time is over. */
+  /** Stops renewing the lease, so that it expires. */
   async stop(): Promise<void> {
     this.stopped = true
     await this.renewing
@@ -48,13 +48,13 @@ export class LockLease {
   private async renew(): Promise<void> {
     while (!this.stopped && !this.hasEnded) {
       await new Promise((resolve) => setTimeout(resolve, renewalMs))
-      if (this.isRenewed) await this.ask(paths.leaseKeepAlive, leaseIdRequest(BigInt(`0x${this.id}`)))
+      if (this.isRenewed) await this.call(paths.leaseKeepAlive, leaseIdRequest(BigInt(`0x${this.id}`)))
     }
   }
 
-  private async ask(path: string, request: Uint8Array): Promise<boolean> {
+  private async call(path: string, request: Uint8Array): Promise<boolean> {
     const ports = this.ports()
-    this.endpoint ??= new Endpoint(ports[this.turn++ % ports.length] ?? 0)
+    this.endpoint ??= new Endpoint(ports[this.nextMember++ % ports.length] ?? 0)
     const sentAt = performance.now()
     try {
       const seconds = readLeaseSeconds(await this.endpoint.call(path, request, callTimeoutMs))

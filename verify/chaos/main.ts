@@ -8,24 +8,22 @@ import { type Outcome, type Violation } from './history.ts'
 import { median } from '../../bench/src/median.ts'
 import { type Result, run, type RunOptions } from './run.ts'
 
-const usage = `Kills, freezes and cuts off the members of a real cluster, adds, removes and replaces them, while clients write,
-read, watch, and hold a lock in turn. Then checks by the revisions that no write was lost, repeated, reordered or invented, that
-no watch missed any, and that the holder of the lock alone passed its fence. Processes that hold a lock are frozen, too: their
-signal must be aborted before the next one has it.
+const usage = `Kills, freezes, partitions, adds and removes the members of a real cluster, while clients write, read, watch and take locks.
+Then checks that no write was lost, repeated, reordered or invented, that no watch missed an event, and that only the lock
+holder could make fenced writes. Lock holders are frozen too, and must stop writing before the next one acquires the lock.
 
   npm run chaos -- --minutes 2
 
-  --minutes N    how long faults go on (default 2)
-  --seed S       the order of faults and operations (default: the time)
-  --clients N    how many clients ask at once (default 64)
-  --rate N       operations a second of all clients together (default 1000)
-  --data-dir D   an empty or new folder for data and logs, which is kept; by default a temporary one, kept on failure
-  --fixed        keep the three members; otherwise up to two are added, and members are removed and replaced
-  --engine E     raft (default), multi-paxos or pbft. With pbft there are four members with signing keys, and none of them lies.
-                 They are fixed, and keep their disks: a change of the members needs keys and the consent of a quorum, and a
-                 member that has lost its disk must not take part again
-  --etcd PATH    test this etcd instead of Synod, to check the checker; with three fixed members and without partitions, for
-                 which the proxy must read the greetings of Synod's peers
+  --minutes N    how long the faults continue (default 2)
+  --seed S       selects the faults and operations (default: the time)
+  --clients N    number of concurrent clients (default 64)
+  --rate N       total operations per second (default 1000)
+  --data-dir D   an empty or new folder in which to keep data and logs (default: a temporary one, kept on failure)
+  --fixed        make no membership changes; by default, the cluster varies between three and five members
+  --engine E     raft (default), multi-paxos or pbft. With pbft there are four signing members, none of them Byzantine.
+                 It implies --fixed, because a membership change needs new keys and the approval of a quorum
+  --etcd PATH    test this etcd instead of Synod, to validate the checker. It implies --fixed and disables network
+                 faults, because the proxy understands only Synod's peer handshake
 
 Exit code 0: no violation. 1: violations, with the operations involved. 2: wrong usage.
 `
@@ -35,7 +33,7 @@ const shownViolations = 20
 async function perform({ directory, temporary, engine, ...rest }: Options): Promise<number> {
   console.log(`chaos: ${engine}, ${rest.minutes} min, seed ${rest.seed}, ${rest.clients} clients, data in ${directory}`)
   process.once('exit', (exitCode) => {
-    // 1 is a violation or a failure, whose logs say why
+    // Keep the logs after a violation or a crash, both of which exit with 1.
     if (temporary && exitCode !== 1) rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
   })
   const result = await run({ ...rest, directory })
@@ -48,7 +46,7 @@ async function perform({ directory, temporary, engine, ...rest }: Options): Prom
   console.log(result.violations.slice(0, shownViolations).map(violation).join('\n'))
   console.log(
     `chaos: ${result.violations.length} violations; data, logs, operations.jsonl and history.jsonl are in ${directory}\n` +
-      `again: npm run chaos -- --minutes ${rest.minutes} --seed ${rest.seed} --clients ${rest.clients} --rate ${rest.operationsPerSecond} --engine ${engine}`,
+      `to repeat: npm run chaos -- --minutes ${rest.minutes} --seed ${rest.seed} --clients ${rest.clients} --rate ${rest.operationsPerSecond} --engine ${engine}`,
   )
   return 1
 }
@@ -68,16 +66,16 @@ function read(args: string[]): Options {
   })
   const minutes = positive('--minutes', values.minutes)
   const seed = Number(values.seed)
-  if (!Number.isSafeInteger(seed)) throw new WrongOption(`--seed is ${values.seed}: expected a whole number`)
+  if (!Number.isSafeInteger(seed)) throw new WrongOption(`--seed is ${values.seed}: expected an integer`)
   const clients = wholeNumber('--clients', values.clients)
   const operationsPerSecond = positive('--rate', values.rate)
   const { engine } = values
   if (engine !== 'raft' && engine !== 'multi-paxos' && engine !== 'pbft')
     throw new WrongOption(`--engine is ${engine}: expected raft, multi-paxos or pbft`)
   const signs = engine === 'pbft'
-  if (signs && values.etcd !== undefined) throw new WrongOption('--engine is pbft, which etcd lacks: leave out --etcd')
+  if (signs && values.etcd !== undefined) throw new WrongOption('--engine pbft cannot be combined with --etcd')
   if (values.etcd !== undefined && !existsSync(values.etcd))
-    throw new WrongOption(`--etcd is ${values.etcd}, and there is no such file`)
+    throw new WrongOption(`--etcd is ${values.etcd}: there is no such file`)
   const given = values['data-dir']
   if (given !== undefined && existsSync(given) && readdirSync(given).length > 0) {
     throw new WrongOption(`--data-dir is ${given}, which is not empty: name another folder, or empty it`)
@@ -112,7 +110,7 @@ function summary(result: Result): string {
   const deaths = result.afterLeaderDeath
   const { longest } = result
   const lines = {
-    operations: `${result.operations.length}: ${count('ok')} answered, ${count('unknown')} unknown, ${count('rejected')} rejected`,
+    operations: `${result.operations.length}: ${count('ok')} succeeded, ${count('unknown')} unknown, ${count('rejected')} rejected`,
     revisions: `${result.history.length}`,
     faults: `${[...result.faults.values()].reduce((sum, times) => sum + times, 0)}: ${faults.join(', ') || 'none'}`,
     elections: `${result.elections} leaders seen, ${result.terms} terms`,
@@ -128,10 +126,10 @@ function summary(result: Result): string {
     const reason = `${outcome.type}: ${outcome.reason}`
     reasons.set(reason, (reasons.get(reason) ?? 0) + 1)
   }
-  const most = [...reasons].toSorted(([, a], [, b]) => b - a).slice(0, 12)
+  const commonest = [...reasons].toSorted(([, a], [, b]) => b - a).slice(0, 12)
   return [
     ...Object.entries(lines).map(([name, text]) => `${name.padEnd(26)}${text}`),
-    ...most.map(([reason, times]) => `  ${String(times).padStart(8)}  ${reason}`),
+    ...commonest.map(([reason, times]) => `  ${String(times).padStart(8)}  ${reason}`),
   ].join('\n')
 }
 
@@ -139,7 +137,7 @@ function violation({ rule, message, operations }: Violation): string {
   return [`VIOLATION: ${rule}: ${message}`, ...operations.map((one) => `  ${JSON.stringify(one)}`)].join('\n')
 }
 
-/** Writes down what the checker saw, for a closer look. */
+/** Saves the checker's input for debugging. */
 async function keep(directory: string, result: Result): Promise<void> {
   for (const [name, items] of [
     ['operations', result.operations],

@@ -1,8 +1,8 @@
 import { choose, random, type RandomState, seeded } from 'synod/internal/core'
-import type { Place, ServerProcess } from '../../bench/src/cluster.ts'
+import type { MemberAddress, ServerProcess } from '../../bench/src/cluster.ts'
 import { CallFailed } from '../../bench/src/endpoint.ts'
 import {
-  type MemberAnswer,
+  type ListedMember,
   memberAddRequest,
   memberIdRequest,
   memberListRequest,
@@ -14,15 +14,15 @@ import type { Network } from './proxy.ts'
 import type { ClusterMembers } from './cluster-members.ts'
 
 const callTimeoutMs = 3000
-/** How long one membership change is tried, while faults go on. */
+/** How long a membership change is retried. */
 const attemptMs = 30_000
-const pauseMs = { least: 1000, most: 6000 }
+const pauseMs = { min: 1000, max: 6000 }
 
 const kinds = ['add a voter', 'add a voter', 'add a learner', 'remove a member', 'replace a killed member'] as const
 type Kind = (typeof kinds)[number]
 
-const leastMembers = 3
-const mostMembers = 5
+const minMembers = 3
+const maxMembers = 5
 
 /** The cluster whose membership changes. */
 export interface ChangedCluster {
@@ -36,7 +36,7 @@ export class MembershipChanges {
   /** How often each kind of change succeeded. */
   readonly counts = new Map<string, number>()
   private readonly cluster: ChangedCluster
-  private readonly dice: RandomState
+  private readonly rng: RandomState
   private stopped = false
   private wake: () => void = () => {}
   private readonly stopping: Promise<void>
@@ -44,7 +44,7 @@ export class MembershipChanges {
 
   constructor(cluster: ChangedCluster, seed: number) {
     this.cluster = cluster
-    this.dice = seeded(seed + 2)
+    this.rng = seeded(seed + 2)
     this.stopping = new Promise((resolve) => (this.wake = resolve))
   }
 
@@ -61,25 +61,25 @@ export class MembershipChanges {
 
   private async changeMembers(): Promise<void> {
     while (!this.stopped) {
-      await this.sleep(pauseMs.least + (pauseMs.most - pauseMs.least) * random(this.dice) ** 2)
-      const kind = kinds[choose(this.dice, kinds.length)] ?? 'add a voter'
+      await this.sleep(pauseMs.min + (pauseMs.max - pauseMs.min) * random(this.rng) ** 2)
+      const kind = kinds[choose(this.rng, kinds.length)] ?? 'add a voter'
       if (!this.stopped && (await this.make(kind))) this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1)
     }
   }
 
   private async make(kind: Kind): Promise<boolean> {
     const { current } = this.cluster.members
-    const chosen = current[choose(this.dice, current.length)]
+    const chosen = current[choose(this.rng, current.length)]
     switch (kind) {
       case 'add a voter':
       case 'add a learner':
-        if (current.length >= mostMembers) return false
+        if (current.length >= maxMembers) return false
         return this.add(kind === 'add a learner')
       case 'remove a member':
-        if (current.length <= leastMembers || chosen === undefined) return false
+        if (current.length <= minMembers || chosen === undefined) return false
         return this.remove(chosen)
       case 'replace a killed member':
-        // Until a new member votes, the others may need the one that is killed: then none of them could remove it.
+        // While a new member is still a learner, killing a voter could cost the quorum that is needed to remove it.
         if (chosen === undefined || !(await this.allVote())) return false
         await chosen.kill()
         return (await this.remove(chosen)) && this.add(false)
@@ -101,13 +101,15 @@ export class MembershipChanges {
     return promoted
   }
 
-  /** Adds a member to the cluster and returns its id. If the answer is lost, the id comes from the list of members. */
-  private async added(place: Place, isLearner: boolean): Promise<bigint | undefined> {
+  /**
+   * Adds a member to the cluster and returns its id. If the response is lost, the id comes from the list of members.
+   */
+  private async added(place: MemberAddress, isLearner: boolean): Promise<bigint | undefined> {
     const request = memberAddRequest(urlOf(place), isLearner)
     let id: bigint | undefined
     await this.until(async () => {
-      const answer = await this.call(paths.memberAdd, request)
-      id = answer === undefined ? idAt(await this.list(), place) : readMemberAdd(answer)
+      const response = await this.call(paths.memberAdd, request)
+      id = response === undefined ? idAt(await this.list(), place) : readMemberAdd(response)
       return id !== undefined
     })
     return id
@@ -129,13 +131,13 @@ export class MembershipChanges {
   }
 
   /**
-   * Call it after everything is mended. Drops the processes of members that were removed, removes members without a
+   * Call this after all faults have ended. Drops the processes of members that were removed, removes members without a
    * process, and promotes learners.
    */
   async settle(): Promise<void> {
     const { members } = this.cluster
     this.stopped = false
-    const whole = await this.until(async () => {
+    const isHealthy = await this.until(async () => {
       const list = await this.list()
       if (list === undefined) return false
       for (const member of members.current.filter(({ place }) => idAt(list, place) === undefined)) {
@@ -143,7 +145,7 @@ export class MembershipChanges {
         members.expectExit(member)
         members.remove(member)
       }
-      const runs = (one: MemberAnswer): boolean =>
+      const runs = (one: ListedMember): boolean =>
         members.current.some(({ place }) => one.peerUrls.includes(urlOf(place)))
       for (const { id } of list.filter((one) => !runs(one))) await this.call(paths.memberRemove, memberIdRequest(id))
       for (const { id } of list.filter((one) => runs(one) && one.isLearner)) {
@@ -152,7 +154,7 @@ export class MembershipChanges {
       return list.every((one) => runs(one) && !one.isLearner)
     })
     this.stopped = true
-    if (!whole) throw new Error('a whole cluster does not settle on its members')
+    if (!isHealthy) throw new Error('the membership did not stabilize after the faults ended')
   }
 
   private async allVote(): Promise<boolean> {
@@ -160,23 +162,23 @@ export class MembershipChanges {
     return list !== undefined && list.every(({ isLearner }) => !isLearner)
   }
 
-  private async list(): Promise<readonly MemberAnswer[] | undefined> {
-    const answer = await this.call(paths.memberList, memberListRequest())
-    return answer === undefined ? undefined : readMemberList(answer)
+  private async list(): Promise<readonly ListedMember[] | undefined> {
+    const response = await this.call(paths.memberList, memberListRequest())
+    return response === undefined ? undefined : readMemberList(response)
   }
 
   private async accepted(path: string, request: Uint8Array): Promise<boolean> {
     return (await this.call(path, request)) !== undefined
   }
 
-  /** Calls a random member that runs. `undefined`: it refused, or did not answer. */
+  /** Calls a random running member. Returns undefined if the call fails. */
   private async call(path: string, request: Uint8Array): Promise<Uint8Array | undefined> {
     const running = this.cluster.members.current.filter((member) => member.running)
-    const member = running[choose(this.dice, Math.max(1, running.length))]
+    const member = running[choose(this.rng, Math.max(1, running.length))]
     try {
       return await member?.endpoint.call(path, request, callTimeoutMs)
     } catch (error) {
-      // expected: members are down, cut off or without a leader during a run
+      // Calls are expected to fail while members are down, partitioned or leaderless.
       if (error instanceof CallFailed) return undefined
       throw error
     }
@@ -199,11 +201,11 @@ export class MembershipChanges {
   }
 }
 
-function urlOf({ knownPeerPort }: Place): string {
-  return `http://127.0.0.1:${knownPeerPort}`
+function urlOf({ advertisedPeerPort }: MemberAddress): string {
+  return `http://127.0.0.1:${advertisedPeerPort}`
 }
 
-function idAt(list: readonly MemberAnswer[] | undefined, place: Place): bigint | undefined {
+function idAt(list: readonly ListedMember[] | undefined, place: MemberAddress): bigint | undefined {
   return list?.find(({ peerUrls }) => peerUrls.includes(urlOf(place)))?.id
 }
 

@@ -14,7 +14,7 @@ function stopped(): { meter: Meter; at: (ms: number) => Meter } {
   }
 }
 
-test('the longest time without service is the longest between two acknowledged writes', () => {
+test('the longest outage is the longest gap between acknowledged writes', () => {
   const { meter, at } = stopped()
   at(10).served(0)
   at(50).served(45)
@@ -22,7 +22,7 @@ test('the longest time without service is the longest between two acknowledged w
   expect(meter.longest).toEqual({ from: 10, to: 50 })
 })
 
-test('a run that ends without service counts until its end, and no longer', () => {
+test('an outage at the end of a run counts until the clients stop', () => {
   const { meter, at } = stopped()
   at(10).served(0)
   at(100).pause()
@@ -30,7 +30,7 @@ test('a run that ends without service counts until its end, and no longer', () =
   expect(meter.longest).toEqual({ from: 10, to: 100 })
 })
 
-test('after a death only a write that was asked later counts', async () => {
+test('failover ends only with a write that began after the leader was killed', async () => {
   const { meter, at } = stopped()
   const recovered = at(100).leaderDies(60_000)
   at(110).served(95)

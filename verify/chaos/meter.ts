@@ -5,13 +5,13 @@ export interface Gap {
 }
 
 /**
- * Measures how long no write was acknowledged to any client. After a leader's death only a write that was invoked later
- * ends the gap: the answer to an earlier one may have been under way already.
+ * Measures gaps between acknowledged writes. After the leader is killed, only a write that began later ends the
+ * failover, because the response to an earlier one may already have been in flight.
  */
 export class Meter {
   /** The longest time without an acknowledged write. */
   longest: Gap = { from: 0, to: 0 }
-  /** For each leader that died while the network was whole: the time until the next write was acknowledged. */
+  /** For each leader that died while the network was healthy: the time until the next write was acknowledged. */
   readonly afterLeaderDeath: number[] = []
   private lastServed: number
   private diedAt: number | undefined
@@ -34,14 +34,14 @@ export class Meter {
     this.recovered?.()
   }
 
-  /** Clients stop writing: the time from now on does not count. */
+  /** Ends the measurement when the clients stop writing. */
   pause(): void {
     const now = this.now()
     if (now - this.lastServed > this.longest.to - this.longest.from) this.longest = { from: this.lastServed, to: now }
     this.lastServed = Infinity
   }
 
-  /** The leader dies now. Resolves when the next write is acknowledged, or with `false` after `timeoutMs`. */
+  /** Starts timing a failover. Resolves when the next write is acknowledged, or with `false` after `timeoutMs`. */
   async leaderDies(timeoutMs: number): Promise<boolean> {
     this.diedAt = this.now()
     const { promise, resolve } = Promise.withResolvers<boolean>()

@@ -1,7 +1,7 @@
 import { CallFailed } from '../../bench/src/endpoint.ts'
 import type { ServerProcess } from '../../bench/src/cluster.ts'
 
-/** Asks every member again and again which leader it follows: finds the leader for `Faults`, and counts elections. */
+/** Polls every member's status, to find the leader for `Faults` and to count elections. */
 export class Observer {
   private readonly leaders = new Map<number, ServerProcess>()
   private readonly confirmed = new Map<number, ServerProcess>()
@@ -11,7 +11,7 @@ export class Observer {
   /** Terms in which two members led: there must be none. */
   readonly contradictions: string[] = []
 
-  /** Asks this member until `stop`, also after its removal: it could still claim to lead. */
+  /** Polls this member until `stop`, even after its removal, because it could still claim to lead. */
   follow(member: ServerProcess): void {
     this.loops.push(this.watch(member))
   }
@@ -45,12 +45,12 @@ export class Observer {
         const { memberId, leader, raftTerm } = await member.status(500)
         this.highestTerm = Math.max(this.highestTerm, raftTerm)
         if (leader === memberId) {
-          // a server may read leader and term one after the other, so only two equal answers in a row count
+          // A server may not read its leader and term atomically, so require two equal responses in a row.
           this.leads(member, raftTerm, ledBefore === raftTerm)
           ledBefore = raftTerm
         } else ledBefore = 0
       } catch (error) {
-        // expected: members are down, frozen or without an answer during a run
+        // Calls are expected to fail while members are down or frozen.
         if (!(error instanceof CallFailed)) throw error
       }
     }

@@ -24,7 +24,7 @@ function greeting(from: string): Buffer {
   return Buffer.concat([Buffer.from('SYNP'), numbers, body])
 }
 
-/** A peer b behind a network, a connection that a made to it, and all bytes that each side got. */
+/** Connects a to b through the proxy, and records the bytes that each side receives. */
 async function connected(): Promise<{
   network: Network
   dialer: Socket
@@ -41,7 +41,7 @@ async function connected(): Promise<{
   const dialer = connect(await network.listen('b', { host: '127.0.0.1', port: address.port }), '127.0.0.1')
   opened.push({ close: () => dialer.destroy() }, network, server)
   const hello = greeting('id-of-a')
-  // byte by byte: the proxy has to put it together
+  // Send one byte at a time, so that the proxy must reassemble the greeting.
   for (const byte of hello) dialer.write(Buffer.from([byte]))
   const [listener] = (await once(server, 'connection')) as [Socket]
   const got = { a: '', b: '' }
@@ -60,7 +60,7 @@ test('bytes pass both ways', async () => {
   await expect.poll(() => got.a).toBe('pong')
 })
 
-test('a cut direction holds its bytes until it is mended, and the other one goes on', async () => {
+test('a cut direction buffers its bytes until it is healed, while the other direction works', async () => {
   const { network, dialer, listener, got } = await connected()
   network.cut('a', 'b')
   dialer.write('held')
@@ -73,7 +73,7 @@ test('a cut direction holds its bytes until it is mended, and the other one goes
   await expect.poll(() => got.b).toBe('held')
 })
 
-test('the way back is cut on the same connection', async () => {
+test('the reverse direction of a connection can be cut', async () => {
   const { network, dialer, listener, got } = await connected()
   network.cut('b', 'a')
   listener.write('held')
@@ -84,12 +84,12 @@ test('the way back is cut on the same connection', async () => {
   await expect.poll(() => got.a).toBe('held')
 })
 
-test('a cut stops the sender: what is held is bounded', async () => {
+test('a cut applies backpressure to the sender', async () => {
   const { network, dialer, got } = await connected()
   network.cut('a', 'b')
   const size = 16 * 1024 * 1024
   dialer.write(Buffer.alloc(size, 'x'))
-  // the kernel takes a few MiB and the proxy one: the rest stays with the sender
+  // The kernel buffers a few MiB and the proxy one. The rest stays with the sender.
   await expect.poll(() => dialer.writableNeedDrain).toBe(true)
   expect(dialer.writableLength).toBeGreaterThan(0)
   network.heal()

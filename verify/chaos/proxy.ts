@@ -1,12 +1,12 @@
 import { connect, createServer, type Server, type Socket } from 'node:net'
 
 /**
- * The network between the members: a proxy that can cut and delay it. Each member has a port here, and the other
- * members know it by this port only. The greeting that opens every connection between peers (docs/reference/formats.md) names the
- * member that connects, so that each direction between two members can be broken alone.
+ * A proxy between the members that can cut and delay their links. Members know each other only by their proxy ports.
+ * The greeting that opens a peer connection (docs/reference/formats.md) identifies the sender, so each direction of a
+ * link can be cut separately.
  *
- * A cut acts like a cut cable, not like a closed connection: bytes wait here and arrive after the repair, as if TCP had
- * sent them again. Neither side learns of the cut.
+ * A cut behaves like an unplugged cable, and neither side is notified. Bytes are buffered and delivered after healing,
+ * as if TCP had retransmitted them.
  */
 export class Network {
   private readonly directions = new Map<string, Direction>()
@@ -23,11 +23,11 @@ export class Network {
       server.listen(0, '127.0.0.1', resolve)
     })
     const address = server.address()
-    if (address === null || typeof address === 'string') throw new Error(`the port of ${name} has no address`)
+    if (address === null || typeof address === 'string') throw new Error(`the proxy for ${name} has no address`)
     return address.port
   }
 
-  /** Maps a member's id, which its greeting has, to its name, which faults use. */
+  /** Maps the member ID in a greeting to the name that faults use. */
   introduce(id: string, name: string): void {
     this.names.set(id, name)
   }
@@ -42,7 +42,7 @@ export class Network {
     this.direction(from, to).delayMs = delayMs
   }
 
-  /** Mends everything: bytes that were held back leave now. */
+  /** Removes all cuts and delays, and delivers the buffered bytes. */
   heal(): void {
     for (const direction of this.directions.values()) {
       direction.cut = false
@@ -107,7 +107,7 @@ export class Network {
   }
 }
 
-/** The faults on the way from one member to another. */
+/** The faults in one direction of a link. */
 interface Direction {
   cut: boolean
   delayMs: number
@@ -144,14 +144,14 @@ class Pipe {
     this.pump()
   }
 
-  /** Writes the chunks that may leave, and reads on while few bytes are held. */
+  /** Writes the chunks that are due, and pauses or resumes reading. */
   pump(): void {
     clearTimeout(this.timer)
     this.timer = undefined
     while (!this.direction.cut && !this.sink.writableNeedDrain) {
       const next = this.held[0]
       if (next === undefined) break
-      // when the delay has ended, chunks that arrived during it leave at once
+      // Once the delay is removed, buffered chunks are due immediately.
       const wait = this.direction.delayMs === 0 ? 0 : next.due - performance.now()
       if (wait > 0) {
         this.timer = setTimeout(() => this.pump(), wait)
@@ -176,8 +176,8 @@ class Pipe {
 const greetingMax = 2048
 
 /**
- * The id in a peer's greeting: magic, two versions, a length, then texts, of which the first is the cluster and the
- * second the sender. `undefined`: more bytes are needed. Empty: the bytes are no greeting, and pass without faults.
+ * Returns the sender's ID from a greeting, which has a magic number, two versions, a length, the cluster ID and the
+ * sender ID. Returns undefined if more bytes are needed, and '' if the bytes are not a greeting.
  */
 function sender(bytes: Buffer): string | undefined {
   if (bytes.length >= 4 && bytes.toString('latin1', 0, 4) !== 'SYNP') return ''

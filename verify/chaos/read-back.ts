@@ -14,20 +14,20 @@ const timeoutMs = 30_000
  */
 export async function readBack(member: ServerProcess, last: number): Promise<Revision[]> {
   const starts = Array.from({ length: Math.ceil((last - 1) / batch) }, (_, i) => 2 + i * batch)
-  const answers: { readonly puts: readonly KeyValue[]; readonly count: number }[] = []
+  const responses: { readonly puts: readonly KeyValue[]; readonly count: number }[] = []
   await eachOf(starts, async (start) => {
     const revisions = Array.from({ length: Math.min(batch, last + 1 - start) }, (_, i) => start + i)
     const success = revisions.map((revision) => ({
       range: { key: prefix, prefix: true, revision, modRevision: revision, serializable: true },
     }))
     const { ranges } = readTxn(await member.endpoint.call(paths.txn, txnRequest({ success }), timeoutMs))
-    for (const [i, { found, count }] of ranges.entries()) answers[start + i] = { puts: found, count }
+    for (const [i, { found, count }] of ranges.entries()) responses[start + i] = { puts: found, count }
   })
-  const left = await keysAfterDeletions(member, last, answers)
+  const left = await keysAfterDeletions(member, last, responses)
   const present = new Set<string>()
   return Array.from({ length: last - 1 }, (_, i) => {
     const revision = i + 2
-    const puts = answers[revision]?.puts ?? []
+    const puts = responses[revision]?.puts ?? []
     for (const { key } of puts) present.add(key)
     const remaining = left.get(revision)
     const deleted = remaining === undefined ? [] : [...present].filter((key) => !remaining.has(key))
@@ -40,15 +40,15 @@ export async function readBack(member: ServerProcess, last: number): Promise<Rev
 async function keysAfterDeletions(
   member: ServerProcess,
   last: number,
-  answers: readonly { readonly puts: readonly KeyValue[]; readonly count: number }[],
+  responses: readonly { readonly puts: readonly KeyValue[]; readonly count: number }[],
 ): Promise<Map<number, ReadonlySet<string>>> {
   const left = new Map<number, ReadonlySet<string>>()
   const deleting: number[] = []
   let before = 0
   for (let revision = 2; revision <= last; revision++) {
-    const { puts = [], count = 0 } = answers[revision] ?? {}
+    const { puts = [], count = 0 } = responses[revision] ?? {}
     const created = puts.filter(({ createRevision }) => createRevision === revision).length
-    // a revision without puts deleted something, or is damaged: its keys are read in any case
+    // A revision without puts is either a deletion or corrupt, so read its keys regardless of the count.
     if (before + created !== count || puts.length === 0) deleting.push(revision)
     before = count
   }

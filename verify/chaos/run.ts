@@ -51,7 +51,7 @@ const callTimeoutMs = 3000
 /** A cluster without faults elects a leader within a second; a busy machine may need much longer. */
 const recoveryMs = 60_000
 
-/** Starts a cluster, breaks and mends it for a while, and checks all answers that its clients got. */
+/** Starts a cluster, injects faults for a while, and checks all responses that its clients received. */
 export async function run(options: RunOptions): Promise<Result> {
   const startedAt = performance.now()
   const now = (): number => performance.now() - startedAt
@@ -65,8 +65,8 @@ export async function run(options: RunOptions): Promise<Result> {
     started: (member) => observer.follow(member),
     exited: (member, how) => {
       log(`${member.name} ${how}`)
-      const why = `${member.name} ${how}; its log ends:\n${member.logTail(20)}`
-      found.push(violation('a member never ends by itself, unless it was removed', why))
+      const reason = `${member.name} ${how}; its log ends:\n${member.logTail(20)}`
+      found.push(violation('a member exits only if it was removed', reason))
     },
   })
   const { current } = members
@@ -86,25 +86,25 @@ export async function run(options: RunOptions): Promise<Result> {
     await interruptible(options.minutes * 60_000)
     await Promise.all([faults.stop(), membershipChanges.stop()])
     await faults.stop()
-    log('mended')
+    log('faults ended')
     if (options.changesMembers) await settle(membershipChanges, found)
-    let whole = await progress(current, 'after everything was mended', found)
-    if (whole) log('all members serve')
+    let isHealthy = await progress(current, 'after all faults ended', found)
+    if (isHealthy) log('all members serve')
     await new Promise((resolve) => setTimeout(resolve, 2000))
-    if (whole && !(await clients.lockChangesHands(recoveryMs)))
-      found.push(violation('a lock gets free', `no client got it in ${recoveryMs} ms, though all members serve`))
+    if (isHealthy && !(await clients.lockChangesHands(recoveryMs)))
+      found.push(violation('a lock is eventually released', `nobody acquired it within ${recoveryMs} ms`))
     log('stopping the clients')
     meter.pause()
     await clients.stop()
     await observer.stop()
-    for (const contradiction of observer.contradictions) found.push(violation('one leader a term', contradiction))
+    for (const contradiction of observer.contradictions) found.push(violation('one leader per term', contradiction))
     log('kill all, for the last time')
-    // acknowledged writes are on disk: after kill -9 of all members at once they must still be there
+    // Acknowledged writes must survive kill -9 of all members at once.
     await Promise.all(current.map((member) => member.kill()))
     for (const member of current) member.start()
-    whole = whole && (await progress(current, 'after all were killed and started again', found))
-    const history = whole ? await agreedHistory(current, found, log) : []
-    if (whole) found.push(...clients.check(history))
+    isHealthy = isHealthy && (await progress(current, 'after all were killed and started again', found))
+    const history = isHealthy ? await agreedHistory(current, found, log) : []
+    if (isHealthy) found.push(...clients.check(history))
     log(clients.summary())
     return {
       violations: found,
@@ -127,22 +127,22 @@ async function settle(membershipChanges: MembershipChanges, found: Violation[]):
   try {
     await membershipChanges.settle()
   } catch (error) {
-    found.push(violation('a whole cluster serves', error instanceof Error ? error.message : String(error)))
+    found.push(violation('a healthy cluster serves requests', error instanceof Error ? error.message : String(error)))
   }
 }
 
 /** Gives the network the ids of the members. */
 async function introduce(members: readonly ServerProcess[], network: Network): Promise<void> {
   const leader = await awaitLeader(members, recoveryMs)
-  const answer = await leader.endpoint.call(paths.memberList, new Uint8Array(), callTimeoutMs)
-  for (const { id, name } of readMemberList(answer)) network.introduce(id.toString(16).padStart(16, '0'), name)
-  // the network does not know the members of earlier connections, so no cut would affect them
+  const response = await leader.endpoint.call(paths.memberList, new Uint8Array(), callTimeoutMs)
+  for (const { id, name } of readMemberList(response)) network.introduce(id.toString(16).padStart(16, '0'), name)
+  // Reconnect, because cuts do not affect connections that were opened before their IDs were known.
   network.reset()
 }
 
 /**
- * Waits until the cluster has a leader and each member serves linearizable reads. `false`: this took too long, and a
- * violation was added.
+ * Waits until the cluster has a leader and each member serves linearizable reads. On timeout, records a violation and
+ * returns false.
  */
 async function progress(members: readonly ServerProcess[], when: string, found: Violation[]): Promise<boolean> {
   const deadline = performance.now() + recoveryMs
@@ -152,7 +152,7 @@ async function progress(members: readonly ServerProcess[], when: string, found: 
     return true
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error)
-    found.push(violation('a whole cluster serves', `${when}: ${reason}`))
+    found.push(violation('a healthy cluster serves requests', `${when}: ${reason}`))
     return false
   }
 }
@@ -164,7 +164,7 @@ async function serves(member: ServerProcess, deadline: number): Promise<void> {
       return
     } catch (error) {
       if (performance.now() > deadline)
-        throw new Error(`${member.name} serves no read: ${String(error)}`, { cause: error })
+        throw new Error(`${member.name} cannot serve reads: ${String(error)}`, { cause: error })
       await new Promise((resolve) => setTimeout(resolve, 200))
     }
   }
@@ -204,7 +204,7 @@ function violation(rule: string, message: string): Violation {
   return { rule, message, operations: [] }
 }
 
-/** Waits. Ctrl-C ends the faults early, and the run is checked as always; another one ends the process. */
+/** Waits for `ms` or for Ctrl-C, after which the run is checked as usual. A second Ctrl-C exits. */
 async function interruptible(ms: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const timer = setTimeout(resolve, ms)

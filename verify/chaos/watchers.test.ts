@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Revision } from './history.ts'
 import { checkWatch } from './watchers.ts'
 
-// Goal: what a watch must never do is found. Method: one sound account of a short history, and one with each fault.
+// The check must accept a correct event stream, and detect each kind of error in one.
 
 const put = (revision: number, key: string): Revision => ({
   revision,
@@ -20,14 +20,14 @@ const third = [
 const upTo = (revision: number): { revision: number; change: undefined } => ({ revision, change: undefined })
 
 test.each([
-  { what: 'everything', heard: [first, upTo(2), second, ...third, upTo(9)], broken: undefined },
-  { what: 'a part, so far', heard: [first], broken: undefined },
-  { what: 'a gap', heard: [first, ...third], broken: 'hears of revision 4 when 3 is next' },
-  { what: 'a repetition', heard: [first, first], broken: 'hears of revision 2 when 3 is next' },
-  { what: 'half a revision', heard: [first, second, third[0] ?? first, upTo(4)], broken: 'lacks 4' },
-  { what: 'progress that is early', heard: [first, upTo(3), second], broken: 'lacks 3' },
-  { what: 'an invention', heard: [{ revision: 2, change: 'a 7' }], broken: 'that did not happen' },
-])('$what', ({ heard, broken }) => {
-  if (broken === undefined) expect(checkWatch(heard, history)).toBeUndefined()
-  else expect(checkWatch(heard, history)).toContain(broken)
+  { what: 'everything', received: [first, upTo(2), second, ...third, upTo(9)], broken: undefined },
+  { what: 'a prefix of the history', received: [first], broken: undefined },
+  { what: 'a gap', received: [first, ...third], broken: 'received revision 4 when 3 was next' },
+  { what: 'a repetition', received: [first, first], broken: 'received revision 2 when 3 was next' },
+  { what: 'half a revision', received: [first, second, third[0] ?? first, upTo(4)], broken: 'lacks 4' },
+  { what: 'a premature progress notification', received: [first, upTo(3), second], broken: 'lacks 3' },
+  { what: 'a spurious event', received: [{ revision: 2, change: 'a 7' }], broken: 'which is not in the history' },
+])('$what', ({ received, broken }) => {
+  if (broken === undefined) expect(checkWatch(received, history)).toBeUndefined()
+  else expect(checkWatch(received, history)).toContain(broken)
 })

@@ -4,40 +4,40 @@ import { ProtoReader, ProtoWriter } from '../../packages/synod/src/wire/protobuf
 import type { Revision, Violation } from './history.ts'
 import { prefix } from './requests.ts'
 
-/** What a client of a watch has heard, in this order. */
-interface Heard {
+/** An event or a progress notification that a watcher received. */
+interface Notification {
   readonly revision: number
-  /** undefined: everything up to this revision was told. */
+  /** Undefined for a progress notification. */
   readonly change: string | undefined
 }
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 const clients = 4
-/** How often a client asks for progress, and how many times it does before it moves to another member. */
-const lookMs = 250
-const looksMax = 12
+/** The interval between progress requests, and their number before the watcher moves to another member. */
+const pollMs = 250
+const pollsMax = 12
 
-/** A client that watches all keys of the run, and goes on at another member when it loses its own, or after a while. */
+/** Watches all keys of the run. It resumes at another member periodically, and when its connection fails. */
 class Watcher {
-  readonly heard: Heard[] = []
+  readonly received: Notification[] = []
   private readonly ports: () => readonly number[]
   private next = 1
-  private turn: number
-  private looks = 0
+  private nextMember: number
+  private polls = 0
   private channel: GrpcChannel | undefined
   private stream: ClientStream | undefined
   private readonly timer: NodeJS.Timeout
 
   constructor(ports: () => readonly number[], first: number) {
     this.ports = ports
-    this.turn = first
-    this.timer = setInterval(() => this.look(), lookMs)
+    this.nextMember = first
+    this.timer = setInterval(() => this.poll(), pollMs)
     this.timer.unref()
   }
 
-  private look(): void {
-    if (this.stream === undefined || ++this.looks > looksMax) return this.move()
+  private poll(): void {
+    if (this.stream === undefined || ++this.polls > pollsMax) return this.move()
     const out = new ProtoWriter().reset()
     const mark = out.begin()
     out.end(3, mark)
@@ -46,12 +46,12 @@ class Watcher {
 
   private move(): void {
     this.leave()
-    this.looks = 0
+    this.polls = 0
     const ports = this.ports()
-    const channel = connect('127.0.0.1', ports[this.turn++ % ports.length] ?? 0)
+    const channel = connect('127.0.0.1', ports[this.nextMember++ % ports.length] ?? 0)
     const stream = channel.stream('/etcdserverpb.Watch/Watch', {
       message: (message) => {
-        if (this.stream === stream) this.hear(message)
+        if (this.stream === stream) this.receive(message)
       },
       ended: () => {
         if (this.stream === stream) this.leave()
@@ -75,15 +75,15 @@ class Watcher {
     stream.send(out.finish())
   }
 
-  private hear(message: Uint8Array): void {
+  private receive(message: Uint8Array): void {
     const { events, header, created, canceled, watchId } = readWatchResponse(new ProtoReader(message))
     for (const { kv } of events) {
       const value = kv.version === 0 ? 'deleted' : decoder.decode(kv.value)
-      this.heard.push({ revision: kv.modRevision, change: `${decoder.decode(kv.key)} ${value}` })
+      this.received.push({ revision: kv.modRevision, change: `${decoder.decode(kv.key)} ${value}` })
     }
     const isProgress = watchId === -1n && !created && !canceled
-    if (isProgress) this.heard.push({ revision: header.revision, change: undefined })
-    if (events.length > 0 || isProgress) this.next = Math.max(this.next, (this.heard.at(-1)?.revision ?? 0) + 1)
+    if (isProgress) this.received.push({ revision: header.revision, change: undefined })
+    if (events.length > 0 || isProgress) this.next = Math.max(this.next, (this.received.at(-1)?.revision ?? 0) + 1)
   }
 
   private leave(): void {
@@ -112,20 +112,20 @@ export class Watchers {
   }
 
   get events(): number {
-    return this.all.reduce((sum, { heard }) => sum + heard.length, 0)
+    return this.all.reduce((sum, { received }) => sum + received.length, 0)
   }
 
   check(history: readonly Revision[]): Violation[] {
-    return this.all.flatMap(({ heard }, i) => {
-      const broken = checkWatch(heard, history)
+    return this.all.flatMap(({ received }, i) => {
+      const broken = checkWatch(received, history)
       const rule = 'a watch misses nothing and repeats nothing'
       return broken === undefined ? [] : [{ rule, message: `watching client ${i + 1} ${broken}`, operations: [] }]
     })
   }
 }
 
-/** Compares what a client has heard with the final history; returns the first difference. */
-export function checkWatch(heard: readonly Heard[], history: readonly Revision[]): string | undefined {
+/** Compares a watcher's notifications with the final history, and returns the first difference. */
+export function checkWatch(received: readonly Notification[], history: readonly Revision[]): string | undefined {
   const changes = history.flatMap(({ revision, puts, deleted }) => [
     ...puts.map(({ key, value }) => ({ revision, change: `${key} ${value}` })),
     ...deleted.map((key) => ({ revision, change: `${key} deleted` })),
@@ -134,16 +134,17 @@ export function checkWatch(heard: readonly Heard[], history: readonly Revision[]
   for (const { revision, change } of changes) wanted.set(revision, (wanted.get(revision) ?? new Set()).add(change))
   const revisions = [...wanted.keys()].toSorted((a, b) => a - b)
   let at = 0
-  for (const { revision, change } of heard) {
+  for (const { revision, change } of received) {
     const next = revisions[at]
     if (change === undefined) {
       if (next !== undefined && next <= revision)
-        return `is told that it knows all up to ${revision}, and lacks ${next}`
+        return `was notified of progress up to revision ${revision}, but lacks ${next}`
       continue
     }
-    if (next !== revision) return `hears of revision ${revision} when ${next ?? 'nothing'} is next`
+    if (next !== revision) return `received revision ${revision} when ${next ?? 'nothing'} was next`
     const open = wanted.get(revision)
-    if (open?.delete(change) !== true) return `hears "${change}" of revision ${revision}, where that did not happen`
+    if (open?.delete(change) !== true)
+      return `received "${change}" at revision ${revision}, which is not in the history`
     if (open.size === 0) at++
   }
   return undefined

@@ -1,18 +1,17 @@
 import { choose, random, type RandomState, seeded } from 'synod/internal/core'
 import { Endpoint } from '../../bench/src/endpoint.ts'
 import type { KeyValue } from '../../bench/src/etcd-api.ts'
-import type { Asked, Guard } from './history.ts'
+import type { Request, Guard } from './history.ts'
 import type { Meter } from './meter.ts'
 import { type Requests, workloadPrefix } from './requests.ts'
 
 const keys: readonly string[] = Array.from({ length: 24 }, (_, i) => `${workloadPrefix}${String(i).padStart(2, '0')}`)
 
-/** What the clients of a run do. */
 export interface WorkloadOptions {
   /** The client ports of the current members. */
   readonly ports: () => readonly number[]
   readonly clients: number
-  /** The rate of all clients together, if every answer comes at once. */
+  /** The total rate of all clients, assuming zero latency. */
   readonly operationsPerSecond: number
   readonly seed: number
   readonly timeoutMs: number
@@ -32,7 +31,7 @@ const kinds = (
   ] as const
 ).flatMap(([kind, times]) => Array.from({ length: times }, () => kind))
 
-/** Clients that call members one operation after the other. */
+/** Clients that each send one operation at a time. */
 export class Workload {
   private readonly options: WorkloadOptions
   private readonly requests: Requests
@@ -40,7 +39,7 @@ export class Workload {
   private readonly now: () => number
   private stopped = false
   private running: Promise<unknown> = Promise.resolve()
-  /** The newest revision at which a client saw each key changed. Comparisons with it often hold. */
+  /** The last mod revision seen for each key. Guards use it, so that they often succeed. */
   private readonly lastSeen = new Map<string, number>()
   private newestRevision = 1
 
@@ -55,23 +54,23 @@ export class Workload {
     this.running = Promise.all(Array.from({ length: this.options.clients }, (_, client) => this.client(client)))
   }
 
-  /** Resolves when each client has its last answer or has timed out. */
+  /** Resolves when each client's last request has completed or timed out. */
   async stop(): Promise<void> {
     this.stopped = true
     await this.running
   }
 
   private async client(client: number): Promise<void> {
-    const dice = seeded(this.options.seed * 1009 + client)
+    const rng = seeded(this.options.seed * 1009 + client)
     const pauseMs = (1000 * this.options.clients) / this.options.operationsPerSecond
     const [first = 0] = this.options.ports().slice(client % this.options.ports().length)
     let endpoint = new Endpoint(first)
     for (let n = 0; !this.stopped; n++) {
-      await new Promise((resolve) => setTimeout(resolve, pauseMs * 2 * random(dice)))
-      const answered = await this.one(client, endpoint, dice, this.decide(dice, `${client}-${n}`))
-      // a client whose member does not answer tries another one, as etcd's clients do
-      if (answered && choose(dice, 50) > 0) continue
-      const port = pick(dice, this.options.ports())
+      await new Promise((resolve) => setTimeout(resolve, pauseMs * 2 * random(rng)))
+      const completed = await this.one(client, endpoint, rng, this.decide(rng, `${client}-${n}`))
+      // Switch members after a failure, as etcd's clients do, and occasionally at random.
+      if (completed && choose(rng, 50) > 0) continue
+      const port = pick(rng, this.options.ports())
       if (port === endpoint.port) continue
       endpoint.close()
       endpoint = new Endpoint(port)
@@ -79,27 +78,27 @@ export class Workload {
     endpoint.close()
   }
 
-  private async one(client: number, endpoint: Endpoint, dice: RandomState, asked: Asked): Promise<boolean> {
+  private async one(client: number, endpoint: Endpoint, rng: RandomState, request: Request): Promise<boolean> {
     const invokedAt = this.now()
     const { timeoutMs } = this.options
-    const outcome = await this.requests.send(client, asked, { endpoint, timeoutMs, asTxn: choose(dice, 2) === 0 })
+    const outcome = await this.requests.send(client, request, { endpoint, timeoutMs, asTxn: choose(rng, 2) === 0 })
     if (outcome.type !== 'ok') return false
     if (outcome.changed) this.meter.served(invokedAt)
-    this.learn(asked, outcome.revision, outcome.changed, outcome.found)
+    this.learn(request, outcome.revision, outcome.changed, outcome.found)
     return true
   }
 
-  private decide(dice: RandomState, value: string): Asked {
-    const key = pick(dice, keys)
+  private decide(rng: RandomState, value: string): Request {
+    const key = pick(rng, keys)
     const guard: Guard = { key, modRevision: this.lastSeen.get(key) ?? 0 }
-    const kind = pick(dice, kinds)
+    const kind = pick(rng, kinds)
     switch (kind) {
       case 'put':
         return { type: 'write', changes: [{ key, value }] }
       case 'delete':
         return { type: 'delete', key }
       case 'put two, delete one': {
-        const at = choose(dice, keys.length)
+        const at = choose(rng, keys.length)
         const other = (step: number): string => keys[(at + step) % keys.length] ?? key
         const changes = [
           { key: other(0), value: `${value}-a` },
@@ -117,24 +116,24 @@ export class Workload {
       case 'serializable read':
         return { type: 'read', keys: [key], serializable: true }
       case 'read the past':
-        return { type: 'read', keys, serializable: false, at: 1 + choose(dice, this.newestRevision) }
+        return { type: 'read', keys, serializable: false, at: 1 + choose(rng, this.newestRevision) }
     }
   }
 
-  private learn(asked: Asked, revision: number, changed: boolean, found: readonly KeyValue[]): void {
+  private learn(request: Request, revision: number, changed: boolean, found: readonly KeyValue[]): void {
     this.newestRevision = Math.max(this.newestRevision, revision)
-    if (asked.type === 'read' && asked.at !== undefined) return
+    if (request.type === 'read' && request.at !== undefined) return
     for (const { key, modRevision } of found) this.lastSeen.set(key, modRevision)
-    if (asked.type === 'write' && changed) {
-      for (const { key, value } of asked.changes) this.lastSeen.set(key, value === undefined ? 0 : revision)
-    } else if (asked.type === 'delete') {
-      this.lastSeen.set(asked.key, 0)
+    if (request.type === 'write' && changed) {
+      for (const { key, value } of request.changes) this.lastSeen.set(key, value === undefined ? 0 : revision)
+    } else if (request.type === 'delete') {
+      this.lastSeen.set(request.key, 0)
     }
   }
 }
 
-function pick<T>(dice: RandomState, from: readonly T[]): T {
-  const picked = from[choose(dice, from.length)]
+function pick<T>(rng: RandomState, from: readonly T[]): T {
+  const picked = from[choose(rng, from.length)]
   if (picked === undefined) throw new Error('nothing to choose from')
   return picked
 }

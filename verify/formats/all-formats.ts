@@ -7,5 +7,5 @@ const modules = await Promise.all(
   files.map(async (file) => (await import(`./samples/${file}`)) as { readonly formats: readonly Format[] }),
 )
 
-/** What the files in `samples/` export. */
+/** All formats that the files in `samples/` export. */
 export const allFormats: readonly Format[] = modules.flatMap(({ formats }) => formats)

@@ -11,7 +11,7 @@ import {
 export interface Sample {
   /** Unique within its format. */
   readonly name: string
-  /** What `decode` must return. */
+  /** The value that `decode` must return. */
   readonly value: unknown
   encode(version: number): Uint8Array
   /** Missing for bytes that are only signed or hashed. */
@@ -48,7 +48,7 @@ export function valuesOf<T extends { readonly type: string }>(kinds: Kinds<T>): 
   )
 }
 
-/** What `write` puts into `control`. */
+/** Returns the `control` bytes that `write` produces. */
 export function written(write: (out: Writer) => void): Uint8Array {
   const out = new Writer()
   write(out)

@@ -58,7 +58,7 @@ test('a power cut at any step of the first start loses no record', () => {
     const journal = after.journal()
     after.scan(journal)
     journal.begin(journal.epoch)
-    for (let i = 0; i < steps; i++) present(after.steps.shift(), 'the start goes on')()
+    for (let i = 0; i < steps; i++) present(after.steps.shift(), 'startup has another step')()
     isDone = after.steps.length === 0
     after.powerCut()
     next.write(after, after.opened().journal, 4, 4)

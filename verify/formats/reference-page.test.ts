@@ -25,10 +25,10 @@ const numberedProtocols = readdirSync(protocols, { withFileTypes: true })
   .map(({ name }) => name)
   .filter((name) => !readFileSync(join(protocols, name, 'codec.ts'), 'utf8').includes('= lockStepCodec('))
 
-/** `2 prepare`, by what it is. */
+/** Entries such as `2 prepare`. */
 type Numbered = Readonly<Record<'messages' | 'records', readonly string[]>>
 
-/** Block chains share a part of their messages and records, and each codec adds its own to these. */
+/** The blockchains share some messages and records, and each codec adds its own. */
 function writtenByChain(source: string): Numbered {
   const shared = readFileSync(join(root, 'packages/synod/src/chain/chain-codec.ts'), 'utf8')
   const formsIn = (text: string): string[] =>
@@ -52,12 +52,12 @@ function writtenBy(protocol: string): Numbered {
   const life = /^const life = (\d+)$/m.exec(source)?.[1]
   return {
     messages: [...table('messages'), ...types],
-    // Ben-Or persists its answers, but not its questions.
+    // Ben-Or persists its responses, but not its requests.
     records: [...table('records'), ...types, ...(life === undefined ? [] : [`${life} life`])],
   }
 }
 
-function toldOf(protocol: string): Numbered {
+function documentedFor(protocol: string): Numbered {
   const section = sections.get(protocol) ?? ''
   const numbered: Record<'messages' | 'records', string[]> = { messages: [], records: [] }
   for (const [, title = '', lines = ''] of section.matchAll(/```\n(.*)\n([^`]*)```/g)) {
@@ -72,7 +72,7 @@ describe('docs/reference/formats.md', () => {
   test.each(numberedProtocols)('has the numbers of %s', (protocol) => {
     const written = writtenBy(protocol)
     expect(written.messages, 'the codec has a table `const messages = { … } as const`').not.toEqual([])
-    expect(toldOf(protocol), `the page has a part that begins with **${protocol}.**`).toEqual(written)
+    expect(documentedFor(protocol), `the page has a part that begins with **${protocol}.**`).toEqual(written)
   })
 })
 

@@ -31,7 +31,7 @@ function unpackPromtool(): void {
   const run = (command: string, args: readonly string[]): void =>
     void execFileSync(command, args, { cwd, stdio: 'pipe' })
   run('apt-get', [...apt, 'update'])
-  // Debian 13 has moved it to a package of its own.
+  // Debian 13 has a separate promtool package.
   const isSeparate = spawnSync('apt-cache', [...apt, 'show', 'promtool']).status === 0
   run('apt-get', [...apt, 'download', isSeparate ? 'promtool' : 'prometheus'])
   run('dpkg-deb', ['--extract', ...readdirSync(cwd).filter((name) => name.endsWith('.deb')), '.'])

@@ -46,10 +46,10 @@ function findPublished(folders: readonly string[]): Record<string, string> {
 
 const usage = `Usage: npm run reference -- FOLDER [FOLDER ...]
 
-Compares Synod with what others have published, as far as the folders have it:
+Compares Synod with the published data sets that it finds in the folders:
 ${publishedData.map(({ what, files }) => `  ${files.join(', ')}\n      ${what}`).join('\n')}
 
-Exit codes: 0 all agrees, 1 something differs, 2 the command line is wrong or the folders have nothing of this.`
+Exit codes: 0 all results agree, 1 a result differs, 2 wrong usage or no data set found.`
 
 function refuse(message: string): never {
   console.error(`${message}\n\n${usage}`)
@@ -63,12 +63,13 @@ if (folders.includes('--help') || folders.includes('-h')) {
 }
 if (folders.length === 0) refuse('reference: name the folder that has the published data')
 for (const folder of folders) {
-  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) refuse(`reference: ${folder} is no folder`)
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
+    refuse(`reference: ${folder} is not a folder`)
 }
 const found = findPublished(folders.map((folder) => resolve(folder)))
 if (Object.keys(found).length === 0) refuse(`reference: ${folders.join(', ')} has no published data that Synod knows`)
 const missing = publishedData.filter(({ name }) => !(name in found))
-for (const { what } of missing) console.log(`left out, as no folder has it: ${what}`)
+for (const { what } of missing) console.log(`skipped, not found in any folder: ${what}`)
 
 const vitest = join(import.meta.dirname, '../../node_modules/vitest/vitest.mjs')
 const env = { ...process.env, SYNOD_PUBLISHED: JSON.stringify(found), SYNOD_SKIPPED: String(missing.length) }

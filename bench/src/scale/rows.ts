@@ -186,7 +186,7 @@ async function writtenBy(cluster: GrowingCluster): Promise<(puts: readonly Call[
 
 /** Replaces the wiped follower with a new member at the same address. */
 async function replace({ endpoint }: ServerProcess, { place }: ServerProcess): Promise<void> {
-  const url = `http://127.0.0.1:${place.knownPeerPort}`
+  const url = `http://127.0.0.1:${place.advertisedPeerPort}`
   const call = async (path: string, message: Uint8Array): Promise<Uint8Array> => endpoint.call(path, message, 10_000)
   let lost: bigint | undefined
   for (const end = Date.now() + 60_000; ;) {

@@ -27,7 +27,7 @@ interface Running {
 /** Three processes behind a network that can be cut, and everything that they have reported. */
 export class Cluster {
   readonly network: Network = new Network()
-  /** Describes each process that exited by itself. */
+  /** Describes each process that exited unexpectedly. */
   readonly exits: string[] = []
   /** Whether processes that start from now on run the newer code. */
   startsUpgraded = false
@@ -66,7 +66,7 @@ export class Cluster {
       reported.add(report.type)
     })
     child.once('exit', (code, signal) => {
-      if (this.running.get(node)?.child === child) this.exits.push(`${node} exited by itself (${code ?? signal})`)
+      if (this.running.get(node)?.child === child) this.exits.push(`${node} exited unexpectedly (${code ?? signal})`)
     })
     this.running.set(node, { child, isUpgraded, reported })
   }

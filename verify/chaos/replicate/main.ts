@@ -80,16 +80,16 @@ const faults: readonly (readonly [string, Fault])[] = [
 ]
 
 /** The kinds of faults take turns, so that even a short run has all of them. Returns a summary. */
-async function disturb(cluster: Cluster, { application, minutes, seed }: Options): Promise<string> {
-  const dice = seeded(seed)
+async function injectFaults(cluster: Cluster, { application, minutes, seed }: Options): Promise<string> {
+  const rng = seeded(seed)
   const [began, durationMs] = [performance.now(), 60_000 * minutes]
   let rounds = 0
   for (; performance.now() < began + durationMs; rounds++) {
     for (const [, fault] of faults) {
       cluster.startsUpgraded = performance.now() > began + durationMs / 2
-      await sleep(1500 * random(dice))
-      const end = await fault(cluster, names[choose(dice, names.length)] ?? 'a')
-      await sleep(2000 * random(dice))
+      await sleep(1500 * random(rng))
+      const end = await fault(cluster, names[choose(rng, names.length)] ?? 'a')
+      await sleep(2000 * random(rng))
       end()
     }
     // Otherwise an application that starts slowly would never get to write.
@@ -108,11 +108,11 @@ function violations(cluster: Cluster, lists: readonly (readonly string[])[]): st
   if (positions.size < list.length) found.push(`${list.length - positions.size} commands were applied twice`)
   for (const { item, position } of acknowledged) {
     const actual = positions.get(item)
-    if (actual === undefined) found.push(`${item} was acknowledged, and is lost`)
-    else if ((position ?? actual) !== actual) found.push(`${item} was acknowledged at ${position}, and is at ${actual}`)
+    if (actual === undefined) found.push(`${item} was acknowledged, but is lost`)
+    else if ((position ?? actual) !== actual) found.push(`${item} was acknowledged at ${position}, but is at ${actual}`)
   }
-  for (const { item, why } of cluster.of('rejected'))
-    if (positions.has(item)) found.push(`${item} was rejected (${why}), and is applied`)
+  for (const { item, reason } of cluster.of('rejected'))
+    if (positions.has(item)) found.push(`${item} was rejected (${reason}), but was applied`)
   return found
 }
 
@@ -128,7 +128,7 @@ async function run(options: Options): Promise<number> {
   try {
     console.log(`${options.application} on ${options.engine}, seed ${options.seed}`)
     await cluster.startAll()
-    const summary = await disturb(cluster, options)
+    const summary = await injectFaults(cluster, options)
     const found = violations(cluster, await cluster.lists())
     const counts = (['acknowledged', 'unknown', 'rejected'] as const).map(
       (type) => `${cluster.of(type).length} ${type}`,

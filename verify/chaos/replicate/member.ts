@@ -15,8 +15,8 @@ export interface Setup {
 export type Report =
   | { readonly type: 'ready' }
   | { readonly type: 'acknowledged'; readonly item: string; readonly position: number | undefined }
-  | { readonly type: 'rejected'; readonly item: string; readonly why: string }
-  | { readonly type: 'unknown'; readonly item: string; readonly why: string }
+  | { readonly type: 'rejected'; readonly item: string; readonly reason: string }
+  | { readonly type: 'unknown'; readonly item: string; readonly reason: string }
   /** It has stopped proposing, and has no calls in flight. */
   | { readonly type: 'idle' }
   | { readonly type: 'list'; readonly list: readonly string[] }
@@ -51,7 +51,7 @@ async function work(worker: number): Promise<void> {
       report({ type: 'acknowledged', item, position: await member.add(item) })
     } catch (error) {
       if (!(error instanceof Rejected || error instanceof Unknown)) throw error
-      report({ type: error instanceof Rejected ? 'rejected' : 'unknown', item, why: error.message })
+      report({ type: error instanceof Rejected ? 'rejected' : 'unknown', item, reason: error.message })
     }
     await sleep(5 * Math.random())
   }

@@ -49,7 +49,7 @@ const otherChangeRefusals = all<Exclude<ChangeRefusal['code'], 'not-leader'>>({
   malformed: true,
 })
 
-/** The messages of this engine are texts. */
+/** A stub engine whose messages are strings. */
 const engine = {
   message: (message: string, out: Writer) => out.text(message),
   readMessage: (input: Reader) => input.text(),
@@ -100,7 +100,7 @@ const messages = codecSamples<PeerMessage<string>>(
   (input) => readPeerMessage(input, engine),
 )
 
-/** With the length that precedes it on a connection. */
+/** Includes the length prefix that a frame has on a connection. */
 const frame: Sample = {
   name: 'frame',
   value: command,
