@@ -14,7 +14,7 @@ import {
   total,
 } from './loaded-cluster.ts'
 import { conditions, firstLine, syncP50Us } from './machine.ts'
-import { positive, readOptions, runProgram, wholeNumber, WrongOption } from './options.ts'
+import { positive, readOptions, runProgram, positiveInteger, WrongOption } from './options.ts'
 import { besideEtcd, watchRows } from './watches/beside-etcd.ts'
 import { idleWatchers } from './watches/idle-watchers.ts'
 import { distinctRow, equalLoadRow, getRow, putRow, type Row } from './rows.ts'
@@ -104,13 +104,13 @@ function read(args: string[]): Options {
     watchers: { type: 'string' },
     tls: { type: 'boolean', default: false },
   })
-  const rounds = wholeNumber('--rounds', values.rounds)
+  const rounds = positiveInteger('--rounds', values.rounds)
   const seconds = positive('--seconds', values.seconds)
   const rows = values.rows.split(',')
   if (!allRows.some(({ name }) => isSelected(name, rows)))
     throw new WrongOption(`--rows is ${values.rows}: rows are ${allRows.map(({ name }) => name).join(', ')}`)
   if (!['synod', 'etcd', undefined].includes(only)) throw new WrongOption(`--only is ${only}: expected synod or etcd`)
-  const watchers = values.watchers === undefined ? undefined : wholeNumber('--watchers', values.watchers)
+  const watchers = values.watchers === undefined ? undefined : positiveInteger('--watchers', values.watchers)
   if (watchers !== undefined && tls) throw new WrongOption('--watchers cannot be combined with --tls')
   const { path, from } = findEtcd(values.etcd)
   return { etcd: path, from, rounds, seconds, rows, only, tls, watchers }

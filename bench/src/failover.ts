@@ -6,7 +6,7 @@ import { etcdNames, findEtcd } from './etcd-binaries.ts'
 import { LoadedCluster } from './loaded-cluster.ts'
 import { firstLine } from './machine.ts'
 import { median } from './median.ts'
-import { readOptions, runProgram, wholeNumber } from './options.ts'
+import { readOptions, runProgram, positiveInteger } from './options.ts'
 import { scratchFolder } from './scratch-folder.ts'
 
 const usage = `Time without writes after the leader of three members fails, for Synod and etcd with default settings.
@@ -49,7 +49,7 @@ function read(args: string[]): Options {
     etcd: { type: 'string', default: 'built' },
     rounds: { type: 'string', default: '9' },
   })
-  return { rounds: wholeNumber('--rounds', values.rounds), etcd: findEtcd(values.etcd).path }
+  return { rounds: positiveInteger('--rounds', values.rounds), etcd: findEtcd(values.etcd).path }
 }
 
 async function run(options: Options): Promise<number> {

@@ -57,7 +57,7 @@ export function positive(option: string, text: string): number {
 }
 
 /** Throws `WrongOption` unless the text is a positive integer. */
-export function wholeNumber(option: string, text: string): number {
+export function positiveInteger(option: string, text: string): number {
   const number = Number(text)
   if (!Number.isSafeInteger(number) || number < 1)
     throw new WrongOption(`${option} is ${text}: expected a positive integer`)

@@ -8,7 +8,7 @@ import { etcdNames, findEtcd } from './etcd-binaries.ts'
 import { LoadedCluster } from './loaded-cluster.ts'
 import { firstLine, residentBytes } from './machine.ts'
 import { median } from './median.ts'
-import { readOptions, runProgram, wholeNumber } from './options.ts'
+import { readOptions, runProgram, positiveInteger } from './options.ts'
 import { scratchFolder } from './scratch-folder.ts'
 
 const usage = `Fixed costs: one \`synod get\` and an idle member's memory against an empty Node.js process, and a restart against etcd.
@@ -43,7 +43,7 @@ function read(args: string[]): Options {
     rounds: { type: 'string', default: '9' },
   })
   return {
-    rounds: wholeNumber('--rounds', values.rounds),
+    rounds: positiveInteger('--rounds', values.rounds),
     synod: values.executable === undefined ? synod : { program: values.executable, arguments: ['start'] },
     etcd: findEtcd(values.etcd).path,
   }

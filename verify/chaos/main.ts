@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { once } from 'node:events'
 import { etcd, withEngine } from '../../bench/src/cluster.ts'
-import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../../bench/src/options.ts'
+import { positive, readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
 import { type Outcome, type Violation } from './history.ts'
 import { median } from '../../bench/src/median.ts'
 import { type Result, run, type RunOptions } from './run.ts'
@@ -67,7 +67,7 @@ function read(args: string[]): Options {
   const minutes = positive('--minutes', values.minutes)
   const seed = Number(values.seed)
   if (!Number.isSafeInteger(seed)) throw new WrongOption(`--seed is ${values.seed}: expected an integer`)
-  const clients = wholeNumber('--clients', values.clients)
+  const clients = positiveInteger('--clients', values.clients)
   const operationsPerSecond = positive('--rate', values.rate)
   const { engine } = values
   if (engine !== 'raft' && engine !== 'multi-paxos' && engine !== 'pbft')

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { readOptions, runProgram, wholeNumber, WrongOption } from '../../bench/src/options.ts'
+import { readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
 import { hasRelease, release, unpackRelease } from './released-build.ts'
 import { Replicas } from './replicas.ts'
 import { upgrade } from './rolling-upgrade.ts'
@@ -43,7 +43,7 @@ function read(args: string[]): Options {
   if (chosen.length === 0)
     throw new WrongOption(`--only is ${only}: expected a part of ${clusters.map(({ name }) => name).join(', ')}`)
   if (!hasRelease()) throw new WrongOption(`this clone lacks the commit ${release}: git fetch --unshallow`)
-  return { chosen, port: wholeNumber('--base-port', port) }
+  return { chosen, port: positiveInteger('--base-port', port) }
 }
 
 async function run({ chosen, port }: Options): Promise<number> {

@@ -1,5 +1,5 @@
 import { conditions } from '../machine.ts'
-import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
+import { positive, readOptions, runProgram, positiveInteger, WrongOption } from '../options.ts'
 import { processes } from './processes.ts'
 import { simulated } from './simulated.ts'
 import { scratchFolder } from '../scratch-folder.ts'
@@ -71,7 +71,7 @@ function read(args: string[]): Chosen {
   const numbers: Numbers = { ...defaults }
   for (const name of Object.keys(defaults) as (keyof Numbers)[]) {
     const number = given[name]
-    if (number !== undefined) numbers[name] = (name === 'seconds' ? positive : wholeNumber)(`--${name}`, number)
+    if (number !== undefined) numbers[name] = (name === 'seconds' ? positive : positiveInteger)(`--${name}`, number)
   }
   const names = given['only']?.split(',') ?? allNames
   const unknown = names.find((name) => !allNames.includes(name))

@@ -5,7 +5,7 @@ import { withEngine } from '../cluster.ts'
 import { columns, medians, LoadedCluster, total, type Measured } from '../loaded-cluster.ts'
 import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
-import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
+import { positive, readOptions, runProgram, positiveInteger, WrongOption } from '../options.ts'
 import { getRow, putRow } from '../rows.ts'
 import { createSigningKeys } from '../signing-keys.ts'
 import { crashLeader } from './crashes.ts'
@@ -60,9 +60,9 @@ function read(args: string[]): Settings {
     throw new WrongOption(`--rows is ${part}: rows are ${names.join(', ')}`)
   return {
     rows: part,
-    rounds: wholeNumber('--rounds', rounds),
+    rounds: positiveInteger('--rounds', rounds),
     seconds: positive('--seconds', seconds),
-    crashes: wholeNumber('--crashes', crashes),
+    crashes: positiveInteger('--crashes', crashes),
   }
 }
 

@@ -8,10 +8,10 @@ import { measurePartition } from './partitions.ts'
 import { measureRepair, repairCases } from './repairs.ts'
 import { thorough } from '../../../scripts/thorough.ts'
 
-// Goal: what docs/concepts/engines.md says about messages, lagging members and partitions stays true. Method: each
-// measurement runs once or twice, in simulated worlds, whose figures are exact.
+// These deterministic simulations check what docs/concepts/engines.md says about messages, lagging members and
+// partitions.
 
-thorough('one client after the other, an operation costs both engines the same messages and syncs', () => {
+thorough('with one client, an operation costs both engines the same messages and syncs', () => {
   for (const of of costCases.filter(({ clients }) => clients === 1)) {
     const [raft, paxos] = engineNames.map((engine) => measureCost(engine, of, 200))
     for (const what of ['frames', 'syncs'] as const)
@@ -19,9 +19,9 @@ thorough('one client after the other, an operation costs both engines the same m
   }
 })
 
-thorough('a member that lags behind is never elected by Raft, and learns before it leads by Multi-Paxos', () => {
+thorough('Raft never elects a lagging member, but Multi-Paxos may', () => {
   const behind = outageCases.find(({ laggedFor }) => laggedFor > 0)
-  if (behind === undefined) throw new Error('there is such a case')
+  if (behind === undefined) throw new Error('no outage case has a lagging member')
   const leads = engineNames.map((engine) =>
     Array.from({ length: 8 }, (_, i) => measureOutage(engine, behind, i + 1).laggingMemberLeads),
   )
@@ -30,29 +30,26 @@ thorough('a member that lags behind is never elected by Raft, and learns before 
 })
 
 describe.each(engineNames)('%s', (engine) => {
-  test.each(catchUpCases.filter(({ missed }) => missed < 1000))('brings up to date who $name', (of) => {
+  test.each(catchUpCases.filter(({ missed }) => missed < 1000))('a lagging member catches up: $name', (of) => {
     expect(measureRecovery(engine, of, 1).took).toBeLessThan(1000)
   })
 
-  test.each(changeCases)('exchanges %s under load', (of) => {
+  test.each(changeCases)('replaces %s under load', (of) => {
     const { answered, over, downtime } = measureChange(engine, of, 1)
     expect(over).toBeGreaterThanOrEqual(answered)
     expect(downtime).toBeLessThan(1000)
   })
 })
 
-thorough(
-  'one of five has a damaged record, and another one is down: Raft repairs it, Multi-Paxos waits for all',
-  () => {
-    const [all, oneIsDown] = repairCases
-    if (all === undefined || oneIsDown === undefined) throw new Error('there are two cases')
-    expect(measureRepair('multi-paxos', all, 1).took).toBeGreaterThan(0)
-    expect(measureRepair('raft', oneIsDown, 1).took).toBeGreaterThan(0)
-    expect(measureRepair('multi-paxos', oneIsDown, 1).took).toBeUndefined()
-  },
-)
+thorough('with one of five members down, Raft repairs a damaged record but Multi-Paxos waits', () => {
+  const [all, oneIsDown] = repairCases
+  if (all === undefined || oneIsDown === undefined) throw new Error('expected two repair cases')
+  expect(measureRepair('multi-paxos', all, 1).took).toBeGreaterThan(0)
+  expect(measureRepair('raft', oneIsDown, 1).took).toBeGreaterThan(0)
+  expect(measureRepair('multi-paxos', oneIsDown, 1).took).toBeUndefined()
+})
 
-test('only the member that lags reaches a quorum: Raft waits, Multi-Paxos goes on', () => {
+test('if only a lagging member reaches a quorum, Raft stalls but Multi-Paxos continues', () => {
   expect(measurePartition('raft', 'constrained election', 1, 10_000)).toMatchObject({ elections: 0, served: 0 })
   expect(measurePartition('multi-paxos', 'constrained election', 1, 10_000)).toMatchObject({ elections: 1, served: 4 })
 })

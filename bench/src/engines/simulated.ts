@@ -7,26 +7,33 @@ import { measurePartition, partitionCases } from './partitions.ts'
 import { measureRepair, repairCases } from './repairs.ts'
 import { quantile, table } from './tables.ts'
 
-/** The extent of the simulations. */
+/** The size of the simulations. */
 export interface Amount {
   /** The number of seeds for measurements that depend on chance. Partitions and lagging members get fewer. */
   readonly seeds: number
-  /** The number of operations in each world whose cost is counted. */
+  /** The number of operations in each row of `cost`. */
   readonly operations: number
 }
 
-/** Tables of exact figures from simulated worlds, by name. */
+/** Measurements in the simulator, by name. Each returns a table. */
 export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
   cost: ({ operations }) =>
     table(
-      ['load', 'engine', 'frames', 'bytes', 'syncs', 'ms', 'frames by what is in them'],
+      ['load', 'engine', 'frames', 'bytes', 'syncs', 'ms', 'frames by message type'],
       costCases.flatMap((of) =>
         engineNames.map((engine) => [of.name, engine, ...costColumns(measureCost(engine, of, operations))]),
       ),
     ),
   outages: ({ seeds }) =>
     table(
-      ['world', 'engine', 'without service: median, p99', 'rounds', 'the one behind leads', 'frames, bytes to elect'],
+      [
+        'cluster',
+        'engine',
+        'without service: median, p99',
+        'rounds',
+        'lagging member elected',
+        'frames, bytes to elect',
+      ],
       outageCases.flatMap((of) =>
         engineNames.map((engine) => {
           const all = each(of.size > 4096 ? fewer(seeds) : seeds, (seed) => measureOutage(engine, of, seed))
@@ -68,7 +75,7 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
     ),
   laggards: ({ seeds }) =>
     table(
-      ['laggard', 'engine', 'until level: median, worst', 'frames', 'bytes'],
+      ['lagging member', 'engine', 'catch-up time: median, worst', 'frames', 'bytes'],
       catchUpCases.flatMap((of) =>
         engineNames.map((engine) => {
           const all = each(fewer(seeds), (seed) => measureRecovery(engine, of, seed))
@@ -90,7 +97,7 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
     ),
   repairs: ({ seeds }) =>
     table(
-      ['one of five cannot read a record', 'engine', 'whole again', 'until whole: median, worst', 'bytes'],
+      ['damaged record in one of five members', 'engine', 'repaired', 'repair time: median, worst', 'bytes'],
       repairCases.flatMap((of) =>
         engineNames.map((engine) => {
           const all = each(fewer(seeds), (seed) => measureRepair(engine, of, seed))
@@ -111,12 +118,12 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
   changes: ({ seeds }) =>
     table(
       [
-        'a learner takes the place of',
+        'a learner replaces',
         'engine',
         'answered',
-        'over: median, worst',
+        'complete: median, worst',
         'longest without service',
-        'frames beyond the usual',
+        'extra frames',
       ],
       changeCases.flatMap((of) =>
         engineNames.map((engine) => {
@@ -134,7 +141,7 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
     ),
 }
 
-/** The number of seeds for worlds that take long to simulate. */
+/** The number of seeds for slow simulations. */
 function fewer(seeds: number): number {
   return Math.ceil(seeds / 20)
 }

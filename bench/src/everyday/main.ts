@@ -3,7 +3,7 @@ import { etcdNames, findEtcd } from '../etcd-binaries.ts'
 import { LoadedCluster } from '../loaded-cluster.ts'
 import { firstLine } from '../machine.ts'
 import { median } from '../median.ts'
-import { readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
+import { readOptions, runProgram, positiveInteger, WrongOption } from '../options.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import { kubernetes } from './kubernetes.ts'
 import { latency } from './latency.ts'
@@ -43,7 +43,7 @@ function read(args: string[]): Options {
   const only = values.only.split(',')
   const unknown = only.find((name) => !workloads.has(name))
   if (unknown !== undefined) throw new WrongOption(`--only names ${unknown}: expected one of ${names.join(', ')}`)
-  return { only, rounds: wholeNumber('--rounds', values.rounds), etcd: findEtcd(values.etcd).path }
+  return { only, rounds: positiveInteger('--rounds', values.rounds), etcd: findEtcd(values.etcd).path }
 }
 
 async function run(options: Options): Promise<number> {

@@ -7,7 +7,7 @@ import { etcdNames, findEtcd } from '../etcd-binaries.ts'
 import { LoadedCluster } from '../loaded-cluster.ts'
 import { firstLine } from '../machine.ts'
 import { median } from '../median.ts'
-import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
+import { positive, readOptions, runProgram, positiveInteger, WrongOption } from '../options.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import { fillRequests, repeat, rows, type Row } from './rows.ts'
 
@@ -46,7 +46,7 @@ function read(args: string[]): Options {
   const unknown = names?.find((name) => !rows.some((row) => row.name === name))
   if (unknown !== undefined) throw new WrongOption(`--rows names ${unknown}: expected one of ${rowNames}`)
   return {
-    rounds: wholeNumber('--rounds', values.rounds),
+    rounds: positiveInteger('--rounds', values.rounds),
     seconds: positive('--seconds', values.seconds),
     rows: rows.filter(({ name }) => names?.includes(name) ?? true),
     etcd: findEtcd(values.etcd).path,

@@ -11,7 +11,7 @@ import { describeProtocol, jsonCommand, VirtualSignatures, type Json } from 'syn
 
 const nothing = (): void => undefined
 
-/** What a member gives to a replica beside that, and nothing here needs. */
+/** The parts of the environment that a member would provide. The callbacks are not needed here. */
 const withoutMember = {
   digest: sha256,
   led: nothing,
@@ -22,13 +22,13 @@ const withoutMember = {
   takeSnapshot: nothing,
 }
 
-class AskedPbft extends Pbft {
+class BarePbft extends Pbft {
   constructor(env: PbftEnvironment, replicas: readonly NodeId[], options: PbftOptions) {
     super(env, options)
     this.state = initialState(replicas)
   }
 
-  /** Each replica is asked once. */
+  /** Each replica gets at most one request, so the sequence number is constant. */
   ask(value: Json): boolean {
     return this.propose({ ...jsonCommand(value), origin: this.env.self, sequence: 1 })
   }
@@ -36,13 +36,13 @@ class AskedPbft extends Pbft {
 
 const signatures = new VirtualSignatures()
 
-/** PBFT's replicas without members around them: the simulator reports each message that they send. */
+/** PBFT replicas without the member layer, so that the simulator reports each protocol message. */
 export const barePbft = describeProtocol({
   name: 'pbft',
   codec: pbftCodec,
   make: (env, nodes: readonly NodeId[], settings: Json) => {
     const options = { ...defaultPbftOptions, ...(settings as unknown as { readonly pbft: Partial<PbftOptions> }).pbft }
-    return new AskedPbft(Object.assign(env, signatures.port(env.self), withoutMember), nodes, options)
+    return new BarePbft(Object.assign(env, signatures.port(env.self), withoutMember), nodes, options)
   },
   inputs: { ask: () => 1 },
 })

@@ -20,24 +20,27 @@ import { dolevStrongSubject } from 'synod/internal/lab/dolev-strong'
 import { detectorSubject } from 'synod/internal/lab/failure-detectors'
 import { paxosSubject } from 'synod/internal/lab/paxos'
 import { barePbft } from './bare-pbft.ts'
-import { pace, QuietCluster, type EngineCost } from './log-engine.ts'
+import { timing, QuietCluster, type EngineCost } from './log-engine.ts'
 import { costOf, decidesWithout, messagesIn, type Cost, type OneDecision } from './one-decision.ts'
 
 // The protocols that docs/learn/protocols.md compares, by their names there.
 
 /** A timeout that never fires in a run without faults. */
-const far = 1_000_000
+const never = 1_000_000
 
 export interface Contender {
   readonly cost: (n: number) => Cost
   readonly decidesWithout: (n: number, crashed: number) => boolean
 }
 
-function contender<Simulated extends SimulatedNode, Node>(one: OneDecision<Simulated, Node>, again: Json): Contender {
+function contender<Simulated extends SimulatedNode, Node>(
+  one: OneDecision<Simulated, Node>,
+  settingsWithCrashes: Json,
+): Contender {
   return {
     cost: (n) => costOf(one, n),
-    // with crashed members, timeouts have to fire
-    decidesWithout: (n, crashed) => decidesWithout({ ...one, settings: again }, n, crashed),
+    // With crashed members, the timeouts must be short enough to fire.
+    decidesWithout: (n, crashed) => decidesWithout({ ...one, settings: settingsWithCrashes }, n, crashed),
   }
 }
 
@@ -45,7 +48,7 @@ function paxos(options: { readonly [name: string]: Json }): Contender {
   return contender(
     {
       subject: paxosSubject,
-      settings: { paxos: { ...options, patience: far } },
+      settings: { paxos: { ...options, patience: never } },
       operation: { ask: 'red' },
       asked: 'one',
     },
@@ -57,7 +60,7 @@ function benOr(options: { readonly [name: string]: Json }): Contender {
   return contender(
     {
       subject: benOrSubject,
-      settings: { benOr: { ...options, repeat: far }, liars: [] },
+      settings: { benOr: { ...options, repeat: never }, liars: [] },
       operation: { propose: 1 },
       asked: 'all',
     },
@@ -67,7 +70,7 @@ function benOr(options: { readonly [name: string]: Json }): Contender {
 
 const heartbeats = { detector: 'heartbeat', timeout: 200 }
 
-export const onceDeciding: Readonly<Record<string, Contender>> = {
+export const singleDecision: Readonly<Record<string, Contender>> = {
   'Paxos, all are told': paxos({}),
   'Paxos, the proposer is told': paxos({ acceptedTo: 'proposer' }),
   'Paxos, a distinguished proposer': paxos({ acceptedTo: 'proposer', distinguished: 'n1' }),
@@ -84,7 +87,7 @@ export const onceDeciding: Readonly<Record<string, Contender>> = {
   'Ben-Or, Byzantine faults': benOr({ faults: 'byzantine' }),
 }
 
-/** An algorithm in lock step, and the least number of nodes that it needs. */
+/** A synchronous algorithm, and its minimum number of nodes. */
 export interface LockStepContender {
   readonly least: number
   readonly cost: (n: number) => { readonly messages: number; readonly rounds: number }
@@ -95,7 +98,7 @@ function inLockStep<Simulated extends SimulatedNode, Node>(
   faults: number,
   least: number,
 ): LockStepContender {
-  // a frame takes 1 ms, so a round takes 4
+  // With a delay bound of 2 ms, a round lasts 4 ms.
   const settings = { sender: 'n0', faults, liars: [], delayMax: 2, driftMax: 0 }
   return {
     least,
@@ -113,11 +116,11 @@ export const lockStep: Readonly<Record<string, LockStepContender>> = {
   'Dolev-Strong, f = 2': inLockStep(dolevStrongSubject, 2, 3),
 }
 
-/** PBFT, from 4 replicas on. The first of them is the primary, and is asked. */
+/** PBFT, for four or more replicas. The first is the primary, and receives the request. */
 export const pbft: Contender = contender(
   {
     subject: barePbft,
-    settings: { pbft: { viewChangeTimeout: far, viewChangeTimeoutMax: far, statusInterval: far / 5 } },
+    settings: { pbft: { viewChangeTimeout: never, viewChangeTimeoutMax: never, statusInterval: never / 5 } },
     operation: { ask: 1 },
     asked: 'one',
   },
@@ -155,32 +158,32 @@ function engine(make: (n: number) => RaftCluster | MultiPaxosCluster): EngineCon
 export const logEngines: Readonly<Record<string, EngineContender>> = {
   Raft: engine(
     (n) =>
-      new QuietCluster({ codec: raftCodec, engine: (env) => new Raft(env, { ...defaultRaftOptions, ...pace }) }, n),
+      new QuietCluster({ codec: raftCodec, engine: (env) => new Raft(env, { ...defaultRaftOptions, ...timing }) }, n),
   ),
   'Multi-Paxos': engine(
     (n) =>
       new QuietCluster(
-        { codec: multiPaxosCodec, engine: (env) => new MultiPaxos(env, { ...defaultMultiPaxosOptions, ...pace }) },
+        { codec: multiPaxosCodec, engine: (env) => new MultiPaxos(env, { ...defaultMultiPaxosOptions, ...timing }) },
         n,
       ),
   ),
 }
 
-/** The interval between heartbeats, questions and gossip. */
+/** The interval between heartbeats, probes and gossip. */
 const interval = 100
 const intervals = 10
 const every = { intervalMin: interval, intervalMax: interval }
-const patience = { ...every, timeout: 3 * interval, growth: interval, grace: 1 }
+const detectorTiming = { ...every, timeout: 3 * interval, growth: interval, grace: 1 }
 
-function messagesAnInterval(options: { readonly [name: string]: Json }): (n: number) => number {
-  const settings = { name: 'measured', options: { ...patience, ...options } }
+function messagesPerInterval(options: { readonly [name: string]: Json }): (n: number) => number {
+  const settings = { name: 'measured', options: { ...detectorTiming, ...options } }
   return (n) => messagesIn(detectorSubject, settings, n, intervals * interval) / intervals
 }
 
 /** The number of messages that each failure detector sends in an interval. */
 export const detectors: Readonly<Record<string, (n: number) => number>> = {
-  '◊P by heartbeats': messagesAnInterval({ kind: 'heartbeat' }),
-  '◊P by φ': messagesAnInterval({
+  '◊P by heartbeats': messagesPerInterval({ kind: 'heartbeat' }),
+  '◊P by φ': messagesPerInterval({
     kind: 'accrual',
     expected: interval,
     samples: 10,
@@ -189,7 +192,7 @@ export const detectors: Readonly<Record<string, (n: number) => number>> = {
     threshold: 8,
     distribution: 'exponential',
   }),
-  'P by a known bound': messagesAnInterval({ kind: 'perfect', delayMax: 3 * interval }),
-  '◊W by a ring': messagesAnInterval({ kind: 'ring' }),
-  '◊S by gossip over it': messagesAnInterval({ kind: 'gossip', gossipMin: interval, gossipMax: interval }),
+  'P by a known bound': messagesPerInterval({ kind: 'perfect', delayMax: 3 * interval }),
+  '◊W by a ring': messagesPerInterval({ kind: 'ring' }),
+  '◊S by gossip over it': messagesPerInterval({ kind: 'gossip', gossipMin: interval, gossipMax: interval }),
 }

@@ -11,8 +11,8 @@ export interface EngineCost {
   readonly steps: Steps
 }
 
-/** Intervals so long that an election, a command and a read fit between two heartbeats. */
-export const pace: { readonly electionTimeoutMin: Milliseconds; readonly heartbeatInterval: Milliseconds } = {
+/** Long enough for an election, a command and a read to fit between two heartbeats. */
+export const timing: { readonly electionTimeoutMin: Milliseconds; readonly heartbeatInterval: Milliseconds } = {
   electionTimeoutMin: 10_000,
   heartbeatInterval: 1000,
 }
@@ -20,7 +20,7 @@ export const pace: { readonly electionTimeoutMin: Milliseconds; readonly heartbe
 /** After this time no message is left in flight, and idle members have recorded their commit index. */
 const quiet: Milliseconds = 110
 
-/** Production's members in a world without faults, in which nothing happens by itself between two heartbeats. */
+/** Production members in a simulation without faults, which is idle between heartbeats. */
 export class QuietCluster<Message, Durable> {
   private readonly world: MemberWorld<Message, Durable, TallyContext>
   private readonly machines = new Map<NodeId, TallyMachine>()
@@ -37,7 +37,7 @@ export class QuietCluster<Message, Durable> {
         nodes: names(n),
         machine: (id) => this.machine(id),
         // Count only the protocol's messages: none is deferred, and members exchange no watermarks or health reports.
-        options: { electionTimeout: pace.electionTimeoutMin, newsDelay: 0, watermarks: false, fastFailover: false },
+        options: { electionTimeout: timing.electionTimeoutMin, newsDelay: 0, watermarks: false, fastFailover: false },
       },
       parts,
     )
@@ -56,10 +56,10 @@ export class QuietCluster<Message, Durable> {
   /** The cost from the first candidate's first message to its leadership. */
   elect(): EngineCost {
     for (const id of this.world.nodes.keys()) this.world.start(id)
-    if (!this.isLed()) throw new Error('no leader was elected')
+    if (!this.awaitLeader()) throw new Error('no leader was elected')
     const cost = this.since(this.sent[0] ?? this.world.now)
-    // runs past the messages of the start, to the middle between two heartbeats
-    this.world.run(pace.heartbeatInterval / 2)
+    // Skip the startup traffic, and stop halfway between two heartbeats.
+    this.world.run(timing.heartbeatInterval / 2)
     return cost
   }
 
@@ -67,7 +67,7 @@ export class QuietCluster<Message, Durable> {
   put(): EngineCost {
     let known = false
     return this.ask(
-      (member) => member.submit(tallyOperation(1), { ...nobody, applied: () => (known = true) }),
+      (member) => member.submit(tallyOperation(1), { ...ignored, applied: () => (known = true) }),
       () => known,
     )
   }
@@ -76,7 +76,7 @@ export class QuietCluster<Message, Durable> {
   putEverywhere(): EngineCost {
     const before = this.applied()
     return this.ask(
-      (member) => member.submit(tallyOperation(1), nobody),
+      (member) => member.submit(tallyOperation(1), ignored),
       () => this.applied() === before + this.n,
     )
   }
@@ -85,44 +85,44 @@ export class QuietCluster<Message, Durable> {
   read(): EngineCost {
     let known = false
     return this.ask(
-      (member) => member.read({ ...nobody, readable: () => (known = true) }),
+      (member) => member.read({ ...ignored, readable: () => (known = true) }),
       () => known,
     )
   }
 
-  /** Whether a command is decided after so many members, but not the leader, have crashed. */
+  /** Whether a command is still decided after `crashed` followers have crashed. */
   decidesWithout(crashed: number): boolean {
     const leader = this.world.leader()
     const others = [...this.world.nodes.keys()].filter((id) => id !== leader)
     for (const id of others.slice(0, crashed)) this.world.kill(id)
     let known = false
-    this.act((member) => member.submit(tallyOperation(1), { ...nobody, applied: () => (known = true) }))
-    return this.world.run(3 * pace.electionTimeoutMin, () => known)
+    this.act((member) => member.submit(tallyOperation(1), { ...ignored, applied: () => (known = true) }))
+    return this.world.run(3 * timing.electionTimeoutMin, () => known)
   }
 
-  private isLed(): boolean {
-    return this.world.run(3 * pace.electionTimeoutMin, () => this.world.leader() !== undefined)
+  private awaitLeader(): boolean {
+    return this.world.run(3 * timing.electionTimeoutMin, () => this.world.leader() !== undefined)
   }
 
   private applied(): number {
     return [...this.machines.values()].reduce((sum, { operations }) => sum + operations.length, 0)
   }
 
-  private ask(what: (member: Asked<Message, Durable>) => void, isDone: () => boolean): EngineCost {
+  private ask(what: (member: Leader<Message, Durable>) => void, isDone: () => boolean): EngineCost {
     const began = this.world.now
     this.act(what)
-    if (!this.world.run(quiet, isDone)) throw new Error('nothing has come of it')
+    if (!this.world.run(quiet, isDone)) throw new Error('the operation did not complete')
     return this.since(began)
   }
 
-  private act(what: (member: Asked<Message, Durable>) => void): void {
+  private act(what: (member: Leader<Message, Durable>) => void): void {
     const leader = this.world.leader()
     const member = leader === undefined ? undefined : this.world.member(leader)
     if (leader === undefined || member === undefined) throw new Error('there is no leader')
     this.world.act(leader, () => what(member))
   }
 
-  /** The operation is complete now: frames that are sent now or later count as `after`. */
+  /** Returns the cost of the operation that has just completed. Frames sent from now on count as `after`. */
   private since(began: Milliseconds): EngineCost {
     const { now } = this.world
     this.world.run(quiet)
@@ -131,6 +131,6 @@ export class QuietCluster<Message, Durable> {
   }
 }
 
-type Asked<Message, Durable> = Member<Message, Durable, TallyContext>
+type Leader<Message, Durable> = Member<Message, Durable, TallyContext>
 
-const nobody: TallyContext = { applied: () => undefined, readable: () => undefined, failed: () => undefined }
+const ignored: TallyContext = { applied: () => undefined, readable: () => undefined, failed: () => undefined }

@@ -17,17 +17,17 @@ export interface OneDecision<Simulated extends SimulatedNode, Node> {
   readonly asked: 'one' | 'all'
 }
 
-/** The cost from the request on. */
+/** The cost of one decision, counted from the request. */
 export interface Cost {
-  /** Without messages to the sender itself and those of a failure detector. */
+  /** Excludes messages to the sender itself and failure detector messages. */
   readonly messages: number
   /** The steps until one of the participants that got a request knows the decision, and until all do. */
   readonly asked: Steps
   readonly all: Steps
 }
 
-/** The time of the request: all participants are connected and have sent each other heartbeats */
-const askedAt: Milliseconds = 300
+/** The time of the request. By then, all participants are connected and have exchanged heartbeats. */
+const requestedAt: Milliseconds = 300
 
 /** Counts the messages and syncs that the participants report. */
 export function costOf<Simulated extends SimulatedNode, Node>(one: OneDecision<Simulated, Node>, n: number): Cost {
@@ -35,7 +35,7 @@ export function costOf<Simulated extends SimulatedNode, Node>(one: OneDecision<S
   const decided = new Map<NodeId, Milliseconds>()
   const plan = planOf(one, n, 50)
   play(one, plan, (at, id, _level, message, fields) => {
-    if (message === 'decides') decided.set(id, at - askedAt)
+    if (message === 'decides') decided.set(id, at - requestedAt)
     if (message === 'sends' && !isOfDetector(fields)) messages++
   })
   if (decided.size !== n) throw new Error(`only ${[...decided.keys()].join(', ')} have decided`)
@@ -43,7 +43,7 @@ export function costOf<Simulated extends SimulatedNode, Node>(one: OneDecision<S
   return { messages, asked: stepsIn(Math.min(...asked)), all: stepsIn(Math.max(...decided.values())) }
 }
 
-/** Whether the remaining participants decide if so many, the last ones, crash just before the request. */
+/** Whether the remaining participants decide if the last `crashed` ones crash just before the request. */
 export function decidesWithout<Simulated extends SimulatedNode, Node>(
   one: OneDecision<Simulated, Node>,
   n: number,
@@ -51,7 +51,7 @@ export function decidesWithout<Simulated extends SimulatedNode, Node>(
 ): boolean {
   const plan = planOf(one, n, 60_000)
   const dead = plan.nodes.slice(n - crashed)
-  const faults = dead.map((node) => ({ type: 'crash' as const, node, at: askedAt - 1, for: 2 * plan.duration }))
+  const faults = dead.map((node) => ({ type: 'crash' as const, node, at: requestedAt - 1, for: 2 * plan.duration }))
   const decided = new Set<NodeId>()
   play(one, { ...plan, faults }, (_at, id, _level, message) => {
     if (message === 'decides') decided.add(id)
@@ -70,7 +70,7 @@ export function messagesIn<Simulated extends SimulatedNode, Node>(
   const one = { subject, settings, operation: {}, asked: 'one' as const }
   let messages = 0
   play(one, planOf(one, n, time), (at, _id, _level, message) => {
-    if (message === 'sends' && at > askedAt) messages++
+    if (message === 'sends' && at > requestedAt) messages++
   })
   return messages
 }
@@ -89,11 +89,11 @@ function planOf<Simulated extends SimulatedNode, Node>(
     nodes,
     settings,
     skew: {},
-    operations: those.map((node) => ({ at: askedAt, client: node, node, operation })),
+    operations: those.map((node) => ({ at: requestedAt, client: node, node, operation })),
     faults: [],
     errands: [],
     deviations: [],
-    duration: askedAt + time,
+    duration: requestedAt + time,
     patience: 0,
   }
 }

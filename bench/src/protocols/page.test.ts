@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { detectors, lockStep, logEngines, onceDeciding, pbft } from './contenders.ts'
+import { detectors, lockStep, logEngines, singleDecision, pbft } from './contenders.ts'
 import { tableOf, valueOf, type Row } from './page.ts'
 
 // docs/learn/protocols.md has formulas for the cost of each protocol without faults. They are compared with counts from a
@@ -18,11 +18,11 @@ function cell(row: Row, column: string): string {
 }
 
 /** The value of a column's formula for each size. */
-function said(row: Row, column: string): number[] {
+function documented(row: Row, column: string): number[] {
   return sizes.map((n) => valueOf(cell(row, column), n))
 }
 
-/** The sizes for which the page has numbers, and these. */
+/** Returns the row's example values, each with its cluster size. */
 function numbers(row: Row): (readonly [n: number, value: number])[] {
   return Object.entries(row).flatMap(([column, text]) => {
     const [, n] = /^n = (\d+)$/.exec(column) ?? []
@@ -34,16 +34,16 @@ describe('one decision', () => {
   const rows = tableOf(page, 'One decision')
 
   test('each protocol that decides once has its row', () => {
-    expect([...rows.keys()]).toEqual(Object.keys(onceDeciding))
+    expect([...rows.keys()]).toEqual(Object.keys(singleDecision))
   })
 
-  test.each(Object.entries(onceDeciding))('%s costs what the page says', (name, { cost }) => {
+  test.each(Object.entries(singleDecision))('%s costs what the page says', (name, { cost }) => {
     const row = rows.get(name) ?? {}
     const costs = sizes.map((n) => cost(n))
-    expect(costs.map(({ messages }) => messages)).toEqual(said(row, 'messages'))
-    expect(costs.map(({ asked }) => asked.delays)).toEqual(said(row, 'delays'))
-    expect(costs.map(({ all }) => all.delays)).toEqual(said(row, 'until all know'))
-    expect(costs.map(({ all }) => all.syncs)).toEqual(said(row, 'syncs'))
+    expect(costs.map(({ messages }) => messages)).toEqual(documented(row, 'messages'))
+    expect(costs.map(({ asked }) => asked.delays)).toEqual(documented(row, 'delays'))
+    expect(costs.map(({ all }) => all.delays)).toEqual(documented(row, 'until all know'))
+    expect(costs.map(({ all }) => all.syncs)).toEqual(documented(row, 'syncs'))
     expect(numbers(row)).toEqual(numbers(row).map(([n]) => [n, cost(n).messages]))
     expect(numbers(row)).not.toEqual([])
   })
@@ -57,29 +57,29 @@ describe('a log', () => {
     expect([...rows.keys()]).toEqual(Object.keys(measured[0] ?? {}))
     for (const [what, row] of rows) {
       const those = measured.flatMap((one) => one[what] ?? [])
-      expect(those.map(({ messages }) => messages)).toEqual(said(row, 'messages'))
-      expect(those.map(({ steps }) => steps.delays)).toEqual(said(row, 'delays'))
-      expect(those.map(({ steps }) => steps.syncs)).toEqual(said(row, 'syncs'))
+      expect(those.map(({ messages }) => messages)).toEqual(documented(row, 'messages'))
+      expect(those.map(({ steps }) => steps.delays)).toEqual(documented(row, 'delays'))
+      expect(those.map(({ steps }) => steps.syncs)).toEqual(documented(row, 'syncs'))
       expect(numbers(row)).toEqual(numbers(row).map(([n]) => [n, costs(n)[what]?.messages]))
     }
   })
 })
 
-test('PBFT costs what the page says, and decides without as many as it says', () => {
+test('PBFT has the documented cost and fault tolerance', () => {
   const row = tableOf(page, 'A Byzantine log').get('PBFT') ?? {}
   const survived = tableOf(page, 'Fault tolerance').get('PBFT') ?? {}
   for (const n of sizes.filter((size) => size >= 4)) {
     const { messages, asked, all } = pbft.cost(n)
     const those = ['messages', 'delays', 'syncs'].map((column) => valueOf(cell(row, column), n))
     expect([n, messages, asked.delays, all.syncs]).toEqual([n, ...those])
-    // Without a quorum there is no decision. With n = 6 a quorum may lack two that are silent, though only one may lie.
+    // A decision needs a quorum. With n = 6, that tolerates two crashed replicas, but only one Byzantine replica.
     const f = valueOf(cell(survived, 'f'), n)
     const silent = Math.floor((n - f - 1) / 2)
     expect([n, pbft.decidesWithout(n, silent), pbft.decidesWithout(n, silent + 1)]).toEqual([n, true, false])
   }
 })
 
-describe('in lock step', () => {
+describe('synchronous rounds', () => {
   const rows = tableOf(page, 'Synchronous rounds')
 
   test('each algorithm has its row', () => {
@@ -99,22 +99,22 @@ describe('in lock step', () => {
 describe('failure detectors', () => {
   const rows = tableOf(page, 'Failure detectors')
 
-  test('each of them has its row', () => {
+  test('each detector has a row', () => {
     expect([...rows.keys()]).toEqual(Object.keys(detectors))
   })
 
-  test.each(Object.entries(detectors))('%s says as much as the page says', (name, messages) => {
+  test.each(Object.entries(detectors))('%s sends the documented number of messages', (name, messages) => {
     const row = rows.get(name) ?? {}
-    expect(sizes.map((n) => messages(n))).toEqual(said(row, 'messages per interval'))
+    expect(sizes.map((n) => messages(n))).toEqual(documented(row, 'messages per interval'))
     expect(numbers(row)).toEqual(numbers(row).map(([n]) => [n, messages(n)]))
   })
 })
 
-describe('who may be missing', () => {
+describe('fault tolerance', () => {
   const rows = tableOf(page, 'Fault tolerance')
 
-  test.each(Object.entries({ ...onceDeciding, ...logEngines }))(
-    '%s decides without as many as the page says, and not without one more',
+  test.each(Object.entries({ ...singleDecision, ...logEngines }))(
+    '%s tolerates exactly the documented number of crashes',
     (name, { decidesWithout }) => {
       const row = rows.get(name) ?? rows.get(name.split(',')[0] ?? '') ?? {}
       for (const n of sizes) {
@@ -126,9 +126,9 @@ describe('who may be missing', () => {
   )
 })
 
-test('a formula means what it means on paper', () => {
+test('formulas are evaluated as mathematical notation', () => {
   const formulas = ['3n(n − 1)', 'n²(n − 1)', '(n − 1)(n + 3)', '5(n − 1) + 1', '⌊(n − 1)/2⌋', '2n', '12']
   expect(formulas.map((formula) => valueOf(formula, 4))).toEqual([36, 48, 21, 16, 1, 8, 12])
-  expect(() => valueOf('n − x', 4)).toThrow('n − x: what is x?')
-  expect(() => valueOf('n)', 4)).toThrow('n): what is )?')
+  expect(() => valueOf('n − x', 4)).toThrow('n − x: unexpected x')
+  expect(() => valueOf('n)', 4)).toThrow('n): unexpected )')
 })

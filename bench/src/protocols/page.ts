@@ -22,8 +22,8 @@ function cellsOf(line: string): string[] {
 }
 
 /**
- * The value of a formula in common notation: `3n(n − 1)`, `n²`, `⌊(n − 1)/2⌋`. Only n, whole numbers, sums, products,
- * squares and quotients that are rounded down.
+ * The value of a formula in common notation: `3n(n − 1)`, `n²`, `⌊(n − 1)/2⌋`. It supports only n, integers, sums,
+ * products, squares and quotients that are rounded down.
  */
 export function valueOf(formula: string, n: number): number {
   const tokens = formula.match(/\d+|\S/g) ?? []
@@ -67,11 +67,11 @@ export function valueOf(formula: string, n: number): number {
       take('⌋')
       return Math.floor(value / divisor)
     }
-    if (!/^\d+$/.test(token)) throw new Error(`${formula}: what is ${token}?`)
+    if (!/^\d+$/.test(token)) throw new Error(`${formula}: unexpected ${token}`)
     return Number(token)
   }
 
   const value = sum()
-  if (at < tokens.length) throw new Error(`${formula}: what is ${tokens[at] ?? ''}?`)
+  if (at < tokens.length) throw new Error(`${formula}: unexpected ${tokens[at] ?? ''}`)
   return value
 }

@@ -1,13 +1,13 @@
 import type { Milliseconds, NodeId } from 'synod/internal/core'
 import type { Duration } from 'synod/internal/simulator'
 
-// Counts what a protocol costs without faults, in a simulated world in which every frame takes the same time, a sync a
-// much shorter one, and nothing else takes any. Sums of both are exact, and show how many there were of each.
+// In these simulations, every frame takes the same time, every sync a much shorter time, and everything else none. An
+// elapsed time therefore shows exactly how many message delays and syncs it contains.
 
 const delay: Milliseconds = 1
 const sync: Milliseconds = 1 / 1024
 
-/** The durations in such a world. */
+/** The simulator settings for those durations. */
 export const times: {
   readonly latency: Duration
   readonly diskTime: Duration
@@ -18,7 +18,7 @@ function always(time: Milliseconds): Duration {
   return { kind: 'uniform', min: time, max: time }
 }
 
-/** The number of messages, and of syncs, that followed one another. */
+/** The number of sequential message delays and syncs. */
 export interface Steps {
   readonly delays: number
   readonly syncs: number

@@ -8,7 +8,7 @@ import { freePorts, synod } from '../cluster.ts'
 import { LoadedCluster } from '../loaded-cluster.ts'
 import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
-import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
+import { positive, readOptions, runProgram, positiveInteger, WrongOption } from '../options.ts'
 import { putRow } from '../rows.ts'
 import type { LoadResponse, LoadRequest } from './load.ts'
 import { scratchFolder } from '../scratch-folder.ts'
@@ -47,9 +47,14 @@ function read(args: string[]): Options {
   })
   if (!Object.hasOwn(comparisons, beside))
     throw new WrongOption(`--beside is ${beside}: expected ${Object.keys(comparisons).join(' or ')}`)
-  const least = wholeNumber('--requests', requests)
+  const least = positiveInteger('--requests', requests)
   if (least < 1000) throw new WrongOption(`--requests is ${requests}: expected at least 1000, one for each caller`)
-  return { rounds: wholeNumber('--rounds', rounds), seconds: positive('--seconds', seconds), requests: least, beside }
+  return {
+    rounds: positiveInteger('--rounds', rounds),
+    seconds: positive('--seconds', seconds),
+    requests: least,
+    beside,
+  }
 }
 
 /** Commands per second for each number of callers, on a fresh cluster in this folder. */

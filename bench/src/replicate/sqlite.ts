@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { freePorts } from '../cluster.ts'
 import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
-import { positive, readOptions, runProgram, wholeNumber } from '../options.ts'
+import { positive, readOptions, runProgram, positiveInteger } from '../options.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import type { Report, Task } from './sqlite-member.ts'
 import { insertSql, rowOf, schema } from './sqlite-table.ts'
@@ -39,9 +39,9 @@ function read(args: string[]): Options {
     megabytes: { type: 'string', default: '2000' },
   })
   return {
-    rounds: wholeNumber('--rounds', rounds),
+    rounds: positiveInteger('--rounds', rounds),
     seconds: positive('--seconds', seconds),
-    megabytes: wholeNumber('--megabytes', megabytes),
+    megabytes: positiveInteger('--megabytes', megabytes),
   }
 }
 

@@ -14,7 +14,7 @@ import {
 } from '../etcd-api.ts'
 import { LoadedCluster } from '../loaded-cluster.ts'
 import { conditions, residentBytes } from '../machine.ts'
-import { readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
+import { readOptions, runProgram, positiveInteger, WrongOption } from '../options.ts'
 import { MessageWriter } from '../protobuf.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import { stepMaxMs } from './growing-cluster.ts'
@@ -36,7 +36,7 @@ export async function main(args: string[]): Promise<number> {
 }
 
 function read(args: string[]): number {
-  const keys = wholeNumber('--keys', readOptions(args, { keys: { type: 'string', default: '30000000' } }).keys)
+  const keys = positiveInteger('--keys', readOptions(args, { keys: { type: 'string', default: '30000000' } }).keys)
   if (keys * bytesPerKey > freemem())
     throw new WrongOption(
       `--keys is ${keys}: they need about ${((keys * bytesPerKey) / 2 ** 30).toFixed(1)} GiB of memory`,

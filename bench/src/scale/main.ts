@@ -5,7 +5,7 @@ import { etcdNames, findEtcd, type FoundEtcd } from '../etcd-binaries.ts'
 import { picture } from './plot.ts'
 import { measureAll } from '../loaded-cluster.ts'
 import { conditions, firstLine } from '../machine.ts'
-import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../options.ts'
+import { positive, readOptions, runProgram, positiveInteger, WrongOption } from '../options.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import { fewKeys, GrowingCluster } from './growing-cluster.ts'
 import { Comparison } from './comparison.ts'
@@ -58,9 +58,9 @@ function read(args: string[]): Chosen {
     rounds: { type: 'string', default: '1' },
     svg: { type: 'string' },
   })
-  const keys = wholeNumber('--keys', values.keys)
+  const keys = positiveInteger('--keys', values.keys)
   if (keys <= fewKeys) throw new WrongOption(`--keys is ${keys}: expected more than ${fewKeys}`)
-  const members = wholeNumber('--members', values.members)
+  const members = positiveInteger('--members', values.members)
   if (members !== 1 && members !== 3) throw new WrongOption(`--members is ${members}: expected 1 or 3`)
   const memory = 2 * members * bytesPerKey * keys
   const [needed, free] = [memory, freemem()].map((bytes) => (bytes / 2 ** 30).toFixed(1))
@@ -69,7 +69,7 @@ function read(args: string[]): Chosen {
   const rows = values.rows.split(',').filter((name) => members > 1 || name !== 'follower')
   const unknown = rows.find((name) => !names.includes(name))
   if (unknown !== undefined) throw new WrongOption(`--rows names ${unknown}: expected one of ${names.join(', ')}`)
-  const [seconds, rounds] = [positive('--seconds', values.seconds), wholeNumber('--rounds', values.rounds)]
+  const [seconds, rounds] = [positive('--seconds', values.seconds), positiveInteger('--rounds', values.rounds)]
   return { keys, members, rows, seconds, rounds, svg, beside: findEtcd(values.beside, '--beside') }
 }
 

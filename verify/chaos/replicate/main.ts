@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { choose, random, seeded } from 'synod/internal/core'
 import { exitOnSignals } from '../../../bench/src/cluster.ts'
-import { positive, readOptions, runProgram, wholeNumber, WrongOption } from '../../../bench/src/options.ts'
+import { positive, readOptions, runProgram, positiveInteger, WrongOption } from '../../../bench/src/options.ts'
 import { isApplicationName } from './applications.ts'
 import { Cluster, names, type ClusterOptions } from './cluster.ts'
 
@@ -39,7 +39,7 @@ function read(args: string[]): Options {
     throw new WrongOption(`--application is ${application}: expected list, bank or orders`)
   if (engine !== 'raft' && engine !== 'multi-paxos')
     throw new WrongOption(`--engine is ${engine}: expected raft or multi-paxos`)
-  return { application, minutes: positive('--minutes', minutes), seed: wholeNumber('--seed', seed), engine }
+  return { application, minutes: positive('--minutes', minutes), seed: positiveInteger('--seed', seed), engine }
 }
 
 /** Each fault starts on one member, and returns the function that ends it. */

@@ -47,7 +47,7 @@ interface Screen {
   readonly reducedMotion: 'reduce' | 'no-preference'
 }
 
-/** Nothing on the page may fail, or ask another host for anything. */
+/** Opens the playground. The test fails if the page throws, logs anything, or contacts another host. */
 async function open(hash: string, { width, height, ...options }: Screen = screens[0]): Promise<Page> {
   const context = await browser.newContext({ viewport: { width, height }, ...options })
   const page = await context.newPage()
@@ -250,7 +250,7 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
   expect(await saved(other)).toBe(readFileSync(file, 'utf8'))
 })
 
-/** What a page has loaded so far, in kilobytes over the network. */
+/** Returns the compressed size of everything that the page has loaded, in kilobytes. */
 async function loaded(page: Page): Promise<number> {
   const paths = await page.evaluate<string[]>(
     `performance.getEntriesByType('resource').map(({ name }) => new URL(name).pathname)`,
@@ -267,7 +267,7 @@ test('the front page is small, and a lesson loads only its own protocol', async 
   expect(await loaded(page)).toBeLessThan(170)
 })
 
-test('a file that is no run is refused with the reason, and the page stays as it is', async () => {
+test('an invalid replay file is rejected with the reason, and leaves the page unchanged', async () => {
   using folder = temporaryFolder()
   const file = join(folder.path, 'run.json')
   writeFileSync(file, '<b>no run</b>')
