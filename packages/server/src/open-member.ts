@@ -179,6 +179,7 @@ async function assemble(
     timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },
     settings: {
       ...parts.settings,
+      leaderPriority: config.leaderPriority,
       segmentBytes: config.journalSegmentBytes,
       changes: { learners: config.maxLearners },
       // A snapshot piece holds about 800 revisions, which take about as long as one tick's puts.

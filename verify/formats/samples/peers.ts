@@ -92,8 +92,26 @@ const messages = codecSamples<PeerMessage<string>>(
     taken: [{ term: 3, sequence: 2 ** 40 }],
     healthQuery: [{ survey: 2 ** 40 }],
     healthReport: [
-      { report: { survey: 0, condition: 'healthy', applied: 9, sizeBytes: 2 ** 33, silent: [] } },
-      { report: { survey: undefined, condition: 'stopping', applied: 9, sizeBytes: undefined, silent: ['c'] } },
+      {
+        report: {
+          survey: 0,
+          condition: 'healthy',
+          applied: 9,
+          sizeBytes: 2 ** 33,
+          silent: [],
+          candidacy: { priority: 0, declines: true, wasAskedToTransfer: false },
+        },
+      },
+      {
+        report: {
+          survey: undefined,
+          condition: 'stopping',
+          applied: 9,
+          sizeBytes: undefined,
+          silent: ['c'],
+          candidacy: { priority: 1000, declines: false, wasAskedToTransfer: true },
+        },
+      },
     ],
   },
   (message, out) => writePeerMessage(message, engine, out),

@@ -36,6 +36,13 @@ test('a name may have 200 characters', () => {
   expect(refusal({ name: 'n'.repeat(201) })).toContain('expected 1 to 200 characters')
 })
 
+test('PBFT refuses a leader priority', () => {
+  expect(resolveConfig({ ...defaults, leaderPriority: 3 }).leaderPriority).toBe(3)
+  expect(refusal({ leaderPriority: 3, engine: 'pbft' })).toContain(
+    '--leader-priority cannot be used with --engine pbft',
+  )
+})
+
 test('one port cannot serve both TLS and plaintext', () => {
   expect(refusal({ listenClientUrls: 'http://localhost:2379,https://localhost:2379' })).toContain(
     '--listen-client-urls: port 2379 cannot serve both TLS and plaintext',

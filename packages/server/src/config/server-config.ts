@@ -64,6 +64,7 @@ export interface ServerConfig {
   readonly strictAdd: boolean
   readonly heartbeatInterval: number
   readonly electionTimeout: number
+  readonly leaderPriority: number
   readonly quotaBytes: number
   /** How much of V8's heap the store may use. Above it, writes are rejected as if the quota were exceeded. */
   readonly storeHeapBytes: number
@@ -149,7 +150,7 @@ function resolved(
   const { name } = options
   for (const error of options.unread ?? []) checks.add(error)
   checks.run(() => checkDirectoryAndName(options))
-  checks.run(() => checkTimes(options))
+  const election = electionSettings(options, checks)
   const compaction = checks.run(() => autoCompaction(options.autoCompactionMode, options.autoCompactionRetention))
   const warnings: string[] = [...(options.ignored ?? [])]
   const watchProgressInterval = checks.run(() => progressInterval(options.watchProgressNotifyInterval)) ?? 0
@@ -199,8 +200,7 @@ function resolved(
     signing: checks.run(() => resolveSigning(options, cluster)),
     maxLearners: options.maxLearners ?? 1,
     strictAdd: isYes(options.strictAdd),
-    heartbeatInterval: options.heartbeatInterval,
-    electionTimeout: options.electionTimeout,
+    ...election,
     quotaBytes,
     storeHeapBytes: storeHeapMax(memory),
     autoCompaction: compaction,
@@ -250,6 +250,23 @@ function checkDirectoryAndName({ dataDir, name, forceNewCluster, bumpRevision }:
       `--data-dir ${dataDir} does not exist: --force-new-cluster needs a surviving member's directory`,
     )
   checkName(name, '--name')
+}
+
+function electionSettings(
+  options: StartOptions,
+  checks: SettingChecks,
+): Pick<ServerConfig, 'heartbeatInterval' | 'electionTimeout' | 'leaderPriority'> {
+  const { heartbeatInterval, electionTimeout, leaderPriority = 0 } = options
+  checks.run(() => checkTimes(options))
+  checks.run(() => checkLeaderPriority(options))
+  return { heartbeatInterval, electionTimeout, leaderPriority }
+}
+
+function checkLeaderPriority({ leaderPriority = 0, engine }: StartOptions): void {
+  if (leaderPriority === 0 || !faultModels[engine].isByzantine) return
+  throw new UsageError(
+    `--leader-priority cannot be used with --engine ${engine}, which rotates leadership so that a faulty member cannot claim it: remove the setting`,
+  )
 }
 
 function checkTimes({ electionTimeout, heartbeatInterval }: StartOptions): void {

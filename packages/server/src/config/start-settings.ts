@@ -179,6 +179,14 @@ export const startSettingGroups: Readonly<Record<string, readonly Setting[]>> = 
       description:
         'How long a follower waits without hearing from the leader before it starts an election. Must be at least 5 heartbeat intervals. Raise it if the leader changes although no member has failed (slow disks, CPU starvation, long distances). Lower it for faster failover if disks and network are consistently fast',
     },
+    {
+      flag: '--leader-priority',
+      argument: 'number',
+      fallback: 0,
+      parse: whole(0, 1000),
+      description:
+        'Leadership moves to the voter with the highest priority that has caught up and stayed healthy. Raise it on members that are close to each other and to the clients. Any voter can still be elected. Not allowed with pbft',
+    },
   ],
   Storage: [
     {
@@ -369,6 +377,7 @@ export interface StartOptions
   readonly strictAdd?: boolean | string
   readonly heartbeatInterval: number
   readonly electionTimeout: number
+  readonly leaderPriority?: number
   readonly quotaBackendBytes: number
   readonly autoCompactionMode?: string
   readonly autoCompactionRetention?: string

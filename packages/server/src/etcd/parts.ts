@@ -37,13 +37,14 @@ export interface EtcdParts {
   readonly load: MemberLoad
   /** Undefined if there are no peers. */
   readonly peers: OpenedMember['peers'] | undefined
+  readonly traffic: OpenedMember['meters']['peers'] | undefined
 }
 
 export type Needs<Name extends keyof EtcdParts> = Pick<EtcdParts, Name>
 
 /** Builds the parts and connects them. `now` is the clock for leases. */
 export function createEtcdParts(
-  opened: Replicated & Partial<Pick<OpenedMember, 'peers' | 'needResponsiveness'>>,
+  opened: Replicated & Partial<Pick<OpenedMember, 'peers' | 'meters' | 'needResponsiveness'>>,
   config: ServerConfig,
   now?: () => number,
   observer?: StoreObserver,
@@ -76,5 +77,6 @@ export function createEtcdParts(
     queues: new KeyQueues(),
     load: new MemberLoad(member, watches, responses.steps),
     peers: opened.peers,
+    traffic: opened.meters?.peers,
   }
 }

@@ -286,6 +286,9 @@ export const messages = {
     conditions: [1005, 'synod.MemberCondition[]'],
     /** How many more voters can fail before writes stop. If negative, this many are missing from a quorum. */
     tolerance: [1006, 'int64'],
+    leaderPriority: [1007, 'uint64'],
+    /** The latest round-trip time to each connected peer. */
+    roundTrips: [1008, 'synod.PeerRoundTrip[]'],
   },
   DowngradeInfo: { enabled: [1, 'bool'], targetVersion: [2, 'string'] },
   DefragmentRequest: {},
@@ -451,6 +454,7 @@ export const unlistedMessages = {
   /** The probability that the peer is alive despite its silence is 10^−φ. */
   'synod.MemberCondition': { ID: [1, 'id'], condition: [2, 'string'] },
   'synod.PeerPhi': { ID: [1, 'id'], phi: [2, 'thousandths'] },
+  'synod.PeerRoundTrip': { ID: [1, 'id'], microseconds: [2, 'uint64'] },
 
   // Rows of etcd's database and records of its write-ahead log, as far as Synod uses them
   'walpb.Record': { type: [1, 'int64'], crc: [2, 'uint32'], data: [3, 'bytes'] },

@@ -1,16 +1,18 @@
-import type { NodeId, Term } from '../core/index.ts'
-import { conditions, isHealthy, type MemberHealth } from './health/condition.ts'
+import type { Index, Milliseconds, NodeId, Term } from '../core/index.ts'
+import { conditions, isHealthy } from './health/condition.ts'
 import type { Health } from './health/health.ts'
 import type { MemberCore } from './member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'timers'>
-type HealthView = Pick<Health, 'condition' | 'view' | 'isShared'>
+type HealthView = Pick<Health, 'condition' | 'view' | 'isShared' | 'candidates' | 'peers'>
 
-/** Transfers leadership to the most up-to-date healthy voter, and tries the next if that one does not take over. */
+/** Transfers leadership to the best healthy voter, and tries the next if that one does not take over. */
 export class Handover {
   private readonly core: Core
   private readonly health: HealthView
   private attempt: { readonly term: Term; readonly to: NodeId; readonly tried: readonly NodeId[] } | undefined
+  /** The commit index at this leader's last two checks. */
+  private commits: readonly Index[] = []
 
   constructor(core: Core, health: HealthView) {
     this.core = core
@@ -22,16 +24,52 @@ export class Handover {
     return this.attempt?.term === this.core.status.term && this.core.status.leading
   }
 
-  /** The voters that may take over, the most up-to-date first. Entries that one has yet to apply count against it. */
+  /** Called at each of `Leadership`'s checks. */
+  check(): void {
+    const { leading, decided } = this.core.status
+    this.commits = leading ? [...this.commits.slice(-1), decided] : []
+  }
+
+  /** A voter that has reached this index has caught up. Under load, a distant one never has the latest entry. */
+  get recentCommit(): Index {
+    return this.commits[0] ?? this.core.status.decided
+  }
+
+  /** How long a voter may take to receive the last entries, learn that they are committed, and ask for votes. */
+  get timeout(): Milliseconds {
+    return this.core.options.electionTimeout / 2
+  }
+
+  /** The voters that may take over, the best first. */
   get successors(): readonly NodeId[] {
+    return this.able.toSorted((a, b) => this.rank(b) - this.rank(a) || this.progress(b) - this.progress(a))
+  }
+
+  /** Those of the `successors` whose priority counts. */
+  get preferred(): readonly NodeId[] {
+    return this.successors.filter((id) => this.rank(id) > 0)
+  }
+
+  private rank(id: NodeId): number {
+    const report = this.health.peers.reportOf(id)
+    if (report === undefined || report.candidacy.declines || this.health.candidates.of(id).isUnreliable) return 0
+    // In Multi-Paxos, `reached` omits the decisions that a voter has fetched.
+    return Math.max(this.progress(id), report.applied) < this.recentCommit ? 0 : report.candidacy.priority
+  }
+
+  /** Entries that a voter has yet to apply count against it. */
+  private progress(id: NodeId): Index {
+    return (this.core.status.reached?.(id) ?? 0) - (this.health.peers.reportOf(id)?.lag ?? 0)
+  }
+
+  private get able(): readonly NodeId[] {
     const { health, others } = this
     const voters = health.view().members.filter(({ id }) => others.includes(id))
     let able = voters.filter(({ condition }) => isHealthy(condition))
     // If this member cannot go on, a lagging voter would be elected anyway, but only after an outage.
     if (able.length === 0 && !conditions[health.condition].votes)
       able = voters.filter(({ condition }) => condition === 'lagging')
-    const progress = ({ id, lag = 0 }: MemberHealth): number => (this.core.status.reached?.(id) ?? 0) - lag
-    return able.toSorted((a, b) => progress(b) - progress(a)).map(({ id }) => id)
+    return able.map(({ id }) => id)
   }
 
   private get others(): readonly NodeId[] {
@@ -61,12 +99,12 @@ export class Handover {
   }
 
   private transferExcept(tried: readonly NodeId[]): boolean {
-    const { engine, status, timers, options } = this.core
+    const { engine, status, timers } = this.core
     const to = this.successors.find((id) => !tried.includes(id))
     if (to === undefined || !engine.transfer(to)) return false
     if (!this.health.isShared) return true
     this.attempt = { term: status.term, to, tried: [...tried, to] }
-    timers.set('handover', options.electionTimeout / 2)
+    timers.set('handover', this.timeout)
     return true
   }
 }

@@ -2,9 +2,14 @@ import type { Index, Milliseconds, NodeId } from '../core/index.ts'
 import { Handover } from './handover.ts'
 import { conditions, type Condition } from './health/condition.ts'
 import type { Health } from './health/health.ts'
+import type { Candidacy } from './health/report.ts'
 import type { MemberCore } from './member-core.ts'
+import { Placement } from './placement.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers'>
+type Core = Pick<
+  MemberCore,
+  'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers' | 'sequences' | 'faultModel'
+>
 
 // Durations are counted in checks, so that a pause of the whole process counts only once.
 /** A successor has one election timeout to take over. */
@@ -31,7 +36,8 @@ const stillCommits: ReadonlySet<Condition> = new Set(['lagging', 'blocked', 'div
  * this one at least serves reads and rejects writes with the right error. `SyncWatch` covers a disk that hangs.
  */
 export class Leadership {
-  readonly handover: Handover
+  private readonly handover: Handover
+  private readonly placement: Placement
   private readonly core: Core
   private readonly health: Health
   private isEligible = true
@@ -49,12 +55,28 @@ export class Leadership {
     this.core = core
     this.health = health
     this.handover = new Handover(core, health)
+    this.placement = new Placement(core, health, this.handover)
     core.timers.on('leadership', () => this.check())
   }
 
   /** True if this member is about to give up leadership, so that new commands should wait for its successor. */
   get isLeaving(): boolean {
     return !this.isEligible && this.core.status.leading
+  }
+
+  get candidacy(): Candidacy {
+    const { options, ports } = this.core
+    return {
+      priority: this.health.priorityOf(options.self),
+      declines: !this.isEligible || this.hasLeftForSnapshot || ports.clock.now() < this.nextLagHandover,
+      wasAskedToTransfer: this.placement.wasAskedToTransfer,
+    }
+  }
+
+  /** Called at the end of each tick. */
+  flush(): void {
+    this.handover.watchSuccessor()
+    this.placement.watchSurvey()
   }
 
   /**
@@ -72,6 +94,7 @@ export class Leadership {
     this.isEligible = isEligible
     if (!this.isLeaving) this.leavingFor = undefined
     if (!status.leading) this.stalled = 0
+    this.placement.followLeader()
     if (isUnfit || status.leading) timers.ensure('leadership', options.electionTimeout / 2)
   }
 
@@ -81,14 +104,23 @@ export class Leadership {
     const isSuccessorStalled = leader !== undefined && !leading && decided === this.stalledAt
     if (this.backOff > 0) this.backOff = isSuccessorStalled ? backOffChecks : this.backOff - 1
     if (leading) this.checkProgress()
+    this.handover.check()
     this.update()
     if (this.isLeaving) this.leave()
     else if (this.core.status.leading && this.health.isShared) this.preferHealthyLeader()
+    if (this.core.status.leading) this.placement.check()
   }
 
   /** Transfers leadership to `to`, or to the best of `Handover.successors`. */
   transfer(to?: NodeId): boolean {
     return this.handover.begin(to)
+  }
+
+  /** Like `transfer`, for an operator. The successor then stays for a while, whatever its priority. */
+  transferOnRequest(to?: NodeId): boolean {
+    const hasBegun = this.transfer(to)
+    if (hasBegun) this.placement.transferRequested()
+    return hasBegun
   }
 
   /** A member that is stopping gives up leadership, and does not accept it. */

@@ -99,7 +99,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const reads = (this.reads = new Reads(core, proposals))
     const space = new DiskSpace()
     const syncingAfter = (): number | undefined => (this.disk.isSyncing ? this.journal.durable : undefined)
-    const health = (this.health = new Health(core, { reads, space, syncingAfter }))
+    const candidacy = (): Leadership['candidacy'] => this.leadership.candidacy
+    const health = (this.health = new Health(core, { reads, space, syncingAfter, candidacy }))
     const leadership = (this.leadership = new Leadership(core, health))
     const syncWatch = new SyncWatch(core, leadership)
     this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable: (count) => this.durable(count) })
@@ -326,7 +327,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   transfer(to?: NodeId): boolean {
-    const begun = this.phase === 'running' && this.leadership.transfer(to)
+    const begun = this.phase === 'running' && this.leadership.transferOnRequest(to)
     this.afterEngineCall()
     return begun
   }
@@ -527,7 +528,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** Gives the requests of this tick to the engine or the leader, and carries out what follows from that. */
   private sendRequests(): void {
     this.health.announce()
-    this.leadership.handover.watchSuccessor()
+    this.leadership.flush()
     this.membership.changes.flush()
     this.followRepair()
     this.proposals.flush()

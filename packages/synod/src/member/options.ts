@@ -89,6 +89,11 @@ export interface MemberOptions {
    */
   readonly electionTimeout: Milliseconds
   /**
+   * A non-negative integer. Leadership moves to the healthy voter with the highest priority. It needs `watermarks`, and
+   * is not allowed with a Byzantine engine. Default: 0.
+   */
+  readonly leaderPriority?: number
+  /**
    * If true, an election starts as soon as the leader's connections close, or a starting cluster has connected.
    * `defaultMemberOptions` sets it.
    */

@@ -51,6 +51,11 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    * Default: 1,000. Choose at least ten times the round-trip time between members.
    */
   readonly electionTimeout?: number
+  /**
+   * This member's leader priority, an integer from 0 to 1,000. Leadership moves to the voter with the highest priority
+   * that has caught up and stayed healthy. Any voter can still be elected. Not allowed with `pbft`. Default: 0.
+   */
+  readonly leaderPriority?: number
 }
 
 const nothing = (): void => undefined
@@ -60,6 +65,7 @@ export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, er
 type Checked = AddressOptions &
   Pick<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>, 'engine' | 'machine' | 'signing' | 'join'> & {
     readonly perform?: unknown
+    readonly leaderPriority?: number
   }
 
 /** Checks the types at run time, because JavaScript callers can pass anything. */
@@ -103,9 +109,19 @@ export function checkOptions({ engine = defaultEngine, machine, ...options }: Ch
   checkKinds({ ...options, machine })
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
   for (const name of Object.keys(options.members)) checkName(name)
+  checkPriority(engine, options.leaderPriority)
   if (faultModels[engine].isByzantine) checkByzantine(engine, options)
   else if (options.signing !== undefined) throw new TypeError('signing: only the pbft engine uses signing keys')
   return checkAddresses(options)
+}
+
+function checkPriority(engine: EngineName, priority = 0): void {
+  if (!Number.isInteger(priority) || priority < 0 || priority > 1000)
+    throw new TypeError(`leaderPriority must be an integer from 0 to 1000, not ${JSON.stringify(priority)}`)
+  if (priority > 0 && faultModels[engine].isByzantine)
+    throw new TypeError(
+      `leaderPriority: ${engine} rotates leadership, so that a faulty member cannot claim it: remove the option`,
+    )
 }
 
 /** Checks the options of a cluster that tolerates Byzantine faults. */

@@ -48,6 +48,13 @@ async function start(node: string, among: string, more: Partial<Options> = {}): 
   return counter
 }
 
+thorough('leadership moves to a new member with a higher priority', async () => {
+  const a = await start('a', 'a')
+  await a.addMember('b', members['b'] ?? '')
+  const b = await start('b', 'ab', { join: true, leaderPriority: 1 })
+  await expect.poll(() => b.leads, { timeout: 30_000 }).toBe(true)
+})
+
 test('three members count together, one joins, one leaves, and one comes back', async () => {
   const [a, b, c] = await Promise.all([start('a', 'abc'), start('b', 'abc'), start('c', 'abc')])
   expect(await a.propose({ add: 1 })).toEqual({ hits: 1 })
@@ -245,6 +252,8 @@ test.each<[string, Partial<Options>, RegExp]>([
   ['half a machine', { machine: { initial: machine.initial } as never }, /^machine\.apply must be a function$/],
   ['a function as the log', { log: (() => undefined) as never }, /^log must be an object with the methods/],
   ['no time', { timeout: -5 }, /^timeout must be a positive number, not -5$/],
+  ['a fractional priority', { leaderPriority: 0.5 }, /^leaderPriority must be an integer from 0 to 1000, not 0.5$/],
+  ['a priority with PBFT', { leaderPriority: 1, engine: 'pbft' }, /^leaderPriority: pbft rotates leadership/],
   ['no certificate', { tls: { cert: 'x', key: 'y', ca: 'z' } }, /^tls: cert, key and ca must be valid/],
   ['a half snapshot', { machine: { ...machine, restore: () => ({ hits: 0 }) } }, /define both/],
 ])('invalid options are explained: %s', async (_, more, message) => {

@@ -271,7 +271,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Makes another voter the leader: the one named, or else the most up-to-date one. Call it on the leader. It resolves
+   * Makes another voter the leader: the one named, or else the best healthy one. Call it on the leader. It resolves
    * once the successor leads, or at once if that is already so. Throws `Rejected` if the transfer cannot begin, and
    * `Unknown` if it has not succeeded after five election timeouts.
    */

@@ -81,6 +81,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
         timeout,
         settings: {
           ...parts.settings,
+          leaderPriority: options.leaderPriority ?? 0,
           changes: { patience: timeout, learners: 16 },
           snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
         },

@@ -24,6 +24,7 @@ import { askKnownMembers } from '../../cli/cluster/member-commands.ts'
 import { size } from '../../config/size.ts'
 import { ok, problem, unknown, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
+import { checkPlacement } from './placement.ts'
 
 /**
  * Lag thresholds, in entries. The first is about a few round trips' worth under load. At the second, etcd starts to
@@ -129,6 +130,10 @@ export function clusterFindings(answers: readonly Answer[], members: readonly Me
     ...checkEqual('engine', accounts, ({ engine }) => engine),
     ...checkEqual('version', accounts, releaseOf),
     lag(accounts),
+    ...checkPlacement(
+      accounts.map(({ said }) => said),
+      members,
+    ),
     ...accounts.map(quota),
     ...accounts.flatMap(complaints),
     ...accounts.flatMap((account) => silences(account, members)),

@@ -292,6 +292,8 @@ describe("a cluster, based on its members' status", () => {
     downgradeInfo: undefined,
     dbSizeQuota: 10_000,
     phis: [],
+    leaderPriority: 0,
+    roundTrips: [],
     conditions: [] as { id: bigint; condition: string }[],
     tolerance: 0,
     engine: 'raft',

@@ -13,7 +13,7 @@ import { readLinearizable, readLocal } from '../reads.ts'
 import { propose } from '../writes.ts'
 import { afterMeasuring } from './size-in-use.ts'
 
-type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'leader' | 'peers'>
+type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'leader' | 'peers' | 'traffic'>
 
 const { VALIDATE, ENABLE, CANCEL } = enums['DowngradeRequest.DowngradeAction']
 const { GET, ACTIVATE, DEACTIVATE } = enums['AlarmRequest.AlarmAction']
@@ -66,6 +66,11 @@ function sendStatus(etcd: Parts, call: Unary): void {
     windowHigh: standing.window?.high ?? 0,
     conditions: members.map(({ id, condition }) => ({ id: BigInt(`0x${id}`), condition })),
     tolerance,
+    leaderPriority: etcd.config.leaderPriority,
+    roundTrips: members.flatMap(({ id, condition }) => {
+      const seconds = condition === 'unreachable' ? undefined : etcd.traffic?.get(id)?.lastRoundTrip
+      return seconds === undefined ? [] : { id: BigInt(`0x${id}`), microseconds: Math.ceil(seconds * 1e6) }
+    }),
   })
   call.respond(response)
 }

@@ -72,7 +72,10 @@ export function integer(min: number, max: number): Shape<number> {
 }
 
 /** Simulated disks are in memory, and each node allocates a whole journal segment when it starts. */
-const boundedSettings: Fields = { segmentBytes: integer(1, 16 * 1024 * 1024) }
+const boundedSettings: Fields = {
+  segmentBytes: integer(1, 16 * 1024 * 1024),
+  leaderPriorities: v.record(v.string(), integer(0, 1000), 'an object'),
+}
 
 /** The shape of `sample`, in which any field may be missing. */
 export function like(sample: unknown): Shape {

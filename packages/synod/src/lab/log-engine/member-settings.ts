@@ -1,4 +1,4 @@
-import type { Milliseconds, RandomState } from '../../core/index.ts'
+import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import { defaultMemberOptions, memberTimeouts, type MemberOptions } from '../../member/index.ts'
 import { chance, pick } from '../../simulator/index.ts'
 
@@ -39,6 +39,15 @@ export function memberSettings({
       retry: scaled(snapshots.retry),
     },
   }
+}
+
+/** Draws leader priorities for a third of the runs. They are often equal, and include the first added member. */
+export function drawPriorities(
+  stream: RandomState,
+  nodes: readonly NodeId[],
+): { readonly leaderPriorities?: Record<NodeId, number> } {
+  if (!chance(stream, 1 / 3)) return {}
+  return { leaderPriorities: Object.fromEntries([...nodes, 'n1'].map((id) => [id, pick(stream, [0, 1, 2])])) }
 }
 
 /** Draws the options in which the server and `replicate()` differ. */

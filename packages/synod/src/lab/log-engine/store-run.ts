@@ -26,6 +26,7 @@ import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from './durabil
 import type { HistoryJudge } from './judge-history.ts'
 import { removedStopped } from '../raft/situations.ts'
 import { environmentOf, settingsOf } from './old-replay-files.ts'
+import { PlacementCheck } from './placement-check.ts'
 import { QuorumAfterChange } from './quorum-after-change.ts'
 import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
@@ -114,6 +115,8 @@ export interface StoreSettings {
   readonly disksNamed?: boolean
   /** Adds clients that watch keys, renew leases and compete for a lock. Default: false. */
   readonly watchesAndLocks?: boolean
+  /** The members' leader priorities, by ID. Default: 0 for each. */
+  readonly leaderPriorities?: Readonly<Record<NodeId, number>>
 }
 
 /** Restricts an invariant to the honest nodes, because a Byzantine node's state is arbitrary. */
@@ -187,6 +190,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       const { faultModel } = tested.engine
       this.quorum = new QuorumAfterChange(stage.world, faultModel)
       new ToleranceCheck(stage, { faultModel, electionTimeout, liars: this.liars }).run()
+      const priorities = this.settings.leaderPriorities
+      if (priorities !== undefined) new PlacementCheck(stage, plan, { electionTimeout, priorities }).run()
     }
     this.stage = stage
     this.judgeHistory = judgeHistory
@@ -234,6 +239,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         cluster: '00000000000000c1',
         self: id,
         ...this.bootstrapOf(id),
+        leaderPriority: this.settings.leaderPriorities?.[id] ?? 0,
         diskId: this.namedDisk(id) ?? diskId,
       },
     })

@@ -99,20 +99,29 @@ export class ToleranceCheck<Simulated extends Checked> {
   private areHealthy(voters: readonly NodeId[]): boolean {
     const { world, cluster } = this
     if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(cluster.electionTimeout)) return false
-    return voters.every((id) => {
-      const { member, disk, links, diskStalledUntil, turnTime, stalled } = world.node(id)
-      const { capacity, syncTime, noDescriptors } = disk.faults
-      if (!world.isUp(id) || cluster.liars.has(id) || stalled || turnTime > 0) return false
-      if (disk.isDamaged || diskStalledUntil > world.now || noDescriptors === true) return false
-      if (capacity !== undefined || syncTime !== undefined) return false
-      return member?.applied === this.committed && voters.every((peer) => links.get(peer)?.isImpaired !== true)
-    })
+    return voters.every(
+      (id) =>
+        !cluster.liars.has(id) && isFaultless(world, id, voters) && world.node(id).member?.applied === this.committed,
+    )
   }
 
   private spare({ voters, outgoing }: Membership, works: (id: NodeId) => boolean): number {
     const halves = [voters, outgoing].filter(({ length }) => length > 0)
     return Math.min(...halves.map((half) => half.filter(works).length - this.cluster.faultModel.quorum(half.length)))
   }
+}
+
+/** Whether a machine is running, and no fault affects it, its disk or its links to these peers. */
+export function isFaultless<Simulated extends SimulatedNode>(
+  world: World<Simulated>,
+  id: NodeId,
+  peers: readonly NodeId[],
+): boolean {
+  const { disk, links, diskStalledUntil, turnTime, stalled } = world.node(id)
+  const { capacity, syncTime, noDescriptors } = disk.faults
+  if (!world.isUp(id) || stalled || turnTime > 0) return false
+  if (disk.isDamaged || diskStalledUntil > world.now || noDescriptors === true) return false
+  return capacity === undefined && syncTime === undefined && peers.every((peer) => links.get(peer)?.isImpaired !== true)
 }
 
 /** The facts that hold at one check, each with the number of consecutive checks at which it has held. */

@@ -14,6 +14,11 @@ export const multiPaxosSubject: ReturnType<typeof multiPaxosJudgedBy> = multiPax
 )
 
 export const multiPaxosEntry: ProtocolEntry = {
-  subjects: [registerSubject(multiPaxosSubject, logEngineDetails({ multiPaxos: defaultMultiPaxosOptions }))],
+  subjects: [
+    registerSubject(
+      multiPaxosSubject,
+      logEngineDetails({ leaderPriorities: {}, multiPaxos: defaultMultiPaxosOptions }),
+    ),
+  ],
   models: [explorableMultiPaxos],
 }

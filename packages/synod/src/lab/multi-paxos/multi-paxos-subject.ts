@@ -10,7 +10,7 @@ import {
 import { pick, type Subject } from '../../simulator/index.ts'
 import { crashTolerantStore, drawElectionTimeout, drawSegmentBytes } from '../log-engine/crash-tolerant-store.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
-import { memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
+import { drawPriorities, memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import { StoreRun, type StoreMember, type StoreSettings, type TestedEngine } from '../log-engine/store-run.ts'
 import { ObservedMultiPaxos } from './observed-multi-paxos.ts'
@@ -71,5 +71,9 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxos
     }),
     ...(random(stream) < 0.1 && { watchesAndLocks: true }),
   }
-  return { ...drawn, member: withHostOptions(stream, drawn.member, { isByzantine: false }) }
+  return {
+    ...drawn,
+    member: withHostOptions(stream, drawn.member, { isByzantine: false }),
+    ...drawPriorities(stream, nodes),
+  }
 }

@@ -12,6 +12,6 @@ export { raftJudgedBy } from './raft-subject.ts'
 export const raftSubject: ReturnType<typeof raftJudgedBy> = raftJudgedBy(judgeHistory, WatchesAndLocks)
 
 export const raftEntry: ProtocolEntry = {
-  subjects: [registerSubject(raftSubject, logEngineDetails({ raft: defaultRaftOptions }))],
+  subjects: [registerSubject(raftSubject, logEngineDetails({ leaderPriorities: {}, raft: defaultRaftOptions }))],
   models: [explorableRaft],
 }

@@ -1,10 +1,11 @@
 import { membersOf, type Index, type Membership, type NodeId } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
+import { Candidates } from './candidates.ts'
 import { conditions, isHealthy, spareVoters } from './condition.ts'
 import type { ClusterHealth, Condition, MemberHealth, ReportedCondition } from './condition.ts'
 import { OwnHealth, type OwnFacts } from './own-health.ts'
 import { PeerHealth } from './peer-health.ts'
-import type { HealthReport } from './report.ts'
+import type { Candidacy, HealthReport } from './report.ts'
 
 type Core = Pick<
   MemberCore,
@@ -21,6 +22,8 @@ type Core = Pick<
   | 'hooks'
 >
 
+type Parts = OwnFacts & { candidacy(): Candidacy }
+
 /** The `survey` of a periodic query, which writes nothing. */
 const routine = 0
 
@@ -31,10 +34,11 @@ const routine = 0
 export class Health {
   readonly own: OwnHealth
   readonly peers: PeerHealth
+  readonly candidates: Candidates = new Candidates()
   /** Reports need the handshake of `MemberOptions.watermarks`. Without it, no timer runs, and every peer is `unknown`. */
   readonly isShared: boolean
   private readonly core: Core
-  private readonly parts: OwnFacts
+  private readonly parts: Parts
   /** The latest survey to which each member has responded. */
   private readonly surveyed = new Map<NodeId, number>()
   /** The members whose survey waits for this member's disk. */
@@ -43,7 +47,7 @@ export class Health {
   private announced: ReportedCondition = 'healthy'
   private logged: string | undefined
 
-  constructor(core: Core, parts: OwnFacts) {
+  constructor(core: Core, parts: Parts) {
     this.core = core
     this.parts = parts
     this.own = new OwnHealth(core, parts)
@@ -63,6 +67,12 @@ export class Health {
     const { engine, status } = this.core
     if (this.isShared) return this.peers.conditionOf(id, engine.faultModel.isByzantine ? undefined : status.leader)
     return this.peers.isFull(id) ? 'disk-full' : 'unknown'
+  }
+
+  /** A peer's leader priority is 0 until it has reported one. */
+  priorityOf(id: NodeId): number {
+    const { self, leaderPriority = 0 } = this.core.options
+    return id === self ? leaderPriority : this.candidates.of(id).priority
   }
 
   view(): ClusterHealth {
@@ -136,6 +146,7 @@ export class Health {
     this.committedAtCheck = this.own.committed
     // Peers respond to a leader's heartbeats, and they campaign if there is no leader.
     this.peers.check(this.others, !engine.faultModel.isByzantine && (status.leading || status.leader === undefined))
+    this.candidates.check(this.others, (id) => this.conditionOf(id) === 'healthy')
     for (const id of this.others) this.ask(id)
   }
 
@@ -144,6 +155,10 @@ export class Health {
     const { condition } = this.own
     if (condition === this.announced || !this.isShared) return
     this.announced = condition
+    this.reportToAll()
+  }
+
+  reportToAll(): void {
     for (const id of this.others) this.report(id, undefined)
   }
 
@@ -182,12 +197,18 @@ export class Health {
     const { survey = routine } = report
     if (survey !== routine) this.surveyed.set(from, survey)
     this.peers.reported(from, report, this.committedAtCheck)
+    // A Byzantine member could claim any priority.
+    if (this.core.engine.faultModel.isByzantine) return
+    const candidate = this.candidates.of(from)
+    candidate.candidacy = report.candidacy
+    if (report.condition !== 'healthy') candidate.restartProbation()
   }
 
   /** A handover or a survey may be waiting for this peer. */
   disconnected(id: NodeId): void {
     this.peers.disconnected(id)
     this.surveyed.delete(id)
+    this.candidates.of(id).restartProbation()
     if (this.isShared) this.core.scheduleFlush()
   }
 
@@ -195,7 +216,8 @@ export class Health {
     const { state, options } = this.core
     const silent = this.others.filter((id) => this.peers.isSilent(id))
     const sizeBytes = this.core.hooks.sizeBytes?.()
-    const report = { survey, condition: this.own.condition, applied: state.applied, sizeBytes, silent }
+    const candidacy = this.parts.candidacy()
+    const report = { survey, condition: this.own.condition, applied: state.applied, sizeBytes, silent, candidacy }
     if (to === options.self) this.handleReport(to, report)
     else this.core.transmit(to, { type: 'healthReport', report })
   }

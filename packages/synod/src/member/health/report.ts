@@ -2,6 +2,15 @@ import { Malformed, readOptional, writeOptional } from '../../core/index.ts'
 import type { Index, NodeId, Reader, Writer } from '../../core/index.ts'
 import { reportedConditions, type ReportedCondition } from './condition.ts'
 
+/** What a member says about itself as a possible leader. */
+export interface Candidacy {
+  readonly priority: number
+  /** It gave up leadership for a reason that its condition does not show, so its priority must not bring it back. */
+  readonly declines: boolean
+  /** Its latest leadership ended, or is about to end, at an operator's request. */
+  readonly wasAskedToTransfer: boolean
+}
+
 /** What a member says about itself. */
 export interface HealthReport {
   /** The `survey` of the query to which this responds. Undefined if it was sent because the condition has changed. */
@@ -11,6 +20,7 @@ export interface HealthReport {
   readonly sizeBytes: number | undefined
   /** The members that have stopped responding to the sender. */
   readonly silent: readonly NodeId[]
+  readonly candidacy: Candidacy
 }
 
 export function writeHealthReport(report: HealthReport, out: Writer): void {
@@ -19,6 +29,9 @@ export function writeHealthReport(report: HealthReport, out: Writer): void {
   out.u53(report.applied)
   writeOptional(report.sizeBytes, (size) => out.u53(size), out)
   out.nodes(report.silent)
+  out.u53(report.candidacy.priority)
+  out.flag(report.candidacy.declines)
+  out.flag(report.candidacy.wasAskedToTransfer)
 }
 
 export function readHealthReport(input: Reader): HealthReport {
@@ -30,5 +43,6 @@ export function readHealthReport(input: Reader): HealthReport {
     applied: input.u53(),
     sizeBytes: readOptional(input, () => input.u53()),
     silent: input.nodes(),
+    candidacy: { priority: input.u53(), declines: input.flag(), wasAskedToTransfer: input.flag() },
   }
 }

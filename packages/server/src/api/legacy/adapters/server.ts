@@ -14,6 +14,7 @@ type Later =
   | 'forceNewCluster'
   | 'bumpRevision'
   | 'signing'
+  | 'leaderPriority'
   | 'storeHeapBytes'
   | 'autoCompaction'
   | 'journalSegmentBytes'
@@ -65,6 +66,7 @@ function withDefaults(given: GivenConfig): FullConfig {
     forceNewCluster: given.forceNewCluster ?? false,
     bumpRevision: given.bumpRevision,
     signing: given.signing,
+    leaderPriority: given.leaderPriority ?? 0,
     storeHeapBytes: given.storeHeapBytes ?? storeHeapMax(memoryHere()),
     autoCompaction: given.autoCompaction,
     journalSegmentBytes: given.journalSegmentBytes ?? defaultLimits.journalSegmentBytes,

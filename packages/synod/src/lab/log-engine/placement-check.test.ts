@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest'
+import { drawPlan, simulate } from '../../simulator/index.ts'
+import { raftSubject } from '../raft/index.ts'
+import type { StoreSettings } from './store-run.ts'
+
+// The mutants that name this file show that the check can fail.
+
+test.each([{ a: 1 }, { b: 1, c: 1 }])('leadership settles with the priorities %o', (leaderPriorities) => {
+  const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 30_000, without: 'all' })
+  const plan = { ...quiet, operations: [], settings: { member: {}, leaderPriorities } }
+  expect(simulate(raftSubject, plan).violation).toBeUndefined()
+})
+
+test('some plans have priorities, and others have none', () => {
+  const plans = Array.from({ length: 20 }, (_, seed) => drawPlan(raftSubject, seed, { duration: 1000 }))
+  const kinds = plans.map(({ settings }) => typeof (settings as StoreSettings).leaderPriorities)
+  expect(new Set(kinds)).toEqual(new Set(['object', 'undefined']))
+})

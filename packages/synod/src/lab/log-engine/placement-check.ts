@@ -1,0 +1,87 @@
+import { isJoint, type Index, type Milliseconds, type NodeId } from '../../core/index.ts'
+import type { Member } from '../../member/index.ts'
+import { roundTripWithProgress, type Plan, type RunContext, type SimulatedNode } from '../../simulator/index.ts'
+import { isFaultless } from './tolerance-check.ts'
+
+type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'health' | 'leadership'>
+
+interface Cluster {
+  readonly electionTimeout: Milliseconds
+  readonly priorities: Readonly<Record<NodeId, number>>
+}
+
+const checksPerTimeout = 2
+/** The election timeouts within which the effects of a fault end, and for which an operator's choice lasts. */
+const timeouts = { recovery: 12, choice: 300 }
+
+/**
+ * Checks that leadership settles. While no voter has a fault or a backlog, it may move only to a higher priority, and
+ * must reach the highest once that voter's probation is over.
+ */
+export class PlacementCheck<Simulated extends Checked> {
+  private readonly stage: RunContext<Simulated>
+  private readonly cluster: Cluster
+  private readonly transfers: readonly Milliseconds[]
+  private leader: NodeId | undefined
+  private committed: Index = 0
+  /** The voters with their incarnations, and for how many election timeouts they have been undisturbed. */
+  private voters = ''
+  private calm = 0
+
+  constructor(stage: RunContext<Simulated>, plan: Plan, cluster: Cluster) {
+    this.stage = stage
+    this.cluster = cluster
+    this.transfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => at)
+  }
+
+  /** Checks now, and then periodically. */
+  run(): void {
+    const { world } = this.stage
+    const running = [...world.nodes.values()].flatMap(({ id, member }) => (world.isUp(id) ? (member ?? []) : []))
+    const [newest] = running.toSorted((a, b) => b.status.term - a.status.term || b.status.decided - a.status.decided)
+    const voters = newest?.status.membership.voters.map((id) => `${id} ${world.node(id).life}`).join() ?? ''
+    const isCalm = newest !== undefined && voters === this.voters && this.isCalm(newest)
+    this.calm = isCalm ? this.calm + 1 / checksPerTimeout : 0
+    this.voters = voters
+    this.committed = newest?.status.decided ?? 0
+    const leader = newest?.status.leader
+    if (leader !== undefined && this.calm > timeouts.recovery) this.check(leader)
+    this.leader = leader ?? this.leader
+    world.schedule.after(this.cluster.electionTimeout / checksPerTimeout, () => this.run())
+  }
+
+  private isCalm({ status: { membership } }: Simulated): boolean {
+    const { world } = this.stage
+    const { electionTimeout } = this.cluster
+    const hold = (timeouts.choice + timeouts.recovery) * electionTimeout
+    if (isJoint(membership) || this.transfers.some((at) => at <= world.now && world.now < at + hold)) return false
+    if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(electionTimeout)) return false
+    return membership.voters.every((id) => {
+      const { member } = world.node(id)
+      if (member === undefined || !isFaultless(world, id, membership.voters)) return false
+      const isWilling = member.health.condition === 'healthy' && !member.leadership.candidacy.declines
+      return isWilling && member.applied >= this.committed
+    })
+  }
+
+  private check(leader: NodeId): void {
+    const priorityOf = (id: NodeId): number => this.cluster.priorities[id] ?? 0
+    const describe = (id: NodeId): string => `${id} (priority ${priorityOf(id)})`
+    const fail = (what: string): void =>
+      this.stage.violation('leadership settles', `after ${this.calm} election timeouts without faults, ${what}`)
+    const previous = this.leader ?? leader
+    if (previous !== leader) {
+      if (priorityOf(leader) <= priorityOf(previous))
+        fail(`leadership moved from ${describe(previous)} to ${describe(leader)}`)
+      this.calm = timeouts.recovery
+    }
+    const { member } = this.stage.world.node(leader)
+    const voters = member?.status.membership.voters ?? []
+    const highest = Math.max(...voters.map(priorityOf))
+    if (member === undefined || priorityOf(leader) >= highest) return
+    const overdue = voters.find(
+      (id) => priorityOf(id) === highest && this.calm > timeouts.recovery + member.health.candidates.of(id).probation,
+    )
+    if (overdue !== undefined) fail(`${describe(leader)} still leads instead of ${describe(overdue)}`)
+  }
+}

@@ -1,0 +1,73 @@
+import type { NodeId } from '../../core/index.ts'
+import type { Candidacy } from './report.ts'
+
+/**
+ * For how many checks a peer must stay healthy before its priority counts, by the number of its failures. The first
+ * failure costs nothing, because it is usually a planned restart.
+ */
+const probations = [10, 10, 40, 160, 640]
+const probationMax = 2560
+/** Failures are forgotten after this many healthy checks. It exceeds `probationMax`, so that waiting alone is not enough. */
+const checksToForget = 3600
+
+/** One peer's record as a possible leader. It outlasts the peer's restarts, which is why the peer does not keep it. */
+export class Candidate {
+  /** From its latest report. */
+  candidacy: Candidacy = { priority: 0, declines: false, wasAskedToTransfer: false }
+  private healthyChecks = 0
+  private failures = 0
+
+  get priority(): number {
+    return this.candidacy.priority
+  }
+
+  get probation(): number {
+    return probations[this.failures] ?? probationMax
+  }
+
+  /** Whether it has failed repeatedly, and has not been healthy for long enough since. */
+  get isUnreliable(): boolean {
+    return this.failures > 1 && !this.hasPassedProbation()
+  }
+
+  hasPassedProbation(extraChecks = 0): boolean {
+    return this.healthyChecks >= this.probation + extraChecks
+  }
+
+  /** Called once per election timeout. */
+  check(isHealthy: boolean): void {
+    if (!isHealthy) this.restartProbation()
+    else if (++this.healthyChecks >= checksToForget) this.failures = 0
+  }
+
+  restartProbation(): void {
+    this.healthyChecks = 0
+  }
+
+  /** It has lost leadership, or has not taken over. */
+  failed(): void {
+    this.failures++
+    this.restartProbation()
+  }
+}
+
+/** The records of all peers. Followers keep them too, because any of them may be the next leader. */
+export class Candidates {
+  private records = new Map<NodeId, Candidate>()
+
+  of(id: NodeId): Candidate {
+    const record = this.records.get(id) ?? new Candidate()
+    this.records.set(id, record)
+    return record
+  }
+
+  get havePriorities(): boolean {
+    return [...this.records.values()].some(({ priority }) => priority > 0)
+  }
+
+  /** Called once per election timeout. It forgets removed members. */
+  check(peers: readonly NodeId[], isHealthy: (id: NodeId) => boolean): void {
+    this.records = new Map(peers.map((id) => [id, this.of(id)]))
+    for (const [id, record] of this.records) record.check(isHealthy(id))
+  }
+}
