@@ -4,7 +4,7 @@ import type { Health } from './health/health.ts'
 import type { MemberCore } from './member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'timers'>
-type HealthView = Pick<Health, 'condition' | 'view' | 'isShared' | 'candidates' | 'peers'>
+type HealthView = Pick<Health, 'condition' | 'view' | 'isShared' | 'longestRoundTrip' | 'candidates' | 'peers'>
 
 /** Transfers leadership to the best healthy voter, and tries the next if that one does not take over. */
 export class Handover {
@@ -35,9 +35,14 @@ export class Handover {
     return this.commits[0] ?? this.core.status.decided
   }
 
-  /** How long a voter may take to receive the last entries, learn that they are committed, and ask for votes. */
+  /** One round trip each for queued entries, the last entry, the news of its commit, and the request for votes. */
+  get transitTime(): Milliseconds {
+    return 4 * this.health.longestRoundTrip
+  }
+
+  /** How long to wait for one successor. */
   get timeout(): Milliseconds {
-    return this.core.options.electionTimeout / 2
+    return this.core.options.electionTimeout / 2 + this.transitTime
   }
 
   /** The voters that may take over, the best first. */

@@ -12,8 +12,6 @@ type Core = Pick<
 >
 
 // Durations are counted in checks, so that a pause of the whole process counts only once.
-/** A successor has one election timeout to take over. */
-const handoverChecks = 2
 /** A leader that commits nothing for five election timeouts steps down. */
 const stallChecks = 10
 /**
@@ -62,6 +60,11 @@ export class Leadership {
   /** True if this member is about to give up leadership, so that new commands should wait for its successor. */
   get isLeaving(): boolean {
     return !this.isEligible && this.core.status.leading
+  }
+
+  /** How long a leader that cannot go on waits for a successor, before it steps down without one. */
+  get resignAfter(): Milliseconds {
+    return this.core.options.electionTimeout + this.handover.transitTime
   }
 
   get candidacy(): Candidacy {
@@ -172,7 +175,8 @@ export class Leadership {
       this.core.ports.log.warn('the leader cannot store or apply entries: transferring leadership')
       this.leavingFor = 0
       if (!this.transfer()) this.core.engine.resign()
-    } else if (++this.leavingFor >= handoverChecks) this.core.engine.resign()
+    } else if (++this.leavingFor * (this.core.options.electionTimeout / 2) >= this.resignAfter)
+      this.core.engine.resign()
   }
 
   /** Progress is a commit, or a voter that gets closer to the first uncommitted entry. */

@@ -195,13 +195,13 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect([cluster.seenBy(cluster.leading), cluster.moves]).toEqual([{ tolerance: 1, a: 'unknown' }, []])
   })
 
-  test('leadership moves under load with round trips of 0.1 election timeouts', () => {
+  test('leadership moves under load with round trips of 0.3 election timeouts', () => {
     const pairs = [
       ['a', 'b'],
       ['a', 'c'],
       ['b', 'c'],
     ] as const
-    const bottlenecks = pairs.map((between) => ({ type: 'link', between, roundTrip: 0.1 * timeout, megabits: 10 }))
+    const bottlenecks = pairs.map((between) => ({ type: 'link', between, roundTrip: 0.3 * timeout, megabits: 10 }))
     const cluster = preferringA({ priorities: { a: 2, b: 1 }, bottlenecks })
     using transfer = vi.spyOn(cluster.present('a').engine, 'transfer')
     cluster.load(3, 'c')

@@ -11,10 +11,10 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'timers' | 'hooks'
  */
 export class SyncWatch {
   private readonly core: Core
-  private readonly leadership: Pick<Leadership, 'transfer'>
+  private readonly leadership: Pick<Leadership, 'transfer' | 'resignAfter'>
   private began: Milliseconds | undefined
 
-  constructor(core: Core, leadership: Pick<Leadership, 'transfer'>) {
+  constructor(core: Core, leadership: Pick<Leadership, 'transfer' | 'resignAfter'>) {
     this.core = core
     this.leadership = leadership
     core.timers.on('sync', () => this.handleTimeout())
@@ -40,7 +40,7 @@ export class SyncWatch {
     // Without other voters there is no better leader.
     if (!leading || (membership.voters.length === 1 && !isJoint(membership))) return
     this.core.ports.log.warn('a disk sync is taking longer than the election timeout: transferring leadership')
-    if (this.leadership.transfer()) this.core.timers.set('resign', this.core.options.electionTimeout)
+    if (this.leadership.transfer()) this.core.timers.set('resign', this.leadership.resignAfter)
     else this.core.engine.resign()
   }
 }

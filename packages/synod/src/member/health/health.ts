@@ -1,4 +1,4 @@
-import { membersOf, type Index, type Membership, type NodeId } from '../../core/index.ts'
+import { membersOf, type Index, type Membership, type Milliseconds, type NodeId } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import { Candidates } from './candidates.ts'
 import { conditions, isHealthy, spareVoters } from './condition.ts'
@@ -67,6 +67,11 @@ export class Health {
     const { engine, status } = this.core
     if (this.isShared) return this.peers.conditionOf(id, engine.faultModel.isByzantine ? undefined : status.leader)
     return this.peers.isFull(id) ? 'disk-full' : 'unknown'
+  }
+
+  /** The round trip to the most distant peer, or 0 if all are near. */
+  get longestRoundTrip(): Milliseconds {
+    return Math.max(0, ...this.others.map((id) => this.core.links.roundTrip(id)))
   }
 
   /** A peer's leader priority is 0 until it has reported one. */

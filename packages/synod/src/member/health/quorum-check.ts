@@ -38,7 +38,8 @@ export class QuorumCheck {
     if (voters.length === 0 || voters.join() === status.membership.voters.join()) return 'passed'
 
     const now = ports.clock.now()
-    const timeout = Math.min(2 * options.electionTimeout + options.retry, options.changes.patience / 2)
+    const responseTime = options.retry + 2 * this.health.longestRoundTrip
+    const timeout = Math.min(2 * options.electionTimeout + responseTime, options.changes.patience / 2)
     const survey = (this.survey ??= { id: sequences.take(), deadline: now + timeout, askAt: now })
     // An earlier release cannot respond. By the deadline, its connection or the engine shows whether it has failed.
     const isUnproven = (id: NodeId): boolean => now < survey.deadline && this.health.conditionOf(id) === 'unknown'
