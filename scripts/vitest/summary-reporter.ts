@@ -9,7 +9,9 @@ const isQuick = process.env['THOROUGH'] === undefined
 /** Prints the slowest files, how to repeat a failure, and the line `N passed, N failed, N skipped`. */
 export default class Tally implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
-    const count = { passed: 0, failed: errors.length, skipped: 0, pending: 0, leftOut: 0 }
+    // `npm run reference` sets it to the number of data sets that it lacks.
+    const skipped = Number(process.env['SYNOD_SKIPPED'] ?? 0)
+    const count = { passed: 0, failed: errors.length, skipped, pending: 0, leftOut: 0 }
     for (const module of modules) {
       const tests = [...module.children.allTests()]
       const states = tests.map((test) => (test.meta().isLeftOut === true ? 'leftOut' : test.result().state))

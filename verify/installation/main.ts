@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
+import { entryPointsOf } from '../../scripts/api/surface.ts'
 import { refreshCommand } from '../../scripts/build/fresh-bundle.ts'
+import { Checklist } from '../checklist.ts'
 import { assertRefusesProtocol, command, tryCommands } from './commands.ts'
 import { firstSteps, type Usage } from './first-steps.ts'
 import { assertOnlyNode20Api } from './node-api.ts'
@@ -19,7 +21,7 @@ const oldestToBuild = '20.19.0'
 const newer = ['22', '24', '26']
 const installed: Usage = { runtime: ['node'], synod: ['node_modules/.bin/synod'], client: '@synod/client' }
 const withNpx: Usage = { ...installed, synod: ['npx', '--no', 'synod'] }
-const count = { passed: 0, failed: 0, skipped: 0 }
+const list = new Checklist('install:check', process.argv[2])
 
 // Runtimes and package managers are installed outside the user's project.
 using tools = new Project()
@@ -58,17 +60,10 @@ function tarballs(): string[] {
 
 /** Runs a check in an empty project. */
 async function check(name: string, run: (project: Project) => Promise<void> | void): Promise<void> {
-  if (!name.includes(process.argv[2] ?? '')) return void count.skipped++
-  const began = performance.now()
-  try {
+  await list.check(name, async () => {
     using project = new Project()
     await run(project)
-    count.passed++
-    console.log(`ok      ${name} (${Math.round((performance.now() - began) / 1000)} s)`)
-  } catch (error) {
-    count.failed++
-    console.log(`FAILED  ${name}: ${error instanceof Error ? error.message : String(error)}`)
-  }
+  })
 }
 
 function npmInstall(project: Project, ...args: readonly string[]): void {
@@ -89,6 +84,19 @@ function installedWithNpm(): Project {
 
 await refreshCommand()
 await check('the packages use only the API of Node.js 20', () => assertOnlyNode20Api(tools))
+await check('the tarballs pass publint and attw', (project) => {
+  project.path = [join(root, 'node_modules/.bin')]
+  // attw does not expand the wildcard in the library's exports.
+  const entryPoints = new Set(
+    entryPointsOf(join(root, 'packages/synod')).map(({ specifier }) => specifier.replace('synod', '.')),
+  )
+  for (const tarball of tarballs()) {
+    project.run('publint', tarball, '--strict')
+    const attw = ['attw', tarball, '--profile', 'esm-only']
+    if (/^synod-\d/.test(basename(tarball))) project.run(...attw, '--entrypoints', ...entryPoints)
+    if (basename(tarball).startsWith('synod-client')) project.run(...attw)
+  }
+})
 await check(`the tarballs on Node.js ${oldest}, with all commands`, async () => {
   const project = installedWithNpm()
   await firstSteps(project, withNpx)
@@ -134,5 +142,4 @@ await check(`the tarballs on Bun, Deno and Node.js ${newer.join(', ')}`, async (
     await firstSteps(project, installed)
   }
 })
-console.log(`${count.passed} passed, ${count.failed} failed, ${count.skipped} skipped`)
-process.exitCode = count.failed === 0 && count.passed > 0 ? 0 : 1
+process.exitCode = list.finish()

@@ -2,12 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
-import { hasRelease, release, unpackRelease } from './released-build.ts'
+import { currentBuild, lastRelease, releasedBuild, whyUnavailable } from '../released/builds.ts'
 import { Replicas } from './replicas.ts'
 import { upgrade } from './rolling-upgrade.ts'
 import { Servers } from './servers.ts'
 
-const usage = `Upgrades clusters from the last release (commit ${release}) to this source, one member at a time, while clients write.
+const usage = `Upgrades clusters from the last release (commit ${lastRelease.commit}) to this source, one member at a time, while clients write.
 In each cluster, a member of each release falls behind and installs a snapshot from the other release.
 
   npm run upgrade
@@ -16,7 +16,7 @@ In each cluster, a member of each release falls behind and installs a snapshot f
   --base-port N   the first of eight ports (default 32200)
 
 Exit code 0: the members agree, and have every acknowledged write. 1: a check failed; data and logs are kept.
-2: wrong usage, or this clone lacks the commit.
+2: wrong usage. If this clone lacks the commit, the clusters count as skipped.
 `
 
 const engines = [
@@ -42,15 +42,18 @@ function read(args: string[]): Options {
   const chosen = clusters.filter(({ name }) => name.includes(only))
   if (chosen.length === 0)
     throw new WrongOption(`--only is ${only}: expected a part of ${clusters.map(({ name }) => name).join(', ')}`)
-  if (!hasRelease()) throw new WrongOption(`this clone lacks the commit ${release}: git fetch --unshallow`)
   return { chosen, port: positiveInteger('--base-port', port) }
 }
 
 async function run({ chosen, port }: Options): Promise<number> {
+  const why = whyUnavailable(lastRelease)
+  if (why !== undefined) {
+    console.log(`skipped, because ${why}\n0 passed, 0 failed, ${chosen.length} skipped`)
+    return 0
+  }
   const root = mkdtempSync(join(tmpdir(), 'synod-upgrade-'))
-  const old = join(root, release)
-  unpackRelease(old)
-  // The members run from source. Each build is compiled once, and not at every start.
+  const [old, current] = await Promise.all([releasedBuild(lastRelease), currentBuild()])
+  // Each build is compiled once, and not at every start.
   process.env['NODE_COMPILE_CACHE'] = join(root, 'compiled')
   let failed = 0
   for (const { name, Cluster, setup } of chosen) {
@@ -60,7 +63,7 @@ async function run({ chosen, port }: Options): Promise<number> {
     const report = (step: string): void =>
       console.log(`${name}, ${((performance.now() - began) / 1000).toFixed(1)} s: ${step}`)
     try {
-      await upgrade(new Cluster({ ...setup, folder, port }), old, report)
+      await upgrade(new Cluster({ ...setup, folder, port }), old, current, report)
       rmSync(folder, { recursive: true })
     } catch (error) {
       failed++

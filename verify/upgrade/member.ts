@@ -4,6 +4,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ReplicationEngine } from 'synod'
+import type { Build } from '../released/builds.ts'
 
 const timeoutMs = 120_000
 
@@ -15,7 +16,7 @@ export async function until(what: string, holds: () => Promise<boolean> | boolea
   }
 }
 
-/** A member as a process, which may run another build at each start. A build is the root of a source tree. */
+/** A member as a process, which may run another build at each start. */
 export abstract class Member {
   readonly name: string
   protected readonly directory: string
@@ -27,17 +28,17 @@ export abstract class Member {
   }
 
   /** Resolves when the member serves. */
-  abstract start(build: string): Promise<void>
+  abstract start(build: Build): Promise<void>
   /** Returns true if the write was acknowledged. */
   abstract write(key: string): Promise<boolean>
   /** The index of the last decided log entry. */
   abstract index(): Promise<number>
 
-  /** Runs a program from its source, and waits until it logs `ready`. */
+  /** Runs a program, and waits until it logs `ready`. */
   protected async run(program: readonly string[], ready: string): Promise<ChildProcess> {
     const log = openSync(`${this.directory}.log`, 'a')
     const starts = this.timesLogged(ready)
-    const child = spawn(process.execPath, ['-C', '@synod/source', ...program], { stdio: ['ignore', log, log, 'ipc'] })
+    const child = spawn(process.execPath, program, { stdio: ['ignore', log, log, 'ipc'] })
     closeSync(log)
     const kill = (): boolean => child.kill('SIGKILL')
     process.once('exit', kill)

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { join } from 'node:path'
+import { programIn, type Build } from '../released/builds.ts'
 import { advance, Member, snapshotEntries, until, type Cluster, type Setup } from './member.ts'
-import { replicaProgram } from './released-build.ts'
 import type { Options, Request } from './replica-program.ts'
 
 /** A process that calls `replicate()`. Its state is the list of the written keys. */
@@ -18,8 +18,9 @@ class Replica extends Member {
     this.options = { ...options, data: this.directory }
   }
 
-  async start(build: string): Promise<void> {
-    const child = await this.run([join(build, replicaProgram), JSON.stringify(this.options)], 'the replica serves')
+  async start(build: Build): Promise<void> {
+    const program = programIn(build, join(import.meta.dirname, 'replica-program.ts'))
+    const child = await this.run([...program, JSON.stringify(this.options)], 'the replica serves')
     this.serving = child
     child.on('message', ([id, response]: readonly [number, unknown]) => this.settle(id, response))
     child.once('exit', () => {

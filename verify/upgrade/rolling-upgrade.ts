@@ -1,12 +1,17 @@
 import assert from 'node:assert/strict'
+import type { Build } from '../released/builds.ts'
 import { until, type Cluster, type Member } from './member.ts'
-import { repository } from './released-build.ts'
 import { Writers } from './writers.ts'
 
 const installed = 'installed a snapshot'
 
-/** Upgrades the members from the build `old` to this source, one at a time, while clients write. */
-export async function upgrade(cluster: Cluster, old: string, report: (step: string) => void): Promise<void> {
+/** Upgrades the members from the build `old` to `current`, one at a time, while clients write. */
+export async function upgrade(
+  cluster: Cluster,
+  old: Build,
+  current: Build,
+  report: (step: string) => void,
+): Promise<void> {
   const { members } = cluster
   const writers = new Writers(members)
   const check = async (step: string): Promise<void> => {
@@ -15,7 +20,7 @@ export async function upgrade(cluster: Cluster, old: string, report: (step: stri
     report(`${step}; all members have the ${writers.acknowledged.length} acknowledged writes`)
   }
   // A member that has just served a snapshot keeps its log for 30 seconds, so one attempt may not be enough.
-  const restartFromSnapshot = async (member: Member, build: string): Promise<void> =>
+  const restartFromSnapshot = async (member: Member, build: Build): Promise<void> =>
     until(`${member.name} needs a snapshot`, async () => {
       await member.stop('SIGTERM')
       await cluster.outrun(members.filter((other) => other !== member))
@@ -31,7 +36,7 @@ export async function upgrade(cluster: Cluster, old: string, report: (step: stri
     await check('the last release runs')
     for (const member of members) {
       if (member === members[0]) {
-        await restartFromSnapshot(member, repository)
+        await restartFromSnapshot(member, current)
         await check(`${member.name} is upgraded, and has installed a snapshot of the last release`)
         continue
       }
@@ -40,11 +45,11 @@ export async function upgrade(cluster: Cluster, old: string, report: (step: stri
         await check(`${member.name} runs the last release, and has installed a snapshot of this source`)
       }
       await member.stop('SIGTERM')
-      await member.start(repository)
+      await member.start(current)
       await check(`${member.name} is upgraded`)
     }
     await Promise.all(members.map(async (member) => member.stop('SIGKILL')))
-    await Promise.all(members.map(async (member) => member.start(repository)))
+    await Promise.all(members.map(async (member) => member.start(current)))
     await check('all members were killed and restarted')
     for (const member of members.slice(0, 1)) {
       await member.stop('SIGTERM')

@@ -7,6 +7,7 @@ import { createSigningKeys } from '../../packages/server/src/certificates/signin
 import { signersName, signingKeyName } from '../../packages/server/src/config/certificate-flags.ts'
 import type { Json } from '../../packages/server/test/conformance/transcript.ts'
 import { EtcdClient } from '../../packages/server/test/fixtures/etcd-client.ts'
+import type { Build } from '../released/builds.ts'
 import { advance, Member, snapshotEntries, until, type Cluster, type Setup } from './member.ts'
 
 type Response = Readonly<Record<string, Json>>
@@ -39,8 +40,8 @@ class Server extends Member {
     ]
   }
 
-  async start(build: string): Promise<void> {
-    const child = await this.run([join(build, 'packages/server/src/main.ts'), 'start', ...this.flags], 'serves clients')
+  async start(build: Build): Promise<void> {
+    const child = await this.run([build.command, 'start', ...this.flags], 'serves clients')
     const client = new EtcdClient(this.port)
     this.client = client
     child.once('exit', () => {

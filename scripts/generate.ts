@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { ownSubjects } from 'synod/internal/lab'
+import { readArtefact, simulate } from 'synod/internal/simulator'
+import { Checklist } from '../verify/checklist.ts'
+
+// Rewrites every committed file that is derived from the source. An argument selects the steps whose name contains it.
+
+function run(command: string, ...args: readonly string[]): void {
+  execFileSync(command, args, { stdio: 'inherit', env: { ...process.env, UPDATE: '1', THOROUGH: '1' } })
+}
+
+/** With `UPDATE=1`, these tests write the files that they otherwise compare with. */
+function recordingTests(): string[] {
+  const search = ['grep', '--untracked', '-lF', '-e', "env['UPDATE']", '-e', '/test-scripts.ts', '--', '*.test.ts']
+  return execFileSync('git', search, { encoding: 'utf8' }).trim().split('\n')
+}
+
+function updateTraceHash(file: string): void {
+  const text = readFileSync(file, 'utf8')
+  const { plan, violation, trace } = readArtefact(text)
+  const entry = ownSubjects.find(({ subject }) => subject.name === plan.protocol)
+  assert.ok(entry !== undefined, `${file} names an unknown protocol`)
+  const outcome = simulate(entry.subject, plan)
+  assert.equal(outcome.violation?.invariant, violation?.invariant, `${file} no longer reproduces its violation`)
+  writeFileSync(file, text.replace(`"trace":"${trace}"`, `"trace":"${outcome.trace.hash}"`))
+}
+
+const steps = new Checklist('generate', process.argv[2])
+await steps.check('api reports and reference pages', () => {
+  run('npm', 'run', '--silent', 'api')
+  run('npm', 'run', '--silent', 'docs:reference')
+})
+await steps.check('recordings of tests', () => run('vitest', 'run', ...recordingTests()))
+await steps.check('trace hash', () => updateTraceHash('packages/web/testdata/two-liars.json'))
+await steps.check('state counts', () => run('npm', 'run', '--silent', 'explore:counts'))
+process.exitCode = steps.finish()

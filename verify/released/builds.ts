@@ -1,0 +1,89 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
+import { build as bundle, type BuildOptions } from 'rolldown'
+import { bundledCommand, refreshCommand } from '../../scripts/build/fresh-bundle.ts'
+
+export interface Release {
+  readonly commit: string
+  /** The features that came later. */
+  readonly lacks: readonly string[]
+}
+
+export const lastRelease: Release = { commit: 'd088bcb2', lacks: [] }
+
+export const releases: readonly Release[] = [
+  { commit: '78bc5fe', lacks: ['pbft', 'leases', 'users', 'backups', 'replicate'] },
+  { commit: '1f14970', lacks: ['collections', 'sqlite', 'replica backups'] },
+  lastRelease,
+]
+
+export interface Build {
+  /** The root of its source tree. */
+  readonly root: string
+  /** Its bundled `synod` command. */
+  readonly command: string
+}
+
+/** The folders of the published packages, by name. */
+export const packages: Readonly<Record<string, string>> = {
+  synod: 'packages/synod',
+  '@synod/client': 'packages/client',
+  '@synod/server': 'packages/server',
+}
+
+const repository = join(import.meta.dirname, '../..')
+const fromSource: BuildOptions = {
+  platform: 'node',
+  tsconfig: false,
+  resolve: { conditionNames: ['@synod/source', 'node', 'import', 'default'] },
+  checks: { pluginTimings: false, ineffectiveDynamicImport: false },
+}
+
+/** Returns why the release cannot be built, or undefined if it can. */
+export function whyUnavailable({ commit }: Release): string | undefined {
+  if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repository }).status === 0) return undefined
+  return `this clone lacks commit ${commit}: run git fetch --unshallow`
+}
+
+export async function currentBuild(): Promise<Build> {
+  await refreshCommand()
+  return { root: repository, command: bundledCommand }
+}
+
+/** Builds a release from git history, with the third-party packages installed here. The build is kept in `.cache`. */
+export async function releasedBuild({ commit }: Release): Promise<Build> {
+  const root = join(repository, '.cache/releases', commit)
+  // The command finds its package.json two folders up.
+  const dir = join(root, 'packages/server/dist/command')
+  const stamp = join(root, 'built-by')
+  const recipe = readFileSync(import.meta.filename, 'utf8')
+  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== recipe) {
+    unpack(commit, root)
+    const input = globSync('packages/server/src/{main,users/password-worker}.ts', { cwd: root })
+    await bundle({ ...fromSource, cwd: root, input, output: { dir } })
+    writeFileSync(stamp, recipe)
+  }
+  return { root, command: join(dir, 'main.js') }
+}
+
+function unpack(commit: string, root: string): void {
+  rmSync(root, { recursive: true, force: true })
+  mkdirSync(root, { recursive: true })
+  const paths = ['package.json', 'packages', 'examples', ':!*.test.ts', ':!*/testdata/*', ':!packages/web']
+  const input = execFileSync('git', ['archive', commit, '--', ...paths], { cwd: repository, maxBuffer: Infinity })
+  execFileSync('tar', ['-xf', '-'], { cwd: root, input })
+  for (const [name, folder] of Object.entries(packages)) {
+    const link = join(root, 'node_modules', name)
+    mkdirSync(dirname(link), { recursive: true })
+    symlinkSync(join('../'.repeat(name.split('/').length), folder), link)
+  }
+}
+
+/** Returns the arguments with which Node.js runs one of our files, so that it imports the build's packages. */
+export function programIn({ root }: Build, program: string): string[] {
+  const copy = join(root, relative(repository, program))
+  // Another process may be reading the copy.
+  if (!existsSync(copy) || !readFileSync(copy).equals(readFileSync(program))) cpSync(program, copy)
+  return ['-C', '@synod/source', copy]
+}
