@@ -1,3 +1,4 @@
+# Runs each job of .ci/run on its own machine.
 name: Test
 
 on:
@@ -8,16 +9,45 @@ on:
 permissions:
   contents: read
 
+concurrency:
+  group: test-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
 jobs:
-  test:
+  list:
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 5
+    outputs:
+      jobs: ${{ steps.list.outputs.jobs }}
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - id: list
+        shell: bash
+        run: .ci/run --list | jq -Rnr '"jobs=\([inputs])"' >>"$GITHUB_OUTPUT"
+
+  run:
+    name: ${{ matrix.job }}
+    needs: list
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        job: ${{ fromJSON(needs.list.outputs.jobs) }}
+    # .ci/run installs Debian's packages. Tests kill processes, whose children need an init process.
+    container:
+      image: node:24-bookworm
+      options: --init --shm-size 1g
+    steps:
+      - uses: actions/checkout@v4
         with:
-          node-version: 24
-          cache: npm
-      - name: Install the clients and shells that the tests use
-        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends etcd-client nghttp2-client zsh fish
-      - run: npm ci && npm test
+          # The released commits are built from the history.
+          fetch-depth: 0
+      - name: Let the container's user own the clone
+        run: chown -R "$(id -u)" . "$HOME"
+      - if: matrix.job == 'clients'
+        uses: actions/setup-go@v5
+        with:
+          go-version-file: packages/server/interop/go/go.mod
+          cache-dependency-path: packages/server/interop/go/go.sum
+      - run: .ci/run ${{ matrix.job }}

@@ -1,0 +1,104 @@
+# shellcheck shell=bash
+# Runs the jobs and parts that .ci/run defines, and adds up their results. Results go to files, because background
+# jobs run in subshells.
+
+results=$(mktemp -d)
+touch "$results"/{counts,summary,failures}
+# While this is set, it is the reason why parts are skipped.
+unable=
+background=()
+
+clean_up() {
+  for pid in $(jobs -pr); do kill -- "-$pid" || true; done
+  rm -rf "$results"
+}
+trap clean_up EXIT
+
+# record NAME TEXT PASSED FAILED SKIPPED
+record() {
+  echo "--- $1: $2" | tee -a "$results/summary"
+  echo "$3 $4 $5" >>"$results/counts"
+}
+
+# part NAME COMMAND... counts as one check, or as many as the command reports in `N passed, N failed, N skipped`.
+part() {
+  local name=$1 output=$results/$1.log began=$SECONDS status=0 passed=0 failed=0 skipped=0 tally elsewhere
+  shift
+  if [[ -n $unable ]]; then
+    record "$name" "skipped, because $unable" 0 0 1
+    return
+  fi
+  echo "--- $name: $*"
+  "$@" 2>&1 | tee "$output" || status=$?
+  tally=$(grep -aE '^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$' "$output" | tail -n 1 || true)
+  if [[ -n $tally ]]; then
+    read -r passed _ failed _ skipped _ <<<"$tally"
+    # The quick and the thorough run each skip the other's tests.
+    elsewhere=$(sed -nE 's/^([0-9]+) skipped tests run in npm .*/\1/p' "$output" | tail -n 1)
+    skipped=$((skipped - ${elsewhere:-0}))
+    # A part fails if it counts a failure or nothing at all, whatever its exit code.
+    if ((status == 0 && (failed > 0 || passed + skipped == 0))); then status=1; fi
+  elif ((status == 0)); then
+    passed=1
+  fi
+  local verdict=ok
+  if ((skipped > 0)); then verdict="skipped $skipped of $((passed + skipped))"; fi
+  if ((status != 0)); then
+    verdict="failed with exit code $status"
+    ((failed > 0)) || failed=1
+    describe_failure "$name" "$output" "$*" >>"$results/failures"
+  fi
+  record "$name" "$((SECONDS - began)) s, $verdict" "$passed" "$failed" "$skipped"
+}
+
+# A log may be cut to its end, so the end repeats each failure: the lines that report it, and the part's last lines.
+describe_failure() {
+  local text
+  text=$(sed $'s/\\x1b\\[[0-9;]*m//g' "$2" | cut -c 1-400)
+  echo "--- failed: $1"
+  grep -aE '^ *(FAIL|×|✗|not ok|[A-Za-z]*Error:|error)' <<<"$text" | sort -u | head -n 20 || true
+  tail -n 12 <<<"$text"
+  if [[ -n $TEST_SEED ]]; then echo "repeat the part: CI=1 TEST_SEED=$TEST_SEED $3"; fi
+}
+
+has_failed() {
+  [[ -s $results/failures ]]
+}
+
+run_jobs() {
+  for job in "$@"; do
+    "job_$job"
+    touch "$results/$job.done"
+  done
+}
+
+# in_background NICENESS JOB... runs the jobs in order, in a process group that `clean_up` can end.
+in_background() {
+  echo "--- in the background, with the output at the end: ${*:2}"
+  set -m
+  (
+    set +m
+    if (($1 > $(nice))); then renice "$1" -p "$BASHPID" >/dev/null; fi
+    run_jobs "${@:2}"
+  ) </dev/null >"$results/background-${#background[@]}" 2>&1 &
+  set +m
+  background+=($!)
+}
+
+wait_for_background() {
+  for i in "${!background[@]}"; do
+    # `finish` reports a job that did not end normally.
+    wait "${background[i]}" || true
+    cat "$results/background-$i"
+  done
+}
+
+# finish JOB... prints the totals, and fails unless these jobs have ended without a failure.
+finish() {
+  for job in "$@"; do
+    [[ -e $results/$job.done ]] || record "$job" 'failed, because the job did not run to its end' 0 1 0
+  done
+  echo "--- all parts: $SECONDS s"
+  cat "$results/summary" "$results/failures"
+  awk '{ p += $1; f += $2; s += $3 } END { printf "%d passed, %d failed, %d skipped\n", p, f, s; exit (f > 0) }' "$results/counts"
+}

@@ -1,0 +1,37 @@
+# Runs the simulated hours that a release needs, with new seeds every night.
+name: Simulate
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  simulate:
+    name: ${{ matrix.subject }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { subject: raft, hours: 60 }
+          - { subject: multi-paxos, hours: 30 }
+          - { subject: pbft, hours: 9 }
+          - { subject: server, hours: 3 }
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npx synod simulate ${{ matrix.subject }} --hours ${{ matrix.hours }} --seed ${{ github.run_number }}00000
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: replay-${{ matrix.subject }}
+          path: synod-*.json
