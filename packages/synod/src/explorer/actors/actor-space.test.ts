@@ -76,6 +76,17 @@ describe('a duplicate delivery', () => {
     },
   )
 
+  test('happens at the receiver', () => {
+    const space = talking('b', ['hello'], { bounds: { duplicates: 1 } })
+    const actors: unknown[] = []
+    space.starts((state) =>
+      space.successors(state.slice(), (_, event) => {
+        if (space.eventText(event).includes('receives')) actors.push(space.actor(event))
+      }),
+    )
+    expect(actors).toEqual(['b', 'b'])
+  })
+
   test('is otherwise reported as excluded', () => {
     const space = talking('b', ['hello'], { properties: heardOnce })
     expect(broken(search(space))).toBe(undefined)

@@ -192,7 +192,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   actor(event: number): NodeId | undefined {
     const { transitions, system } = this
     if ((event & 3) === 1) return undefined
-    const slot = (event & 3) === 0 ? transitions.envelopes.to(event >>> 2) : transitions.localEvent(event >>> 2).slot
+    const slot = (event & 3) !== 2 ? transitions.envelopes.to(event >>> 2) : transitions.localEvent(event >>> 2).slot
     return system.nodes[slot]
   }
 
