@@ -11,7 +11,7 @@ import { printError, printJson, printLine } from '../cli/output.ts'
 import { exitCodes, UsageError } from '../config/exit.ts'
 import { signersIn } from '../config/signers.ts'
 import { verdictOn } from './verdict.ts'
-import type { Journal, Keys, Liar, Verdict } from './verdict.ts'
+import type { Journal, Keys, FaultyMember, Verdict } from './verdict.ts'
 
 export interface AuditOptions {
   readonly signersFile?: string
@@ -42,7 +42,7 @@ export async function audit(directories: readonly string[], options: AuditOption
   for (const { directory } of journals.filter(({ isDamaged }) => isDamaged))
     printError(`Other members may also be faulty: the journal of ${directory} has records that cannot be read`)
   if (options.json === true) printJson({ liars: liars.map(described) })
-  else printLiars(liars)
+  else printFaultyMembers(liars)
   return liars.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
@@ -76,12 +76,12 @@ function gapIn({ withKey, withoutKey }: Verdict, signersFile: string): string | 
   return `${signersFile} has no key for member ${withoutKey.join(', ')}: use the newest member's --signers-file`
 }
 
-function printLiars(liars: readonly Liar[]): void {
+function printFaultyMembers(liars: readonly FaultyMember[]): void {
   if (liars.length === 0) return printLine('No member contradicts itself in these journals.')
   for (const { name, first, second } of liars) printLine(`${name} has signed both:\n  ${first}\n  ${second}`)
 }
 
-function described({ name, signer, first, second, signatures }: Liar): Readonly<Record<string, unknown>> {
+function described({ name, signer, first, second, signatures }: FaultyMember): Readonly<Record<string, unknown>> {
   const [one, other] = signatures.map((signature) => Buffer.from(signature).toString('base64'))
   return {
     member: name,

@@ -23,12 +23,12 @@ export interface Keys {
   readonly verify: Verify
 }
 
-export interface Liar extends Contradiction {
+export interface FaultyMember extends Contradiction {
   readonly name: string
 }
 
 export interface Verdict {
-  readonly liars: readonly Liar[]
+  readonly liars: readonly FaultyMember[]
   /** The members whose votes verify under one of the keys. `withoutKey` has the other members that voted. */
   readonly withKey: readonly NodeId[]
   readonly withoutKey: readonly NodeId[]
@@ -42,7 +42,7 @@ export function verdictOn(journals: readonly Journal[], cluster: string, keys: K
     return audit
   }
   const all = journals.flatMap(({ records }) => records)
-  const liars = keys.names.toSorted().flatMap((name): Liar[] => {
+  const liars = keys.names.toSorted().flatMap((name): FaultyMember[] => {
     const [found] = auditOf(all, (_, statement, signature) => keys.verify(name, statement, signature)).contradictions
     return found === undefined ? [] : [{ ...found, name }]
   })

@@ -278,8 +278,8 @@ export class World<Simulated extends SimulatedNode> {
    * Runs an event on a node. It is queued while the machine is slow or paused, and dropped if incarnation `life` has
    * ended.
    */
-  enter(node: VirtualNode<Simulated>, life: number, kind: number, detail: number, errand: () => void): void {
-    this.deliver(new LocalEvent(this, node, life, kind, detail, errand))
+  enter(node: VirtualNode<Simulated>, life: number, kind: number, detail: number, action: () => void): void {
+    this.deliver(new LocalEvent(this, node, life, kind, detail, action))
   }
 
   deliver(visit: NodeEvent<Simulated>): void {

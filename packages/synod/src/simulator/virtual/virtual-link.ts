@@ -47,7 +47,7 @@ export class VirtualLink {
   private readonly times: RandomState
   private readonly fates: RandomState
   private readonly impairments = new Set<LinkImpairment>()
-  private trouble: LinkImpairment = healthy
+  private impairment: LinkImpairment = healthy
   /** When the last frame arrives on each connection. */
   private readonly lastArrivals: Record<Channel, Milliseconds> = { urgent: 0, bulk: 0, snapshot: 0 }
   /** Fates that the plan fixes for individual frames, by frame number. */
@@ -62,38 +62,38 @@ export class VirtualLink {
   }
 
   get isCut(): boolean {
-    return this.trouble.cut === true
+    return this.impairment.cut === true
   }
 
   get isImpaired(): boolean {
     return this.impairments.size > 0
   }
 
-  impair(trouble: LinkImpairment): void {
-    this.impairments.add(trouble)
-    this.trouble = combined(this.impairments)
+  impair(impairment: LinkImpairment): void {
+    this.impairments.add(impairment)
+    this.impairment = combined(this.impairments)
   }
 
-  restore(trouble: LinkImpairment): void {
-    this.impairments.delete(trouble)
-    this.trouble = combined(this.impairments)
+  restore(impairment: LinkImpairment): void {
+    this.impairments.delete(impairment)
+    this.impairment = combined(this.impairments)
   }
 
   /** Draws one latency. Handshakes use it too, although they do not count as frames. */
   latency(): Milliseconds {
-    return draw(this.times, this.trouble.latency ?? this.usual)
+    return draw(this.times, this.impairment.latency ?? this.usual)
   }
 
   /** Sends a frame at `now`, and tells the receiving end about each copy that will arrive. */
   send(now: Milliseconds, frame: Uint8Array, channel: Channel = 'urgent'): void {
     const number = this.sent++
-    const { trouble, end } = this
+    const { impairment, end } = this
     // Drawn even for a lost frame, so that one frame's fate does not change the random numbers of the next.
     const time = this.latency()
     const fate = (this.planned.size > 0 ? this.planned.get(number) : undefined) ?? this.fate()
-    if (trouble.cut === true) return end.faultOccurred('partition')
+    if (impairment.cut === true) return end.faultOccurred('partition')
     if (fate === 'lost') return end.faultOccurred('loss', fate)
-    if (trouble.latency !== undefined) end.faultOccurred('latency')
+    if (impairment.latency !== undefined) end.faultOccurred('latency')
     if (fate === 'damaged') {
       end.faultOccurred('corruption', fate)
       frame = damaged(frame, number)
@@ -112,8 +112,8 @@ export class VirtualLink {
   }
 
   private fate(): Deviation['fate'] | undefined {
-    if (this.trouble === healthy) return undefined
-    const { loss = 0, duplication = 0, corruption = 0 } = this.trouble
+    if (this.impairment === healthy) return undefined
+    const { loss = 0, duplication = 0, corruption = 0 } = this.impairment
     if (loss + duplication + corruption === 0) return undefined
     const drawn = random(this.fates)
     if (drawn < loss) return 'lost'
@@ -123,7 +123,7 @@ export class VirtualLink {
 
   /** Frames arrive in order, as on a TCP connection, unless the link has a reordering fault. */
   private arrival(at: Milliseconds, channel: Channel): Milliseconds {
-    if (this.trouble.reordering === true) {
+    if (this.impairment.reordering === true) {
       if (at < this.lastArrivals[channel]) this.end.faultOccurred('reordering')
       return at
     }
@@ -132,27 +132,27 @@ export class VirtualLink {
   }
 
   /** @deprecated Use `impair`. */
-  impose(trouble: LinkImpairment): void {
-    this.impair(trouble)
+  impose(impairment: LinkImpairment): void {
+    this.impair(impairment)
   }
 
   /** @deprecated Use `restore`. */
-  lift(trouble: LinkImpairment): void {
-    this.restore(trouble)
+  lift(impairment: LinkImpairment): void {
+    this.restore(impairment)
   }
 }
 
 function combined(impairments: ReadonlySet<LinkImpairment>): LinkImpairment {
   if (impairments.size === 0) return healthy
   let all: LinkImpairment = healthy
-  for (const trouble of impairments) {
-    const latency = trouble.latency ?? all.latency
+  for (const impairment of impairments) {
+    const latency = impairment.latency ?? all.latency
     all = {
-      cut: trouble.cut === true || all.cut === true,
-      reordering: trouble.reordering === true || all.reordering === true,
-      loss: Math.max(trouble.loss ?? 0, all.loss ?? 0),
-      duplication: Math.max(trouble.duplication ?? 0, all.duplication ?? 0),
-      corruption: Math.max(trouble.corruption ?? 0, all.corruption ?? 0),
+      cut: impairment.cut === true || all.cut === true,
+      reordering: impairment.reordering === true || all.reordering === true,
+      loss: Math.max(impairment.loss ?? 0, all.loss ?? 0),
+      duplication: Math.max(impairment.duplication ?? 0, all.duplication ?? 0),
+      corruption: Math.max(impairment.corruption ?? 0, all.corruption ?? 0),
       ...(latency === undefined ? {} : { latency }),
     }
   }
