@@ -11,6 +11,13 @@ test.each([{ a: 1 }, { b: 1, c: 1 }])('leadership settles with the priorities %o
   expect(simulate(raftSubject, plan).violation).toBeUndefined()
 })
 
+test('an election is allowed if messages can take a whole election timeout', () => {
+  const quiet = drawPlan(raftSubject, 1, { nodes: 2, duration: 60_000, without: 'all' })
+  const latency = { kind: 'stragglers', min: 1, max: 5, straggle: 2000 } as const
+  const plan = { ...quiet, latency, operations: [], settings: { member: {}, leaderPriorities: { a: 1, b: 1 } } }
+  expect(simulate(raftSubject, plan).violation).toBeUndefined()
+})
+
 test('some plans have priorities, and others have none', () => {
   const plans = Array.from({ length: 20 }, (_, seed) => drawPlan(raftSubject, seed, { duration: 1000 }))
   const kinds = plans.map(({ settings }) => typeof (settings as StoreSettings).leaderPriorities)

@@ -1,6 +1,7 @@
 import { isJoint, type Index, type Milliseconds, type NodeId } from '../../core/index.ts'
 import type { Member } from '../../member/index.ts'
-import { roundTripWithProgress, type Plan, type RunContext, type SimulatedNode } from '../../simulator/index.ts'
+import { roundTripWithProgress } from '../../simulator/index.ts'
+import type { Duration, Plan, RunContext, SimulatedNode } from '../../simulator/index.ts'
 import { isFaultless } from './tolerance-check.ts'
 
 type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'health' | 'leadership'>
@@ -14,6 +15,12 @@ const checksPerTimeout = 2
 /** The election timeouts within which the effects of a fault end, and for which an operator's choice lasts. */
 const timeouts = { recovery: 12, choice: 300 }
 
+/** A time that draws practically never exceed. */
+function longest(duration: Duration): Milliseconds {
+  if (duration.kind === 'exponential') return duration.min + 10 * duration.mean
+  return duration.max + (duration.kind === 'stragglers' ? duration.straggle : 0)
+}
+
 /**
  * Checks that leadership settles. While no voter has a fault or a backlog, it may move only to a higher priority, and
  * must reach the highest once that voter's probation is over.
@@ -22,6 +29,8 @@ export class PlacementCheck<Simulated extends Checked> {
   private readonly stage: RunContext<Simulated>
   private readonly cluster: Cluster
   private readonly transfers: readonly Milliseconds[]
+  /** The longest delay of a message and a sync, without faults or bottlenecks. */
+  private readonly jitter: Milliseconds
   private leader: NodeId | undefined
   private committed: Index = 0
   /** The voters with their incarnations, and for how many election timeouts they have been undisturbed. */
@@ -31,6 +40,7 @@ export class PlacementCheck<Simulated extends Checked> {
   constructor(stage: RunContext<Simulated>, plan: Plan, cluster: Cluster) {
     this.stage = stage
     this.cluster = cluster
+    this.jitter = longest(plan.latency) + longest(plan.syncTime)
     this.transfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => at)
   }
 
@@ -59,6 +69,9 @@ export class PlacementCheck<Simulated extends Checked> {
     return membership.voters.every((id) => {
       const { member } = world.node(id)
       if (member === undefined || !isFaultless(world, id, membership.voters)) return false
+      // Such delays cause ordinary elections. An entry may take several steps to apply.
+      const delay = this.jitter + world.bottlenecks.syncTime(id) + 4 * world.bottlenecks.applyTime(id)
+      if (delay > electionTimeout / 3) return false
       const isWilling = member.health.condition === 'healthy' && !member.leadership.candidacy.declines
       return isWilling && member.applied >= this.committed
     })
