@@ -48,7 +48,7 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
   readonly snapshotEntries?: number
   /**
    * Minimum time that members wait without hearing from the leader before they elect a new one, in milliseconds.
-   * Default: 1,000. Choose at least ten times the round-trip time between members.
+   * Default: 1,000, which covers round trips of up to 300 ms between members.
    */
   readonly electionTimeout?: number
   /**

@@ -4,7 +4,7 @@ import { checkElectionTimeouts, type Milliseconds } from '../../core/index.ts'
 export interface RaftOptions {
   /**
    * Minimum election timeout, in milliseconds (§5.2). A follower that hears from no leader starts an election after a
-   * random time between this and the maximum. Use at least ten times the sum of the message delay and the disk sync
+   * random time between this and the maximum. Use at least three times the sum of the round trip and the disk sync
    * time, or healthy leaders will be deposed. A much higher value only slows failover. Default: 1,000.
    */
   readonly electionTimeoutMin: Milliseconds
