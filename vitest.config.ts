@@ -63,7 +63,9 @@ function findChromium(): string | undefined {
 
 /** What holds for all tests. */
 const common: InlineConfig = {
-  pool: 'threads',
+  // Each start of a member or a command forks the process, which takes longer the more memory it has, and stalls all of
+  // its threads. A mutant runs in a thread, so that its runner can count the CPU time.
+  pool: hasMutant ? 'threads' : 'forks',
   isolate: false,
   sequence: { shuffle: { tests: true }, seed },
   tags: [{ name: 'slow' }],

@@ -57,7 +57,8 @@ export function readSurface(folders: readonly string[]): EntryPoint[] {
   const entries = folders.flatMap(entryPointsOf)
   const pathOf = ({ folder, file }: (typeof entries)[number]): string => join(folder, 'dist/api', `${file}.d.ts`)
   const config = join(import.meta.dirname, 'virtual.tsconfig.json')
-  const text = JSON.stringify({ compilerOptions: { module: 'nodenext', types: [] }, files: entries.map(pathOf) })
+  const compilerOptions = { module: 'nodenext', lib: ['es5'], types: [] }
+  const text = JSON.stringify({ compilerOptions, files: entries.map(pathOf) })
   const api = new API({ fs: { readFile: (path) => (path === config ? text : undefined) } })
   try {
     const project = api.updateSnapshot({ openProjects: [config] }).getProject(config)

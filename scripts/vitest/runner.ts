@@ -30,6 +30,7 @@ export default class QuickOrSlow extends TestRunner {
   override importFile(path: string, source: 'collect' | 'setup'): unknown {
     const name = relative(this.config.root, path)
     if (!inject('unloadable').some((glob) => matchesGlob(name, glob))) return super.importFile(path, source)
+    // oxlint-disable-next-line vitest/no-disabled-tests -- it stands for the tests that cannot be loaded
     return test.skip('the tests of this file', () => undefined)
   }
 

@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto'
 import { relative } from 'node:path'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
-/** Packages whose tests start processes and wait for them. */
-const waiting = /^(?:packages\/server|examples)\//
+/** These tests start members or processes, and wait for them. */
+const waiting = /^(?:packages\/(?:server|client|synod\/\w+\/(?:replicate|runtime|sqlite))|examples|verify\/manual)\//
 
 /**
  * Orders files by the seed, but starts those first that wait most: other files compute meanwhile, and the longest one
- * does not run alone at the end.
+ * does not run alone at the end. A worker also forks faster before simulations have filled its memory.
  */
 export class WaitingFirst extends BaseSequencer {
   override sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -72,24 +72,17 @@ describe('help', () => {
     expect(await program.ended()).toMatchObject({ code: 0, stderr: '' })
   })
 
-  test('every command has an example', async () => {
-    for (const command of await allCommands()) {
-      const { code, stdout } = await runHere([...command.split(' '), '--help'])
+  test('every command has an example, and no page is wider than a terminal', async () => {
+    for (const command of [...groups, ...(await allCommands())]) {
+      const { code, stdout } = await runHere([...words(command), '--help'])
       expect(code, command).toBe(0)
-      expect(stdout, command).toMatch(/Examples?:\n {2}.*synod/)
+      if (!groups.includes(command)) expect(stdout, command).toMatch(/Examples?:\n {2}.*synod/)
+      expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([])
     }
   })
 
   test('the page of get names the exit code for a key that does not exist', async () => {
     expect((await runHere(['get', '--help'])).stdout).toContain('Exits with 4 if the key does not exist')
-  })
-
-  test('no page is wider than a terminal', async () => {
-    const commands = await allCommands()
-    for (const command of [...groups, ...commands]) {
-      const { stdout } = await runHere([...words(command), '--help'])
-      expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([])
-    }
   })
 })
 

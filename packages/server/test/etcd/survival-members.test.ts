@@ -1,5 +1,6 @@
-import { randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { testSeed } from '../../../../scripts/seed.ts'
 import { extremeRequests, extremeTransactions, nested } from '../fixtures/hostile-requests.ts'
 import { RealCluster } from '../fixtures/real-cluster.ts'
 import { methods } from '../fixtures/reference.ts'
@@ -63,7 +64,7 @@ test('every enum in a transaction, and transactions 200 and 20,000 deep', async 
 test('random bytes in place of each request', async () => {
   for (const { path } of methods) {
     for (const length of [1, 7, 60, 2000]) {
-      const bytes = randomBytes(length)
+      const bytes = createHash('shake128', { outputLength: length }).update(`${testSeed()} ${path} ${length}`).digest()
       expect(defined, `${path} ${bytes.toString('hex')}`).toContain(await codeOf(path, bytes))
     }
   }
