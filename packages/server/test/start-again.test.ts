@@ -23,7 +23,8 @@ describe('members with data', () => {
   test('find each other at new addresses, publish them, and never serve an empty store meanwhile', async () => {
     const cluster = await startedCluster()
     const { members } = cluster
-    await cluster.ask(1, 'KV/Put', { key, value })
+    // On a busy machine, an election can interrupt the write.
+    await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key, value })))
     const ids = members.map(({ id }) => id)
     await Promise.all(members.map(async (member) => member.stop()))
     for (const member of members) await member.plan()

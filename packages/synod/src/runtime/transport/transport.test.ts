@@ -82,7 +82,7 @@ test('parts may be reused as soon as send returns, even if the kernel has not ta
   const frames = new FrameReader()
   const seen: number[] = []
   peer.channels.bulk?.on('data', (bytes: Uint8Array) => {
-    frames.push(bytes, (one) => seen.push(one.every((byte) => byte === one[0]) ? (one[0] ?? -1) : -1))
+    frames.push(bytes, (one) => seen.push(Buffer.alloc(one.length, one[0]).equals(one) ? (one[0] ?? -1) : -1))
   })
   peer.channels.bulk?.pause()
   const expected = Array.from({ length: 60 }, (_, i) => i + 1)
