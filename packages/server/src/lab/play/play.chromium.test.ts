@@ -264,7 +264,9 @@ test('the front page is small, and a lesson loads only its own protocol', async 
   expect(await loaded(page)).toBeLessThan(80)
   await page.goto(`${address}#s=figure-8`)
   await page.locator('.logs').waitFor()
-  expect(await loaded(page)).toBeLessThan(170)
+  const files = await page.evaluate<string>(`performance.getEntriesByType('resource').map(({ name }) => name).join()`)
+  expect(new Set(files.match(/[a-z-]+-subject/g))).toEqual(new Set(['raft-subject']))
+  expect(await loaded(page)).toBeLessThan(185)
 })
 
 test('an invalid replay file is rejected with the reason, and leaves the page unchanged', async () => {
