@@ -2,7 +2,7 @@ import { inspect } from 'node:util'
 import { counted } from 'synod/internal/simulator'
 import { runSeed } from './run.ts'
 import type { Run, Setup } from './run.ts'
-import { scenarioHost } from './simulated-world.ts'
+import { scenarioHost } from './os/speeds.ts'
 import type { TimelineEntry } from './simulated-world.ts'
 
 /** Limits the work of shrinking to some seconds. It counts callbacks, so that the result is the same on every machine. */

@@ -19,7 +19,8 @@ export const simulatedEngines: readonly EngineName[] = engineNames.filter((name)
 /** The beginning of a new leader's line in the timeline. */
 export const elected = 'became the leader'
 
-export const electionTimeout = 1000
+/** The line of a member that has caught up from a peer's snapshot. */
+export const installed = 'installed a snapshot'
 
 /** As in `synod start`. */
 const graceMs = 5000
@@ -32,14 +33,26 @@ export function memberNames(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `m${i + 1}`)
 }
 
-export function memberConfigs(count: number, engine: EngineName): ServerConfig[] {
-  const names = memberNames(count)
-  return names.map((name) => memberConfig(name, names, engine))
+/** Small files and frequent snapshots let a short run reach more of the code. Fewer heartbeats make it faster. */
+const testTuning: Partial<ServerConfig> = {
+  heartbeatInterval: 200,
+  quotaBytes: 256 * 1024 * 1024,
+  snapshotEntries: 500,
+  journalSegmentBytes: 64 * 1024,
 }
 
-/** Small files and frequent snapshots let a short run reach more of the code. Fewer heartbeats make it faster. */
+/** `tuning` overrides the server's defaults. */
+export function memberConfigs(
+  count: number,
+  engine: EngineName,
+  tuning: Partial<ServerConfig> = testTuning,
+): ServerConfig[] {
+  const names = memberNames(count)
+  return names.map((name) => Object.assign(memberConfig(name, names, engine), tuning))
+}
+
 function memberConfig(name: string, names: readonly string[], engine: EngineName): ServerConfig {
-  const config = resolveConfig({
+  return resolveConfig({
     name,
     // No real directory can have this path.
     dataDir: `${devNull}/${name}`,
@@ -52,17 +65,16 @@ function memberConfig(name: string, names: readonly string[], engine: EngineName
     initialClusterState: 'new',
     insecurePeers: true,
     engine,
-    heartbeatInterval: 200,
+    heartbeatInterval: 100,
+    electionTimeout: 1000,
     console: 'off',
-    electionTimeout,
-    quotaBackendBytes: 256 * 1024 * 1024,
-    snapshotCount: 500,
+    quotaBackendBytes: 2 ** 31,
+    snapshotCount: 100_000,
     maxRequestBytes: 1536 * 1024,
     bcryptCost: 4,
     logLevel: 'info',
     logFormat: 'text',
   })
-  return { ...config, journalSegmentBytes: 64 * 1024 }
 }
 
 /** Runs the real server, as `synod start` does. */
@@ -127,6 +139,7 @@ export class MemberProgram implements Program {
     return {
       debug: () => undefined,
       info: (message, fields: Partial<Record<'leader' | 'term' | 'primary' | 'view', unknown>> = {}) => {
+        if (message === installed) this.note(message)
         if (/^lost (leader|primary) /.test(message)) this.followed = { process, leader: undefined }
         if (!/^(elected leader|(new )?primary) /.test(message)) return
         this.followed = { process, leader: fields.leader ?? fields.primary }

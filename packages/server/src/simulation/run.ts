@@ -2,7 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Bottleneck } from 'synod/internal/simulator'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { FaultType } from './faults.ts'
-import { scenarioHost, SimulatedWorld } from './simulated-world.ts'
+import { scenarioHost } from './os/speeds.ts'
+import type { SpeedOptions } from './os/speeds.ts'
+import { SimulatedWorld } from './simulated-world.ts'
 import type { TimelineEntry } from './simulated-world.ts'
 
 /** What all seeds of a test have in common. */
@@ -10,6 +12,7 @@ export interface Setup {
   readonly configs: readonly ServerConfig[]
   readonly faults: readonly FaultType[]
   readonly bottlenecks?: readonly Bottleneck[]
+  readonly speeds?: SpeedOptions
   readonly timeLimit: number
   /** Runs before the first fault. */
   readonly prepare?: (world: SimulatedWorld) => Promise<void>
@@ -29,16 +32,21 @@ export interface Run {
   readonly callbacks: number
 }
 
+const startupMs = 120_000
+
 /** Runs one seed, with only the given random faults if there is a list. Node.js must already be intercepted. */
 export async function runSeed(setup: Setup, seed: number, only?: readonly number[]): Promise<Run> {
   const { configs, faults, timeLimit, scenario } = setup
-  const world = new SimulatedWorld(seed, configs, setup.bottlenecks)
+  const world = new SimulatedWorld(seed, configs, setup.bottlenecks, setup.speeds)
   const { loop, machines } = world.site
   const overdue = `the scenario did not finish within ${timeLimit} ms of simulated time: it hangs, or needs a higher timeLimit`
   void world.process(scenarioHost, async () => {
+    const slow = `the members elected no leader within ${startupMs} ms of simulated time: their links or disks are too slow`
+    const startup = setTimeout(() => loop.fail(new Error(slow)), startupMs)
     await world.followedBy(configs.length)
-    // The members publish their metadata after the first election.
-    if (configs.length > 0) await sleep(200)
+    clearTimeout(startup)
+    // The members publish their metadata after the first election, in fewer round trips and syncs than it took.
+    if (configs.length > 0) await sleep(Math.max(200, loop.now))
     loop.schedule.after(timeLimit, () => loop.fail(new Error(overdue)))
     await setup.prepare?.(world)
     if (faults.length > 0) world.startFaults(faults, only)

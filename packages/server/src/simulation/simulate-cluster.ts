@@ -9,12 +9,14 @@ import type { FaultType } from './faults.ts'
 import { memberConfigs, simulatedEngines } from './member-program.ts'
 import { intercept } from './node/interception.ts'
 import { running } from './os/process.ts'
+import { speedRules } from './os/speeds.ts'
+import type { SpeedOptions } from './os/speeds.ts'
 import { runSeed } from './run.ts'
 import type { Setup } from './run.ts'
 import type { World } from './world.ts'
 
 /** Options for `simulateCluster`. */
-export interface SimulateClusterOptions {
+export interface SimulateClusterOptions extends SpeedOptions {
   /** The number of members. Use 0 if the scenario runs only `replicate()`. Default: 3. */
   readonly members?: number
   /** The members' consensus engine: `raft` or `multi-paxos`. PBFT needs TLS, which is not simulated. Default: `raft`. */
@@ -99,6 +101,7 @@ const rules: Rules<SimulateClusterOptions> = {
   },
   faults: { ...anArray, expected: 'an array of fault types' },
   timeLimit: anIntegerFrom(1),
+  ...speedRules,
 }
 
 /** Throws a `TypeError` that says what to change. */
@@ -110,5 +113,5 @@ function setupOf(options: SimulateClusterOptions, scenario: Setup['scenario']): 
   if (options.onlyFaults !== undefined && options.seed === undefined)
     throw new TypeError('onlyFaults needs the seed that the faults belong to')
   for (const type of faults) checkFaultType(type)
-  return { configs: memberConfigs(members, engine), faults, timeLimit, scenario }
+  return { configs: memberConfigs(members, engine), faults, speeds: options, timeLimit, scenario }
 }

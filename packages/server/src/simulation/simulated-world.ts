@@ -17,11 +17,10 @@ import type { Program, Site } from './os/machine.ts'
 import { Network, retransmissionMs } from './os/network.ts'
 import { running } from './os/process.ts'
 import type { Process } from './os/process.ts'
+import { scenarioHost, Speeds } from './os/speeds.ts'
+import type { SpeedOptions } from './os/speeds.ts'
 import { planFaults } from './random-faults.ts'
 import type { InjectOptions, World } from './world.ts'
-
-/** The machine on which the scenario itself runs. Random faults spare it. */
-export const scenarioHost = 'test'
 
 export interface TimelineEntry {
   /** Milliseconds of world time. */
@@ -53,15 +52,21 @@ export class SimulatedWorld implements World {
   private readonly endings = new Set<() => void>()
   private isHealed = false
 
-  constructor(seed: number, configs: readonly ServerConfig[], planned: readonly Bottleneck[] = []) {
+  constructor(
+    seed: number,
+    configs: readonly ServerConfig[],
+    planned: readonly Bottleneck[] = [],
+    options: SpeedOptions = {},
+  ) {
     const loop = new EventLoop()
     const draws = new Draws(seed)
     this.seed = seed
     this.members = configs.map(({ name }) => name)
     this.endpoints = this.members.map(clientUrlOf)
     const bottlenecks = new VirtualBottlenecks(planned, draws)
-    const network = new Network(loop.schedule, draws.for('network'), bottlenecks)
-    this.site = { loop, draws, bottlenecks, network, machines: new Map() }
+    const speeds = new Speeds(options, planned)
+    const network = new Network(loop.schedule, draws.for('network'), speeds)
+    this.site = { loop, draws, bottlenecks, speeds, network, machines: new Map() }
     for (const one of planned) this.note('bottleneck', bottleneckText(one))
     for (const config of configs) {
       const program = new MemberProgram(config, (text) => this.note(config.name, text))
@@ -71,7 +76,13 @@ export class SimulatedWorld implements World {
   }
 
   private addMachine(name: string, program: Program): void {
-    this.site.machines.set(name, new Machine(this.site, name, program))
+    const { machines, network } = this.site
+    // An invalid speed must throw here. In `net.connect`, it would look like a network error.
+    for (const other of machines.keys()) {
+      network.link(other, name)
+      network.link(name, other)
+    }
+    machines.set(name, new Machine(this.site, name, program))
   }
 
   connect(options?: ConnectOptions): Client {

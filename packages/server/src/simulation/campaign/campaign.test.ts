@@ -1,8 +1,10 @@
+import { present } from 'synod/internal/core'
 import { describe, expect, test } from 'vitest'
 import { thorough } from '../../../../../scripts/thorough.ts'
 import { run, runHere } from '../../../test/fixtures/processes.ts'
 import { intercept } from '../node/interception.ts'
 import { runSeed } from '../run.ts'
+import { planOf } from './plan.ts'
 import type { Outage } from './plan.ts'
 import { campaignSetup } from './scenario.ts'
 
@@ -31,6 +33,24 @@ thorough('all guarantees hold while a follower reads slowly', async () => expect
 thorough('all guarantees hold with users, after the leader has crashed', async () =>
   expectNoViolation('crash', 'leader', true),
 )
+
+thorough('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
+  const slowest = Array.from({ length: 1000 }, (_, seed) => ({ seed, plan: planOf(seed) })).find(
+    ({ plan }) =>
+      plan.engine === 'raft' &&
+      plan.largeValueBytes !== undefined &&
+      plan.members === 3 &&
+      plan.bottlenecks.filter((one) => one.type === 'link' && one.roundTrip === 300 && one.megabits === 10).length ===
+        3,
+  )
+  const { seed, plan } = present(slowest, 'some seed draws the slowest links')
+  const counts = new Map<string, number>()
+  const restore = intercept()
+  const { failure } = await runSeed(campaignSetup(plan, counts), seed).finally(restore)
+  expect(failure).toBeUndefined()
+  expect(counts.get('bursts that crossed each link once')).toBe(1)
+  expect(counts.get('calls that had to succeed')).toBeGreaterThan(50)
+})
 
 describe('synod simulate server', () => {
   thorough('prints the timeline of one seed, and what it has checked', async () => {

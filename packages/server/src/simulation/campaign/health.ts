@@ -1,28 +1,15 @@
-import { roundTripWithProgress } from 'synod/internal/simulator'
 import { faultKinds } from '../faults.ts'
-import { electionTimeout } from '../member-program.ts'
 import type { FaultRecord, SimulatedWorld } from '../simulated-world.ts'
 
 /** After a fault begins or ends, members and clients get this long to detect it and fail over, in milliseconds. */
 export const settleMs = 12_000
 
-const roundTripMax = roundTripWithProgress(electionTimeout)
-
 /** Tells from the faults so far what the cluster owes its clients. All times are world times in milliseconds. */
 export class Health {
   private readonly world: SimulatedWorld
-  /** Until this time, some link is too slow to demand progress. */
-  private slowLinksUntil: number
 
   constructor(world: SimulatedWorld) {
     this.world = world
-    this.slowLinksUntil = world.site.bottlenecks.longestRoundTrip > roundTripMax ? Infinity : -Infinity
-  }
-
-  speedUpSlowLinks(): void {
-    const { bottlenecks, loop } = this.world.site
-    bottlenecks.limitRoundTrips(roundTripMax)
-    this.slowLinksUntil = Math.min(this.slowLinksUntil, loop.now)
   }
 
   /** Clock drift stays within what Synod tolerates, so it excuses nothing. */
@@ -43,7 +30,7 @@ export class Health {
     const { members } = this.world
     const faults = this.faultsSince(since)
     const hit = new Set(faults.map(({ target }) => target.name))
-    if (hit.has(client) || since < this.slowLinksUntil) return false
+    if (hit.has(client)) return false
     // A slow leader keeps its leadership. It cannot tell whether the others are fast enough to elect a successor.
     if (this.slowMembers(since).some((name) => this.world.hasLed(name, since))) return false
     // A fault on a link to another process does not concern this client.

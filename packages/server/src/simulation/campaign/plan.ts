@@ -1,4 +1,5 @@
 import type { EngineName } from 'synod/internal/assembly/names'
+import type { RandomState } from 'synod/internal/core'
 import { chance, drawBottlenecks, Draws, pick } from 'synod/internal/simulator'
 import type { Bottleneck } from 'synod/internal/simulator'
 import type { FaultType } from '../faults.ts'
@@ -21,6 +22,8 @@ export interface Plan {
   readonly randomFaultsMs: number
   readonly outage: Outage
   readonly bottlenecks: readonly Bottleneck[]
+  /** If set, there are bursts of values of this size. */
+  readonly largeValueBytes?: number | undefined
 }
 
 /** The two faults that are hardest to detect appear twice. */
@@ -44,13 +47,30 @@ const outageTypes: readonly FaultType[] = [
 /** Milliseconds per revision. Every member must keep up with the clients in the long run. */
 const applyMax = 16
 
+/** Links at the supported limits, which uniform draws rarely reach. */
+function distantLinks(random: RandomState, names: readonly string[]): Bottleneck[] {
+  return names.flatMap((name, i) =>
+    names.slice(0, i).map((peer) => ({
+      type: 'link',
+      between: [peer, name],
+      roundTrip: pick(random, [1, 60, 220, 300, 300, 300]),
+      megabits: pick(random, [10, 10, 100]),
+    })),
+  )
+}
+
 export function planOf(seed: number): Plan {
   const draws = new Draws(seed)
   const random = draws.for('campaign')
   const members = chance(random, 0.1) ? 5 : 3
+  const names = memberNames(members)
+  const drawn = drawBottlenecks(draws, names, { limits: { apply: applyMax } })
+  const links = draws.for('campaign: links')
+  const isDistant = chance(links, 0.25)
   return {
     members,
-    bottlenecks: drawBottlenecks(draws, memberNames(members), { limits: { apply: applyMax } }),
+    bottlenecks: isDistant ? [...drawn.filter(({ type }) => type !== 'link'), ...distantLinks(links, names)] : drawn,
+    largeValueBytes: chance(links, isDistant ? 0.6 : 0.2) ? pick(links, [20_000, 100_000, 1_000_000]) : undefined,
     engine: pick(random, simulatedEngines),
     hasUsers: chance(random, 0.5),
     randomFaultsMs: 40_000,

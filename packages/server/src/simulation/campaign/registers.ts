@@ -1,8 +1,9 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client, Condition, Written } from '@synod/client'
 import { Rejected } from '@synod/client'
 import { check, Recorder, register, verdictText } from 'synod/internal/history'
 import type { RegisterOperation, RegisterResult } from 'synod/internal/history'
-import { scenarioHost } from '../simulated-world.ts'
+import { scenarioHost } from '../os/speeds.ts'
 import { isFailure, root, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
@@ -91,8 +92,12 @@ export async function writeBulk(trial: Trial, name: string, first: number): Prom
   }
 }
 
-/** Makes small writes from the scenario itself, each in a log entry of its own. */
+/** Makes small writes from the scenario itself, far enough apart to get separate log entries. */
 export async function writeBurst(trial: Trial, count: number): Promise<void> {
   await using client = trial.connect()
-  for (let i = 0; i < count; i++) await trial.call(scenarioHost, 'write', async () => client.put('burst', ''))
+  const write = async (i: number): Promise<void> => {
+    await sleep(40 * i)
+    await trial.call(scenarioHost, 'write', async () => client.put('burst', ''))
+  }
+  await Promise.all(Array.from({ length: count }, async (_, i) => write(i)))
 }

@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect } from '@synod/client'
 import { pick } from 'synod/internal/simulator'
 import { faultKinds, faultTypes } from '../faults.ts'
-import { clientUrlOf, memberConfigs } from '../member-program.ts'
+import { memberConfigs } from '../member-program.ts'
 import type { Setup } from '../run.ts'
 import type { SimulatedWorld } from '../simulated-world.ts'
 import { settleMs } from './health.ts'
 import { holdLease, Locks } from './leases.ts'
+import { checkCatchUp, checkCopies, checkEveryMember, writeLargeValues } from './links.ts'
 import { enableAuthentication, logInRepeatedly, Permissions } from './permissions.ts'
 import type { Outage, Plan } from './plan.ts'
 import { Registers, writeBulk, writeBurst } from './registers.ts'
-import { isFailure, root, Trial, violation } from './trial.ts'
+import { isFailure, Trial, violation } from './trial.ts'
 import { checkManyStreams, Follower, watchAt } from './watches.ts'
 
 const outageMs = 35_000
@@ -30,18 +30,25 @@ export function campaignSetup(plan: Plan, counts: Map<string, number>): Setup {
     faults: randomFaultsMs > 0 ? faultTypes : [],
     bottlenecks,
     timeLimit: 300_000,
-    prepare: async (world) => (hasUsers ? enableAuthentication(new Trial(world, hasUsers, counts)) : undefined),
+    prepare: async (world) => prepare(new Trial(world, hasUsers, counts), plan),
     scenario: async (world) => play(new Trial(world, hasUsers, counts), plan),
   }
 }
 
-async function play(trial: Trial, { randomFaultsMs, outage }: Plan): Promise<void> {
+async function prepare(trial: Trial, { largeValueBytes }: Plan): Promise<void> {
+  if (trial.hasUsers) await enableAuthentication(trial)
+  await checkEveryMember(trial)
+  if (largeValueBytes !== undefined) await checkCopies(trial, largeValueBytes)
+}
+
+async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes }: Plan): Promise<void> {
   const { world } = trial
   const [registers, follower] = [new Registers(trial), new Follower(trial)]
   const workloads = workloadsOf(trial, registers, follower)
   const finished = Object.entries(workloads).map(async ([name, run]) => world.process(name, async () => run(name)))
-  await sleep(randomFaultsMs)
-  trial.health.speedUpSlowLinks()
+  await sleep(randomFaultsMs / 2)
+  if (largeValueBytes !== undefined) finished.push(writeLargeValues(trial, largeValueBytes))
+  await sleep(randomFaultsMs / 2)
   await world.heal()
   trial.isHealed = true
   await sleep(settleMs / 2)
@@ -49,6 +56,7 @@ async function play(trial: Trial, { randomFaultsMs, outage }: Plan): Promise<voi
   // A follower that cannot respond still gets new entries, until the leader has too many appends in flight.
   await Promise.all([sleep(outageMs), outage.type === 'firewall' && writeBurst(trial, 300)])
   await world.heal()
+  await checkEveryMember(trial)
   trial.isEnding = true
   await Promise.all(finished)
   await sleep(closeMs)
@@ -59,6 +67,7 @@ async function play(trial: Trial, { randomFaultsMs, outage }: Plan): Promise<voi
   registers.check()
   await follower.check()
   await checkManyStreams(trial, await world.leader())
+  await checkCatchUp(trial)
   await stopMembers(trial)
 }
 
@@ -93,10 +102,11 @@ async function beginOutage(world: SimulatedWorld, { type, at, sparesClients }: O
 }
 
 /** Stops the members. One of them has a login in flight, which waits for its paused peers. */
-async function stopMembers({ world, hasUsers }: Trial): Promise<void> {
+async function stopMembers(trial: Trial): Promise<void> {
+  const { world } = trial
   const first = pick(world.site.draws.for('stop'), world.members)
   const others = world.members.filter((name) => name !== first)
-  await using client = connect(clientUrlOf(first), hasUsers ? { user: root } : {})
+  await using client = trial.connectTo(first)
   for (const name of others) world.inject('pause', name, { duration: 300 })
   const read = client.get('kv/a').catch((error: unknown) => {
     if (!isFailure(error)) throw error

@@ -62,6 +62,11 @@ export class Trial {
     return connect([...endpoints.slice(first), ...endpoints.slice(0, first)], this.hasUsers ? { user } : {})
   }
 
+  /** A client that knows only this member. */
+  connectTo(member: string): Client {
+    return connect(clientUrlOf(member), this.hasUsers ? { user: root } : {})
+  }
+
   /** A client for any RPC, as root. */
   connectAdmin(): Cluster {
     const endpoints = this.world.members.map((host) => ({

@@ -7,7 +7,7 @@ import { referenced } from './referenced.ts'
 import type { Referenced } from './referenced.ts'
 import { Timer } from './timers.ts'
 
-/** How many bytes the kernels of both ends buffer. A writer then has to wait for the reader. */
+/** How many bytes the kernels of both ends buffer on a short link. A writer then has to wait for the reader. */
 const windowBytes = 256 * 1024
 const readBytes = 64 * 1024
 /** A slow reader takes this many bytes after each delay. */
@@ -112,7 +112,7 @@ export class Socket extends ReferencedDuplex implements Handle {
   }
 
   private get hasWindow(): boolean {
-    return this.bytesWritten - (this.link?.peer.bytesRead ?? 0) <= windowBytes
+    return this.bytesWritten - (this.link?.peer.bytesRead ?? 0) <= windowBytes + (this.link?.out.capacity ?? 0)
   }
 
   private unblock(): void {

@@ -4,6 +4,7 @@ import type { EventLoop } from './event-loop.ts'
 import type { Network } from './network.ts'
 import { Process } from './process.ts'
 import type { Host } from './process.ts'
+import type { Speeds } from './speeds.ts'
 import { Storage } from './storage.ts'
 
 /** What the machines of one simulation share. */
@@ -11,6 +12,7 @@ export interface Site {
   readonly loop: EventLoop
   readonly network: Network
   readonly bottlenecks: VirtualBottlenecks
+  readonly speeds: Speeds
   readonly draws: Draws
   readonly machines: Map<string, Machine>
 }
@@ -51,7 +53,7 @@ export class Machine implements Host {
     this.name = name
     this.address = `10.0.${number >> 8}.${number & 255}`
     this.clock = new VirtualClock(site.loop.schedule, 0, () => undefined)
-    this.storage = new Storage(site.draws.for(`disk of ${name}`), site.bottlenecks.syncTime(name))
+    this.storage = new Storage(site.draws.for(`disk of ${name}`), site.speeds.ofDisk(name))
     this.program = program
     this.process = this.start()
   }

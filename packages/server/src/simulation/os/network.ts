@@ -1,7 +1,9 @@
 import type { RandomState } from 'synod/internal/core'
 import { between } from 'synod/internal/simulator'
-import type { Schedule, VirtualBottlenecks } from 'synod/internal/simulator'
+import type { Schedule } from 'synod/internal/simulator'
+import { Link } from './link.ts'
 import type { Host } from './process.ts'
+import type { Speeds } from './speeds.ts'
 
 /** One direction of a connection. */
 export interface Route {
@@ -21,25 +23,31 @@ export const retransmissionMs = 400
 export class Network {
   readonly schedule: Schedule
   private readonly random: RandomState
-  private readonly bottlenecks: VirtualBottlenecks
+  private readonly speeds: Speeds
+  private readonly links = new Map<string, Link>()
   private readonly faults = new Set<LinkFault>()
   private readonly retries: (() => void)[] = []
   /** The usual one-way latency of this network, in milliseconds. */
   private readonly latency: number
 
-  constructor(schedule: Schedule, random: RandomState, bottlenecks: VirtualBottlenecks) {
-    this.bottlenecks = bottlenecks
+  constructor(schedule: Schedule, random: RandomState, speeds: Speeds) {
+    this.speeds = speeds
     this.schedule = schedule
     this.random = random
     this.latency = between(random, 0.1, 2)
   }
 
-  /** Sends a packet, and returns the time until it arrives if it is not dropped. */
-  delay(route: Route, bytes = 0): number {
-    const { from, to } = route
-    const sent = from.clock.worldTime
-    const steady = sent - this.schedule.now + this.bottlenecks.transmit(`${from.name}>${to.name}`, sent, bytes)
-    let delay = this.latency
+  link(from: string, to: string): Link {
+    const name = `${from}>${to}`
+    const link = this.links.get(name) ?? new Link(this.schedule, this.speeds.ofLink(from, to))
+    this.links.set(name, link)
+    return link
+  }
+
+  /** Draws the time from a packet's departure to its arrival, if it is not dropped. */
+  delay(route: Route, { speed }: Link = this.link(route.from.name, route.to.name)): number {
+    const steady = speed.isExact ? speed.latency * between(this.random, 1, 1.01) : speed.latency
+    let delay = speed.isExact ? 0 : this.latency
     for (const fault of this.faults) {
       const extra = fault(route)
       if (extra < Infinity) delay += extra

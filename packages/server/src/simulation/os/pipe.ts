@@ -1,14 +1,21 @@
 import { ScheduledEvent } from 'synod/internal/simulator'
+import type { Link, Sender } from './link.ts'
 import type { Network, Route } from './network.ts'
 
 /** Data, the end of the data, or a reset of the connection. */
 export type Segment = Buffer | 'fin' | 'rst'
 
+/** On a link without a limit, TCP's buffers are sized for 1 Gbit/s. */
+const assumedBytesPerMs = 125_000
+
 /** One direction of a TCP connection. Segments arrive in order, and wait while the link drops packets. */
-export class Pipe extends ScheduledEvent {
+export class Pipe extends ScheduledEvent implements Sender {
   private readonly network: Network
   private readonly route: Route
   private readonly deliver: (segment: Segment) => void
+  private readonly link: Link
+  /** Segments that wait for the link, with the world time of each write. */
+  private readonly unsent: { segment: Segment; readonly written: number }[] = []
   private readonly inFlight: { readonly segment: Segment; readonly arrival: number }[] = []
   private isCut = false
 
@@ -16,21 +23,50 @@ export class Pipe extends ScheduledEvent {
     super()
     this.network = network
     this.route = route
+    this.link = network.link(route.from.name, route.to.name)
     this.deliver = deliver
   }
 
   get isEmpty(): boolean {
-    return this.inFlight.length === 0
+    return this.inFlight.length === 0 && !this.hasUnsent
+  }
+
+  get hasUnsent(): boolean {
+    return this.unsent.length > 0
+  }
+
+  /** The bandwidth-delay product, by which TCP enlarges its buffers. */
+  get capacity(): number {
+    const { latency, bytesPerMs } = this.link.speed
+    const delay = Math.max(latency, (this.inFlight.at(-1)?.arrival ?? 0) - this.network.schedule.now)
+    return delay * (bytesPerMs < Infinity ? bytesPerMs : assumedBytesPerMs)
   }
 
   send(segment: Segment): void {
-    const { network } = this
-    const arrival = network.schedule.now + network.delay(this.route, typeof segment === 'string' ? 0 : segment.length)
-    if (this.inFlight.push({ segment, arrival }) === 1) network.schedule.add(arrival, this)
+    this.unsent.push({ segment, written: this.route.from.clock.worldTime })
+    this.link.serve(this)
+  }
+
+  transmit(bytesMax: number): number {
+    const { network, link, unsent } = this
+    let bytes = 0
+    for (let next = unsent[0]; next !== undefined && bytes < bytesMax; next = unsent[0]) {
+      let { segment } = next
+      if (typeof segment !== 'string' && segment.length > bytesMax - bytes) {
+        next.segment = segment.subarray(bytesMax - bytes)
+        segment = segment.subarray(0, bytesMax - bytes)
+      } else unsent.shift()
+      if (typeof segment !== 'string') bytes += segment.length
+      const departure = Math.max(network.schedule.now, next.written) + bytes / link.speed.bytesPerMs
+      const arrival = departure + network.delay(this.route, link)
+      if (this.inFlight.push({ segment, arrival }) === 1) network.schedule.add(arrival, this)
+    }
+    return bytes
   }
 
   /** Loses the segments that are in flight. */
   clear(): void {
+    this.unsent.length = 0
     this.inFlight.length = 0
   }
 

@@ -1,14 +1,14 @@
 import type { RandomState } from 'synod/internal/core'
 import { StartFailed, withResolvers } from 'synod/internal/runtime'
 import type { DataDirectory } from 'synod/internal/runtime'
-import { between, chance, VirtualDisk } from 'synod/internal/simulator'
+import { chance, VirtualDisk } from 'synod/internal/simulator'
 import type { DiskFaults, DiskOperation, DiskWorld } from 'synod/internal/simulator'
 import type { Process } from './process.ts'
 
 /** The data directories of one machine. They outlive its processes. */
 export class Storage {
   private readonly random: RandomState
-  private readonly extraSyncTime: number
+  private readonly drawSyncTime: (random: RandomState) => number
   private readonly faults: DiskFaults = {}
   private readonly disks = new Map<string, VirtualDisk>()
   private readonly locks = new Map<string, Process>()
@@ -18,8 +18,8 @@ export class Storage {
   /** Operations complete in order. This is the world time of the last completion. */
   private busyUntil = 0
 
-  constructor(random: RandomState, extraSyncTime: number) {
-    this.extraSyncTime = extraSyncTime
+  constructor(random: RandomState, drawSyncTime: (random: RandomState) => number) {
+    this.drawSyncTime = drawSyncTime
     this.random = random
   }
 
@@ -69,7 +69,7 @@ export class Storage {
   private perform(operation: DiskOperation, process: Process, done: () => void): void {
     if (this.hangs > 0) return void this.afterHang.push(() => this.perform(operation, process, done))
     const { schedule } = process.loop
-    const duration = operation.startsWith('sync') ? between(this.random, 0.2, 3) + this.extraSyncTime : 0.05
+    const duration = operation.startsWith('sync') ? this.drawSyncTime(this.random) : 0.05
     this.busyUntil = Math.max(this.busyUntil, process.host.clock.worldTime) + duration
     schedule.at(this.busyUntil, () => process.enter(done))
   }

@@ -1,0 +1,73 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { pick } from 'synod/internal/simulator'
+import { scenarioHost } from '../os/speeds.ts'
+import { isFailure, violation } from './trial.ts'
+import type { Trial } from './trial.ts'
+
+/** It occupies the narrowest link for 1.6 seconds, and crosses two of them well within a request's timeout. */
+const burstBytes = 2_000_000
+/** Headers and heartbeats stay far below the excess. */
+const copiesMax = 1.25
+/** The slowest state machine needs about half of this to replay its log and apply what it has missed. */
+const catchUpMs = 30_000
+
+/** Writes large values at one member, all at once. */
+export async function writeLargeValues(trial: Trial, valueBytes: number): Promise<void> {
+  await using client = trial.connect()
+  const value = new Uint8Array(valueBytes)
+  const write = async (): Promise<unknown> =>
+    trial.call(scenarioHost, 'write in a burst of large values', async () => client.put('large', value))
+  await Promise.all(Array.from({ length: burstBytes / valueBytes }, write))
+}
+
+/** Checks that a burst of large values crosses each link only once. There must be no faults and no other writes. */
+export async function checkCopies(trial: Trial, valueBytes: number): Promise<void> {
+  const { members, site } = trial.world
+  const links = members.flatMap((from) =>
+    members.map((to) => ({ from, to, before: site.network.link(from, to).carried })),
+  )
+  await writeLargeValues(trial, valueBytes)
+  await checkEveryMember(trial)
+  // Copies would be queued behind the values.
+  await sleep(2000)
+  for (const { from, to, before } of links) {
+    const copies = (site.network.link(from, to).carried - before) / burstBytes
+    if (copies > copiesMax)
+      throw violation('a link without faults carries a value once', `${from} sent ${to} ${copies.toFixed(1)} copies`)
+  }
+  trial.count('bursts that crossed each link once')
+}
+
+/** Checks that a restarted follower catches up, although no later write reveals what it has missed. */
+export async function checkCatchUp(trial: Trial): Promise<void> {
+  const { world } = trial
+  const leader = await world.leader()
+  const followers = world.members.filter((name) => name !== leader)
+  const restart = world.inject('crash', pick(world.site.draws.for('catch-up'), followers))
+  await using client = trial.connectTo(leader)
+  await trial.call(scenarioHost, 'write', async () => client.put('missed', ''))
+  await sleep(1000)
+  restart()
+  await checkEveryMember(trial)
+}
+
+/** Checks that each member soon serves several linearizable reads in a row. Other clients would just use its peers. */
+export async function checkEveryMember(trial: Trial): Promise<void> {
+  const deadline = trial.now + catchUpMs
+  const readAt = async (member: string): Promise<void> => {
+    await using client = trial.connectTo(member)
+    for (let served = 0; served < 3;) {
+      try {
+        await client.get('missed')
+        served++
+      } catch (error) {
+        if (!isFailure(error)) throw error
+        if (trial.now > deadline) throw violation('every member catches up and serves reads', error.message)
+        served = 0
+        await sleep(200)
+      }
+    }
+    trial.count('members that had to serve reads')
+  }
+  await Promise.all(trial.world.members.map(readAt))
+}

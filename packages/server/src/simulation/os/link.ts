@@ -1,0 +1,54 @@
+import { ScheduledEvent } from 'synod/internal/simulator'
+import type { Schedule } from 'synod/internal/simulator'
+import type { LinkSpeed } from './speeds.ts'
+
+/** A connection that has data for a link. */
+export interface Sender {
+  readonly hasUnsent: boolean
+  /** Puts at most this many bytes on the link, and returns how many. */
+  transmit(bytesMax: number): number
+}
+
+/** A turn lasts this long, but carries at least this much. Single packets would only slow the simulation. */
+const turn = { ms: 0.5, bytesMin: 4096 }
+
+/**
+ * One direction of the link between two machines. Its connections take turns, so a large write arrives gradually, and
+ * a small write on another connection overtakes it.
+ */
+export class Link extends ScheduledEvent {
+  readonly speed: LinkSpeed
+  /** The number of bytes so far. */
+  carried = 0
+  private readonly schedule: Schedule
+  /** In the order of their turns. */
+  private readonly waiting = new Set<Sender>()
+  private current: Sender | undefined
+
+  constructor(schedule: Schedule, speed: LinkSpeed) {
+    super()
+    this.schedule = schedule
+    this.speed = speed
+  }
+
+  /** Gives the sender turns until it has sent everything. */
+  serve(sender: Sender): void {
+    if (this.speed.bytesPerMs === Infinity) this.carried += sender.transmit(Infinity)
+    else if (sender !== this.current) {
+      this.waiting.add(sender)
+      if (this.current === undefined) this.happen()
+    }
+  }
+
+  happen(): void {
+    const { schedule, waiting, speed } = this
+    if (this.current?.hasUnsent === true) waiting.add(this.current)
+    const [next] = waiting
+    this.current = next
+    if (next === undefined) return
+    waiting.delete(next)
+    const bytes = next.transmit(Math.max(turn.bytesMin, Math.floor(turn.ms * speed.bytesPerMs)))
+    this.carried += bytes
+    schedule.add(schedule.now + bytes / speed.bytesPerMs, this)
+  }
+}
