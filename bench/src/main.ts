@@ -22,6 +22,10 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'Synod against etcd: puts and watches during large reads; CPU for 1 MB values and for a backup',
     run: async (options) => (await import('./large/main.ts')).main(options),
   },
+  regions: {
+    about: 'latency, failover and use of the link between distant members: in simulated time, or against etcd',
+    run: async (options) => (await import('./regions/main.ts')).main(options),
+  },
   startup: {
     about: 'fixed costs: the time of `synod get`, the memory of an idle member, and a restart against etcd',
     run: async (options) => (await import('./startup.ts')).main(options),
