@@ -258,3 +258,14 @@ function indexOf(bytes: Uint8Array, part: Uint8Array): number {
   }
   throw new Error('the bytes are not there')
 }
+
+it('finds the oldest segment from which the journal fits in a size limit', () => {
+  const bench = new Bench()
+  bench.formatted()
+  const { journal } = bench.opened()
+  write(bench, journal, 1, 200)
+  const { segments, position } = journal
+  const indexes = segments.inUse.map(({ index }) => index)
+  expect(new Set(indexes).size).toBeGreaterThan(2)
+  expect(segments.inUse.map(({ start }) => segments.indexWithin(position - start, position))).toEqual(indexes)
+})

@@ -18,3 +18,13 @@ test('a member that is stopped while it waits for its peers rejects its requests
   expect(start).not.toHaveBeenCalled()
   expect(cluster.put('a', 2)).toMatchObject({ name: 'Rejected', detail: { code: 'stopping' } })
 })
+
+test('stopping a member that has halted completes immediately', () => {
+  const cluster = new TallyCluster()
+  cluster.start('a')
+  cluster.run(1000)
+  const [member, done] = [cluster.present('a'), vi.fn<() => void>()]
+  member.halt({ code: 'corrupt', message: 'the disk is damaged' })
+  member.stop(done)
+  expect(done).toHaveBeenCalledOnce()
+})

@@ -13,7 +13,7 @@ import {
 import { StorageFailure, type ApplyContext, type Storage, type StorageMachine } from '../storage.ts'
 import { versioned } from '../versioned.ts'
 import { collections } from './collections.ts'
-import { compareKeys, type TableKey } from './keys.ts'
+import { checkKey, compareKeys, type TableKey } from './keys.ts'
 import { table, type Table, type TableRange } from './table.ts'
 
 // Goal: tables behave like sorted maps through commits, rollbacks, snapshots and migrations. Method: call the storage as
@@ -274,4 +274,14 @@ test('types are inferred, and mistakes are type errors', () => {
   expectTypeOf<ReturnType<typeof bank.open>['state']['accounts']>().not.toHaveProperty('set')
   // @ts-expect-error -- async
   collections(schema, async () => 1)
+})
+
+test.each([
+  [undefined, 'undefined'],
+  [null, 'null'],
+  [NaN, 'NaN'],
+  [{}, 'this object'],
+])('the error for the key %s keeps its text, because snapshots store it', (key, found) => {
+  const message = `a key of table t must be a string, a finite number or an array of those, not ${found}`
+  expect(() => checkKey(key, 't')).toThrow(new TypeError(message))
 })

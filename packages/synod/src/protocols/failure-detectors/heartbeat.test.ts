@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { freshness, initialDetectorState } from './detector.ts'
 import { HeartbeatDetector, initialHeartbeatState, type HeartbeatState } from './heartbeat.ts'
 import { ManualWorld, heartbeat } from '../../../test/fixtures/failure-detectors/manual-world.ts'
 
@@ -75,4 +76,9 @@ describe('◊P with heartbeats', () => {
     a.detector.receive(heartbeat(2, 2), 'b')
     expect(a.detector.suspected).toEqual(['b'])
   })
+})
+
+test('a duplicate of the last heartbeat is stale', () => {
+  const stamp = { incarnation: 1, sequence: 5 }
+  expect(freshness({ ...initialDetectorState, heard: { b: stamp } }, stamp, 'b')).toBe('stale')
 })

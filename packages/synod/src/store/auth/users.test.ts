@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest'
 import { Malformed, Reader, Writer } from '../../core/index.ts'
 import { KeyRanges } from './key-ranges.ts'
 import { interval } from '../mvcc/key-text.ts'
-import { decodeOperation, encodeOperation, putOf, rangeOf, Store } from '../index.ts'
+import { decodeOperation, encodeOperation, errors, putOf, rangeOf, Store } from '../index.ts'
 import { permissionTypes, refuseLeaseKeys, refuseReading, refuseRequest } from '../index.ts'
 import type { Caller, Operation, UsersChange } from '../index.ts'
 import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
@@ -264,4 +264,27 @@ test('a lease check agrees with checking every key, whatever was attached and ch
       }
     }),
   )
+})
+
+test('adding a user again does not replace its password or its roles', () => {
+  const { users } = guarded()
+  expect(users.change({ type: 'userAdd', name: 'alice', password: bytes('new'), noPassword: false })).toBe(
+    errors.userExists,
+  )
+  expect(users.users.get('alice')).toMatchObject({ password: bytes('hash of alice'), roles: ['alice'] })
+})
+
+test('a new role is not granted to the users of a deleted role with the same name', () => {
+  const store = guarded()
+  expect(ask(store, 'root', change({ type: 'roleDelete', name: 'alice' }))).toBe('ok')
+  expect(ask(store, 'root', change({ type: 'roleAdd', name: 'alice' }))).toBe('ok')
+  expect(ask(store, 'root', allow('alice', write, 'w'))).toBe('ok')
+  expect(ask(store, 'alice', put('w'))).toBe(denied)
+})
+
+test('the oldest session ends when there are more than 100,000', () => {
+  const { users } = guarded()
+  const since = users.users.get('alice')?.since ?? 0
+  for (let i = 0; i <= 100_000; i++) users.keep({ type: 'session', id: `${i}`, user: 'alice', since, until: 1, now: 0 })
+  expect([users.sessions.size, users.sessions.has('0')]).toEqual([100_000, false])
 })
