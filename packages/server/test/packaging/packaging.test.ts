@@ -29,7 +29,7 @@ describe('the unit', () => {
     const file = join(folder, 'synod.service')
     // The user and the program are those of an installation.
     const installed = unit
-      .replace('=/usr/bin/synod', `=${process.execPath}`)
+      .replace('=/usr/bin/synod', `="${process.execPath}"`)
       .replace(/^(User|Group)=synod$/gm, '$1=root')
     writeFileSync(file, installed)
     const { stderr, status } = spawnSync('systemd-analyze', ['verify', file], { encoding: 'utf8' })

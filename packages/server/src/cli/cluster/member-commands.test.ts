@@ -17,7 +17,7 @@ import { thorough } from '../../../../../scripts/thorough.ts'
 
 /** Runs a command that `synod` printed, as a shell reads it. */
 function runPrinted(command: string, ...more: readonly string[]): Running {
-  const program = `exec ${process.execPath} ${main}`
+  const program = `exec '${process.execPath}' '${main}'`
   const running = new Running('sh', ['-c', [command.replace(/^npx synod/, program), ...more].join(' ')])
   onTestFinished(() => running.kill())
   return running

@@ -92,7 +92,7 @@ thorough('the printed command restarts a member, which then counts as running', 
     const said = new RegExp(`${name} was killed by SIGKILL: ${outlook}.*\\n +npx synod (start .*)\\n`)
     const [, command = ''] = await cluster.said(said)
     // As a shell reads it.
-    const restarted = new Running('sh', ['-c', `exec ${process.execPath} ${main} ${command}`])
+    const restarted = new Running('sh', ['-c', `exec '${process.execPath}' '${main}' ${command}`])
     onTestFinished(() => restarted.kill())
     await restarted.said(/serves clients on/)
     return restarted

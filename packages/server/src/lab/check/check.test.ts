@@ -94,7 +94,7 @@ describe('the exit code is the verdict', () => {
       code: 2,
       stderr: expect.stringMatching(says) as string,
     })
-    const piped = new Running('sh', ['-c', `exec ${process.execPath} ${main} check - < /dev/zero`])
+    const piped = new Running('sh', ['-c', `exec '${process.execPath}' '${main}' check - < /dev/zero`])
     const { code, stdout, stderr } = await piped.ended()
     expect(stderr).toMatch(/^synod: standard input has more than 256 MB[^\n]*\n$/)
     expect(stdout).toBe('')
@@ -118,7 +118,7 @@ describe('the exit code is the verdict', () => {
       [bad, 1],
       [good, 0],
     ]) {
-      const program = `exec ${process.execPath} ${main} check ${file} > /dev/full`
+      const program = `exec '${process.execPath}' '${main}' check '${file}' > /dev/full`
       const { code, stderr } = await new Running('sh', ['-c', program]).ended()
       expect(stderr).toMatch(/^synod: standard output cannot be written: ENOSPC/)
       expect(code).toBe(verdict)
