@@ -8,8 +8,17 @@ touch "$results"/{counts,summary,failures}
 unable=
 background=()
 
+process_tree() {
+  local child
+  echo "$1"
+  for child in $(pgrep -P "$1"); do process_tree "$child"; done
+}
+
 clean_up() {
-  for pid in $(jobs -pr); do kill -- "-$pid" || true; done
+  for pid in $(jobs -pr); do
+    # The part in the foreground has no process group of its own.
+    kill -- "-$pid" 2>/dev/null || process_tree "$pid" | xargs kill || true
+  done
   rm -rf "$results"
 }
 trap clean_up EXIT

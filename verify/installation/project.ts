@@ -6,6 +6,8 @@ import { delimiter, join } from 'node:path'
 /** A command that hangs fails the check after this many milliseconds. */
 const timeout = 600_000
 
+const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
 /** What a command printed, and its exit code. */
 export interface Outcome {
   readonly status: number | null
@@ -50,6 +52,20 @@ export class Project {
     // In its own process group, as in a terminal, which sends Ctrl-C to the whole group.
     const child = spawn(command, args, { ...this.options(), detached: true, timeout })
     const closed = new Promise((resolve) => child.once('close', resolve))
+    const stopListening = (): void => {
+      for (const signal of stopSignals) process.off(signal, stopBoth)
+    }
+    const stop = (): void => {
+      if (child.pid !== undefined && child.exitCode === null && child.signalCode === null)
+        process.kill(-child.pid, 'SIGINT')
+    }
+    // A signal that ends this process does not reach the command's group.
+    const stopBoth = (signal: NodeJS.Signals): void => {
+      stop()
+      stopListening()
+      process.kill(process.pid, signal)
+    }
+    for (const signal of stopSignals) process.on(signal, stopBoth)
     let output = ''
     try {
       await new Promise<void>((resolve, reject) => {
@@ -64,9 +80,9 @@ export class Project {
       })
       await use()
     } finally {
-      if (child.pid !== undefined && child.exitCode === null && child.signalCode === null)
-        process.kill(-child.pid, 'SIGINT')
+      stop()
       await closed
+      stopListening()
     }
   }
 
