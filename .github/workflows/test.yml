@@ -51,3 +51,12 @@ jobs:
           go-version-file: packages/server/interop/go/go.mod
           cache-dependency-path: packages/server/interop/go/go.sum
       - run: .ci/run ${{ matrix.job }}
+
+  # The check to require in branch protection. It always runs, because GitHub counts a skipped job as passed.
+  all:
+    needs: run
+    if: always()
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    steps:
+      - run: test '${{ needs.run.result }}' = success
