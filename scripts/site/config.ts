@@ -15,6 +15,16 @@ function searchWeight(url: string, _term: string, section?: Record<string, unkno
   return url.startsWith('/reference/api/') ? 0.15 : 0.3
 }
 
+/** Keeps the name of a metric or a variable in one piece. Its common words would match most pages. */
+function queryTerms(text: string): string[] {
+  return text.match(/[\p{L}\d][\p{L}\d_]*/gu) ?? []
+}
+
+/** Indexes `a_b_c` also as `b_c` and `c`, so that a search by prefix finds any part. Only the build calls it. */
+function indexTerms(text: string): string[] {
+  return queryTerms(text).flatMap((term) => term.split('_').map((_, i, words) => words.slice(i).join('_')))
+}
+
 /** The VitePress configuration for the pages in the folder `input`. */
 export function siteConfig(input: string): UserConfig<DefaultTheme.Config> {
   return defineConfig({
@@ -54,7 +64,15 @@ export function siteConfig(input: string): UserConfig<DefaultTheme.Config> {
       nav: [{ text: 'Playground', link: '/playground/index.html', target: '_self' }],
       sidebar: sidebarOf((page) => readFileSync(join(input, page), 'utf8')),
       outline: [2, 3],
-      search: { provider: 'local', options: { miniSearch: { searchOptions: { boostDocument: searchWeight } } } },
+      search: {
+        provider: 'local',
+        options: {
+          miniSearch: {
+            options: { tokenize: indexTerms },
+            searchOptions: { tokenize: queryTerms, boostDocument: searchWeight },
+          },
+        },
+      },
     },
   })
 }
