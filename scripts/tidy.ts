@@ -7,7 +7,7 @@ export interface SourceFile {
   readonly text: string
 }
 
-const skippedFolders: ReadonlySet<string> = new Set(['node_modules', 'dist', 'coverage', 'synod-data'])
+const skippedFolders: ReadonlySet<string> = new Set(['node_modules', 'dist', 'synod-data'])
 const textExtensions: ReadonlySet<string> = new Set(
   '.ts .tsx .js .mjs .json .jsonc .jsonl .md .txt .yaml .yml .proto'.split(' '),
 )
@@ -20,7 +20,7 @@ export function filesOf(root: string): SourceFile[] {
       const path = join(folder, entry.name)
       if (entry.isDirectory()) {
         const hidden = entry.name.startsWith('.') && entry.name !== '.ci'
-        if (!hidden && !skippedFolders.has(entry.name)) walk(path)
+        if (!hidden && !skippedFolders.has(entry.name) && path !== join(root, 'coverage')) walk(path)
         // in a second working tree `.git` is a file
       } else if (entry.name === '.git') {
         continue
