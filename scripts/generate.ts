@@ -13,7 +13,8 @@ function run(command: string, ...args: readonly string[]): void {
 
 /** With `UPDATE=1`, these tests write the files that they otherwise compare with. */
 function recordingTests(): string[] {
-  const search = ['grep', '--untracked', '-lF', '-e', "env['UPDATE']", '-e', '/test-scripts.ts', '--', '*.test.ts']
+  const grep = ['grep', '--no-index', '--exclude-standard', '-lF']
+  const search = [...grep, '-e', "env['UPDATE']", '-e', '/test-scripts.ts', '--', '*.test.ts']
   return execFileSync('git', search, { encoding: 'utf8' }).trim().split('\n')
 }
 
