@@ -56,6 +56,7 @@ describe('the files of this project', () => {
   test('are found', () => {
     const paths = files.map(({ path }) => path)
     expect(paths).toEqual(expect.arrayContaining(['package.json', '.ci/run', 'packages/synod/src/core/index.ts']))
+    expect(paths).toContain('verify/coverage/main.ts')
     expect(paths.filter((path) => /node_modules|\/dist\//.test(path))).toEqual([])
   })
 
