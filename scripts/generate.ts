@@ -28,6 +28,10 @@ function updateTraceHash(file: string): void {
   writeFileSync(file, text.replace(`"trace":"${trace}"`, `"trace":"${outcome.trace.hash}"`))
 }
 
+if (process.argv.length > 3) {
+  console.error('Usage: npm run generate [-- STEP]. Name one step, or none to run them all.')
+  process.exit(2)
+}
 const steps = new Checklist('generate', process.argv[2])
 await steps.check('api reports and reference pages', () => {
   run('npm', 'run', '--silent', 'api')
