@@ -105,4 +105,11 @@ export { Slab } from './slab.ts'
 export { finish, sortedInSteps, type RunSteps, type Steps } from './steps.ts'
 export { noWatermark, readWatermark, writeWatermark } from './watermark.ts'
 export type { ApplyControl, Blocker } from './ports.ts'
-export { isDistant, isInTransit, longestRoundTrip, significantRoundTrip } from './link-delays.ts'
+export {
+  commitBeforeRoundTrip,
+  isDistant,
+  isInTransit,
+  longestRoundTrip,
+  rememberCommit,
+  significantRoundTrip,
+} from './link-delays.ts'

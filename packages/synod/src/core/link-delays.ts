@@ -1,4 +1,4 @@
-import type { LinkDelays, Milliseconds, NodeId } from './contract.ts'
+import type { Index, LinkDelays, Milliseconds, NodeId } from './contract.ts'
 
 /** Below this round trip, a disk sync or a busy event loop takes about as long, and batching gains more than pipelining. */
 const roundTripMin: Milliseconds = 4
@@ -22,4 +22,29 @@ export function isDistant(links: LinkDelays, peer: NodeId): boolean {
 /** Whether bulk messages are still on their way to this peer. A copy would only queue behind them. */
 export function isInTransit(links: LinkDelays, peer: NodeId): boolean {
   return (links.backlog?.(peer) ?? 0) > 0
+}
+
+interface Leader {
+  readonly state: { earlierCommits?: readonly Index[] }
+  readonly env: LinkDelays
+  readonly options: { readonly heartbeatInterval: Milliseconds }
+}
+
+/** The number of heartbeats that span the longest round trip, and one more for the peer's disk. */
+function heartbeatsAway({ env, options }: Leader, peers: readonly NodeId[]): number {
+  const roundTrip = longestRoundTrip(env, peers)
+  return roundTrip === 0 ? 0 : 1 + Math.ceil(roundTrip / options.heartbeatInterval)
+}
+
+/** Called at each heartbeat, with the commit index at the previous one. */
+export function rememberCommit(leader: Leader, peers: readonly NodeId[], index: Index): void {
+  const { state } = leader
+  const count = heartbeatsAway(leader, peers)
+  if (count > 0 || state.earlierCommits !== undefined)
+    state.earlierCommits = [index, ...(state.earlierCommits ?? [])].slice(0, count)
+}
+
+/** The commit index that a distant peer has had time to acknowledge, or undefined if the peer is not distant. */
+export function commitBeforeRoundTrip(leader: Leader, peer: NodeId): Index | undefined {
+  return leader.state.earlierCommits?.slice(0, heartbeatsAway(leader, [peer])).at(-1)
 }

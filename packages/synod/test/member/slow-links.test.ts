@@ -20,6 +20,7 @@ const engineOptions = {
 type Link = { roundTrip: number; megabits: number }
 const regions = { roundTrip: 60, megabits: 100 }
 const slowest = { roundTrip: 300, megabits: 10 }
+const onlyToC = (far: Link) => (id: NodeId) => (id === 'c' ? far : { roundTrip: 1, megabits: 1000 })
 const exactly = (time: number) => ({ kind: 'uniform', min: time, max: time }) as const
 
 /** `a` leads. `linkTo` describes the links from earlier members in the alphabet. */
@@ -133,6 +134,19 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     expect(load(['a'], 10, 1, 0)[0]).toBeLessThan(2000)
   })
 
+  test.each([
+    [10, { index: expect.any(Number) }],
+    [0.1, { detail: { code: 'not-caught-up' } }],
+  ])('a distant learner is promoted during writes only if it keeps up: %d Mbit/s', (megabits, expected) => {
+    const { cluster, load } = started(engine, onlyToC({ roundTrip: 300, megabits }))
+    cluster.change('a', { type: 'demote', id: 'c' })
+    let outcome: unknown
+    const promote = () => cluster.present('a').change([{ type: 'promote', id: 'c' }], (result) => (outcome = result))
+    cluster.schedule.after(2000, () => cluster.act('a', promote))
+    load(['a'], 1000, 80, 50)
+    expect(outcome).toMatchObject(expected)
+  })
+
   test('failover takes one election', () => {
     const { cluster, load } = started(engine, () => slowest)
     const { term } = cluster.present('a').status
@@ -168,6 +182,42 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     cluster.run(100)
     expect(types).toContain('unreadable')
   })
+})
+
+thorough('PBFT keeps its primary if a large value must reach the only distant replica', () => {
+  const { cluster, load } = started('pbft', onlyToC(slowest))
+  cluster.kill('b')
+  expect(load(['a'], 1_400_000, 1, 0)[0]).toBeLessThan(2000)
+  expect(cluster.present('d').status.term).toBe(0)
+})
+
+test('a distant Raft follower that restarts during writes is sent the missing entries once', () => {
+  const { cluster, load, carried } = started('raft', onlyToC({ roundTrip: 300, megabits: 1 }))
+  cluster.kill('c')
+  cluster.schedule.after(3000, () => cluster.start('c'))
+  load(['a'], 2500, 120, 50)
+  expect(cluster.agree()).toBe(true)
+  expect((carried['a>c'] ?? 0) / 300_000).toBeLessThan(1.3)
+})
+
+test('a snapshot transfer stops repeating its requests once a stalled link has recovered', () => {
+  // A chunk takes as long as one of the default size does at 10 Mbit/s.
+  const snapshots = { ...defaultMemberOptions.snapshots, entries: 10, keepEntries: 1, chunkBytes: 8192 }
+  const { cluster, load, typeOf } = started('raft', onlyToC({ roundTrip: 300, megabits: 10 / 32 }), { snapshots })
+  cluster.kill('c')
+  for (const machine of cluster.machines.values()) machine.operations = Array.from({ length: 200_000 }, () => 0)
+  load(['a'], 4, 30, 10)
+  cluster.run(1000)
+  const stall = { latency: exactly(3000) }
+  let chunks = 0
+  cluster.onFrame = (_from, _to, frame) => {
+    if (typeOf(frame) === 'chunk' && ++chunks === 21) cluster.link('a>c').impair(stall)
+    else cluster.link('a>c').restore(stall)
+    return true
+  }
+  cluster.start('c')
+  expect(cluster.run(60_000, () => cluster.logs.includes('c info installed a snapshot'))).toBe(true)
+  expect(chunks).toBeLessThan(140)
 })
 
 test('a snapshot transfer keeps many requests in flight', () => {

@@ -21,6 +21,8 @@ interface Fetching {
   requests: { readonly end: number; readonly at: Milliseconds; readonly inFlight: number }[]
   /** When the last chunk arrived. */
   progress: Milliseconds
+  /** When a chunk last arrived for a second time. */
+  duplicated: Milliseconds
   /** If transfers are limited, another peer may replace the sender from this time on. */
   readonly turnEnds: Milliseconds
   /** The last chunk has arrived, and the file is being verified and synced. */
@@ -76,6 +78,7 @@ export class SnapshotFetcher {
       total: -1,
       requests: [],
       progress: now,
+      duplicated: -Infinity,
       turnEnds,
       complete: false,
       ready: false,
@@ -137,7 +140,9 @@ export class SnapshotFetcher {
     const { ports, timers } = this.core
     if (fetching === undefined) return
     const timeout = this.limits.retry + 2 * this.core.links.roundTrip(fetching.from)
-    if (!fetching.complete && ports.clock.now() - fetching.progress >= timeout) this.request(fetching)
+    // New chunks are queued behind the duplicates that the last repetition caused. Another would cause more, forever.
+    const silence = ports.clock.now() - Math.max(fetching.progress, fetching.duplicated)
+    if (!fetching.complete && silence >= timeout) this.request(fetching)
     timers.ensure('fetch', this.limits.retry)
   }
 
@@ -147,6 +152,7 @@ export class SnapshotFetcher {
     const fetching = this.current(from, chunk)
     if (fetching?.ready !== true || fetching.complete || bytes.length === 0) return
     if (fetching.total >= 0 && fetching.total !== total) return this.giveUp(fetching)
+    if (offset < fetching.offset) fetching.duplicated = clock.now()
     if (offset !== fetching.offset) return
     if (total > this.bytesMax) {
       log.warn('refused a snapshot that is larger than the size limit', {

@@ -5,6 +5,7 @@ import {
   isInTransit,
   membersOf,
   present,
+  rememberCommit,
   voteResult,
   type Index,
   type Membership,
@@ -188,8 +189,10 @@ export function progressOf({ state }: MultiPaxosContext, id: NodeId): Progress {
 }
 
 /** Starts the next round of heartbeats. */
-function beginHeartbeatRound({ state, env, options }: MultiPaxosContext): void {
+function beginHeartbeatRound(paxos: MultiPaxosContext): void {
+  const { state, env, options } = paxos
   state.round++
+  rememberCommit(paxos, followers(paxos), state.heartbeatRounds.decided)
   state.heartbeatRounds = { previous: state.heartbeatRounds.latest, latest: state.round, decided: state.decided }
   env.setTimer('heartbeat', options.heartbeatInterval, options.heartbeatInterval)
 }

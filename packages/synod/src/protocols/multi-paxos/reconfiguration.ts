@@ -1,4 +1,5 @@
 import {
+  commitBeforeRoundTrip,
   applyMembershipSteps,
   isJoint,
   planChanges,
@@ -62,12 +63,15 @@ function isQuiet({ state, options }: MultiPaxosContext): boolean {
 
 /**
  * Whether the member has responded recently and has everything that was decided one heartbeat ago, so that it would not
- * delay decisions as a voter.
+ * delay decisions as a voter. A distant member may also be a round trip behind.
  */
-function isCaughtUp({ state }: MultiPaxosContext, id: NodeId): boolean {
+function isCaughtUp(paxos: MultiPaxosContext, id: NodeId): boolean {
+  const { state } = paxos
   const progress = state.progress[id]
   if (progress === undefined || !isActive(progress)) return false
-  return progress.decided >= Math.max(state.termStart, state.heartbeatRounds.decided)
+  return (
+    progress.decided >= Math.max(state.termStart, commitBeforeRoundTrip(paxos, id) ?? state.heartbeatRounds.decided)
+  )
 }
 
 function lagOf(paxos: MultiPaxosContext, id: NodeId): string | undefined {

@@ -129,6 +129,8 @@ export interface MultiPaxosState {
   round: number
   /** The rounds of the last two heartbeats, and the decided slot at the last one. */
   heartbeatRounds: { previous: number; latest: number; decided: Index }
+  /** If a member is distant: `heartbeatRounds.decided` at the heartbeats before the last one, newest first. */
+  earlierCommits?: readonly Index[]
   uncommittedBytes: number
   reads: PendingRead[]
   /** The target of a leadership transfer in progress. The leader accepts no proposals meanwhile. */

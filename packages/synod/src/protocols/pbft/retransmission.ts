@@ -13,6 +13,7 @@ import { mayHandOn } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
 import {
   ageResponses,
+  graceIntervals,
   isResponseInTransit,
   noteResponse,
   resendRequest,
@@ -151,7 +152,7 @@ function watchPrimary(pbft: PbftContext): void {
   if (primaryOf(state, state.view) === env.self || !mayVote(state, env.self)) return
   const [oldest] = Object.values(state.waiting).toSorted((a, b) => b.age - a.age)
   const decided = decidedOf(state)
-  if (oldest !== undefined && oldest.age >= 2 + 2 * transitIntervals(pbft, oldest.request) && !isLastExecuted(state)) {
+  if (oldest !== undefined && oldest.age >= 2 + graceIntervals(pbft, oldest.request) && !isLastExecuted(state)) {
     const { origin, sequence } = oldest.request.command
     state.awaited = { origin, sequence }
   } else if (decided < state.filled) state.awaited = { decided: decided + 1 }

@@ -26,6 +26,14 @@ export function transferIntervals({ options }: PbftContext, { command }: Request
   return Math.round((2 * transfer) / options.statusInterval)
 }
 
+/**
+ * The additional status intervals before a backup starts its timer for a request. While a replica is down, the quorum
+ * may need a link that `transitIntervals` ignores, so a large request always gets time for its transfer.
+ */
+export function graceIntervals(pbft: PbftContext, request: Request): number {
+  return Math.max(2 * transitIntervals(pbft, request), transferIntervals(pbft, request))
+}
+
 /** Sends a request again, unless it is large and the link may still be carrying it. */
 export function resendRequest({ env }: PbftContext, to: NodeId, request: Request): void {
   if (request.command.bytes.length <= freeBytes || !isInTransit(env, to)) env.sendAhead(to, request)

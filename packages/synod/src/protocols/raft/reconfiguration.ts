@@ -1,4 +1,5 @@
 import {
+  commitBeforeRoundTrip,
   assert,
   isJoint,
   planChanges,
@@ -62,12 +63,16 @@ function nextMembership(
 
 /**
  * Whether the member has responded recently and has everything that was committed one heartbeat ago, so that it would
- * not delay commits as a voter (Ongaro §4.2.1).
+ * not delay commits as a voter (Ongaro §4.2.1). A distant member may also be a round trip behind.
  */
-function isCaughtUp({ state }: RaftContext, id: NodeId): boolean {
+function isCaughtUp(raft: RaftContext, id: NodeId): boolean {
+  const { state } = raft
   const progress = state.progress[id]
   if (progress === undefined || progress.mode !== 'replicate' || !isActive(progress)) return false
-  return progress.matchIndex >= Math.max(state.termStart, state.heartbeatRounds.commitIndex)
+  return (
+    progress.matchIndex >=
+    Math.max(state.termStart, commitBeforeRoundTrip(raft, id) ?? state.heartbeatRounds.commitIndex)
+  )
 }
 
 function lagOf(raft: RaftContext, id: NodeId): string | undefined {

@@ -4,6 +4,7 @@ import {
   isInTransit,
   membersOf,
   present,
+  rememberCommit,
   type Index,
   type Membership,
   type NodeId,
@@ -192,6 +193,7 @@ export function sendHeartbeats(raft: RaftContext): void {
 export function beginHeartbeatRound(raft: RaftContext): void {
   const { state, env, options } = raft
   state.round++
+  rememberCommit(raft, followers(raft), state.heartbeatRounds.commitIndex)
   state.heartbeatRounds = {
     previous: state.heartbeatRounds.latest,
     latest: state.round,
@@ -280,7 +282,7 @@ export function onAppended(raft: RaftContext, message: Appended, from: NodeId): 
   )
   progress.recentActive = true
   progress.round = Math.max(progress.round, message.round)
-  if (message.rejection === undefined) acknowledge(raft, progress, message.matchIndex)
+  if (message.rejection === undefined) acknowledge(raft, from, message.matchIndex)
   else handleRejection(raft, progress, message.rejection, message.round)
   if (progress.mode !== 'snapshot' && isLost(raft, from, message.round)) probe(progress, progress.matchIndex + 1)
   const before = state.commitIndex
@@ -295,8 +297,9 @@ function knowsOfRemoval({ removedPeer }: Progress, { matchIndex, round }: Append
   return removedPeer?.round !== undefined && round >= removedPeer.round && matchIndex >= removedPeer.removedAt
 }
 
-function acknowledge(raft: RaftContext, progress: Progress, matchIndex: Index): void {
+function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): void {
   const { state } = raft
+  const progress = progressOf(raft, follower)
   if (matchIndex > progress.matchIndex) {
     progress.matchIndex = matchIndex
     progress.matchRound = state.round
@@ -304,7 +307,10 @@ function acknowledge(raft: RaftContext, progress: Progress, matchIndex: Index): 
   while ((progress.inflight[0]?.lastIndex ?? Infinity) <= progress.matchIndex) {
     progress.inflightBytes -= progress.inflight.shift()?.bytes ?? 0
   }
-  const matched = progress.mode === 'probe' && matchIndex >= progress.nextIndex - 1
+  // A heartbeat that overtakes a probe must not end it. Rejections of earlier appends may still follow, and each would
+  // resend the whole window.
+  const isOvertaken = progress.mode === 'probe' && progress.inflight.length > 0 && isInTransit(raft.env, follower)
+  const matched = progress.mode === 'probe' && matchIndex >= progress.nextIndex - 1 && !isOvertaken
   const caughtUp = progress.mode === 'snapshot' && progress.matchIndex >= state.compacted.index
   if (matched || caughtUp) {
     progress.mode = 'replicate'

@@ -115,6 +115,8 @@ export interface RaftState {
   round: number
   /** The rounds of the last two heartbeats, and the commit index at the last one. */
   heartbeatRounds: { previous: number; latest: number; commitIndex: Index }
+  /** If a member is distant: `heartbeatRounds.commitIndex` at the heartbeats before the last one, newest first. */
+  earlierCommits?: readonly Index[]
   uncommittedBytes: number
   /** Reads in progress, in order of arrival. */
   reads: PendingRead[]
