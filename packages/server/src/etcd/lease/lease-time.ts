@@ -12,7 +12,8 @@ const askAgainMs = 500
  * the seconds, with `lostLease` if the lease does not exist, or with undefined if no leader responded in time. Returns
  * a function that cancels the request.
  *
- * Call it only after a linearizable read. The first attempt is a peer message, and the retries go through the log.
+ * Call it only after a linearizable read. Each attempt is a peer message if possible, because the log may have a queue.
+ * A response to any attempt counts: between distant members, it arrives after the next attempt has begun.
  */
 export function askForTime(
   etcd: Parts,
@@ -22,27 +23,25 @@ export function askForTime(
 ): () => void {
   const until = performance.now() + 7 * etcd.config.electionTimeout
   let timer: NodeJS.Timeout | undefined
-  let takeBack = (): void => {}
+  const attempts: (() => void)[] = []
   const giveUp = (): void => {
     clearTimeout(timer)
-    takeBack()
+    for (const cancel of attempts) cancel()
   }
   const isLost = (): boolean => etcd.member.store.leases.get(id) === undefined
   const settle = (seconds: number | undefined): void => {
     giveUp()
     answered(isLost() ? lostLease : seconds)
   }
-  const ask = (isDirect: boolean): void => {
+  const ask = (): void => {
     const { lessor } = etcd
     const seconds = type === 'leaseRenew' ? lessor.renewHere(id) : lessor.remaining(id)
     if (isLost() || seconds !== undefined || performance.now() > until) return settle(seconds)
-    timer = setTimeout(() => {
-      takeBack()
-      ask(false)
-    }, askAgainMs)
+    timer = setTimeout(ask, askAgainMs)
     timer.unref()
-    takeBack = isDirect ? lessor.askAfterRead(type, id, settle) : lessor.ask(type, id, settle)
+    const isDirect = leaderHas(etcd.member, features.leaseQueries)
+    attempts.push(isDirect ? lessor.askAfterRead(type, id, settle) : lessor.ask(type, id, settle))
   }
-  ask(leaderHas(etcd.member, features.leaseQueries))
+  ask()
   return giveUp
 }
