@@ -441,3 +441,10 @@ describe('a member whose snapshot cannot be read', () => {
     expect(world.raft('b').status.repairing).toBe(true)
   })
 })
+
+test('a member that lost the end of its journal assumes the highest term and the longest log of its peers', () => {
+  const world = damaged((journal) => [journal.length - 1])
+  world.raft('b').receive({ type: 'tellTerm', term: 7, lastIndex: 20, memberships: [] }, 'a')
+  world.raft('b').receive({ type: 'tellTerm', term: 3, lastIndex: 9, memberships: [] }, 'c')
+  expect(world.state('b').repair).toMatchObject({ term: 7, through: 20, bounded: true })
+})
