@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pick } from 'synod/internal/simulator'
 import { scenarioHost } from '../os/speeds.ts'
+import { writeBurst } from './registers.ts'
 import { isFailure, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
@@ -44,8 +45,8 @@ export async function checkCatchUp(trial: Trial): Promise<void> {
   const leader = await world.leader()
   const followers = world.members.filter((name) => name !== leader)
   const restart = world.inject('crash', pick(world.site.draws.for('catch-up'), followers))
-  await using client = trial.connectTo(leader)
-  await trial.call(scenarioHost, 'write', async () => client.put('missed', ''))
+  // Between distant members, it misses more appends than the leader may have in flight.
+  await writeBurst(trial, world.site.bottlenecks.longestRoundTrip > 100 ? 300 : 1)
   await sleep(1000)
   restart()
   await checkEveryMember(trial)
@@ -53,12 +54,13 @@ export async function checkCatchUp(trial: Trial): Promise<void> {
 
 /** Checks that each member soon serves several linearizable reads in a row. Other clients would just use its peers. */
 export async function checkEveryMember(trial: Trial): Promise<void> {
-  const deadline = trial.now + catchUpMs
+  // Before the first fault, no read may fail.
+  const deadline = trial.world.faults.length === 0 ? 0 : trial.now + catchUpMs
   const readAt = async (member: string): Promise<void> => {
     await using client = trial.connectTo(member)
     for (let served = 0; served < 3;) {
       try {
-        await client.get('missed')
+        await client.get('burst')
         served++
       } catch (error) {
         if (!isFailure(error)) throw error
