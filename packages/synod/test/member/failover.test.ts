@@ -144,3 +144,16 @@ describe('PBFT', () => {
     expect(cluster.run(1.5 * timeout, () => cluster.leader() === 'b')).toBe(true)
   })
 })
+
+test('a PBFT primary restarts on a slow disk while a client is waiting', () => {
+  const cluster = pbft()
+  const { leader } = rolesIn(cluster)
+  cluster.kill(leader)
+  cluster.onDisk = (node) => {
+    if (node.id !== leader || cluster.member(leader)?.disk.isSyncing !== true) return
+    cluster.onDisk = undefined
+    node.diskStalledUntil = cluster.now + 3 * timeout
+  }
+  cluster.start(leader)
+  expect(cluster.read(leader)).toEqual([1, 2, 3])
+})

@@ -2,7 +2,7 @@ import { isJoint, type Milliseconds } from '../../core/index.ts'
 import type { Leadership } from '../leadership.ts'
 import type { MemberCore } from '../member-core.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'timers' | 'hooks'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'timers' | 'hooks'>
 
 /**
  * Watches for slow syncs. A leader that cannot sync serves no clients, although it still sends heartbeats (the "faux
@@ -36,6 +36,8 @@ export class SyncWatch {
   }
 
   handleTimeout(): void {
+    // A restored PBFT primary counts as leading before its engine has started.
+    if (!this.core.state.runsEngine) return
     const { leading, membership } = this.core.engine.status
     // Without other voters there is no better leader.
     if (!leading || (membership.voters.length === 1 && !isJoint(membership))) return
