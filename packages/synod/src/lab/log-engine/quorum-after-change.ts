@@ -2,8 +2,8 @@ import type { FaultModel, Membership, MembershipChange, NodeId } from '../../cor
 import type { Answer, SimulatedNode, World } from '../../simulator/index.ts'
 
 interface Request {
-  /** The members that it would remove, demote or promote. */
-  readonly ids: readonly NodeId[]
+  /** Its removals, demotions and promotions. */
+  readonly changes: readonly MembershipChange[]
   /** The machines that had a fault when it was made. */
   readonly faults: ReadonlyMap<NodeId, KnownFault>
 }
@@ -32,13 +32,13 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
 
   /** Returns the function that takes the response. */
   requested(changes: readonly MembershipChange[]): (answer: Answer) => void {
-    const ids = changes.filter(({ type }) => ['remove', 'demote', 'promote'].includes(type)).map(({ id }) => id)
+    const checked = changes.filter(({ type }) => ['remove', 'demote', 'promote'].includes(type))
     const faults = new Map<NodeId, KnownFault>()
     for (const id of this.world.nodes.keys()) {
       const fault = this.faultOf(id)
       if (fault !== undefined) faults.set(id, fault)
     }
-    const request = { ids, faults }
+    const request = { changes: checked, faults }
     this.requests.add(request)
     return (answer) => {
       if (answer !== 'unknown') this.requests.delete(request)
@@ -54,7 +54,9 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
     // A joining member becomes a voter without a request.
     const isChanged = (id: NodeId): boolean =>
       voters.includes(id) !== decided.voters.includes(id) && !decided.joining.includes(id)
-    const request = [...this.requests].find(({ ids }) => ids.some(isChanged))
+    const isMade = ({ type, id }: MembershipChange): boolean =>
+      isChanged(id) && voters.includes(id) === (type === 'promote')
+    const request = [...this.requests].find(({ changes }) => changes.some(isMade))
     const failed = [...(request?.faults ?? [])].filter(([id, fault]) => voters.includes(id) && fault.lasts())
     if (voters.length - failed.length >= this.faultModel.quorum(voters.length)) return undefined
     const reasons = failed.map(([id, { text }]) => `${id} ${text}`).join(', and ')
