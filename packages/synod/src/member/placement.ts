@@ -59,6 +59,17 @@ export class Placement {
   /** The peers must know, or they would count the transfer as a failure and undo it. */
   transferRequested(): void {
     this.move = { type: 'requested', since: this.tenure }
+    this.tellPeers()
+  }
+
+  /** The peers must also know when a request is over, or they would take a crash for that transfer. */
+  private endMove(): void {
+    const { wasAskedToTransfer } = this
+    this.move = none
+    if (wasAskedToTransfer) this.tellPeers()
+  }
+
+  private tellPeers(): void {
     if (this.ownPriority > 0 || this.health.candidates.havePriorities) this.health.reportToAll()
   }
 
@@ -68,7 +79,7 @@ export class Placement {
     if (leader === undefined || leader === this.leader) return
     const { move, leader: predecessor } = this
     if (move.type === 'transferring' && move.to !== leader) this.transferFailed(move.to)
-    if (move.type !== 'requested' || leading) this.move = none
+    if (move.type !== 'requested' || leading) this.endMove()
     if (predecessor !== undefined && predecessor !== this.core.options.self) {
       const record = this.health.candidates.of(predecessor)
       if (record.priority > this.health.priorityOf(leader) && !record.candidacy.wasAskedToTransfer) record.failed()
@@ -89,7 +100,7 @@ export class Placement {
     if (move.type === 'surveying' && now < move.deadline) return
     if ('since' in move && this.tenure < move.since + transferChecks) return
     if (move.type === 'transferring') this.transferFailed(move.to)
-    this.move = none
+    this.endMove()
     const to = this.preferred()
     if (to === undefined) return
     // Writes pause during a transfer, and the successor may have failed since its last report.

@@ -176,6 +176,18 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.leadsWithin(10, 'a')).toBe(true)
   })
 
+  test("a crash just after leadership was moved back does not count as an operator's choice", () => {
+    const cluster = preferringA()
+    expect(cluster.present('a').transfer('c')).toBe(true)
+    cluster.check(4)
+    expect(cluster.present('c').transfer('a')).toBe(true)
+    cluster.run(timeout / 10)
+    cluster.kill('a')
+    cluster.check(3)
+    cluster.start('a')
+    expect(cluster.leadsWithin(50, 'a')).toBe(true)
+  })
+
   test('a learner leads only after its promotion', () => {
     const cluster = new Cluster(engine, { priorities: { d: 1 } })
     cluster.change(cluster.leading, { type: 'addLearner', id: 'd', contact: '' })
