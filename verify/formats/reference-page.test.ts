@@ -49,11 +49,10 @@ function writtenBy(protocol: string): Numbered {
     return [...body.matchAll(/(\w+): (\d+)/g)].map(([, what, number]) => `${number} ${what}`)
   }
   const types = table('types')
-  const life = /^const life = (\d+)$/m.exec(source)?.[1]
   return {
     messages: [...table('messages'), ...types],
     // Ben-Or persists its responses, but not its requests.
-    records: [...table('records'), ...types, ...(life === undefined ? [] : [`${life} life`])],
+    records: [...table('records'), ...types],
   }
 }
 

@@ -3,7 +3,7 @@ import type { DetectorMessage, Life, Stamp } from './messages.ts'
 
 // These tags are part of the format, so they are never reused.
 const messages = { heartbeat: 1, ask: 2, alive: 3, suspicions: 4 } as const
-const incarnationRecord = 1
+const records = { life: 1 } as const
 
 /** Encodes and decodes failure detector messages. Protocols that embed a detector use it too. */
 export const detectorCodec: Codec<DetectorMessage, Life> = {
@@ -11,12 +11,12 @@ export const detectorCodec: Codec<DetectorMessage, Life> = {
   message: writeDetectorMessage,
   readMessage: readDetectorMessage,
   record: ({ incarnation }, out) => {
-    out.u8(incarnationRecord)
+    out.u8(records.life)
     out.u53(incarnation)
   },
   readRecord: (input) => {
     const type = input.u8()
-    if (type !== incarnationRecord) throw new Malformed(`unknown failure detector record type ${type}`)
+    if (type !== records.life) throw new Malformed(`unknown failure detector record type ${type}`)
     return { type: 'life', incarnation: input.u53() }
   },
   urgency: () => 'urgent',
