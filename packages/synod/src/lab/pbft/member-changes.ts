@@ -84,7 +84,9 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       world.schedule.after(i, () => {
         if (!world.isUp(id)) return answered()
         const update = { type: 'update', id, contact: writeConsent(change) } as const
-        world.act(id, () => world.node(id).member?.change([update], answered))
+        // An honest member consents to a removal only after it has surveyed the remaining voters.
+        const surveys = change.type === 'remove' && this.quorum !== undefined && !this.faulty.includes(id)
+        world.act(id, () => world.node(id).member?.change([surveys ? change : update], answered))
       })
   }
 
