@@ -33,10 +33,12 @@ const definition = {
 }
 const v1 = versioned({ ...definition, previous: v0 })
 const onlyV1 = versioned(definition)
+let failedMigrations = 0
 const brokenV1 = versioned({
   ...definition,
   previous: v0,
   migrate: (): Log => {
+    failedMigrations++
     throw new RangeError('no such column')
   },
 })
@@ -151,6 +153,9 @@ test.each(engines)('a migration that throws changes nothing, even when a fix rep
     await replicas.replica().propose(1)
     await expect(replicas.upgrade()).rejects.toThrow(/migration to version 1 has failed.*\nRangeError: no such column/)
     await replicas.sleep(3000)
+    const attempts = failedMigrations
+    await replicas.sleep(3000)
+    expect(failedMigrations).toBe(attempts)
     expect(await replicas.replica().propose(2)).toBe('v0')
     const { commands } = replicas.replica().metrics()
     // The old code can run again, and one member with the fix does not start another attempt.
