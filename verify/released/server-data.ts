@@ -57,7 +57,8 @@ async function call(port: number, [route, request]: Call): Promise<unknown> {
     })
     text = await response.text()
     attempts++
-    if (response.status === 503) return false
+    // A new cluster refuses roles until every member has published that it supports them.
+    if (response.status === 503 || text.includes('was not started yet')) return false
     assert.ok(response.ok || (attempts > 1 && text.includes('already exists')), `${route} failed: ${text}`)
     return true
   })
