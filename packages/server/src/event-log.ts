@@ -11,8 +11,8 @@ import { LeaderLog } from './leader-log.ts'
 import type { Connections } from './leader-log.ts'
 import { SideJob } from './side-job.ts'
 
-/** Shorter than an election. Polling keeps this work off the write path. */
-const intervalMs = 50
+/** Polling keeps this work off the write path. */
+const intervalMs = 100
 /** Limits the lines about a member whose condition keeps changing. */
 const conditionIntervalMs = 1000
 /** Lost connections are logged by the transport. */

@@ -7,7 +7,7 @@ import type { Needs } from './etcd/parts.ts'
 const timeoutsUntilWarning = 3
 const reminderMs = 30_000
 /** Several times the interval between checks. */
-const shortestPauseMs = 200
+const shortestPauseMs = 300
 
 export type Connections = ReadonlyMap<NodeId, Pick<PeerTraffic, 'connected'>>
 

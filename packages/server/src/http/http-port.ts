@@ -107,7 +107,8 @@ export class HttpPort implements ExchangeKeeper {
   private readonly server: Server
   private readonly clients = new Map<Socket, Client>()
   private readonly budget: MemoryBudget
-  private readonly ticker: NodeJS.Timeout
+  /** Runs only while there are connections. */
+  private ticker: NodeJS.Timeout | undefined
   private draining = false
   private whenEmpty: (() => void) | undefined
 
@@ -135,13 +136,12 @@ export class HttpPort implements ExchangeKeeper {
     this.server.on('request', take)
     // curl waits for "100 Continue" before it sends a large body. Send that only when the body is wanted.
     this.server.on('checkContinue', take)
-    this.ticker = setInterval(() => this.tick(performance.now()), tickMs)
-    this.ticker.unref()
   }
 
   /** Takes ownership of a connection, with the bytes that were already read from it. */
   take(socket: Socket, firstBytes: Uint8Array): void {
     if (this.draining) return void socket.destroy()
+    this.ticker ??= setInterval(() => this.tick(performance.now()), tickMs).unref()
     const account = this.budget.account()
     this.clients.set(socket, {
       peer: addressOf(socket),
@@ -319,6 +319,10 @@ export class HttpPort implements ExchangeKeeper {
   }
 
   private tick(now: number): void {
+    if (this.clients.size === 0) {
+      clearInterval(this.ticker)
+      this.ticker = undefined
+    }
     const { headersTimeoutMs, keepAliveTimeoutMs, bodyTimeoutMs } = this.limits
     for (const [socket, { asked, since, bodySince }] of this.clients) {
       if (bodySince !== undefined && now - bodySince >= bodyTimeoutMs) {

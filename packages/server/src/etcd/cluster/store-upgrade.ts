@@ -27,7 +27,8 @@ export class StoreUpgrade {
 
   tick(): void {
     const { member } = this
-    if (member.store.isUpgraded || this.isInFlight || !member.replica.status.leading) return
+    if (member.store.isUpgraded) return this.stop()
+    if (this.isInFlight || !member.replica.status.leading) return
     this.isInFlight = true
     // If it fails, or a member lacks the operation's feature, the next tick tries again.
     const done = (): void => void (this.isInFlight = false)

@@ -33,6 +33,9 @@ export interface IncomingEvents {
 /** The first byte of a TLS handshake (RFC 8446 §5.1). */
 const tlsHandshake = 22
 
+/** Bytes count toward `turnBytesMax` in steps of this size, because counting costs a callback at the end of the tick. */
+const bytesPerCount = 4096
+
 type State = 'greeting' | 'asked' | 'open' | 'refused' | 'closed'
 
 /** A connection that a peer has opened. After the handshake, only the peer sends frames. */
@@ -58,6 +61,7 @@ export class IncomingConnection {
   private silentTicks = 0
   private turn = 0
   private handedInTurn = 0
+  private receivedAtCount = 0
 
   constructor(socket: Socket, context: TransportContext, events: IncomingEvents) {
     this.socket = socket
@@ -210,13 +214,19 @@ export class IncomingConnection {
     this.frames.push(bytes, (frame) => this.context.host.arrived(from, frame, this.version))
     // at once, since the peer may be measuring the round trip
     if (this.frames.probes > probes) this.acknowledge()
+    if (this.received - this.receivedAtCount >= bytesPerCount) this.limitTurn()
+  }
+
+  /** Pauses the connection once it has delivered its share of this event loop iteration. */
+  private limitTurn(): void {
     const turn = this.events.turn()
     if (turn !== this.turn) {
       this.turn = turn
       this.handedInTurn = 0
     }
-    this.handedInTurn += bytes.length
-    if (this.handedInTurn < this.context.limits.turnBytesMax) return
+    this.handedInTurn += this.received - this.receivedAtCount
+    this.receivedAtCount = this.received
+    if (this.handedInTurn + bytesPerCount < this.context.limits.turnBytesMax) return
     this.socket.pause()
     this.events.paused(this)
   }

@@ -69,7 +69,7 @@ export class OutgoingConnection {
   private acknowledged = 0
   private unacknowledgedTicks = 0
   private readonly traffic: ReturnType<Traffic['of']>
-  /** Ticks since the last measurement of the round trip. */
+  /** On the urgent channel, ticks since the round trip was measured. On the others, idle ticks since the last probe. */
   private ticksUnprobed = 0
 
   constructor(
@@ -211,7 +211,7 @@ export class OutgoingConnection {
     if (this.state !== 'open') return
     if (this.acknowledged === this.sent) {
       this.unacknowledgedTicks = 0
-      if (this.sent === this.sentAtTick) this.probe()
+      if (this.sent === this.sentAtTick) this.probeIdle()
     } else if (++this.unacknowledgedTicks >= this.context.limits.unacknowledgedTicksMax) {
       const waited = this.unacknowledgedTicks * this.context.limits.tick
       this.reconnect(
@@ -221,6 +221,16 @@ export class OutgoingConnection {
     }
     this.measureRoundTrip()
     this.sentAtTick = this.sent
+  }
+
+  /** The urgent channel shows the peer in every tick that this process is alive. The others need not wake it as often. */
+  private probeIdle(): void {
+    const { probeTicks, silentTicksMax } = this.context.limits
+    if (this.channel !== 'urgent') {
+      if (++this.ticksUnprobed < Math.min(probeTicks, silentTicksMax / 4)) return
+      this.ticksUnprobed = 0
+    }
+    this.probe()
   }
 
   /** Sends a probe, which the peer acknowledges at once. On the urgent channel, it does not wait behind entries. */

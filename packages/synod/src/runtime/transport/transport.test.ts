@@ -199,6 +199,14 @@ test('busy and idle connections stay open', async () => {
   expect(a.recorder.connections.length).toBe(1)
 })
 
+test('an idle bulk connection to a hung peer is probed, and reopened', async () => {
+  const hung = new RawPeer()
+  await start('a', { b: await hung.listen() }, { tick: 10, unacknowledgedTicksMax: 5 })
+  await eventually(() => expect(hung.received.bulk).toBeGreaterThan(0))
+  const probed = hung.channels.bulk
+  await eventually(() => expect(hung.channels.bulk === probed).toBe(false))
+})
+
 test('a silent connection is closed', async () => {
   const a = await start('a', {}, { tick: 5, silentTicksMax: 4 })
   const socket = await dial(a.port)
