@@ -168,10 +168,10 @@ export class LoadedCluster {
     return { port: member.place.clientPort, authorityFile: this.certificates?.authorityFile }
   }
 
-  /** Loads the leader, and checks that every request was applied. */
-  async load(leader: ServerProcess, of: Row, requests: number): Promise<Measured> {
-    const inOrder = [leader, ...this.running.filter((member) => member !== leader)]
-    const before = readRevision(await leader.endpoint.call(paths.range, rangeRequest({ key }), 10_000))
+  /** Loads one member, and checks that every request was applied. */
+  async load(target: ServerProcess, of: Row, requests: number): Promise<Measured> {
+    const inOrder = [target, ...this.running.filter((member) => member !== target)]
+    const before = readRevision(await target.endpoint.call(paths.range, rangeRequest({ key }), 10_000))
     const cpuBefore = inOrder.map(({ pid }) => cpuUs(pid))
     const machineBefore = machineUs()
     const {
@@ -180,10 +180,10 @@ export class LoadedCluster {
       p99Ms,
       dataBytes,
       cpuUs: loadUs,
-    } = await runLoad(of, this.destinationOf(leader), requests, this.folder)
+    } = await runLoad(of, this.destinationOf(target), requests, this.folder)
     const used = inOrder.map(({ pid }, i) => cpuUs(pid) - (cpuBefore[i] ?? 0))
     const machineAfter = machineUs()
-    const response = await leader.endpoint.call(paths.range, rangeRequest({ key }), 10_000)
+    const response = await target.endpoint.call(paths.range, rangeRequest({ key }), 10_000)
     const grown = readRevision(response) - before
     const expected = of.body === 'put' ? requests : 0
     if (grown !== expected) throw new Error(`${this.name} ${of.name}: ${requests} requests made ${grown} revisions`)
@@ -192,7 +192,7 @@ export class LoadedCluster {
     }
     // Compact, so that old revisions do not affect later rows.
     if (grown > 0 && !this.keepsHistory)
-      await leader.endpoint.call(paths.compact, compactRequest(before + grown), 30_000)
+      await target.endpoint.call(paths.compact, compactRequest(before + grown), 30_000)
     this.rates.set(of.name, requestsPerSecond)
     const busy = machineAfter.busy - machineBefore.busy - loadUs - used.reduce((sum, one) => sum + one, 0)
     return {

@@ -14,7 +14,7 @@ import type { Figure, Workload } from './workload.ts'
 const workloads: ReadonlyMap<string, Workload> = new Map(Object.entries({ latency, leases, kubernetes }))
 const names = [...workloads.keys()]
 
-const usage = `Latency at a low rate, leases at a follower and a Kubernetes mix, on three members of Synod and of etcd.
+const usage = `Idle CPU, latency at 20 requests per second, leases at a follower and a Kubernetes mix, beside etcd.
 
   npm run bench -- everyday [options]
 
@@ -76,7 +76,7 @@ async function measure(cluster: LoadedCluster, round: number, only: readonly str
     const leader = await cluster.leader()
     const [one, other] = cluster.members.filter((member) => member !== leader)
     if (one === undefined || other === undefined) throw new Error('the cluster has fewer than three members')
-    figures.push(...(await workload([leader, one, other])))
+    figures.push(...(await workload([leader, one, other], cluster)))
   }
   await cluster.stop()
   return figures

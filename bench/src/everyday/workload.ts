@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ServerProcess } from '../cluster.ts'
+import type { LoadedCluster } from '../loaded-cluster.ts'
 
 export const callTimeoutMs = 30_000
 const inFlightMax = 64
@@ -15,7 +16,7 @@ export interface Figure {
 /** The running members of a cluster, with the leader first. */
 export type Members = readonly [ServerProcess, ServerProcess, ServerProcess]
 
-export type Workload = (members: Members) => Promise<Figure[]>
+export type Workload = (members: Members, cluster: LoadedCluster) => Promise<Figure[]>
 
 /** Each client repeats its call, one at a time, while `shouldContinue` holds. Returns the number of calls. */
 export async function repeated(
