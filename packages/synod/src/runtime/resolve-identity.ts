@@ -5,6 +5,7 @@ import { addressIn, Directory, readContact, type Identity, type Peers } from '..
 import { startTimeout } from '../platform/index.ts'
 import type { PeerTls } from './transport/authentication.ts'
 import { askForIntroduction, saidBy } from './transport/introduction.ts'
+import { defaultLimits } from './transport/peer.ts'
 
 /** How a member finds itself in a running cluster. */
 export interface Discovery {
@@ -39,7 +40,6 @@ export type JoinFailure =
 /** Members that start together do not all listen at once, and a new member is not known everywhere at once. */
 const joinTimeoutMs = 5000
 const joinRetryMs = 200
-const responseTimeoutMs = 1000
 
 /**
  * A member that has taken part in a cluster keeps the identity in its directory, whatever its settings say. Any other
@@ -144,7 +144,10 @@ export function memberAt(membership: Membership, own: Pick<Discovery, 'peerUrl' 
 async function ask(url: string, tls: PeerTls | undefined): Promise<Introduction | string> {
   const address = addressIn(url)
   if (address === undefined) return `${url} is not an address`
-  return askForIntroduction(address, responseTimeoutMs, tls).catch((error: Error) => `${url}: ${error.message}`)
+  // A link that is too slow for this is too slow for the transport too.
+  return askForIntroduction(address, defaultLimits.connectTimeout, tls).catch(
+    (error: Error) => `${url}: ${error.message}`,
+  )
 }
 
 /**

@@ -88,11 +88,12 @@ export function saidBy(witnesses: number, answers: readonly Introduction[]): rea
 
 /**
  * Asks the member at this address for the members of its cluster. Rejects with an `Error` whose message says why there
- * was no answer.
+ * was no answer. The connection, the TLS handshake and the response each take a round trip, and each has `timeoutMs`.
  */
 export async function askForIntroduction(address: Address, timeoutMs: number, tls?: PeerTls): Promise<Introduction> {
   const { socket, ready } = dialPeer(address, tls)
   const timer = startTimeout(() => socket.destroy(new Error(`no response within ${timeoutMs} ms`)), timeoutMs)
+  for (const step of ['connect', 'secureConnect']) socket.once(step, () => timer.refresh())
   try {
     await once(socket, ready)
     const outsider = address.secure && tls !== undefined ? membershipProblem(socket, tls) : undefined
