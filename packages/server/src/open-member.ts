@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { engines, memberPartsOf, MemberWithLeases, pbftEngineWith } from 'synod/internal/assembly'
 import type { Engine, MemberIdentity } from 'synod/internal/assembly'
 import { faultModels } from 'synod/internal/assembly/names'
-import type { EngineStatus, Halt, Logger, Membership, NodeId } from 'synod/internal/core'
+import type { Halt, Logger, Membership, NodeId } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
 import type { ClusterHealth, Member, MemberCounters, MemberHooks, Replica } from 'synod/internal/member'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, withResolvers } from 'synod/internal/runtime'
@@ -13,6 +13,7 @@ import { pendingLimits } from './client-limits.ts'
 import { CommandError, exitCodes } from './config/exit.ts'
 import { failedCheckIn } from './etcd/maintenance/failed-check.ts'
 import { forcedWithoutQuorum, forceNewClusterIfAsked } from './force-new-cluster.ts'
+import { handOver } from './hand-over.ts'
 import { checkListenAddresses } from './listening.ts'
 import { ApplyMeters } from './metrics/applying.ts'
 import { PeerWatch } from './peer-watch.ts'
@@ -128,8 +129,7 @@ export async function openMember(
     meters: metersOf(member, applyMeters, running),
     halt: (reason) => running.enter(() => member.halt(reason)),
     close: async (graceMs, drained) => {
-      const noSuccessor = drained.then(async () => sleep(config.electionTimeout, undefined, { ref: false }))
-      if (graceMs > 0) await handOver(running, graceMs, noSuccessor, log)
+      if (graceMs > 0) await handOver(running, config, graceMs, drained, log)
       await drained
       await running.close()
     },
@@ -259,31 +259,4 @@ async function awaitQuorum(
     await sleep(heartbeatInterval)
   }
   return false
-}
-
-/** Twice the interval at which the other members' event logs look for a new leader. */
-const stayMs = 100
-
-interface StoppingMember {
-  readonly assembled: { readonly member: { readonly status: EngineStatus } }
-  handOver(graceMs: number, giveUp: Promise<unknown>): Promise<void>
-}
-
-/**
- * Hands leadership over, and stays connected while the successor takes over. Closed connections would delay its first
- * commit, and the other members would log them as the cause of the election.
- */
-async function handOver(
-  running: StoppingMember,
-  graceMs: number,
-  giveUp: Promise<unknown>,
-  log: Logger,
-): Promise<void> {
-  const { member } = running.assembled
-  const needsSuccessor = member.status.leading && member.status.membership.voters.length > 1
-  await running.handOver(graceMs, giveUp)
-  if (!needsSuccessor) return
-  if (!member.status.leading) await sleep(stayMs)
-  if (member.status.leader !== undefined && !member.status.leading) log.info('transferred leadership')
-  else log.warn('stopping without a successor: the other members may be down or stopping too')
 }

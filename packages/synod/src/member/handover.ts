@@ -94,7 +94,7 @@ export class Handover {
 
   /** Called at the end of each tick, so that no time is lost on a successor that has just stopped. */
   watchSuccessor(): void {
-    if (this.attempt !== undefined && !this.successors.includes(this.attempt.to)) this.tryNext()
+    if (this.attempt !== undefined && !(this.isInProgress && this.able.includes(this.attempt.to))) this.tryNext()
   }
 
   private tryNext(): void {

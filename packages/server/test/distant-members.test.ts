@@ -1,0 +1,43 @@
+import { createServer } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { askForIntroduction } from 'synod/internal/runtime'
+import { expect, test } from 'vitest'
+import { startServer } from '../src/server.ts'
+import { memberConfigs, simulatedEngines } from '../src/simulation/member-program.ts'
+import { simulateCluster } from '../src/simulation/simulate-cluster.ts'
+
+// Startup and shutdown over slow links, in simulated time.
+
+const calm = { seeds: 1, faults: [] } as const
+
+// TLS is not simulated. Without it, this link takes as long as one of 400 ms does with it.
+test('a seed peer may take longer than the timeout, if each step is within it', async () => {
+  await simulateCluster({ ...calm, members: 1, latency: 300 }, async (world) => {
+    await world.process('frozen', async () => void createServer().listen(2380))
+    await world.process('joining', async () => {
+      const ask = async (host: string): Promise<unknown> =>
+        askForIntroduction({ host, port: 2380, secure: false }, 1000)
+      expect(await ask('m1')).toMatchObject({ protocol: 'raft' })
+      await expect(ask('frozen')).rejects.toThrow('no response within 1000 ms')
+    })
+  })
+})
+
+test.each(simulatedEngines)('a %s leader that stops waits for its distant successor', async (engine) => {
+  const lines: string[] = []
+  const record = (line: string): void => void lines.push(line)
+  const log = { debug: record, info: record, warn: record, error: record }
+  await simulateCluster({ ...calm, members: 0, latency: 150 }, async (world) => {
+    const members = memberConfigs(3, engine).map(async (config) =>
+      world.process(config.name, async () => {
+        const server = await startServer(config, log)
+        await server.ready
+        await sleep(3000)
+        const election = lines.find((line) => line.startsWith('elected leader'))
+        if (election?.startsWith(`elected leader ${config.name}`) === true) await server.stop(5000)
+      }),
+    )
+    await Promise.all(members)
+  })
+  expect(lines.filter((line) => /successor|transferred leadership/.test(line))).toEqual(['transferred leadership'])
+})
