@@ -16,6 +16,7 @@ import {
   quorumOf,
   reportedHealth,
   stalledRepairAdvice,
+  titleOfMember,
 } from '../../cli/cluster/member-status.ts'
 import type { MemberStatus } from '../../cli/cluster/member-status.ts'
 import { Rejected } from '@synod/client/internal/cluster'
@@ -48,6 +49,7 @@ export interface Answer extends MemberStatus {
 }
 
 interface Account {
+  readonly name: string
   readonly url: string
   readonly said: StatusResponse
 }
@@ -57,7 +59,7 @@ export async function checkCluster(options: ClientOptions): Promise<Finding[]> {
   return withLocalClient(options, async (client) => {
     const asked = await Promise.all(client.endpoints.map(async ({ url }) => ask(client, url)))
     const members = await knownMembers(client)
-    if (members === undefined) return asked.map((answer) => reachability(answer, false))
+    if (members === undefined) return asked.map((answer) => reachability(answer, false, []))
     const urls = new Set(asked.map(({ url }) => url))
     const heard = new Set(asked.flatMap(({ said }) => (said === undefined ? [] : [said.header.memberId])))
     const others = members.flatMap(({ id, clientUrls: [url] }) =>
@@ -66,7 +68,10 @@ export async function checkCluster(options: ClientOptions): Promise<Finding[]> {
     const answers = [...asked, ...(await Promise.all(others.map(async (url) => ask(client, url))))]
     const isHeard = (url: string): boolean =>
       members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, answers))
-    return [...answers.map((answer) => reachability(answer, isHeard(answer.url))), ...clusterFindings(answers, members)]
+    return [
+      ...answers.map((answer) => reachability(answer, isHeard(answer.url), members)),
+      ...clusterFindings(answers, members),
+    ]
   })
 }
 
@@ -86,7 +91,11 @@ async function knownMembers(client: Client): Promise<readonly Member[] | undefin
   }
 }
 
-function reachability({ url, ms, said, error = '', refuses }: Answer, isHeard: boolean): Finding {
+function reachability(
+  { url, ms, said, error = '', refuses }: Answer,
+  isHeard: boolean,
+  members: readonly Member[],
+): Finding {
   const check = `endpoint ${url}`
   if (wantsUser(error))
     return problem(check, 'the member is running, and requires a login', 'give --user NAME:PASSWORD')
@@ -107,7 +116,7 @@ function reachability({ url, ms, said, error = '', refuses }: Answer, isHeard: b
   const { leader, isLearner, engine, header } = said
   const role = isLearner ? 'learner' : leader === header.memberId ? 'leader' : leader === 0n ? 'no leader' : 'follower'
   const what = engine === '' ? releaseOf(said) : `${releaseOf(said)}, engine ${engine}`
-  return ok(check, `member ${hexadecimal(header.memberId)}, ${role}, ${what}, responded in ${ms.toFixed(1)} ms`)
+  return ok(check, `member ${nameWithId(header.memberId, members)}, ${role}, ${what}, responded in ${ms.toFixed(1)} ms`)
 }
 
 /** In Synod's status, `version` is the version of etcd's API, which many releases share. */
@@ -118,13 +127,15 @@ function releaseOf({ engine, version, synodVersion }: StatusResponse): string {
 
 /** Derives findings from the responses of all members together. */
 export function clusterFindings(answers: readonly Answer[], members: readonly Member[]): Finding[] {
-  const accounts = answers.flatMap(({ url, said }) => (said === undefined ? [] : [{ url, said }]))
+  const accounts = answers.flatMap(({ url, said }) =>
+    said === undefined ? [] : [{ name: nameOf(said.header.memberId, members), url, said }],
+  )
   if (accounts.length === 0) return [unknown('cluster', 'not checked, because no member returned its status')]
   const cluster = oneCluster(accounts)
   if (cluster.status !== 'ok') return [cluster, unknown('quorum', 'not checked, because the clusters differ')]
   return [
     cluster,
-    agreement(accounts),
+    agreement(accounts, members),
     quorum(answers, members),
     ...learners(members),
     ...checkEqual('engine', accounts, ({ engine }) => engine),
@@ -154,11 +165,13 @@ function oneCluster(accounts: readonly Account[]): Finding {
   )
 }
 
-function agreement(accounts: readonly Account[]): Finding {
+function agreement(accounts: readonly Account[], members: readonly Member[]): Finding {
   const leaders = new Set(accounts.flatMap(({ said }) => (isServedAlone(said) ? [] : said.leader)))
   const [first] = leaders
   if (leaders.size > 1) {
-    const views = accounts.map(({ url, said }) => `${url}: ${nameOf(said.leader)}, term ${said.raftTerm}`).join('; ')
+    const views = accounts
+      .map(({ name, said }) => `${name} follows ${nameOf(said.leader, members)} in term ${said.raftTerm}`)
+      .join('; ')
     return warning(
       'leader',
       `the members disagree: ${views}`,
@@ -180,13 +193,19 @@ function agreement(accounts: readonly Account[]): Finding {
   }
   const term = Math.max(...accounts.flatMap(({ said }) => (said.leader === first ? said.raftTerm : [])))
   if (accounts.some(({ said }) => said.header.memberId === first))
-    return ok('leader', `${nameOf(first)} is the leader in term ${term}`)
-  const found = `the others follow ${nameOf(first)} in term ${term}, but it does not respond`
+    return ok('leader', `${nameOf(first, members)} is the leader in term ${term}`)
+  const found = `the others follow ${nameOf(first, members)} in term ${term}, but it does not respond`
   return warning('leader', found, 'run this again after a write; if that member is down, the others elect a new leader')
 }
 
-function nameOf(id: bigint): string {
-  return id === 0n ? 'nobody' : `member ${hexadecimal(id)}`
+function nameOf(id: bigint, members: readonly Member[]): string {
+  return id === 0n ? 'nobody' : printable(titleOfMember(id, members))
+}
+
+/** Logs and metrics show the ID, so one finding for each member gives both. */
+function nameWithId(id: bigint, members: readonly Member[]): string {
+  const name = nameOf(id, members)
+  return name === hexadecimal(id) ? name : `${name} (${hexadecimal(id)})`
 }
 
 /** Reports how many more members can fail before writes stop. */
@@ -239,7 +258,7 @@ function learners(members: readonly Member[]): Finding[] {
     .map(({ id, name }) =>
       ok(
         'learner',
-        `${hexadecimal(id)} (${name === '' ? 'not started yet' : name}) does not vote yet: run synod member promote, unless it was added as a voter`,
+        `${nameOf(id, members)}${name === '' ? ' (not started yet)' : ''} does not vote yet: run synod member promote, unless it was added as a voter`,
       ),
     )
 }
@@ -247,16 +266,16 @@ function learners(members: readonly Member[]): Finding[] {
 function checkEqual(check: string, accounts: readonly Account[], of: (said: StatusResponse) => string): Finding[] {
   const values = new Set(accounts.map(({ said }) => of(said)))
   if (values.size < 2) return []
-  const found = accounts.map(({ url, said }) => `${url}: ${of(said)}`).join('; ')
+  const found = accounts.map(({ name, said }) => `${name}: ${of(said)}`).join('; ')
   return [warning(check, `the members differ: ${found}`, 'expected only during an upgrade: complete the upgrade')]
 }
 
 function lag(accounts: readonly Account[]): Finding {
   // A restored member has applied its snapshot before it reports any committed entry.
   const newest = Math.max(...accounts.flatMap(({ said }) => [said.raftIndex, said.raftAppliedIndex]))
-  const behind = accounts.map(({ url, said }) => ({ url, entries: newest - said.raftAppliedIndex }))
+  const behind = accounts.map(({ name, said }) => ({ name, entries: newest - said.raftAppliedIndex }))
   const worst = behind.reduce((a, b) => (b.entries > a.entries ? b : a))
-  const found = `${worst.url} has applied all but ${worst.entries} of ${newest} entries`
+  const found = `${worst.name} has applied all but ${worst.entries} of ${newest} entries`
   const advice =
     "run this again; if the lag grows, the member's disk or network is too slow, or it is fetching a snapshot (see its log)"
   if (worst.entries > lagProblem) return problem('lag', found, advice)
@@ -299,8 +318,7 @@ function silences({ url, said }: Account, members: readonly Member[]): Finding[]
   return said.phis
     .filter(({ phi }) => phi >= suspicion)
     .map(({ id, phi }) => {
-      const name = printable(members.find((member) => member.id === id)?.name ?? '')
-      const found = `member ${hexadecimal(id)}${name === '' ? '' : ` (${name})`} is silent (φ ${phi.toFixed(0)})`
+      const found = `${nameOf(id, members)} is silent (φ ${phi.toFixed(0)})`
       return warning(`peers ${url}`, found, 'check that it is running, and that the peer ports are reachable')
     })
 }

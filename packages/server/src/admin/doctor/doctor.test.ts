@@ -407,6 +407,15 @@ describe("a cluster, based on its members' status", () => {
     expect(trouble([hearing, silent(2n), silent(3n)])).toEqual([])
   })
 
+  test('findings call a member by its name, or by its ID if it has none', () => {
+    const texts = (answers: Answer[], of = members): string[] => clusterFindings(answers, of).map(({ found }) => found)
+    expect(texts(all)).toContain('m1 is the leader in term 2')
+    expect(texts(all, members.slice(1))).toContain('0000000000000001 is the leader in term 2')
+    expect(texts([account(2n), account(3n, { leader: 0n })])).toContain(
+      'the members disagree: m2 follows m1 in term 2; m3 follows nobody in term 2',
+    )
+  })
+
   test('a peer that is silent for too long is named', () => {
     const first = account(1n)
     const answers = [
