@@ -91,11 +91,12 @@ A key that begins with - goes after --, as in: synod get -- -key`
 
 /**
  * Defining all commands would take a fifth of the time of `synod get`. A command on keys therefore gets only its own
- * group, unless the environment has a variable that must be checked against the others.
+ * group, and `start` only itself, unless the environment has a variable that must be checked against the others.
  */
 function programFor(argv: readonly string[], environment: Environment, done: Done): Command {
   const program = emptyProgram(environment)
-  addKvCommands(program, done, behindDashes(argv))
+  if (argv[2] === 'start') addStart(program, environment, done)
+  else addKvCommands(program, done, behindDashes(argv))
   const isEnough =
     program.commands.some((command) => command.name() === argv[2]) && coversEnvironment(environment, program)
   return isEnough ? program : createProgram(argv, environment, done)

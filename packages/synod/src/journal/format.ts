@@ -165,7 +165,7 @@ export function isCutShort(file: Uint8Array, head: SegmentHead, at: number, chec
 /** The bytes from the last page that begins with the magic to the end of the file. */
 function copyIn(file: Uint8Array): Uint8Array[] {
   for (let at = file.length - headAlignment; at >= headAlignment; at -= headAlignment) {
-    if (versionIn(file.subarray(at)) !== undefined) return [file.subarray(at)]
+    if (file[at] === segmentMagic[0] && versionIn(file.subarray(at)) !== undefined) return [file.subarray(at)]
   }
   return []
 }
