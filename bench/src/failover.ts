@@ -1,4 +1,7 @@
+import { randomInt } from 'node:crypto'
+import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { present } from 'synod/internal/core'
 import { etcd, synod, type ServerProcess } from './cluster.ts'
 import { CallFailed } from './endpoint.ts'
 import { paths, putRequest } from './etcd-api.ts'
@@ -24,13 +27,27 @@ interface Failure {
   inject(leader: ServerProcess): Promise<void> | void
 }
 
+const terminated: Failure = { name: 'SIGTERM', target: 1, inject: async (leader) => leader.terminate() }
 const failures: readonly Failure[] = [
   { name: 'kill -9', target: 0.1, inject: async (leader) => leader.kill() },
   { name: 'SIGSTOP', target: 1, inject: (leader) => leader.freeze() },
-  { name: 'SIGTERM', target: 1, inject: async (leader) => leader.terminate() },
+  terminated,
 ]
 
-const putEveryMs = 2
+interface Load {
+  readonly name: string
+  /** The cluster's `requestsMin`, which determines how many puts precede the failure. */
+  readonly warmUp: number
+  readonly putEveryMs: number
+  readonly failures: readonly Failure[]
+}
+
+/** V8 optimizes only code that has run often, so a cluster that has had little to do fails over more slowly. */
+const loads: readonly Load[] = [
+  { name: 'busy', warmUp: 2000, putEveryMs: 2, failures },
+  { name: 'quiet', warmUp: 0, putEveryMs: 10, failures: [terminated] },
+]
+
 const callTimeoutMs = 5000
 const recoveryMaxMs = 30_000
 
@@ -54,48 +71,51 @@ function read(args: string[]): Options {
 
 async function run(options: Options): Promise<number> {
   const folder = scratchFolder()
-  const clusterOptions = { requestsMin: 2000 }
-  const theirs = await measure(new LoadedCluster('etcd', etcd(options.etcd), folder, clusterOptions), options.rounds)
-  const ours = await measure(new LoadedCluster('synod', synod, folder, clusterOptions), options.rounds)
   console.log(`${firstLine(options.etcd, ['--version'])}; median (and worst) of ${options.rounds} rounds\n`)
   console.log('| Time without writes after | etcd, ms | Synod, ms | ratio | target |\n|---|---|---|---|---|')
   const cell = (gaps: number[]): string => `${median(gaps).toFixed(0)} (${Math.max(...gaps).toFixed(0)})`
-  for (const failure of failures) {
-    const [etcdGaps, synodGaps] = [theirs.get(failure) ?? [], ours.get(failure) ?? []]
-    const ratio = median(synodGaps) / median(etcdGaps)
-    const verdict = `${failure.target}: ${ratio <= failure.target ? 'met' : '**missed**'}`
-    console.log(`| ${[failure.name, cell(etcdGaps), cell(synodGaps), ratio.toFixed(2), verdict].join(' | ')} |`)
+  for (const load of loads) {
+    const theirs = new LoadedCluster('etcd', etcd(options.etcd), folder, { requestsMin: load.warmUp })
+    const ours = new LoadedCluster('synod', synod, folder, { requestsMin: load.warmUp })
+    for (const failure of load.failures) {
+      const etcdGaps: number[] = []
+      const synodGaps: number[] = []
+      for (let round = 0; round < options.rounds; round++) {
+        etcdGaps.push(await measure(theirs, load, failure))
+        synodGaps.push(await measure(ours, load, failure))
+      }
+      const ratio = median(synodGaps) / median(etcdGaps)
+      const verdict = `${failure.target}: ${ratio <= failure.target ? 'met' : '**missed**'}`
+      const name = `${failure.name}, ${load.name}`
+      console.log(`| ${[name, cell(etcdGaps), cell(synodGaps), ratio.toFixed(2), verdict].join(' | ')} |`)
+    }
   }
   return 0
 }
 
-async function measure(cluster: LoadedCluster, rounds: number): Promise<Map<Failure, number[]>> {
-  const gaps = new Map(failures.map((failure): [Failure, number[]] => [failure, []]))
-  await cluster.start('failover')
-  for (let round = 0; round < rounds; round++) {
-    for (const [failure, measured] of gaps) {
-      const leader = await cluster.leader()
-      const followers = cluster.members.filter((member) => member !== leader)
-      measured.push(await longestGap(followers, async () => failure.inject(leader)))
-      await leader.kill()
-      leader.start()
-      await cluster.warmUp(2000)
-    }
-  }
+/** Each failure gets new processes. Elections are rare in production, so earlier rounds must not warm up their code. */
+async function measure(cluster: LoadedCluster, { putEveryMs }: Load, failure: Failure): Promise<number> {
+  await cluster.start('failover', ['--log-level', 'info'])
+  const leader = await cluster.leader()
+  const followers = cluster.members.filter((member) => member !== leader)
+  const follower = present(followers[randomInt(followers.length)], 'the cluster has followers')
+  const gap = await longestGap(follower, putEveryMs, async () => failure.inject(leader))
   await cluster.stop()
-  return gaps
+  for (const { directory } of cluster.members) rmSync(directory, { recursive: true })
+  return gap
 }
 
 /**
  * Returns the longest time between two acknowledged puts, from the failure until writes work again. Puts are sent at a
- * fixed rate, so that one that the old leader has swallowed does not hold up the next.
+ * fixed rate, so that one that the old leader has swallowed does not hold up the next. They go to one follower, as a
+ * client's would.
  */
-async function longestGap(followers: readonly ServerProcess[], fail: () => Promise<void>): Promise<number> {
-  let [longest, lastAck, failedAt, sent, acksAfter] = [0, 0, Infinity, 0, 0]
+async function longestGap(follower: ServerProcess, putEveryMs: number, fail: () => Promise<void>): Promise<number> {
+  let [longest, lastAck, failedAt, acksAfter] = [0, 0, Infinity, 0]
   const put = async (): Promise<void> => {
     const sentAt = performance.now()
     try {
-      await followers[sent++ % followers.length]?.endpoint.call(paths.put, putRequest('probe', 'x'), callTimeoutMs)
+      await follower.endpoint.call(paths.put, putRequest('probe', 'x'), callTimeoutMs)
     } catch (error) {
       // A failed put leaves the gap open.
       if (error instanceof CallFailed) return
@@ -109,7 +129,7 @@ async function longestGap(followers: readonly ServerProcess[], fail: () => Promi
   const sender = setInterval(() => void put(), putEveryMs)
   try {
     // The failure comes at a random time between two heartbeats.
-    await sleep(500 + 100 * Math.random())
+    await sleep(1000 + 100 * Math.random())
     longest = 0
     await fail()
     failedAt = performance.now()

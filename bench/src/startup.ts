@@ -77,23 +77,26 @@ function printRow(name: string, beside: string, theirs: number, ours: number, ta
 
 /** Starts a cluster, writes 1,000 puts, and then kills and restarts all members in each round. They stay running. */
 async function restartMs(cluster: LoadedCluster, rounds: number): Promise<number> {
-  await cluster.start('startup')
+  await cluster.start('startup', ['--log-level', 'info'])
   const times: number[] = []
   for (let round = 0; round < rounds; round++) {
     await cluster.stop()
     const began = performance.now()
     for (const member of cluster.members) member.start()
-    times.push((await firstWrite(cluster.members)) - began)
+    times.push((await firstWrite(cluster.members[round % cluster.members.length])) - began)
     await cluster.leader()
   }
   return median(times)
 }
 
-/** Returns the time of the first acknowledged put. They are sent at a fixed rate, so a lost one delays no other. */
-async function firstWrite(members: readonly ServerProcess[]): Promise<number> {
+/**
+ * Returns the time of the first acknowledged put. They are sent at a fixed rate, so a lost one delays no other. They go
+ * to one member, because a client may be waiting for the slowest.
+ */
+async function firstWrite(member: ServerProcess | undefined): Promise<number> {
   const deadline = performance.now() + restartMaxMs
   const acknowledged: number[] = []
-  const put = async (member: ServerProcess | undefined): Promise<void> => {
+  const put = async (): Promise<void> => {
     try {
       await member?.endpoint.call(paths.put, putRequest('probe', 'x'), restartMaxMs)
       acknowledged.push(performance.now())
@@ -101,9 +104,9 @@ async function firstWrite(members: readonly ServerProcess[]): Promise<number> {
       if (!(error instanceof CallFailed)) throw error
     }
   }
-  for (let sent = 0; acknowledged[0] === undefined; sent++) {
+  while (acknowledged[0] === undefined) {
     if (performance.now() > deadline) throw new Error(`no write within ${restartMaxMs} ms of the restart`)
-    void put(members[sent % members.length])
+    void put()
     await sleep(putEveryMs)
   }
   return acknowledged[0]
