@@ -44,4 +44,9 @@ export const threads: Readonly<Record<string, string>> = {
 export const commandFolder = 'dist/command'
 
 /** The `synod` command. `page` is the script that `synod check --html` embeds. */
-export default bundleOptions(commandFolder, { main: 'src/main.ts', page: 'src/lab/picture/page.ts', ...threads })
+export default bundleOptions(commandFolder, {
+  main: 'src/main.ts',
+  'cached-main': 'src/code-cache/cached-main.ts',
+  page: 'src/lab/picture/page.ts',
+  ...threads,
+})

@@ -3,10 +3,11 @@
 // It is CommonJS, because starting Node's loader for ES modules would slow down every command.
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
 if (major > 22 || (major === 22 && minor >= 3) || (major === 20 && minor >= 18)) {
+  const isMember = ['start', 'etcd'].includes(process.argv[2]) || String(process.argv[1]).endsWith('/etcd')
   // These commands can load a user's module. It must share the library with them, and the bundle has its own copy.
   if (['simulate', 'play', 'chain'].includes(process.argv[2])) void import('../dist/main.js')
   // oxlint-disable-next-line import/no-unassigned-import -- loading the command runs it
-  else require('../dist/command/main.cjs')
+  else require(isMember ? '../dist/command/cached-main.cjs' : '../dist/command/main.cjs')
 } else {
   process.stderr.write(
     `synod: this is Node.js ${process.versions.node}, but Synod needs 20.18 or a later 20.x, or 22.3 or newer. Install a newer Node.js.\n`,

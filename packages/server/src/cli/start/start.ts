@@ -2,6 +2,7 @@ import { statSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Attack } from 'synod/internal/lab/pbft'
+import { CachedBundle } from '../../code-cache/cached-bundle.ts'
 import { isLoopback } from '../../config/addresses.ts'
 import { collectGarbage } from '../../config/garbage.ts'
 import { peerAddressesOf, resolveConfig } from '../../config/server-config.ts'
@@ -87,7 +88,7 @@ async function run(
   let started: RunningServer | undefined
   // Without certificates, SIGHUP means that the terminal is closed.
   if (usesTls) process.on('SIGHUP', () => started?.reloadCertificates())
-  collectLessOften()
+  collectLessOften(log)
   const server = await startServer(config, log)
   started = server
   collectAfterStartup()
@@ -173,9 +174,13 @@ async function stopRequests(signals: readonly NodeJS.Signals[]): Promise<void> {
  * store and the log are outside that heap, but their growth counts toward its limit. With a heap as small as a
  * member's, V8 would run a full collection after every 24 MB, which takes nearly half of a follower's CPU time.
  */
-function collectLessOften(): void {
+function collectLessOften(log: ServerLogger): void {
   // A changed flag invalidates the precompiled code of every module that is loaded later, so startup goes first.
-  setTimeout(() => setFlagsFromString('--heap-growing-percent=200'), 500).unref()
+  // So does the code cache, which by now includes an election and the first requests.
+  setTimeout(() => {
+    void CachedBundle.running?.save(log)
+    setFlagsFromString('--heap-growing-percent=200')
+  }, 1000).unref()
 }
 
 /** Long enough for the first election and the first requests to go first. */
