@@ -38,7 +38,8 @@ part() {
     return
   fi
   echo "--- $name: $*"
-  "$@" 2>&1 | tee "$output" || status=$?
+  local TIMEFORMAT='%0U + %0S'
+  { time "$@" 2>&1 | tee "$output" || status=$?; } 2>"$results/$name.cpu"
   tally=$(grep -aE '^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$' "$output" | tail -n 1 || true)
   if [[ -n $tally ]]; then
     read -r passed _ failed _ skipped _ <<<"$tally"
@@ -57,7 +58,7 @@ part() {
     ((failed > 0)) || failed=1
     describe_failure "$name" "$output" "$*" >>"$results/failures"
   fi
-  record "$name" "$((SECONDS - began)) s, $verdict" "$passed" "$failed" "$skipped"
+  record "$name" "$((SECONDS - began)) s (CPU $(($(tail -n 1 "$results/$name.cpu"))) s), $verdict" "$passed" "$failed" "$skipped"
 }
 
 # A log may be cut to its end, so the end repeats each failure: the lines that report it, and the part's last lines.
