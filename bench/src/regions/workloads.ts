@@ -38,7 +38,8 @@ async function latenciesAt(perSecond: number, request: () => Promise<unknown>): 
   const requests: Promise<void>[] = []
   let next = performance.now()
   while (next < from + measuredMs) {
-    if (next > performance.now()) await sleep(next - performance.now())
+    const wait = next - performance.now()
+    if (wait > 0) await sleep(wait)
     requests.push(timed())
     next += (1000 / perSecond) * -Math.log1p(-Math.random())
   }
