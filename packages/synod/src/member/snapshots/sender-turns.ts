@@ -1,7 +1,7 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 
 const firstTurn: Milliseconds = 10_000
-const patienceMax = 8
+const stallFactorMax = 8
 
 /**
  * Chooses the peer from which a member of a Byzantine cluster fetches a snapshot. A faulty peer may send slowly,
@@ -12,7 +12,7 @@ export class SenderTurns {
   /** The time limit for one peer's transfer. It doubles on each timeout, so an honest peer eventually has enough. */
   length: Milliseconds = firstTurn
   /** A multiplier for how long a sender may stall. It doubles too. */
-  patience = 1
+  stallFactor = 1
   private readonly offerLasts: Milliseconds
   private readonly offeredAt = new Map<NodeId, Milliseconds>()
   private readonly failures = new Map<NodeId, number>()
@@ -37,12 +37,12 @@ export class SenderTurns {
   }
 
   stalled(): void {
-    this.patience = Math.min(2 * this.patience, patienceMax)
+    this.stallFactor = Math.min(2 * this.stallFactor, stallFactorMax)
   }
 
   succeeded(): void {
     this.length = firstTurn
-    this.patience = 1
+    this.stallFactor = 1
     this.failures.clear()
     this.offeredAt.clear()
   }

@@ -94,7 +94,7 @@ export class SnapshotFetcher {
 
   /** A peer other than the sender offers a snapshot. */
   private reconsiderSender(fetching: Fetching, other: NodeId, now: Milliseconds): void {
-    const isStalled = now - fetching.progress >= 2 * this.limits.retry * (this.turns?.patience ?? 1)
+    const isStalled = now - fetching.progress >= 2 * this.limits.retry * (this.turns?.stallFactor ?? 1)
     if (this.turns === undefined) {
       // The new leader may have the old snapshot too. If not, it says so, and the next offer is fetched.
       if (isStalled) fetching.from = other
