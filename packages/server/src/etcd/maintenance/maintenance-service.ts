@@ -68,7 +68,7 @@ function sendStatus(etcd: Parts, call: Unary): void {
     tolerance,
     leaderPriority: etcd.config.leaderPriority,
     roundTrips: members.flatMap(({ id, condition }) => {
-      const seconds = condition === 'unreachable' ? undefined : etcd.traffic?.get(id)?.lastRoundTrip
+      const seconds = condition === 'unreachable' ? undefined : etcd.traffic?.get(id)?.shortestRoundTrip
       return seconds === undefined ? [] : { id: BigInt(`0x${id}`), microseconds: Math.ceil(seconds * 1e6) }
     }),
   })

@@ -358,6 +358,7 @@ export class OutgoingConnection {
     if (took === undefined || this.channel !== 'urgent') return
     this.traffic.roundTrip.record(took / 1000)
     this.traffic.lastRoundTrip = took / 1000
+    this.traffic.shortestRoundTrip = this.probes.shortest / 1000
   }
 
   /**

@@ -17,6 +17,11 @@ export class Probes {
     return this.samples.length < samplesMax / 2
   }
 
+  /** The shortest recent measurement. Unlike `roundTrip`, it is not rounded to 0 on a local network. */
+  get shortest(): Milliseconds {
+    return Math.min(...this.samples)
+  }
+
   /** See `LinkDelays.backlog`. */
   get backlog(): Milliseconds {
     const [oldest] = this.inFlight
@@ -35,7 +40,7 @@ export class Probes {
     if (newest === undefined) return undefined
     const took = performance.now() - newest.at
     if (this.samples.push(took) > samplesMax) this.samples.shift()
-    this.roundTrip = significantRoundTrip(Math.min(...this.samples))
+    this.roundTrip = significantRoundTrip(this.shortest)
     return took
   }
 }

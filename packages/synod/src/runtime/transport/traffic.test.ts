@@ -13,6 +13,7 @@ test('pitfall W7: the round trip is timed with a probe that the peer acknowledge
   const a = await start('a', { b: b.port }, { tick: 20, probeTicks: 1, unacknowledgedTicksMax: 1000 })
   const toB = a.transport.traffic.of('b')
   await eventually(() => expect(timed(toB.roundTrip.counts)).toBeGreaterThanOrEqual(5))
+  expect(toB.shortestRoundTrip).toBeLessThanOrEqual(toB.lastRoundTrip ?? 0)
 })
 
 test('traffic between two members is counted on both sides', async () => {

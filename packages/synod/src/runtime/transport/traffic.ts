@@ -12,6 +12,8 @@ export interface PeerTraffic {
   readonly roundTrip: Histogram
   /** The latest round-trip time in seconds, or undefined before the first measurement. */
   readonly lastRoundTrip?: number | undefined
+  /** The shortest recent round-trip time in seconds. It depends less on load than the latest one does. */
+  readonly shortestRoundTrip?: number | undefined
   /** This member is connected to the peer. */
   readonly connected: boolean
 }
@@ -34,6 +36,7 @@ export class Traffic {
       disconnections: 0,
       roundTrip: new Histogram(roundTripBounds),
       lastRoundTrip: undefined,
+      shortestRoundTrip: undefined,
       connected: false,
     }
     this.peers.set(peer, made)
