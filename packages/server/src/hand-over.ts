@@ -5,7 +5,7 @@ import type { ServerConfig } from './config/server-config.ts'
 import { finishesWithin } from './output/finishes-within.ts'
 
 /** Twice the interval at which the other members' event logs look for a new leader. */
-const stayMs = 100
+const stayMs = 200
 
 interface StoppingMember {
   readonly assembled: { readonly member: Pick<Member<unknown, unknown, unknown>, 'status' | 'leadership'> }
