@@ -251,7 +251,7 @@ export const etcdMetricGroups: MetricGroups = {
     ),
     histograms(
       'etcd_network_peer_round_trip_time_seconds',
-      "Round-trip time to the peer's process, measured every two seconds. Label: To.",
+      "Round-trip time to the peer's process, measured twice a second. Label: To.",
       ({ meters }) => [...meters.peers].map(([To, { roundTrip }]) => [{ To }, roundTrip]),
     ),
   ],

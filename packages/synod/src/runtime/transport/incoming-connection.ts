@@ -58,6 +58,7 @@ export class IncomingConnection {
   received = 0
   private acknowledged = 0
   private receivedAtTick = 0
+  private acknowledgedAtTick = 0
   private silentTicks = 0
   private turn = 0
   private handedInTurn = 0
@@ -98,7 +99,7 @@ export class IncomingConnection {
     if (this.state !== 'closed') this.socket.resume()
   }
 
-  /** Acknowledges everything that was read since the last tick. */
+  /** Acknowledges everything that was read, unless a probe has had a receipt since the last tick. */
   tick(): void {
     if (this.state !== 'open') return
     this.silentTicks = this.received === this.receivedAtTick ? this.silentTicks + 1 : 0
@@ -107,7 +108,8 @@ export class IncomingConnection {
       this.context.log.debug('closing the connection of a silent peer', this.fields())
       return this.destroy()
     }
-    this.acknowledge()
+    if (this.acknowledged === this.acknowledgedAtTick) this.acknowledge()
+    this.acknowledgedAtTick = this.acknowledged
   }
 
   private acknowledge(): void {

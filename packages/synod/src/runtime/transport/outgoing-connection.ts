@@ -209,10 +209,8 @@ export class OutgoingConnection {
    */
   tick(): void {
     if (this.state !== 'open') return
-    if (this.acknowledged === this.sent) {
-      this.unacknowledgedTicks = 0
-      if (this.sent === this.sentAtTick) this.probeIdle()
-    } else if (++this.unacknowledgedTicks >= this.context.limits.unacknowledgedTicksMax) {
+    if (this.acknowledged === this.sent) this.unacknowledgedTicks = 0
+    else if (++this.unacknowledgedTicks >= this.context.limits.unacknowledgedTicksMax) {
       const waited = this.unacknowledgedTicks * this.context.limits.tick
       this.reconnect(
         `the peer has read nothing for ${waited} ms (${this.sent - this.acknowledged} bytes unacknowledged)`,
@@ -220,14 +218,14 @@ export class OutgoingConnection {
       )
     }
     this.measureRoundTrip()
+    if (this.acknowledged === this.sent && this.sent === this.sentAtTick) this.probeIdle()
     this.sentAtTick = this.sent
   }
 
   /** The urgent channel shows the peer in every tick that this process is alive. The others need not wake it as often. */
   private probeIdle(): void {
-    const { probeTicks, silentTicksMax } = this.context.limits
     if (this.channel !== 'urgent') {
-      if (++this.ticksUnprobed < Math.min(probeTicks, silentTicksMax / 4)) return
+      if (++this.ticksUnprobed < this.context.limits.silentTicksMax / 5) return
       this.ticksUnprobed = 0
     }
     this.probe()
@@ -236,7 +234,10 @@ export class OutgoingConnection {
   /** Sends a probe, which the peer acknowledges at once. On the urgent channel, it does not wait behind entries. */
   private measureRoundTrip(): void {
     if (this.channel !== 'urgent' || this.state !== 'open') return
-    if (++this.ticksUnprobed < this.context.limits.probeTicks && !this.probes.needsSamples) return
+    if (++this.ticksUnprobed >= this.context.limits.probeTicks || this.probes.needsSamples) this.timeProbe()
+  }
+
+  private timeProbe(): void {
     this.ticksUnprobed = 0
     this.probe()
     this.probes.sent(this.sent)
@@ -359,6 +360,7 @@ export class OutgoingConnection {
     this.traffic.roundTrip.record(took / 1000)
     this.traffic.lastRoundTrip = took / 1000
     this.traffic.shortestRoundTrip = this.probes.shortest / 1000
+    if (this.probes.suspectsLongerRoute) this.timeProbe()
   }
 
   /**

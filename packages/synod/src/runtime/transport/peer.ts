@@ -59,7 +59,7 @@ export interface TransportLimits {
    * that a pause of this process does not make its peers look silent.
    */
   readonly tick: Milliseconds
-  /** How often the round trip to a peer is measured, and idle bulk and snapshot channels are probed, in ticks. */
+  /** How often the round trip to a peer is measured, in ticks. */
   readonly probeTicks: number
   /** Number of ticks without an acknowledgement after which an outgoing connection is reopened. */
   readonly unacknowledgedTicksMax: number
@@ -81,7 +81,7 @@ export const defaultLimits: TransportLimits = {
   backoffMin: 50,
   backoffMax: 2_000,
   tick: 500,
-  probeTicks: 4,
+  probeTicks: 1,
   unacknowledgedTicksMax: 6,
   silentTicksMax: 20,
   strangersMax: 32,

@@ -1,15 +1,27 @@
 import { expect, test, vi } from 'vitest'
 import { Probes } from './probes.ts'
 
-test('the shortest round trip ignores delayed probes, but follows a link that stays slow', () => {
+/** The state after each of these measurements. */
+function measure(times: number[]) {
   using now = vi.spyOn(performance, 'now')
   const probes = new Probes()
-  const shortest = [180, 1, 90, 80, 80, 80, 80, 80, 80, 80].map((took, i) => {
+  return times.map((took, i) => {
     now.mockReturnValue(1000 * i)
     probes.sent(i)
     now.mockReturnValue(1000 * i + took)
     probes.acknowledged(i)
-    return probes.shortest
+    return { shortest: probes.shortest, probesAgain: probes.suspectsLongerRoute }
   })
-  expect(shortest).toEqual([180, 1, 1, 1, 1, 1, 1, 1, 1, 80])
+}
+
+test('three similar measurements in quick succession confirm a longer route', () => {
+  const states = measure([180, 1, 62, 60, 61, 63, 1])
+  expect(states.map(({ shortest }) => shortest)).toEqual([180, 1, 1, 1, 60, 60, 1])
+  expect(states.map(({ probesAgain }) => probesAgain)).toEqual([false, false, true, true, false, false, false])
+})
+
+test('uneven delays cost one more probe each, and count only if they last', () => {
+  const states = measure([1, ...Array.from({ length: 16 }, () => [40, 9]).flat()])
+  expect(states.findIndex(({ shortest }) => shortest > 1)).toBe(32)
+  expect(states.slice(0, 5).map(({ probesAgain }) => probesAgain)).toEqual([false, true, false, true, false])
 })

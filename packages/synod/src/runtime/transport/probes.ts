@@ -1,7 +1,14 @@
 import { significantRoundTrip, type Milliseconds } from '../../core/index.ts'
 
 /** The round trip is the shortest of this many measurements, because a busy process delays some of them. */
-const samplesMax = 8
+const samplesMax = 32
+/** The first measurements are taken while both processes are busy starting. */
+const samplesMin = 4
+/**
+ * Load delays probes unevenly, and distance evenly. The route has changed if this many consecutive measurements exceed
+ * the shortest by `factor`, and each other by no more than `spread`.
+ */
+const longerRoute = { samples: 3, factor: 1.5, spread: 1.15 }
 
 /** Times the probes on one connection. The peer acknowledges a probe as soon as it has read everything before it. */
 export class Probes {
@@ -10,11 +17,17 @@ export class Probes {
   /** Where in the stream the last probe ended, and when it was sent. */
   last: { readonly end: number; readonly at: Milliseconds } = { end: 0, at: -Infinity }
   private readonly inFlight: Probes['last'][] = []
-  private readonly samples: Milliseconds[] = []
+  private samples: Milliseconds[] = []
+  /** The latest measurements, while they suggest a longer route. */
+  private longer: Milliseconds[] = []
 
-  /** The first measurements are taken while both processes are busy starting. */
   get needsSamples(): boolean {
-    return this.samples.length < samplesMax / 2
+    return this.samples.length < samplesMin
+  }
+
+  /** Whether another probe should follow at once, to confirm that the route has become longer. */
+  get suspectsLongerRoute(): boolean {
+    return this.longer.length > 0
   }
 
   /** The shortest recent measurement. Unlike `roundTrip`, it is not rounded to 0 on a local network. */
@@ -40,7 +53,17 @@ export class Probes {
     if (newest === undefined) return undefined
     const took = performance.now() - newest.at
     if (this.samples.push(took) > samplesMax) this.samples.shift()
+    this.followRoute(took)
     this.roundTrip = significantRoundTrip(this.shortest)
     return took
+  }
+
+  private followRoute(took: Milliseconds): void {
+    const longer = [...this.longer, took]
+    this.longer = []
+    if (significantRoundTrip(took) <= longerRoute.factor * this.shortest) return
+    if (Math.max(...longer) > longerRoute.spread * Math.min(...longer)) return
+    if (longer.length < longerRoute.samples) this.longer = longer
+    else this.samples = longer
   }
 }
