@@ -1,5 +1,9 @@
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { Mutant } from './mutant.ts'
-import { selectionOf, TestPool, type TestResult, type Verdict } from './test-pool.ts'
+import { switchableSource, type SwitchableSource } from './switchable-source.ts'
+import { selectionOf, TestPool, type Job, type Verdict } from './test-pool.ts'
 import { sideBySide } from '../../side-by-side.ts'
 
 export interface TrialLimits {
@@ -9,77 +13,103 @@ export interface TrialLimits {
   readonly cpuSeconds: number
 }
 
-type OnTrial = (mutant: Mutant, verdict: Verdict, milliseconds: number) => void
+export interface Trial {
+  readonly mutant: Mutant
+  readonly verdict: Verdict
+  readonly milliseconds: number
+}
 
 /** Mutants are not type-checked. After a rename, a test would catch the broken reference instead of the bug. */
 const missingName = /\S is not (?:defined|a function|a constructor)\b/
 
-/** The control run loads the source once for this many test files. */
-const filesPerControl = 25
-
-/**
- * Runs each mutant's test, and reports to `onTrial` in order. A control run then repeats the failed tests without a
- * mutant. Returns the final verdicts, in which a catch counts only if its test passed in the control run.
- */
+/** Runs each mutant's test, one test file after another. A catch counts only if its test passes in a control run. */
 export async function tryAll(
   mutants: readonly Mutant[],
-  limits: TrialLimits,
-  onTrial?: OnTrial,
-): Promise<Map<Mutant, Verdict>> {
-  const verdicts = await runTrials(mutants, limits, onTrial)
-  const catchers = [...verdicts.values()].flatMap((verdict) => (verdict.outcome === 'caught' ? [verdict.by] : []))
-  const failures = await runControl(catchers, limits)
-  for (const [mutant, verdict] of verdicts) {
-    if (verdict.outcome !== 'caught' || !failures.has(verdict.by.id)) continue
-    const why = `"${verdict.by.title}" also fails without the mutant: ${failures.get(verdict.by.id)}`
-    verdicts.set(mutant, { outcome: 'error', why })
-  }
-  return verdicts
-}
-
-async function runTrials(
-  mutants: readonly Mutant[],
   { jobs, cpuSeconds }: TrialLimits,
-  onTrial?: OnTrial,
+  onTrial?: (trial: Trial) => void,
 ): Promise<Map<Mutant, Verdict>> {
-  using pool = new TestPool({ bail: true, thorough: true })
-  const verdicts = new Map<Mutant, Verdict>()
-  const tryOne = async (mutant: Mutant): Promise<[Verdict, number]> => {
-    const began = performance.now()
-    const { verdict } = await pool.run({ mutant, files: [{ file: mutant.test, title: mutant.case }], cpuSeconds })
-    return [checkNames(verdict), performance.now() - began]
+  using cleanup = new DisposableStack()
+  const source = switchableSource(mutants)
+  const texts = join(cleanup.use(mkdtempDisposableSync(join(tmpdir(), 'synod-mutants-'))).path, 'texts.json')
+  writeFileSync(texts, JSON.stringify(source.texts))
+
+  const idle: TrialRunner[] = []
+  const tryFile = async (own: readonly Mutant[]): Promise<Trial[]> => {
+    const runner = idle.pop() ?? cleanup.use(new TrialRunner(texts, source.switches, cpuSeconds))
+    const trials = await runner.tryFile(own)
+    idle.push(runner)
+    return trials
   }
-  await sideBySide(mutants, jobs, tryOne, (mutant, [verdict, milliseconds]) => {
-    verdicts.set(mutant, verdict)
-    onTrial?.(mutant, verdict, milliseconds)
+  const verdicts = new Map<Mutant, Verdict>()
+  await sideBySide([...Map.groupBy(mutants, ({ test }) => test).values()], jobs, tryFile, (_, trials) => {
+    for (const trial of trials) {
+      verdicts.set(trial.mutant, trial.verdict)
+      onTrial?.(trial)
+    }
   })
   return verdicts
 }
 
-function checkNames(verdict: Verdict): Verdict {
-  if (verdict.outcome !== 'caught' || !missingName.test(verdict.by.error ?? '')) return verdict
-  return { outcome: 'error', why: `the mutant uses a name that the source no longer has: ${verdict.by.error}` }
-}
+/** Runs one job at a time, so that trials and their control run use the shared thread of the same process. */
+class TrialRunner implements Disposable {
+  private readonly pool = new TestPool({ bail: true, thorough: true })
+  private readonly texts: string
+  private readonly switches: SwitchableSource['switches']
+  private readonly cpuSeconds: number
 
-/** Returns the errors of the tests that did not pass, by test ID. */
-async function runControl(
-  tests: readonly TestResult[],
-  { jobs, cpuSeconds }: TrialLimits,
-): Promise<Map<string, string>> {
-  using pool = new TestPool({ bail: false, thorough: true })
-  const failures = new Map<string, string>()
-  const batches = Map.groupBy(selectionOf(tests), (_, i) => Math.floor(i / filesPerControl))
-  await sideBySide(
-    [...batches.values()],
-    jobs,
-    (files) => pool.run({ files, cpuSeconds: cpuSeconds * files.length }),
-    (files, { tests: results, verdict }) => {
-      const notRun = `it did not finish${'why' in verdict ? ` (${verdict.why})` : ''}`
-      for (const id of files.flatMap(({ ids = [] }) => ids)) {
-        const { error } = results.find((result) => result.id === id) ?? { error: notRun }
-        if (error !== undefined) failures.set(id, error)
-      }
-    },
-  )
-  return failures
+  constructor(texts: string, switches: SwitchableSource['switches'], cpuSeconds: number) {
+    this.texts = texts
+    this.switches = switches
+    this.cpuSeconds = cpuSeconds
+  }
+
+  /** The control run comes last, so it also fails if a trial has left damage that made later ones fail. */
+  async tryFile(mutants: readonly Mutant[]): Promise<Trial[]> {
+    const trials: Trial[] = []
+    for (const mutant of mutants) trials.push(await this.tryOne(mutant, this.switches.get(mutant)))
+    return (await this.runControl(trials)) === undefined ? trials : this.trySeparately(mutants)
+  }
+
+  [Symbol.dispose](): void {
+    this.pool.endProcesses()
+  }
+
+  private async trySeparately(mutants: readonly Mutant[]): Promise<Trial[]> {
+    const trials: Trial[] = []
+    for (const mutant of mutants) {
+      const trial = await this.tryOne(mutant)
+      const why = await this.runControl([trial])
+      trials.push(why === undefined ? trial : { ...trial, verdict: { outcome: 'error', why } })
+    }
+    return trials
+  }
+
+  /** A mutant that has no switch, or is not caught with it, is loaded into a new thread. */
+  private async tryOne(mutant: Mutant, on?: number): Promise<Trial> {
+    const began = performance.now()
+    let verdict = on === undefined ? undefined : await this.runTest(mutant, { texts: this.texts, on })
+    // The test may still be running.
+    if (verdict?.outcome === 'timeout') this.pool.endProcesses()
+    if (verdict?.outcome !== 'caught') verdict = await this.runTest(mutant, mutant)
+    return { mutant, verdict, milliseconds: performance.now() - began }
+  }
+
+  private async runTest({ test: file, case: title }: Mutant, mutant: Job['mutant']): Promise<Verdict> {
+    const { verdict } = await this.pool.run({ mutant, files: [{ file, title }], cpuSeconds: this.cpuSeconds })
+    if (verdict.outcome !== 'caught' || !missingName.test(verdict.by.error ?? '')) return verdict
+    return { outcome: 'error', why: `the mutant uses a name that the source no longer has: ${verdict.by.error}` }
+  }
+
+  /** Repeats the failed tests without a mutant. If one does not pass, discards the process and returns the reason. */
+  private async runControl(trials: readonly Trial[]): Promise<string | undefined> {
+    const catchers = trials.flatMap(({ verdict }) => (verdict.outcome === 'caught' ? [verdict.by] : []))
+    if (catchers.length === 0) return undefined
+    const { texts, cpuSeconds } = this
+    const { tests, verdict } = await this.pool.run({ mutant: { texts }, files: selectionOf(catchers), cpuSeconds })
+    const failed = catchers.find(({ id }) => !tests.some((test) => test.id === id && test.error === undefined))
+    if (failed === undefined) return undefined
+    this.pool.endProcesses()
+    const reason = verdict.outcome === 'caught' ? verdict.by.error : `it did not finish (${verdict.why})`
+    return `"${failed.title}" also fails without the mutant: ${reason}`
+  }
 }

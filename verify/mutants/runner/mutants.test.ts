@@ -165,11 +165,11 @@ describe('a trial', () => {
   /** Each mutant replaces the body of a function that returns 1. */
   async function outcomes(
     bodies: readonly string[],
-    { cpuSeconds = 60, expected = 1, timeout = 60_000 } = {},
+    { cpuSeconds = 60, expected = 1, timeout = 60_000, source = 'export function one() { return 1 }' } = {},
   ): Promise<string[]> {
     const own = mkdtempSync(join(folder, 'trial-'))
     const [module, testFile] = [join(own, 'one.mjs'), join(own, 'one.test.mjs')]
-    writeFileSync(module, 'export function one() { return 1 }')
+    writeFileSync(module, source)
     writeFileSync(
       testFile,
       `import { expect, test } from '${import.meta.resolve('vitest')}'
@@ -189,6 +189,26 @@ describe('a trial', () => {
       expect.stringMatching('error: the mutant uses a name that the source no longer has'),
       expect.stringMatching('error: outside a test'),
       expect.stringMatching('error: the process exited with SIGKILL'),
+      'caught: is one',
+    ])
+  })
+
+  thorough('is not a catch if the test fails because of an earlier mutant', async () => {
+    const source = 'let cached; function compute() { return 1 }; export const one = () => (cached ??= compute())'
+    expect(await outcomes(['return 2', 'return 2 - 1'], { source })).toEqual([
+      'caught: is one',
+      'survived: the tests pass',
+    ])
+  })
+
+  thorough('also mutates the calls that a module makes while it is imported', async () => {
+    const source = 'function unit() { return 1 }; const first = unit(); export const one = () => unit() / first'
+    expect(await outcomes(['return 2', 'return 0'], { source })).toEqual(['survived: the tests pass', 'caught: is one'])
+  })
+
+  thorough('shares its thread with the other trials', async () => {
+    expect(await outcomes(['return (globalThis.left = 2)', 'return globalThis.left ?? 1'])).toEqual([
+      'caught: is one',
       'caught: is one',
     ])
   })

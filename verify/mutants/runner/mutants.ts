@@ -21,7 +21,7 @@ const usage = `Reintroduces each bug in verify/mutants, and runs the test that m
   --jobs N        the number of parallel processes (default: ${defaults.jobs})
 
 A mutant is caught if a test fails with it, and passes in a control run without it. A timeout is not a catch.
-The columns "seeds" and "events" are the results of "npm run mutants:swarm", if there are any.
+The columns "seeds" and "events" are recorded results of "npm run mutants:swarm", which may be out of date.
 
 Exit codes: 0 all were caught, 1 some were not, 2 invalid command line.
 `
@@ -33,7 +33,7 @@ await runCommand(usage, defaults, async ({ changed, jobs }, names) => {
   const width = Math.max(0, ...mutants.map(({ name }) => name.length))
   console.log(headOf(width))
   const current = mutants.filter((mutant) => whyStale(mutant) === undefined)
-  const verdicts = await tryAll(current, { jobs, cpuSeconds }, (mutant, verdict, milliseconds) =>
+  const verdicts = await tryAll(current, { jobs, cpuSeconds }, ({ mutant, verdict, milliseconds }) =>
     console.log(rowOf(mutant, { ...verdict, milliseconds }, swarm, width)),
   )
   let failed = 0

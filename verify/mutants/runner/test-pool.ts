@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import type { TaskMeta } from 'vitest'
 import type { Instrumented } from './instrumented.ts'
 import type { Mutation } from './mutant.ts'
+import type { Switched } from './switches.ts'
 
 /** The tests of one file: those with these IDs, those with this text in their title, or all. */
 export interface Selection {
@@ -12,9 +13,9 @@ export interface Selection {
   readonly title?: string | undefined
 }
 
-/** Test files that run in order, in one new thread. */
+/** Test files that run in order, in one thread. The `Switched` jobs of a process share theirs, and others get a new one. */
 export interface Job {
-  readonly mutant?: Mutation | Instrumented
+  readonly mutant: Mutation | Instrumented | Switched
   readonly files: readonly Selection[]
   /** Stops an endless loop. Other load on the machine does not count toward this limit. */
   readonly cpuSeconds: number
@@ -100,6 +101,11 @@ export class TestPool implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.endProcesses()
+  }
+
+  /** Ends the idle processes. Later jobs start new ones. */
+  endProcesses(): void {
     for (const child of this.idle.splice(0)) child.kill('SIGKILL')
   }
 

@@ -1,7 +1,8 @@
-/** The child process of test-pool.ts. It runs each job in a new thread, in which mutant-setup.ts applies the mutant. */
+/** The child process of test-pool.ts. It runs each job in a thread, in which mutant-setup.ts applies the mutant. */
 import { on } from 'node:events'
 import { resolve } from 'node:path'
 import { BaseSequencer, createVitest, type Reporter, type TestSpecification } from 'vitest/node'
+import { SharedThread } from './shared-thread.ts'
 import type { Job, Message } from './test-pool.ts'
 
 function send(message: Message): void {
@@ -60,9 +61,15 @@ const vitest = await createVitest({
 })
 await vitest.standalone()
 const project = vitest.getRootProject()
+let shared: SharedThread | undefined
+project.config.poolRunner = {
+  name: 'shared-thread',
+  createPoolWorker: (options) => (shared ??= new SharedThread(options)),
+}
 for await (const [{ mutant, files, cpuSeconds }] of jobs) {
   using _ = limitTo(cpuSeconds)
-  process.env['SYNOD_MUTANT'] = mutant === undefined ? '' : JSON.stringify(mutant)
+  project.config.pool = 'texts' in mutant ? 'shared-thread' : 'threads'
+  project.provide('mutant', mutant)
   await vitest.runTestSpecifications(
     files.map(({ file, title = '', ids }) =>
       project.createSpecification(
