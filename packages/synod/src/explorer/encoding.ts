@@ -27,7 +27,10 @@ export function copy<T>(value: T): T {
 function copied(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
   if (Array.isArray(value)) return value.map(copied)
-  const made: Record<string, unknown> = {}
-  for (const [key, field] of Object.entries(value)) made[key] = copied(field)
+  const made: Record<string, unknown> = { ...value }
+  for (const key in made) {
+    const field = made[key]
+    if (typeof field === 'object') made[key] = copied(field)
+  }
   return made
 }

@@ -5,6 +5,7 @@ import { encode } from './encoding.ts'
 export class Interner<T> {
   private readonly numbers = new Map<string, number>()
   private readonly values: T[] = []
+  private readonly frozen = new WeakMap<object, number>()
 
   get size(): number {
     return this.values.length
@@ -17,6 +18,14 @@ export class Interner<T> {
     this.numbers.set(text, this.values.length)
     this.values.push(value)
     return this.values.length - 1
+  }
+
+  /** Like `number`, but encodes a frozen object only once. A model that caches its steps freezes their results. */
+  cachedNumber(value: T): number {
+    if (typeof value !== 'object' || value === null || !Object.isFrozen(value)) return this.number(value)
+    let number = this.frozen.get(value)
+    if (number === undefined) this.frozen.set(value, (number = this.number(value)))
+    return number
   }
 
   value(number: number): T {

@@ -122,7 +122,8 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   }
 
   private decoded(state: Int32Array): ModelState<Process, Shared, Message> {
-    const processes = Array.from({ length: this.slots - 1 }, (_, i) => this.processes.value(state[i] ?? 0))
+    const processes: Process[] = []
+    for (let i = 0; i < this.slots - 1; i++) processes.push(this.processes.value(state[i] ?? 0))
     const messages: Message[] = []
     for (let word = this.slots; word < state.length; word++)
       for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1)
@@ -131,14 +132,14 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   }
 
   private apply({ process, shared, sends = [] }: Change<Process, Shared, Message>): void {
-    if (process !== undefined) this.next[process[0]] = this.processes.number(process[1])
+    if (process !== undefined) this.next[process[0]] = this.processes.cachedNumber(process[1])
     if (shared !== undefined) this.next[this.slots - 1] = this.shared.number(shared)
     this.send(sends)
   }
 
   private send(messages: readonly Message[]): void {
     for (const message of messages) {
-      const number = this.messages.number(message)
+      const number = this.messages.cachedNumber(message)
       const word = this.slots + (number >>> 5)
       if (word >= this.next.length) this.next = widened(this.next, word + 1)
       this.next[word] = (this.next[word] ?? 0) | (1 << (number & 31))

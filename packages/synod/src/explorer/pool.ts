@@ -1,4 +1,5 @@
 import { encode } from './encoding.ts'
+import { Interner } from './interner.ts'
 
 /** A value's canonical object, and a short string that identifies it. */
 interface Pooled {
@@ -8,7 +9,8 @@ interface Pooled {
 
 interface Field {
   readonly key: string
-  readonly quoted: string
+  /** Stands for the key in a record's text, and is shorter. */
+  readonly label: string
 }
 
 /** A sequence of keys, as objects list them. */
@@ -24,6 +26,7 @@ interface Shape {
  */
 export class Pool {
   private readonly known = new Map<string, Pooled>()
+  private readonly keys = new Interner<string>()
   private readonly shapes: Shape = { longer: new Map(), fields: undefined }
 
   /** Returns the value's canonical object, and a string that is unique to it. */
@@ -50,18 +53,18 @@ export class Pool {
   }
 
   private record(value: Readonly<Record<string, unknown>>): Pooled {
-    const fields: Record<string, unknown> = {}
+    const fields = this.sorted(Object.keys(value))
+    const values: unknown[] = []
     let text = '{'
-    for (const { key, quoted } of this.sorted(Object.keys(value))) {
-      const field = value[key]
-      const { value: one, text: of } = this.pooled(field)
-      fields[key] = one
-      if (field !== undefined) text += `${quoted}:${of},`
+    for (const { key, label } of fields) {
+      const field = this.pooled(value[key])
+      values.push(field.value)
+      if (field.value !== undefined) text += label + field.text
     }
-    return this.known.get(text) ?? this.enter(text, fields)
+    return this.known.get(text) ?? this.enter(text, Object.fromEntries(fields.map(({ key }, i) => [key, values[i]])))
   }
 
-  /** Returns the keys sorted and quoted. The result is cached for each sequence of keys. */
+  /** Returns the keys sorted and labeled. The result is cached for each sequence of keys. */
   private sorted(keys: readonly string[]): readonly Field[] {
     let shape = this.shapes
     for (const key of keys) {
@@ -72,7 +75,7 @@ export class Pool {
       }
       shape = longer
     }
-    return (shape.fields ??= keys.toSorted().map((key) => ({ key, quoted: JSON.stringify(key) })))
+    return (shape.fields ??= keys.toSorted().map((key) => ({ key, label: `,${this.keys.number(key)}:` })))
   }
 
   private enter(text: string, value: unknown): Pooled {

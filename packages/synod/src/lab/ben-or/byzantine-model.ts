@@ -68,10 +68,12 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
   const processes = honest.map((_, i) => proposing(i < ones ? 1 : 0))
   // Cache the steps, because the same state recurs often and has a few hundred of them.
   const known = new WeakMap<BenOrState, Map<string, readonly Step[]>>()
-  const stepsOf = (process: BenOrState, peers: Peers): readonly Step[] => {
+  const stepsOf = (id: string, process: BenOrState, peers: Peers): readonly Step[] => {
     const all = known.get(process) ?? new Map<string, readonly Step[]>()
-    const key = JSON.stringify(peers)
-    const steps = all.get(key) ?? allSteps(process, peers, bounds)
+    const key = id + JSON.stringify(peers)
+    const cached = all.get(key)
+    if (cached !== undefined) return cached
+    const steps = allSteps(process, peers, bounds).map(([text, next]): Step => [`${id} ${text}`, next])
     known.set(process, all.set(key, steps))
     return steps
   }
@@ -82,8 +84,8 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
     actions(state, take) {
       for (const [i, process] of state.processes.entries()) {
         if (process.decided !== undefined) continue
-        for (const [text, next] of stepsOf(process, peersOf(process, state)))
-          take(`${ids[i] ?? ''} ${text}`, { process: [i, next] })
+        for (const [text, next] of stepsOf(ids[i] ?? '', process, peersOf(process, state)))
+          take(text, { process: [i, next] })
       }
     },
     properties: [
@@ -111,7 +113,7 @@ function allSteps(process: BenOrState, peers: Peers, bounds: ByzantineBounds): S
   return [...exchanges(process, peers, bounds), ...decisions(peers, bounds)].flatMap((input) =>
     outcomes(process, input)
       .filter(({ round }) => round <= bounds.rounds)
-      .map((next): Step => [describeStep(process, input, next), next]),
+      .map((next): Step => [describeStep(process, input, next), Object.freeze(next)]),
   )
 }
 
@@ -126,7 +128,8 @@ function peersOf(process: BenOrState, { processes }: State): Peers {
   return {
     said: valuesIn(process).map((value) => votes.filter((vote) => vote === value).length),
     decided: processes
-      .flatMap(({ decided }) => decided ?? [])
+      .map(({ decided }) => decided)
+      .filter((decided) => decided !== undefined)
       .toSorted((a, b) => a.value - b.value || a.round - b.round),
   }
 }
@@ -267,7 +270,7 @@ function nodesOf({ processes }: State): { id: string; up: boolean; state: BenOrS
 }
 
 function valuesOf({ processes }: State): ReadonlySet<Bit> {
-  return new Set(processes.flatMap(({ decided }) => (decided === undefined ? [] : [decided.value])))
+  return new Set(processes.map(({ decided }) => decided?.value).filter((value) => value !== undefined))
 }
 
 function disagreement(state: State): string | undefined {
@@ -292,9 +295,11 @@ class ByzantineSpace extends ModelSpace<BenOrState, null, never> {
     super(byzantineModel(bounds))
     this.bounds = bounds
     const honest = ids.length - bounds.liars
+    const sorted = new Int32Array(this.width)
+    const processes = sorted.subarray(0, honest)
     this.representative = (state) => {
-      const sorted = state.slice()
-      sorted.subarray(0, honest).sort()
+      sorted.set(state)
+      processes.sort()
       return sorted
     }
   }

@@ -151,7 +151,7 @@ class Steps {
         const outcome = this.played(id, replica, text, act)
         // The messages may have had no effect.
         if (outcome.changed || outcome.sent.some((summary) => !deliverable.has(summary)))
-          take(`${id} ${text}`, { process: [i, outcome.replica], sends: outcome.sent })
+          take(outcome.action, { process: [i, outcome.replica], sends: outcome.sent })
         return outcome
       }
       this.order(id, replica, deliverable, step)
@@ -163,13 +163,13 @@ class Steps {
 
   private played(id: NodeId, replica: ExploredReplica, text: string, act: (pbft: Pbft) => void): Played {
     const all = this.known.get(replica) ?? new Map<string, Played>()
-    this.known.set(replica, all)
     const key = `${id} ${text}`
     const known = all.get(key)
     if (known !== undefined) return known
     const outcome = stepped(id, replica, act)
-    const played = { ...outcome, changed: JSON.stringify(outcome.replica) !== JSON.stringify(replica) }
-    all.set(key, played)
+    const played = { ...outcome, action: key, changed: JSON.stringify(outcome.replica) !== JSON.stringify(replica) }
+    for (const value of [outcome.replica, ...outcome.sent]) Object.freeze(value)
+    this.known.set(replica, all.set(key, played))
     return played
   }
 
@@ -293,7 +293,7 @@ function describeViewChange({ signer, view, prepared: [first] }: ViewChange): st
   return `${signer} for ${view}${claim}`
 }
 
-type Played = Outcome & { readonly changed: boolean }
+type Played = Outcome & { readonly action: string; readonly changed: boolean }
 
 type Step = (text: string, act: (pbft: Pbft) => void) => Outcome
 
@@ -301,16 +301,17 @@ type Step = (text: string, act: (pbft: Pbft) => void) => Outcome
 class Deliverable {
   private readonly sent: readonly SentMessage[]
   private readonly faulty: readonly NodeId[]
-  private readonly keys: ReadonlySet<string>
+  private readonly asked: (readonly ViewChange[])[] = []
 
   constructor(sent: readonly SentMessage[], faulty: readonly NodeId[]) {
     this.sent = sent
     this.faulty = faulty
-    this.keys = new Set(sent.map(keyOf))
   }
 
   has(summary: SentMessage): boolean {
-    return this.keys.has(keyOf(summary))
+    return this.sent.some(
+      (one) => one.type === summary.type && one.view === summary.view && keyOf(one) === keyOf(summary),
+    )
   }
 
   /** Whether the view's primary has proposed this value, or is faulty and could do so. */
@@ -323,10 +324,11 @@ class Deliverable {
 
   signers(type: 'prepare' | 'commit', { view, value }: Claim): readonly NodeId[] {
     const primary = type === 'prepare' ? primaryOf(group, view) : undefined
-    const honest = this.sent.flatMap((one) =>
-      one.type === type && one.view === view && one.value === value ? [one.by] : [],
-    )
-    return [...honest, ...this.faulty].filter((id) => id !== primary)
+    const signers: NodeId[] = []
+    for (const one of this.sent)
+      if (one.type === type && one.view === view && one.value === value && one.by !== primary) signers.push(one.by)
+    for (const id of this.faulty) if (id !== primary) signers.push(id)
+    return signers
   }
 
   private isProvable(claim: Claim): boolean {
@@ -335,6 +337,10 @@ class Deliverable {
 
   /** For each replica, its view-change for the lowest view that is not below this one. */
   askedFor(view: View): readonly ViewChange[] {
+    return (this.asked[view] ??= this.lowestViewChanges(view))
+  }
+
+  private lowestViewChanges(view: View): readonly ViewChange[] {
     const lowest = new Map<NodeId, ViewChange>(this.faulty.map((by) => [by, viewChangeOf(by, view, null)]))
     for (const one of this.sent) {
       if (one.type !== 'viewChange' || one.view < view || (lowest.get(one.by)?.view ?? Infinity) <= one.view) continue
