@@ -45,14 +45,14 @@ thorough('a leader that depends on a follower with a full disk is replaced', () 
 })
 
 // Each of the two can win an election with the other's vote, but neither can commit.
-for (const first of [1, 11, 21, 31])
-  thorough(`two members that cannot commit do not take turns as the leader, from seed ${first}`, () => {
+for (let seed = 1; seed <= 40; seed++)
+  thorough(`two members that cannot commit do not take turns as the leader, with seed ${seed}`, () => {
     const outage = [
       { type: 'partial', role: 'leader' },
       { type: 'fullDisk', role: 'follower' },
       { type: 'partial', role: 'follower' },
     ] as const
-    for (let seed = first; seed < first + 10; seed++) expectSurvival(raftSubject, 7, outage, seed)
+    expectSurvival(raftSubject, 7, outage, seed)
   })
 
 // Every commit needs all four healthy members, and some of their messages take a whole election timeout.

@@ -36,8 +36,8 @@ const remains = [
 ] as const
 
 describe.each([
-  ['raft', 'increments', false],
   ['raft', 'whole snapshots', true],
+  ['raft', 'increments', false],
   ['multi-paxos', 'increments', false],
 ] as const)('a single %s member with %s', (engine, _, whole) => {
   const uncut = playPowerCut({ ...script, engine, whole, cut: undefined })
@@ -54,14 +54,13 @@ describe.each([
   })
 
   // Data read at startup may be only in the page cache, so startup must not delete what an older disk state needs.
-  test('survives a power cut after any operation of a start that follows a process crash', () => {
-    for (let kill = operations - busyOperations.from; kill < operations - busyOperations.to; kill += step) {
+  for (let kill = operations - busyOperations.from; kill < operations - busyOperations.to; kill += step)
+    test(`survives a power cut after any operation of a start that follows a process crash at operation ${kill}`, () => {
       for (let after = kill + 1; after <= kill + operationsOfAStart; after++) {
         const outcome = play({ kill, cut: { node: 'a', after }, disk: { unsynced: { names: 'kept', bytes: 'lost' } } })
-        expect(outcome, `killed after ${kill}, cut after ${after}`).toEqual(comesBack)
+        expect(outcome, `cut after ${after}`).toEqual(comesBack)
       }
-    }
-  })
+    })
 
   test.each(remains.map((unsynced, i) => [unsynced, i] as const))(
     'survives a power cut after any disk operation, with unsynced data %o',
