@@ -17,6 +17,7 @@ function salvage(
   cluster: TallyCluster,
   id: NodeId,
   engine: EngineName,
+  parts = engineParts({ engine }),
 ): Salvaged & { committed: number[]; all: number[] } {
   const steps: (() => void)[] = []
   const disk = new VirtualDisk({
@@ -29,7 +30,6 @@ function salvage(
   for (const [name, { bytes }] of cluster.node(id).disk.files) disk.write(name, 0, bytes)
   const machine = new TallyMachine()
   const outcomes: (Salvaged | Error)[] = []
-  const parts = engineParts({ engine })
   salvageMember({ ...parts, disk, checksum: crc32, install: () => machine.install() }, (one) => outcomes.push(one))
   for (let step = steps.shift(); step !== undefined; step = steps.shift()) step()
   const salvaged = present(outcomes[0], 'the files are read')
@@ -113,6 +113,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     const { damage, all } = salvage(cluster, 'a', engine)
     expect(damage).toEqual(['the journal has lost records that were synced'])
     expect(all).toEqual(numbers(all.length))
+    expect(all.length).toBeGreaterThanOrEqual(3)
     expect(all.length).toBeLessThan(8)
   })
 
@@ -126,5 +127,25 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     expect(damage).toEqual(['no segment of the journal has a readable head'])
     expect(all.length).toBeGreaterThan(20)
     expect(all).toEqual(numbers(all.length))
+  })
+})
+
+test('a PBFT member that is under repair, but whose journal has no hole, is salvaged up to its last record', () => {
+  const cluster = new TallyCluster({ engine: 'pbft' })
+  cluster.startAll()
+  cluster.puts(1, 3)
+  cluster.run(500)
+  cluster.isolate('a')
+  const context = { applied: nothing, failed: nothing, readable: nothing }
+  cluster.act('a', () => cluster.present('a').submit(tallyOperation(4), context))
+  // The member stops as soon as the request is in its journal, so that no other record follows.
+  cluster.run(50, () => salvage(cluster, 'a', 'pbft').all.includes(4))
+  cluster.kill('a')
+  const parts = engineParts({ engine: 'pbft' })
+  const engine: typeof parts.engine = (env) =>
+    Object.defineProperty(parts.engine(env), 'status', { value: { repairing: true } })
+  expect(salvage(cluster, 'a', 'pbft', { ...parts, engine })).toMatchObject({
+    all: numbers(4),
+    damage: [expect.stringContaining('lost records')],
   })
 })

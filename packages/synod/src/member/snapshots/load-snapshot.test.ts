@@ -64,3 +64,11 @@ test('each preparation step runs in its own tick', () => {
   const { turns, finished } = load(fileOf([Uint8Array.of(1)]), [1000], 3)
   expect([new Set(turns).size, finished]).toEqual([4, true])
 })
+
+test('a file with an unknown format version is refused', () => {
+  const file = fileOf([Uint8Array.of(1)])
+  new DataView(file.buffer).setUint32(8, 99, true)
+  const { outcome, bytes, finished } = load(file, [file.length])
+  expect(String(outcome)).toContain('it has format version 99, but this release supports version')
+  expect({ bytes, finished }).toEqual({ bytes: [], finished: false })
+})

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { present } from '../../core/index.ts'
 import { putOf, ReplicatedStore } from '../index.ts'
 import type { KeyValue, Operation, Store } from '../index.ts'
 import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
@@ -381,3 +382,18 @@ test.for([
     expect([reader.heard.length, reader.oldest]).toEqual([events, events > 0 ? undefined : revision + 1])
   },
 )
+
+test('writes no longer visit a watch that was removed', () => {
+  const { store, watches } = new World()
+  const request = { key: bytes('a'), rangeEnd: bytes('c'), from: 0, puts: true, deletions: true }
+  const watch = present(watches.add(request, new Reader()), 'the interval is not empty')
+  const visit = vi.fn<() => void>()
+  watches.remove(watch)
+  Object.defineProperty(watch, 'state', { get: visit })
+  const reader = new Reader()
+  watches.add(request, reader)
+  store.apply(put('b'))
+  while (watches.work());
+  expect(reader.heard).toEqual(['2: b='])
+  expect(visit).not.toHaveBeenCalled()
+})
