@@ -37,7 +37,7 @@ test('each switch has the same effect as its mutation, and a change outside a fu
   const { texts, switches } = switchableSource(mutations)
   const run = (on?: number): unknown =>
     runInNewContext(texts[module] ?? '', { mutantSwitches: { isOn: (number: number) => number === on } })
-  expect(new Set(switches.keys().map(({ old }) => old))).toEqual(new Set(Object.keys(inBodies)))
+  expect(new Set([...switches.keys()].map(({ old }) => old))).toEqual(new Set(Object.keys(inBodies)))
   expect(run()).toBe('11m12')
   for (const [mutation, on] of switches) expect(run(on)).toBe(runInNewContext(text.replace(mutation.old, mutation.new)))
 })

@@ -22,7 +22,11 @@ const settings = [
   ...(isThorough ? [pbft] : []),
 ]
 
-test.each(settings)('over $engine, a command is applied exactly once', async (setting) => {
+const runs = settings.flatMap(({ engine, members, seeds: length }) =>
+  Array.from({ length }, (_, i) => ({ engine, members, seed: i + 1 })),
+)
+
+test.each(runs)('over $engine, a command is applied exactly once, with seed $seed', async (setting) => {
   await simulateReplicas({ machine, ...setting }, async (replicas) => {
     const answered = new Map<number, readonly number[]>()
     const rejected: number[] = []
