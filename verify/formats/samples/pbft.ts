@@ -84,7 +84,7 @@ const codec = protocolFormat(
     repaired: [{}],
   },
   {
-    request: [request, { ...request, content: 'contact' }],
+    request: [request, { ...request, content: 'contact' }, { ...request, after: 6 }],
     prePrepare: [prePrepare],
     prepare: [{ ...proposal, signature }],
     commit: [{ ...proposal, signature }],
@@ -126,7 +126,7 @@ const signedBytes = {
 }
 
 export const formats: readonly Format[] = [
-  codec,
+  { ...codec, isExtensible: true },
   {
     name: 'pbft-statements',
     version: 1,

@@ -235,6 +235,11 @@ export interface ByzantineEngine<State, Message, Durable> extends LogEngine<Stat
    * false if the proposal was rejected. It will then never be applied.
    */
   publishContact(contact: string, sequence: number): boolean
+  /**
+   * Whether this member has a command in flight, and `propose` would accept another of this size. Once a command is
+   * decided, the member's earlier undecided commands never will be. Without this method, one is in flight at a time.
+   */
+  canPipeline?(bytes: number): boolean
 }
 
 /** Whether the engine tolerates Byzantine faults. */

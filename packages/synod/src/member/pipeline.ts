@@ -1,7 +1,7 @@
 import { longestRoundTrip, type Index, type Milliseconds, type NodeId } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'links'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'links' | 'faultModel'>
 
 /** Commands and read index requests are at least this far apart while others are in flight, so they are still batched. */
 export const spacingMin: Milliseconds = 2
@@ -10,6 +10,12 @@ export const spacingMin: Milliseconds = 2
 const utilization = 0.95
 /** The commands of several members reach the leader unevenly, so each counts this many times. */
 const margin = 1.25
+
+/**
+ * In a Byzantine cluster, a member aims for this many commands in flight, and may exceed its window by only this many
+ * bytes. A long queue on a link would delay other members' commands, for which the leader would be replaced.
+ */
+const byzantine = { commands: 16, extraBytes: 64 * 1024 }
 
 /**
  * Returns how much may be in flight: twice what the path delivers in its round trip. The result doubles with each
@@ -53,17 +59,28 @@ export class Pipeline {
     bytesInFlight: number,
     isFull: boolean,
   ): Milliseconds {
-    const { options, ports } = this.core
-    const roundTrips = roundTripsVia(this.core, leader)
+    const { options, ports, faultModel, status } = this.core
+    const roundTrips = this.roundTrips(leader)
     // A command is passed on only once it has arrived whole, so each of two hops holds one more.
-    if (roundTrips === 0 || bytesInFlight >= this.windowBytes + 2 * options.proposals.commandBytes) return Infinity
+    const extraBytes = faultModel.isByzantine ? byzantine.extraBytes : 2 * options.proposals.commandBytes
+    if (roundTrips === 0 || bytesInFlight >= this.windowBytes + extraBytes) return Infinity
     // Something other than distance delays the oldest command, such as a slow disk. Larger batches help then.
     if (!isFull && ports.clock.now() - oldest.at > 4 * roundTrips) return Infinity
-    return newest.at + this.spacing
+    if (!faultModel.isByzantine) return newest.at + this.spacing
+    // Every voter verifies signatures for every command, so they share the highest rate.
+    return newest.at + Math.max(spacingMin * status.membership.voters.length, roundTrips / byzantine.commands)
+  }
+
+  /** A Byzantine engine needs up to four message delays, among the leader and the nearest quorum. */
+  private roundTrips(leader: NodeId): Milliseconds {
+    const { faultModel, status, links } = this.core
+    if (!faultModel.isByzantine) return roundTripsVia(this.core, leader)
+    const sorted = status.membership.voters.map((id) => links.roundTrip(id)).toSorted((a, b) => a - b)
+    return 2 * Math.max(sorted[faultModel.quorum(sorted.length) - 1] ?? 0, links.roundTrip(status.leader ?? leader))
   }
 
   decided(leader: NodeId, { at, commands, bytes, decided }: Departure, now: Milliseconds): void {
-    const roundTrips = roundTripsVia(this.core, leader)
+    const roundTrips = this.roundTrips(leader)
     if (roundTrips === 0) return
     const { engine, status, links } = this.core
     const took = now - at

@@ -1,5 +1,6 @@
 import {
   assert,
+  isByzantineEngine,
   Rejected,
   Slab,
   Unknown,
@@ -79,7 +80,8 @@ type ForwardOutcome = 'taken' | Refusal
  * command. No command is proposed twice, and no client waits for a lost one.
  *
  * A Byzantine cluster has no such guarantee, because a faulty member can keep a signed command and any later leader can
- * propose it. There, one command is in flight at a time, and the engine retries it until it is decided.
+ * propose it. There, the engine retries a command until it is decided, and it is lost only if a later command of this
+ * member is decided first.
  */
 export class Proposals<Context> implements RequestTracker {
   private readonly core: Core<Context>
@@ -209,7 +211,7 @@ export class Proposals<Context> implements RequestTracker {
   private inFlight(term: Term): InFlight<Context> {
     const all: InFlight<Context> = { commands: 0, bytes: 0, oldest: undefined, newest: undefined }
     for (const pending of this.pending.values()) {
-      if (pending.term !== term) continue
+      if (pending.term !== term && !this.core.faultModel.isByzantine) continue
       all.commands++
       all.bytes += pending.command.bytes.length
       all.oldest ??= pending
@@ -224,10 +226,14 @@ export class Proposals<Context> implements RequestTracker {
    * members, the pipeline lets it leave sooner.
    */
   private mayFollow({ commands, bytes, oldest, newest }: InFlight<Context>): boolean {
-    if (this.core.faultModel.isByzantine) return this.pending.size === 0
+    const { engine, faultModel, status, links } = this.core
+    if (isByzantineEngine(engine)) {
+      if (engine.canPipeline?.(this.queue[0]?.length ?? 0) !== true) return commands === 0
+      if (status.membership.voters.some((id) => links.releaseOf(id) === 'earlier')) return false
+    }
     if (oldest === undefined || newest === undefined) return true
     const isGrowing = this.queue.length === 1 && (this.queue[0]?.contexts.length ?? 0) < newest.contexts.length
-    if (commands < this.limits.undecided && !isGrowing) return true
+    if (!faultModel.isByzantine && commands < this.limits.undecided && !isGrowing) return true
     const at = this.pipeline.nextDeparture(
       newest.leader,
       oldest.departure,
@@ -343,6 +349,7 @@ export class Proposals<Context> implements RequestTracker {
     if (pending === undefined) return undefined
     assert(pending.command.checksum === command.checksum, 'a sequence number is never reused for another command')
     this.pending.delete(command.sequence)
+    if (this.core.faultModel.isByzantine) this.requeueLost((other) => other.command.sequence < command.sequence)
     this.recordTimings(pending)
     this.pipeline.decided(pending.leader, pending.departure, this.timings.decided)
     this.operations -= pending.contexts.length
@@ -364,7 +371,11 @@ export class Proposals<Context> implements RequestTracker {
    */
   termDecided(term: Term): void {
     if (this.core.faultModel.isByzantine) return
-    const lost = [...this.pending.values()].filter((pending) => pending.term < term)
+    this.requeueLost((pending) => pending.term < term)
+  }
+
+  private requeueLost(isLost: (pending: Pending<Context>) => boolean): void {
+    const lost = [...this.pending.values()].filter(isLost)
     if (lost.length === 0) return
     for (const pending of lost) this.pending.delete(pending.command.sequence)
     this.requeue(lost)

@@ -64,6 +64,7 @@ const messages = {
   offer: 79,
   bundle: 80,
   vouch: 81,
+  pipelinedRequest: 82,
 } as const
 const records = {
   prePrepared: 65,
@@ -101,7 +102,10 @@ function urgencyOf(message: Message): Urgency {
 }
 
 function writeMessage(message: Message, out: Writer): void {
-  out.u8(messages[message.type])
+  if (message.type === 'request' && message.after !== undefined) {
+    out.u8(messages.pipelinedRequest)
+    out.u53(message.after)
+  } else out.u8(messages[message.type])
   switch (message.type) {
     case 'request':
       return writeRequest(message, out)
@@ -163,6 +167,8 @@ function readTagged(tag: number, input: Reader): SingleMessage {
   switch (tag) {
     case messages.request:
       return readRequest(input)
+    case messages.pipelinedRequest:
+      return { after: input.u53(), ...readRequest(input) }
     case messages.prePrepare:
       return readPrePrepare(input)
     case messages.prepare:
@@ -175,10 +181,8 @@ function readTagged(tag: number, input: Reader): SingleMessage {
       return readViewChange(input)
     case messages.newView:
       return readNewView(input)
-    case messages.status: {
-      const [view, changing, decided, stable] = [input.u53(), input.flag(), input.u53(), input.u53()]
-      return { type: 'status', view, changing, decided, stable }
-    }
+    case messages.status:
+      return { type: 'status', view: input.u53(), changing: input.flag(), decided: input.u53(), stable: input.u53() }
     case messages.stabilized:
       return { type: 'stabilized', stable: readStable(input) }
     case messages.fetch:

@@ -24,6 +24,11 @@ export interface Request {
   readonly content: Content
   /** The signature of `command.origin`. */
   readonly signature: Signature
+  /**
+   * The number of the member's previous request, if that is still in flight. It is neither signed nor stored, and counts
+   * only in a message from the member itself.
+   */
+  readonly after?: number
 }
 
 /** Assigns a request to a sequence number in a view. `digest` is the request's digest, or `nullRequest`. */

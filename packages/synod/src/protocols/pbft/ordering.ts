@@ -2,6 +2,7 @@ import type { Digest, NodeId } from '../../core/index.ts'
 import { checkpointFrom } from './configuration.ts'
 import type { Commit, Prepare, PrePrepare, Proposal, Request, Sequence, Signed, Voting } from './messages.ts'
 import { isPrimary, multicast, record, recordLater, sendTogether, type PbftContext } from './pbft-context.ts'
+import { queueOf } from './pipelining.ts'
 import { primaryOf, quorumOf } from './quorums.ts'
 import { hasRoomFor } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
@@ -21,40 +22,66 @@ export function isInWindow({ state, options }: PbftContext, sequence: Sequence):
   return sequence > stable.sequence && sequence <= stable.sequence + options.window
 }
 
-/** On the primary, assigns sequence numbers to waiting requests. Each member has at most one request in flight. */
+/** On the primary, assigns sequence numbers to waiting requests, and then to those that are queued behind them. */
 export function orderRequests(pbft: PbftContext): void {
   const { state } = pbft
   if (state.changing !== undefined || !isPrimary(pbft) || state.repair !== undefined) return
   for (const [origin, { request, digest }] of Object.entries(state.waiting)) {
     if (!isInWindow(pbft, state.lastOrdered + 1)) return
-    if (!isOrdered(state, origin)) order(pbft, digest, request)
+    if (orderedOf(state, origin).length === 0) order(pbft, digest, request)
   }
+  for (const origin in state.queues) orderQueue(pbft, origin)
   while (state.lastOrdered < state.filled && isInWindow(pbft, state.lastOrdered + 1))
     order(pbft, nullRequest, undefined)
 }
 
-function order(pbft: PbftContext, digest: Digest, request: Request | undefined): void {
+function orderQueue(pbft: PbftContext, origin: NodeId): void {
+  const { state, options } = pbft
+  let last = Math.max(0, ...orderedOf(state, origin))
+  // Backups time the waiting request, so a faulty member must not be able to keep it behind its queue.
+  if (last < (state.waiting[origin]?.request.command.sequence ?? Infinity)) return
+  for (const { request, digest, after } of queueOf(state, origin)) {
+    if (request.command.sequence <= last) continue
+    // Leave the end of the window to waiting requests. A backup's window may also be one checkpoint behind.
+    if (after > last || !isInWindow(pbft, state.lastOrdered + 1 + options.checkpointInterval)) return
+    order(pbft, digest, request, after)
+    last = request.command.sequence
+  }
+}
+
+function order(pbft: PbftContext, digest: Digest, request: Request | undefined, after?: number): void {
   const { state, env } = pbft
   const sequence = state.lastOrdered + 1
   const prePrepare = signedPhase(pbft, 'prePrepare', { view: state.view, sequence, digest })
   state.lastOrdered = sequence
   record(pbft, { type: 'prePrepared', prePrepare, request })
   // Backups already have other members' requests, which those members sent to all replicas.
-  const own = request?.command.origin === env.self ? [request] : []
+  const own = request?.command.origin === env.self ? [after === undefined ? request : { ...request, after }] : []
   for (const id of state.replicas) if (id !== env.self) sendTogether(pbft, id, [...own, prePrepare])
   // A cluster under disaster recovery may have a single replica, and so no backups to wait for.
   if (state.replicas.length === 1) proceedWithPrepares(pbft, sequence, slotAt(state, sequence))
 }
 
-/** Whether a request from this member has a sequence number in this view but has not been executed. */
-export function isOrdered(state: PbftState, origin: NodeId): boolean {
+/**
+ * Whether a backup need not forward this waiting request: it or a newer one is ordered, or the primary is finishing the
+ * member's previous request. A pipeline of older requests is no such reason, because it may never drain.
+ */
+export function isOrdered(state: PbftState, { command }: Request): boolean {
+  const ordered = orderedOf(state, command.origin)
+  return ordered.length === 1 || ordered.some((sequence) => sequence >= command.sequence)
+}
+
+/** The numbers of this member's requests that are ordered in this view, but not executed. */
+function orderedOf(state: PbftState, origin: NodeId): number[] {
+  const ordered: number[] = []
   for (let sequence = decidedOf(state) + 1; sequence <= state.lastOrdered; sequence++) {
     const slot = state.slots[sequence]
     const { digest, view } = slot?.proposed ?? slot?.accepted ?? {}
     if (digest === undefined || view !== state.view) continue
-    if (requestOf(state, sequence, digest)?.command.origin === origin) return true
+    const command = requestOf(state, sequence, digest)?.command
+    if (command?.origin === origin) ordered.push(command.sequence)
   }
-  return false
+  return ordered
 }
 
 /** Accepts one pre-prepare for each view and sequence number, from the view's primary. */
@@ -165,8 +192,8 @@ function proceedWithPrepares(pbft: PbftContext, sequence: Sequence, slot: Slot):
 
 /**
  * Sends the commit immediately to the request's origin, where a client is waiting, and to the primary, which orders
- * nothing else from that member until it has executed the request. Other replicas get it with the next message, or
- * after `commitDelay`.
+ * that member's next waiting request only after this one. Other replicas get it with the next message, or after
+ * `commitDelay`.
  */
 function sayCommit(pbft: PbftContext, commit: Commit): void {
   const { state, env, options } = pbft

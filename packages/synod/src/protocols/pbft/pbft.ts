@@ -26,6 +26,7 @@ import { beginView, onNewView, proposeInherited } from './new-view.ts'
 import { checkOptions, checkReplicas, replicasMin, type PbftOptions } from './options.ts'
 import { acceptProposed, onCommit, onPrepare, onPrePrepare, orderRequests, sendHeldBack } from './ordering.ts'
 import { followersOf, writeRecords, type PbftContext, type PbftEnvironment } from './pbft-context.ts'
+import { canPipeline } from './pipelining.ts'
 import { primaryOf, weakQuorumOf } from './quorums.ts'
 import { answerReads, onAskCommitted, onTellCommitted, read } from './reads.ts'
 import { changeProblem } from './reconfiguration.ts'
@@ -138,7 +139,12 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
    * because the replica is waiting for a larger batch. Try again later.
    */
   propose(command: Command): boolean {
-    return !isGathering(this, command) && this.request(command, 'operations')
+    if (!this.canPipeline(command.bytes.length) && isGathering(this, command)) return false
+    return this.request(command, 'operations')
+  }
+
+  canPipeline(bytes: number): boolean {
+    return canPipeline(this, bytes)
   }
 
   publishContact(contact: string, sequence: number): boolean {
@@ -245,7 +251,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   private dispatch(message: SingleMessage, from: NodeId): void {
     switch (message.type) {
       case 'request':
-        for (const sequence of onRequest(this, message)) acceptProposed(this, sequence)
+        for (const sequence of onRequest(this, message, from)) acceptProposed(this, sequence)
         return undefined
       case 'prePrepare':
         return onPrePrepare(this, message, from)

@@ -1,14 +1,15 @@
-import { assert, type Command, type Digest } from '../../core/index.ts'
+import { assert, type Command, type Digest, type NodeId } from '../../core/index.ts'
 import { isMember, isRemoved, isVoter } from './configuration.ts'
 import type { Content, Request, Sequence } from './messages.ts'
 import { isPrimary, tellOthers, type PbftContext } from './pbft-context.ts'
+import { advanceQueue, canPipeline, canQueue, enqueue, pausePipeline, queueOf } from './pipelining.ts'
 import { hasRoomFor, requestBytesMax } from './request-bytes.ts'
 import { decidedOf, entryAt, isExecuted, type PbftState } from './state.ts'
 import { digestOf, requestStatement } from './statements.ts'
 
 // §4.1, the client. Each member acts as a client: it signs its own commands, sends them to all replicas, and has one
-// request in flight. A signed request may be ordered at any later time, so the member resends it unchanged until it is
-// executed, and never signs it under a different number.
+// request in flight, unless it is distant (`pipelining.ts`). A signed request may be ordered at any later time, so the
+// member resends it unchanged until it or a newer one is executed.
 
 /** Maximum number of times that a command is deferred to collect more operations. */
 const gatheringsMax = 5
@@ -29,31 +30,36 @@ export function isGathering({ state }: PbftContext, { bytes: { length } }: Comma
 /** Proposes this member's own command. Returns false if it cannot yet, usually because a request is in flight. */
 export function request(pbft: PbftContext, command: Command, content: Content): boolean {
   const { state, env, options } = pbft
-  if (state.waiting[env.self] !== undefined || !isMember(state, env.self)) return false
+  const after = (queueOf(state, env.self).at(-1) ?? state.waiting[env.self])?.request.command.sequence
+  // Metadata is never pipelined, because the member is not told when it is executed. Let the pipeline drain for it.
+  if (content === 'contact') pausePipeline(pbft, 2)
+  if (after !== undefined && (content === 'contact' || !canPipeline(pbft, command.bytes.length))) return false
+  if (!isMember(state, env.self)) return false
   // A learner's first request announces that it has caught up.
   if (!isVoter(state, env.self) && !state.caughtUp) return false
   assert(command.origin === env.self, 'a member signs its own commands only')
-  assert(command.sequence > (state.lastExecuted[env.self] ?? 0), "a member's command numbers must increase")
+  assert(command.sequence > (after ?? state.lastExecuted[env.self] ?? 0), "a member's command numbers must increase")
   assert(command.bytes.length <= requestBytesMax, 'a request must not exceed the size limit')
   const digest = digestOf(env, command, content)
   const signature = env.sign(requestStatement(options.instance, digest))
   const own: Request = { type: 'request', command, content, signature }
-  state.waiting[env.self] = { request: own, digest, age: 0, ageOfOrigin: 0 }
+  if (after === undefined) state.waiting[env.self] = { request: own, digest, age: 0, ageOfOrigin: 0 }
+  else enqueue(state, { request: own, digest, after, age: 0 })
   state.firstSigned = Math.min(state.firstSigned, command.sequence)
   for (const pending of state.reads) pending.request ??= command.sequence
   // The primary sends its own request with the pre-prepare (§4.2).
-  if (state.changing !== undefined || !isPrimary(pbft)) tellOthers(pbft, own)
+  if (state.changing !== undefined || !isPrimary(pbft)) tellOthers(pbft, after === undefined ? own : { ...own, after })
   return true
 }
 
 /**
  * Handles a request, sent by its member or forwarded. Returns the sequence numbers that were waiting for it. Only the
- * newest unexecuted request from each member is kept.
+ * newest unexecuted request from each member is kept, and those that it has pipelined.
  *
  * A request may have been ordered before its member was removed, and later requests cannot be executed until the
  * replica has it. Its signature is not checked, because it has no effect and the member's key may be gone.
  */
-export function onRequest(pbft: PbftContext, message: Request): readonly Sequence[] {
+export function onRequest(pbft: PbftContext, { after, ...message }: Request, from: NodeId): readonly Sequence[] {
   const { state, env, options } = pbft
   const { command } = message
   const { origin, sequence } = command
@@ -61,7 +67,13 @@ export function onRequest(pbft: PbftContext, message: Request): readonly Sequenc
   const isVoid = isRemoved(state, origin)
   if (!isVoid && !isMember(state, origin)) return []
   if (command.bytes.length > requestBytesMax) return []
-  const isNewer = !isVoid && !isExecuted(state, message) && sequence > (known?.request.command.sequence ?? -1)
+  // A peer's copy of our own queued request must not replace the one before it.
+  const isAdmitted =
+    after === undefined
+      ? origin !== env.self || queueOf(state, origin).length === 0
+      : from === origin && canQueue(state, message)
+  const isNewer =
+    isAdmitted && !isVoid && !isExecuted(state, message) && sequence > (known?.request.command.sequence ?? -1)
   if (!isNewer && state.missing.length === 0) return []
   const digest = digestOf(env, command, message.content)
   const named = state.missing.filter(
@@ -69,7 +81,8 @@ export function onRequest(pbft: PbftContext, message: Request): readonly Sequenc
   )
   if (!isNewer && named.length === 0) return []
   if (!isVoid && !env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
-  if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin: known?.ageOfOrigin ?? 0 }
+  if (isNewer && after !== undefined) enqueue(state, { request: message, digest, after, age: 0 })
+  else if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin: known?.ageOfOrigin ?? 0 }
   for (const missing of named) {
     const slot = state.slots[missing]
     if (slot !== undefined) slot.arrived = { digest, request: message }
@@ -81,9 +94,13 @@ export function onRequest(pbft: PbftContext, message: Request): readonly Sequenc
  * Stops waiting for requests that were executed or whose member was removed. If the awaited request is among them, the
  * primary is working, so the view-change timer is reset.
  */
-export function forgetExecuted({ state, env }: PbftContext): void {
+export function forgetExecuted(pbft: PbftContext): void {
+  const { state, env } = pbft
+  const own = state.waiting[env.self]?.request.command
+  if (own !== undefined && own.sequence < (state.lastExecuted[env.self] ?? 0)) pausePipeline(pbft)
   for (const [origin, waiting] of Object.entries(state.waiting))
     if (isExecuted(state, waiting.request) || !isMember(state, origin)) delete state.waiting[origin]
+  for (const origin in state.queues) advanceQueue(state, origin)
   if (state.changing !== undefined || isAwaiting(state)) return
   state.awaited = undefined
   state.failedViews = 0
@@ -111,5 +128,7 @@ export function requestOf(state: PbftState, sequence: Sequence, digest: Digest):
   if (slot?.arrived?.digest === digest) return slot.arrived.request
   const entry = entryAt(state, sequence)
   if (entry?.certificate.digest === digest) return entry.request
+  for (const origin in state.queues)
+    for (const queued of queueOf(state, origin)) if (queued.digest === digest) return queued.request
   return Object.values(state.waiting).find((waiting) => waiting.digest === digest)?.request
 }

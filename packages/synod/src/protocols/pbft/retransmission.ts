@@ -6,6 +6,7 @@ import { stopWaitingForOthers } from './new-view.ts'
 import { isOrdered, repeatVotes } from './ordering.ts'
 import { forgetPace, isPrimarySlow } from './pace.ts'
 import { followersOf, multicast, writeRecords, type PbftContext } from './pbft-context.ts'
+import { agePipeline, pausePipeline, queueOf } from './pipelining.ts'
 import { primaryOf, quorumOf, weakQuorumOf } from './quorums.ts'
 import { repeatReads } from './reads.ts'
 import { isLastExecuted } from './reconfiguration.ts'
@@ -68,12 +69,13 @@ export function onStatusTimer(pbft: PbftContext): void {
   state.answered = []
   state.handedOn = {}
   ageResponses(pbft)
+  agePipeline(pbft)
   env.setTimer('status', options.statusInterval, options.statusInterval)
 }
 
 /**
- * Resends our own request to all replicas until it is executed. Forwards other members' requests to the primary, which
- * may not have received them.
+ * Resends our own requests to all replicas until they are executed. Forwards other members' requests to the primary,
+ * which may not have received them.
  */
 function handOnRequests(pbft: PbftContext): void {
   const { state, env } = pbft
@@ -86,7 +88,10 @@ function handOnRequests(pbft: PbftContext): void {
     if (++waiting.ageOfOrigin < 2 + transfer + transitIntervals(pbft, waiting.request)) continue
     if (origin === env.self) {
       for (const id of state.replicas) if (id !== env.self) resendRequest(pbft, id, waiting.request)
-    } else if (primary !== env.self && !isOrdered(state, origin)) resendRequest(pbft, primary, waiting.request)
+      for (const { request, after } of queueOf(state, origin))
+        for (const id of state.replicas) if (id !== env.self) resendRequest(pbft, id, { ...request, after })
+      pausePipeline(pbft)
+    } else if (primary !== env.self && !isOrdered(state, waiting.request)) resendRequest(pbft, primary, waiting.request)
   }
 }
 
@@ -240,6 +245,8 @@ export function onFetchRequest(pbft: PbftContext, { sequence, digest }: FetchReq
   if (!mayHandOn(state, from, request.command.bytes.length)) return
   // A repeated pre-prepare overtakes the request that this replica has sent to everyone.
   if (state.waiting[env.self]?.digest === digest) return resendRequest(pbft, from, request)
+  const queued = queueOf(state, env.self).find((one) => one.digest === digest)
+  if (queued !== undefined) return resendRequest(pbft, from, { ...request, after: queued.after })
   env.sendAhead(from, request)
   noteResponse(pbft, from, sequence, request.command.bytes.length)
 }

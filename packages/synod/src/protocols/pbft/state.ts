@@ -75,6 +75,16 @@ export interface Waiting {
   ageOfOrigin: number
 }
 
+/** A request that follows its member's waiting request. See `pipelining.ts`. */
+export interface Queued {
+  readonly request: Request
+  readonly digest: Digest
+  /** The number of the member's previous request. */
+  readonly after: number
+  /** Number of status intervals since this replica signed the request, or 0 if it is another member's. */
+  age: number
+}
+
 /** The event that the view-change timer is waiting for: a new-view message, a request's execution, or a decision. */
 export type Awaited =
   | 'newView'
@@ -157,8 +167,12 @@ export interface PbftState {
   heldBack: Record<NodeId, Commit[]>
   /** The sizes of this member's last command and of the deferred one, and the number of deferrals. */
   gathering: { readonly last: number; readonly offered: number; readonly times: number }
-  /** Each member's newest request that has not been executed. */
+  /** Each member's newest request that has not been executed, apart from those in `queues`. */
   waiting: Record<NodeId, Waiting>
+  /** Each member's pipelined requests, oldest first. */
+  queues?: Record<NodeId, readonly Queued[]>
+  /** The number of status intervals until this member may pipeline requests again. */
+  pipelinePause?: number | undefined
   /** Sequence numbers for which the replica has a pre-prepare or commits, but not the request. */
   missing: Sequence[]
   /** The highest sequence number that has a pre-prepare in this view. */

@@ -1,0 +1,76 @@
+import { expect, test } from 'vitest'
+import { loseAll, pbftWorld, propose, requestOf, said, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
+import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
+import type { Request } from './messages.ts'
+import { queueOf } from './pipelining.ts'
+
+/** The distant member d has three requests in flight. */
+function pipelining(): PbftWorld {
+  const world = pbftWorld('abcd')
+  world.node('d').env.roundTrip = () => 10
+  for (const sequence of [1, 2, 3]) expect(propose(world, 'd', 'x', sequence)).toBe(true)
+  return world
+}
+
+const plain = (world: PbftWorld, sequence: number): Request => requestOf(world, 'd', 'x', sequence)
+const pipelined = (world: PbftWorld, sequence: number): Request => ({ ...plain(world, sequence), after: sequence - 1 })
+const executed = (world: PbftWorld) => world.decided.filter(({ id }) => id === 'd').map((one) => one.command?.sequence)
+
+test('the primary orders pipelined requests in turn, whichever arrives first', () => {
+  const world = pipelining()
+  tell(world, 'd', 'a', pipelined(world, 3), plain(world, 1), pipelined(world, 2))
+  expect(world.node('a').state.lastOrdered).toBe(3)
+  world.deliverAll()
+  expect(executed(world)).toEqual([1, 2, 3])
+  expect(world.node('b').state.queues).toEqual({})
+})
+
+test('late requests are resent together, and pause the pipeline for a while', () => {
+  const world = pipelining()
+  loseAll(world)
+  for (let i = 0; i < 2; i++) world.fire('d', 'status')
+  world.deliverAll()
+  expect(executed(world)).toEqual([1, 2, 3])
+  expect([4, 5].map((sequence) => propose(world, 'd', 'x', sequence))).toEqual([true, false])
+  for (let i = 0; i < 100; i++) world.fire('d', 'status')
+  expect(propose(world, 'd', 'x', 6)).toBe(true)
+})
+
+test('a skipped request pauses the pipeline', () => {
+  const world = pipelining()
+  tell(world, 'c', 'a', plain(world, 2))
+  world.deliverAll()
+  expect(executed(world)).toEqual([2, 3])
+  expect([4, 5].map((sequence) => propose(world, 'd', 'x', sequence))).toEqual([true, false])
+})
+
+test('the pipeline drains for metadata, and no command follows metadata', () => {
+  const world = pipelining()
+  world.ask('d', (pbft) => expect(pbft.publishContact('new', 4)).toBe(false))
+  expect(propose(world, 'd', 'x', 5)).toBe(false)
+  world.deliverAll()
+  for (let i = 0; i < 2; i++) world.fire('d', 'status')
+  world.ask('d', (pbft) => expect(pbft.publishContact('new', 6)).toBe(true))
+  expect(propose(world, 'd', 'x', 7)).toBe(false)
+})
+
+test('a queue is bounded, and only its own member can add to it', () => {
+  const world = pbftWorld('abcd')
+  for (let sequence = 2; sequence < 50; sequence++) {
+    tell(world, 'c', 'a', pipelined(world, sequence))
+    tell(world, 'd', 'b', pipelined(world, sequence))
+  }
+  expect(['a', 'b'].map((id) => queueOf(world.node(id).state, 'd').length)).toEqual([0, 32])
+})
+
+test('a faulty member cannot keep the request that backups time behind its pipeline', () => {
+  const world = pipelining()
+  world.deliverAll(({ message }) => message.type === 'request' || message.type === 'prePrepare')
+  tell(world, 'd', 'b', plain(world, 100))
+  for (let i = 0; i < 2; i++) world.fire('b', 'status')
+  expect(said(world, 'request')).toEqual([plain(world, 100)])
+  tell(world, 'b', 'a', plain(world, 100))
+  tell(world, 'd', 'a', pipelined(world, 4))
+  world.deliverAll()
+  expect(executed(world)).toEqual([1, 2, 3, 100])
+})
