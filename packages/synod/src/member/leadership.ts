@@ -8,7 +8,7 @@ import { Placement } from './placement.ts'
 
 type Core = Pick<
   MemberCore,
-  'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers' | 'sequences' | 'faultModel'
+  'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers' | 'sequences' | 'faultModel' | 'links'
 >
 
 // Durations are counted in checks, so that a pause of the whole process counts only once.
@@ -19,6 +19,9 @@ const stallChecks = 10
  * restarts under a successor that has committed nothing, or two such members could keep taking turns.
  */
 const backOffChecks = 8
+
+/** The extra time for a commit while a link is busy. The largest default command takes 12 seconds at 10 Mbit/s. */
+const transferMax: Milliseconds = 15_000
 
 /** Load may make every leader lag, so a member hands over for that reason only once in this many election timeouts. */
 const lagHandoverInterval = 300
@@ -43,6 +46,8 @@ export class Leadership {
   private leavingFor: number | undefined
   private progress = 0
   private stalled = 0
+  /** How many of the `stalled` checks found a link in the middle of a long transfer. */
+  private transferring = 0
   private backOff = 0
   /** The commit index when this member last stepped down for a lack of progress. */
   private stalledAt: Index = 0
@@ -188,11 +193,22 @@ export class Leadership {
       progress += Math.min(status.reached?.(id) ?? 0, decided + 1)
     this.stalled = decided < lastIndex && progress === this.progress ? this.stalled + 1 : 0
     this.progress = progress
-    if (this.stalled < stallChecks || !this.othersCouldCommit()) return
+    if (this.stalled <= 1) this.transferring = 0
+    else if (this.isWaitingForTransfer()) this.transferring++
+    if (this.stalled - this.transferring < stallChecks || !this.othersCouldCommit()) return
     ports.log.warn('the leader has committed nothing for five election timeouts: stepping down')
     this.backOff = backOffChecks
     this.stalledAt = decided
     this.core.engine.resign()
+  }
+
+  /** A successor would have to send the same entries again. The wait is limited, because the link may be broken. */
+  private isWaitingForTransfer(): boolean {
+    const { status, links, options } = this.core
+    const { voters, outgoing } = status.membership
+    const interval = options.electionTimeout / 2
+    if (this.transferring * interval >= transferMax) return false
+    return [...voters, ...outgoing].some((id) => links.backlog(id) > links.roundTrip(id) + interval)
   }
 
   /** The others may not know an uncommitted membership yet, so they must be a quorum of the committed one too. */

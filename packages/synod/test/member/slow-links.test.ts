@@ -147,6 +147,27 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     expect(outcome).toMatchObject(expected)
   })
 
+  test('a value that takes six election timeouts to arrive does not cost the leader its term', () => {
+    const { cluster, load } = started(engine, () => ({ roundTrip: 60, megabits: 1 }))
+    const { term } = cluster.present('a').status
+    expect(load(['a'], 750_000, 1, 0)).not.toContain(Infinity)
+    expect(cluster.present('a').status.term).toBe(term)
+  })
+
+  test('a leader does not wait forever for a transfer', () => {
+    const { cluster, load } = started(engine, () => ({ roundTrip: 60, megabits: 0.1 }))
+    load(['a'], 750_000, 1, 0)
+    expect(cluster.run(15_000, () => !cluster.present('a').status.leading)).toBe(true)
+  })
+
+  test('a lost entry is resent while later ones keep the link busy', () => {
+    const { cluster, load } = started(engine, () => regions)
+    cluster.kill('c')
+    let entries = 0
+    cluster.onFrame = (_from, to, frame) => to !== 'b' || frame.length < 500 || ++entries !== 10
+    expect(Math.max(...load(['a'], 500, 50, 10))).toBeLessThan(2.5 * 62)
+  })
+
   test('failover takes one election', () => {
     const { cluster, load } = started(engine, () => slowest)
     const { term } = cluster.present('a').status
@@ -181,6 +202,65 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     core.transmit('a', { type: 'confirmingRead', term: status.term + 1, id: 1 })
     cluster.run(100)
     expect(types).toContain('unreadable')
+  })
+})
+
+describe('a Multi-Paxos leader dies with an undecided value that takes three election timeouts to report', () => {
+  function leaderless(size: number, missedBy?: NodeId) {
+    const { cluster, load } = started('multi-paxos', () => ({ roundTrip: 300, megabits: 1 }), {}, size)
+    const { term } = cluster.present('a').status
+    cluster.onFrame = (from, to, frame) => from !== 'a' || to !== missedBy || frame.length < 1000
+    cluster.act('a', () =>
+      cluster.present('a').submit(new Uint8Array(375_000), { applied() {}, readable() {}, failed() {} }),
+    )
+    cluster.run(3200)
+    cluster.kill('a')
+    return { cluster, load, term }
+  }
+
+  test.each([
+    [3, 'b'],
+    [5, 'c'],
+  ])('one ballot elects a successor: %d members, and %s lacks the value', (size, missedBy) => {
+    const { cluster, load, term } = leaderless(size, missedBy)
+    cluster.run(2000)
+    expect(load(['c'], 10, 1, 0)).not.toContain(Infinity)
+    expect(cluster.present('c').status.term).toBe(term + 1)
+  })
+
+  test('a candidate that drops the report makes way for another', () => {
+    const { cluster } = leaderless(3)
+    cluster.onFrame = (_from, to, frame) => to !== 'b' || frame.length < 1000
+    expect(cluster.run(30_000, () => cluster.present('c').status.leading)).toBe(true)
+  })
+})
+
+describe('PBFT between regions', () => {
+  test('a write takes three message delays at the primary, and four at a backup', () => {
+    const { load } = started('pbft', () => regions)
+    expect(Math.max(...load(['a'], 100, 100, 3))).toBeLessThan(1.2 * 90)
+    expect(Math.max(...load(['b', 'c'], 100, 100, 3))).toBeLessThan(1.2 * 120)
+  })
+
+  test('a member has one command in flight while a peer runs an earlier release', () => {
+    const { cluster, load } = started('pbft', () => regions)
+    vi.spyOn(cluster.present('a').core.links, 'releaseOf').mockImplementation((id) =>
+      id === 'd' ? 'earlier' : 'current',
+    )
+    expect(load(['a'], 100, 2, 10)[1]).toBeGreaterThan(170)
+  })
+
+  test('the operations of a skipped command are proposed again, and applied once', () => {
+    const { cluster, load } = started('pbft', () => regions)
+    const { engine } = cluster.present('a')
+    const receive = engine.receive.bind(engine)
+    // Without `after`, each request replaces the one that is waiting.
+    engine.receive = (message, from) => receive({ ...(message as object), after: undefined }, from)
+    const latencies = load(['b'], 4, 5, 10)
+    expect(Math.max(...latencies)).toBeGreaterThan(2 * 120)
+    expect(latencies).not.toContain(Infinity)
+    expect(cluster.agree()).toBe(true)
+    expect(cluster.read('c')).toHaveLength(5)
   })
 })
 

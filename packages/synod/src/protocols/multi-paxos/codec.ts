@@ -17,6 +17,7 @@ import {
   type Writer,
 } from '../../core/index.ts'
 import type { Accepted, Ballot, Durable, Message, Placed, Proposal, Repair } from './messages.ts'
+import { isLarge } from './promises.ts'
 
 // These tags are part of the wire and disk formats, so they are never reused. They start after Raft's tags, so that a
 // member running the wrong engine rejects a message instead of misreading it.
@@ -49,6 +50,7 @@ export const multiPaxosCodec: Codec<Message, Durable> = {
 }
 
 function isBulk(message: Message): boolean {
+  if (message.type === 'promise') return isLarge(message)
   return (message.type === 'accept' && message.proposals.length > 0) || message.type === 'chosen'
 }
 

@@ -5,7 +5,7 @@ import { awaitElection, becomeFollower, promise } from './following.ts'
 import { learnFrom } from './learning.ts'
 import type { Ballot, Canvass, Prepare, Promise, Support } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
-import { adopt, promiseOf, promisers } from './promises.ts'
+import { adopt, promiseOf, promisers, sendPromise } from './promises.ts'
 import { becomeLeader, proceed } from './proposing.ts'
 import { isRepairing } from './repair.ts'
 
@@ -62,6 +62,8 @@ function nextRound({ state }: MultiPaxosContext): Term {
 export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass, from: NodeId): void {
   const { state, env } = paxos
   if (isRepairing(paxos) || hasLiveLeader(paxos)) return
+  // Another ballot would have to start the transfer over.
+  if (state.isSendingPromise === true) return
   const granted = round > state.promised.round && decided >= state.compacted
   env.send(from, { type: 'support', round, granted, promised: state.promised, decided: state.decided })
 }
@@ -120,7 +122,7 @@ export function onPrepare(paxos: MultiPaxosContext, { ballot, from: first, trans
     promise(paxos, ballot)
   }
   if (state.leader === undefined) awaitElection(paxos)
-  env.send(from, promiseOf(paxos, first))
+  sendPromise(paxos, from, first)
 }
 
 /** Handles a promise. Even a late one counts, for slots in which nothing has been proposed yet. */
@@ -132,6 +134,9 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
   // Slots that were decided meanwhile need not be reported.
   const reported = Math.max(before?.through ?? 0, state.decided)
   if (before?.complete === true || message.from > reported + 1) return
+  // An empty part only keeps a candidate waiting for the next values. See `sendPromise`.
+  const isEmpty = message.through === message.from - 1
+  if (isEmpty && (state.role === 'leader' || message.from <= (before?.through ?? 0))) return
   if (message.decided > state.decided) {
     // Promises omit chosen values. Learn them before proposing anything in their slots.
     learnFrom(paxos, from)

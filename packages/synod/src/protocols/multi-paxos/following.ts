@@ -10,6 +10,7 @@ export function awaitElection(paxos: MultiPaxosContext): void {
   const roundTrip = earlyRetriesLeft === undefined ? 0 : longestRoundTrip(paxos.env, activeMembership.membership.voters)
   const [min, max] = electionDelay(paxos.options, earlyRetriesLeft, roundTrip)
   paxos.env.setTimer('election', min, max)
+  paxos.state.isSendingPromise &&= undefined
 }
 
 /** Follows `leader`, which is undefined if unknown. A leader that steps down needs a new ballot to lead again. */

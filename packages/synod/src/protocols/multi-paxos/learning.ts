@@ -96,6 +96,9 @@ export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: 
   if (first > state.decided) return
   // The leader's heartbeats have overtaken these values. If they are lost, the member accepts a later one and asks again.
   if (first > (state.progress[from]?.accepted ?? Infinity) && isInTransit(env, from)) return
+  // A candidate does not back off, and the previous response may still be on its way.
+  const queuedFor = (env.backlog?.(from) ?? 0) - (env.roundTrip?.(from) ?? 0)
+  if (state.role !== 'leader' && queuedFor > options.heartbeatInterval) return
   if (first <= state.compacted) {
     const { snapshot } = state
     if (snapshot !== undefined) env.sendAhead(from, { type: 'installSnapshot', snapshot })

@@ -1,6 +1,6 @@
-import { membersOf, type Index, type NodeId } from '../../core/index.ts'
+import { isInTransit, membersOf, type Index, type NodeId } from '../../core/index.ts'
 import { isLower } from './ballot.ts'
-import { acceptedAt, lastIndex, within } from './log.ts'
+import { acceptedAt, lastIndex, valueBytes, within } from './log.ts'
 import type { Accepted, Placed, Promise } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 
@@ -15,6 +15,32 @@ export function promiseOf(paxos: MultiPaxosContext, first: Index): Promise {
   const accepted = within(all, options.maxMessageBytes)
   const through = accepted.length < all.length ? accepted.at(-1)?.slot : undefined
   return { type: 'promise', ballot: state.promised, from: first, through, accepted, decided: state.decided }
+}
+
+/** This takes a tenth of the default election timeout on the narrowest supported link. */
+const largeBytes = 128 * 1024
+
+export function isLarge({ accepted }: Promise): boolean {
+  return accepted.reduce((sum, { value }) => sum + valueBytes(value), 0) > largeBytes
+}
+
+/**
+ * A large promise may take longer than an election timeout to arrive. It is sent once, as a bulk message, and an empty
+ * part overtakes it. The candidate responds to that with another prepare, so both keep resetting their timers.
+ */
+export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index): void {
+  const { state, env } = paxos
+  const message = promiseOf(paxos, first)
+  if (!isLarge(message)) return env.send(to, message)
+  if (!isInTransit(env, to)) {
+    env.send(to, message)
+    const { round } = state.promised
+    // The previous copy was dropped, for example because the candidate's disk is full. Let its ballot time out.
+    if (state.largePromise?.round === round && state.largePromise.first === first) return
+    state.largePromise = { round, first }
+  }
+  env.send(to, { ...message, through: first - 1, accepted: [] })
+  state.isSendingPromise = true
 }
 
 /** Keeps the reported value with the highest ballot, as P2c requires, rather than the most frequent one. */

@@ -233,6 +233,24 @@ function sendAgain(paxos: MultiPaxosContext, to: NodeId, late: readonly Index[])
 }
 
 /**
+ * Heartbeats resend nothing while the link is busy. It delivers in order, however, so a value was lost if the member has
+ * accepted one that was sent later.
+ */
+function resendSkipped(paxos: MultiPaxosContext, to: NodeId): void {
+  const { state, env } = paxos
+  const progress = progressOf(paxos, to)
+  if (progress.accepted < (progress.resentBefore ?? 0)) return
+  const skipped: Index[] = []
+  for (let slot = state.decided + 1; slot < progress.accepted; slot++) {
+    const open = state.open[slot]
+    if (open?.chosen === false && !open.accepted.includes(to)) skipped.push(slot)
+  }
+  if (skipped.length === 0 || !isInTransit(env, to)) return
+  progress.resentBefore = state.nextSlot
+  sendAgain(paxos, to, skipped)
+}
+
+/**
  * Handles phase 2b. A slot is chosen when a quorum of its electorate has accepted its value in the same ballot. Returns
  * false if the message is for another ballot and was ignored.
  */
@@ -252,6 +270,7 @@ export function onAccepted(paxos: MultiPaxosContext, message: AcceptedSlots, fro
     for (const id of open.accepted) votes[id] = true
     open.chosen = voteResult(electorateAt(state, slot, options.alpha), votes) === 'won'
   }
+  if (from !== paxos.env.self) resendSkipped(paxos, from)
   const before = state.decided
   advance(paxos)
   if (state.decided > before) for (const follower of followers(paxos)) tellDecided(paxos, follower)

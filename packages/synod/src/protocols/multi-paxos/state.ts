@@ -30,6 +30,8 @@ export interface Progress {
   toldDecided: Index
   /** The highest slot that the member has accepted in this ballot. Initially, the last slot that is not sent to it. */
   accepted: Index
+  /** The leader's next slot when it last resent values that the member had skipped. */
+  resentBefore?: Index
   /** Set for a removed member until it learns of its removal, or for a limited number of election timeouts. */
   removedPeer: RemovedPeer | undefined
 }
@@ -102,6 +104,10 @@ export interface MultiPaxosState {
   learning: boolean
   /** How often the timeout of that request has been doubled since this member was last up to date. */
   learnBackoff?: number | undefined
+  /** Set while a candidate is waiting for a large promise from this member. */
+  isSendingPromise?: true | undefined
+  /** The last large promise that this member has sent. */
+  largePromise?: { readonly round: Term; readonly first: Index }
 
   // Volatile, on canvassers and candidates.
 
