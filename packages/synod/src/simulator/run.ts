@@ -209,6 +209,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const faultsOverlapped = this.overlap()
     const progress = this.violation === undefined && plan.patience > 0 ? this.liveness() : undefined
     const minority = progress === undefined ? [] : this.outage()
+    if (progress !== undefined) this.calm()
     const judged = this.violation === undefined && !this.unjudged
     if (judged) this.guarded(() => this.play.judge())
     const fired = new Map<string, number>([...faults, ...this.administrator.done])
@@ -269,7 +270,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     if (faults.length === 0) return []
     let minority: readonly NodeId[] = []
     this.guarded(() => {
-      for (const heal of this.heals) heal()
+      for (const heal of this.heals.splice(0)) heal()
       minority = runOutage({
         world,
         play,
@@ -281,6 +282,15 @@ export class Run<Simulated extends SimulatedNode, Node> {
       })
     })
     return minority
+  }
+
+  private calm(): void {
+    const { calmTime = 0 } = this.play
+    if (calmTime === 0 || this.violation !== undefined) return
+    this.guarded(() => {
+      for (const remove of this.heals.splice(0)) remove()
+    })
+    this.playUntil(this.world.now + calmTime)
   }
 
   /** Reports an exception in a node, or an endless loop at one instant, as a violation. */

@@ -154,6 +154,8 @@ export interface SubjectRun<Simulated extends SimulatedNode, Node> {
 
   /** Bottlenecks with a longer round trip are sped up to this one before the liveness check. Default: no limit. */
   readonly roundTripMax?: Milliseconds
+  /** How long the run continues without any fault at its end, for properties that hold only then. Default: 0. */
+  readonly calmTime?: Milliseconds
   /** Chooses the core: a quorum that must make progress once it is healed. Returns undefined if there is none. */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined
   /** Returns whether a node is working, and so can be in the core. */

@@ -24,6 +24,8 @@ export interface Plan {
   readonly bottlenecks: readonly Bottleneck[]
   /** If set, there are bursts of values of this size. */
   readonly largeValueBytes?: number | undefined
+  /** The members' leader priorities, in the order of their names. Default: 0 for each. */
+  readonly leaderPriorities?: readonly number[] | undefined
 }
 
 /** The two faults that are hardest to detect appear twice. */
@@ -67,8 +69,10 @@ export function planOf(seed: number): Plan {
   const drawn = drawBottlenecks(draws, names, { limits: { apply: applyMax } })
   const links = draws.for('campaign: links')
   const isDistant = chance(links, 0.25)
+  const priorities = draws.for('campaign: priorities')
   return {
     members,
+    leaderPriorities: chance(priorities, 1 / 3) ? names.map(() => pick(priorities, [0, 1, 2])) : undefined,
     bottlenecks: isDistant ? [...drawn.filter(({ type }) => type !== 'link'), ...distantLinks(links, names)] : drawn,
     largeValueBytes: chance(links, isDistant ? 0.6 : 0.2) ? pick(links, [20_000, 100_000, 1_000_000]) : undefined,
     engine: pick(random, simulatedEngines),

@@ -26,7 +26,9 @@ const stopMs = 10_000
 export function campaignSetup(plan: Plan, counts: Map<string, number>): Setup {
   const { members, engine, hasUsers, randomFaultsMs, bottlenecks } = plan
   return {
-    configs: memberConfigs(members, engine),
+    configs: memberConfigs(members, engine).map((config, i) =>
+      Object.assign(config, { leaderPriority: plan.leaderPriorities?.[i] ?? 0 }),
+    ),
     faults: randomFaultsMs > 0 ? faultTypes : [],
     bottlenecks,
     timeLimit: 300_000,

@@ -3,10 +3,10 @@ import { drawPlan, simulate } from '../../simulator/index.ts'
 import { raftSubject } from '../raft/index.ts'
 import type { StoreSettings } from './store-run.ts'
 
-// The mutants that name this file show that the check can fail.
+// The mutants that name this file show that the check can fail, even if only the end of a run is calm for long.
 
 test.each([{ a: 1 }, { b: 1, c: 1 }])('leadership settles with the priorities %o', (leaderPriorities) => {
-  const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 30_000, without: 'all' })
+  const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 1000, without: 'all' })
   const plan = { ...quiet, operations: [], settings: { member: {}, leaderPriorities } }
   expect(simulate(raftSubject, plan).violation).toBeUndefined()
 })

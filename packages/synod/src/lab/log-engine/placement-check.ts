@@ -44,6 +44,11 @@ export class PlacementCheck<Simulated extends Checked> {
     this.transfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => at)
   }
 
+  /** Enough for the recovery and a first probation. An operator's choice lasts too long to wait for its end. */
+  get calmTime(): Milliseconds {
+    return this.transfers.length > 0 ? 0 : 2.5 * timeouts.recovery * this.cluster.electionTimeout
+  }
+
   /** Checks now, and then periodically. */
   run(): void {
     const { world } = this.stage

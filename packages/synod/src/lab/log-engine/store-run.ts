@@ -149,6 +149,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   readonly invariants: readonly Invariant<Node>[]
   readonly situations: readonly Situation<Node>[]
   readonly roundTripMax: Milliseconds
+  readonly calmTime: Milliseconds = 0
   /** Undefined if the members do not share their health, as in older replay files. */
   protected readonly quorum: QuorumAfterChange<StoreMember<Message, Durable>> | undefined
   private readonly tested: TestedEngine<Message, Durable, Node>
@@ -191,7 +192,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       this.quorum = new QuorumAfterChange(stage.world, faultModel)
       new ToleranceCheck(stage, { faultModel, electionTimeout, liars: this.liars }).run()
       const priorities = this.settings.leaderPriorities
-      if (priorities !== undefined) new PlacementCheck(stage, plan, { electionTimeout, priorities }).run()
+      if (priorities !== undefined) {
+        const placement = new PlacementCheck(stage, plan, { electionTimeout, priorities })
+        this.calmTime = placement.calmTime
+        placement.run()
+      }
     }
     this.stage = stage
     this.judgeHistory = judgeHistory
