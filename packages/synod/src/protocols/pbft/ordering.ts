@@ -38,8 +38,6 @@ export function orderRequests(pbft: PbftContext): void {
 function orderQueue(pbft: PbftContext, origin: NodeId): void {
   const { state, options } = pbft
   let last = Math.max(0, ...orderedOf(state, origin))
-  // Backups time the waiting request, so a faulty member must not be able to keep it behind its queue.
-  if (last < (state.waiting[origin]?.request.command.sequence ?? Infinity)) return
   for (const { request, digest, after } of queueOf(state, origin)) {
     if (request.command.sequence <= last) continue
     // Leave the end of the window to waiting requests. A backup's window may also be one checkpoint behind.
