@@ -10,6 +10,7 @@ function followerProposals(parts: object): Proposals<undefined> {
     status: { leader: 'a', leading: false, term: 1, membership: { voters: [] } },
     links: { roundTrip: () => 0, backlog: () => 0 },
     faultModel: crashFaults,
+    engine: { faultModel: crashFaults },
     ports: { clock: { now: () => 0 }, checksum: () => 0 },
     hooks: {},
     timers: { ensureWithin: () => {} },
