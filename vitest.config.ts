@@ -61,6 +61,16 @@ function findChromium(): string | undefined {
   return undefined
 }
 
+/** V8's defaults assume idle cores for its collector and compilers. These took a quarter of the CPU time. */
+const v8Flags = [
+  // Otherwise the buffers of disks and journals keep starting full collections, each of which marks all loaded modules.
+  '--external-memory-accounted-in-global-limit',
+  '--initial-old-space-size=512',
+  // Most functions are hot for one test file, which is too short to repay their optimization.
+  '--invocation-count-for-maglev=1000',
+  '--invocation-count-for-turbofan=30000',
+]
+
 /** What holds for all tests. */
 const common: InlineConfig = {
   // Each start of a member or a command forks the process, which takes longer the more memory it has, and stalls all of
@@ -75,7 +85,8 @@ const common: InlineConfig = {
   expect: { poll: { timeout: 30_000, interval: 20 } },
   // Members and commands are processes of their own, some hundred of them: their modules are compiled once.
   env: { NODE_COMPILE_CACHE: resolve('node_modules/.cache/node-compile'), TEST_SEED: String(seed) },
-  execArgv: ['-C', '@synod/source'],
+  // A thread cannot have V8 flags of its own.
+  execArgv: ['-C', '@synod/source', ...(hasMutant ? [] : v8Flags)],
 }
 
 /** Node.js loads the source itself. Under Vite each use of an import goes through a getter, which costs a fifth. */
