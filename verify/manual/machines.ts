@@ -100,6 +100,7 @@ export class Machines {
           process.env['PATH'],
         ].join(delimiter),
         HOME: join(machine, 'home'),
+        NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
         MACHINE: machine,
         REPOSITORY: root,
         // The defaults of the commands must not reach a real cluster on this machine.
