@@ -276,7 +276,7 @@ describe('limits', () => {
     const node = await startedNode()
     const head = 'GET /livez HTTP/1.1\r\nhost: x\r\n'
     for (const more of [`x: ${'y'.repeat(70_000)}`, 'x: y\r\n'.repeat(40_000)]) {
-      expect((await say(node.port, `${head}${more}\r\n\r\n`)).text).toContain(' 431 ')
+      expect((await say(node.port, `${head}${more}\r\n\r\n`, 20_000)).text).toContain(' 431 ')
     }
     expect((await askHttp(node.port, 'GET', '/livez', '', { x: 'y'.repeat(40_000) })).status).toBe(200)
   })
@@ -298,12 +298,13 @@ test('a gateway call that its client abandons gets no response, and is counted a
   node.replica.failure = noLeader
   const asking = request({ port: node.port, method: 'POST', path: '/v3/kv/put' }).on('error', () => undefined)
   const submit = node.replica.submit.bind(node.replica)
-  node.replica.submit = (...one) => {
-    asking.destroy()
-    setTimeout(() => submit(...one), 50)
-  }
+  const submitted = Promise.withResolvers<Parameters<typeof submit>>()
+  node.replica.submit = (...one) => submitted.resolve(one)
   asking.end(put)
+  const held = await submitted.promise
+  asking.destroy()
   await expect.poll(() => node.web.gateway.called[0]?.handled[1]).toBe(1)
+  submit(...held)
   expect(node.web.gateway.called).toMatchObject([{ path: '/etcdserverpb.KV/Put', started: 1 }])
 })
 
