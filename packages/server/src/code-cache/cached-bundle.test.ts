@@ -66,8 +66,8 @@ test('saving removes old cache files, and no others', async () => {
 })
 
 test('the environment places or disables the cache', () => {
-  expect(cacheFileFor('/a', { HOME: '/home/u' })).toMatch('/home/u/.cache/synod/code-')
-  expect(cacheFileFor('/a', { HOME: '/home/u', XDG_CACHE_HOME: '/var/cache' })).toMatch('/var/cache/synod/code-')
-  expect(cacheFileFor('/a', { HOME: '/home/u', NODE_DISABLE_COMPILE_CACHE: '1' })).toBeUndefined()
+  expect(cacheFileFor('/a', { HOME: '/user' })).toMatch('/user/.cache/synod/code-')
+  expect(cacheFileFor('/a', { HOME: '/user', XDG_CACHE_HOME: '/var/cache' })).toMatch('/var/cache/synod/code-')
+  expect(cacheFileFor('/a', { HOME: '/user', NODE_DISABLE_COMPILE_CACHE: '1' })).toBeUndefined()
   expect(cacheFileFor('/a', { XDG_CACHE_HOME: 'relative' })).toBeUndefined()
 })
