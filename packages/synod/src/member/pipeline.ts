@@ -11,6 +11,9 @@ const utilization = 0.95
 /** The commands of several members reach the leader unevenly, so each counts this many times. */
 const margin = 1.25
 
+/** A command may always grow to this many bytes, and to its full size if this many commands are queued. */
+const small = { bytes: 64 * 1024, queued: 16 }
+
 /**
  * In a Byzantine cluster, a member aims for this many commands in flight, and may exceed its window by only this many
  * bytes. A long queue on a link would delay other members' commands, for which the leader would be replaced.
@@ -49,6 +52,18 @@ export class Pipeline {
 
   constructor(core: Core) {
     this.core = core
+  }
+
+  /**
+   * Whether a command of this size would delay its operations, because each hop passes it on only once it has arrived
+   * whole. Behind a long queue, they wait for the link anyway.
+   */
+  isTooLarge(bytes: number, queued: number): boolean {
+    const { status, faultModel } = this.core
+    if (bytes <= small.bytes || queued >= small.queued || faultModel.isByzantine || status.leader === undefined)
+      return false
+    // One round trip's departures must be able to fill the window.
+    return bytes * this.roundTrips(status.leader) > this.windowBytes * this.spacing
   }
 
   /** Returns when the next command may follow those in flight, or Infinity if it must wait for a decision. */

@@ -167,7 +167,9 @@ export class Proposals<Context> implements RequestTracker {
    * early.
    */
   private isClosed(batch: Batch<Context>, bytes: number): boolean {
-    if (batch.length > 0 && batch.length + bytes > this.limits.commandBytes) return true
+    const size = batch.length + bytes
+    if (batch.length > 0 && (size > this.limits.commandBytes || this.pipeline.isTooLarge(size, this.queue.length)))
+      return true
     return batch.deadline < this.core.ports.clock.now() + 0.9 * this.limits.patience
   }
 

@@ -122,6 +122,23 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     expect(Math.max(...load(['a', 'b'], 'read', 100, 1))).toBeLessThan(1.1 * 60)
   })
 
+  thorough('callers that begin together with large values do not keep waiting for each other', () => {
+    const { cluster } = started(engine, () => regions)
+    const latencies: number[] = []
+    const write = (): void => {
+      const began = cluster.now
+      const applied = (): void => {
+        latencies.push(cluster.now - began)
+        cluster.schedule.after(0, () => cluster.act('b', write))
+      }
+      cluster.present('b').submit(new Uint8Array(100_000), { applied, readable: applied, failed: () => expect.fail() })
+    }
+    for (let caller = 0; caller < 16; caller++) cluster.act('b', write)
+    expect(cluster.run(10_000, () => latencies.length >= 96)).toBe(true)
+    // Each of the two hops takes 8 ms longer for such a value.
+    expect(Math.max(...latencies.slice(-16))).toBeLessThan(1.15 * (122 + 16))
+  })
+
   test('members that all write share the limit of undecided commands', () => {
     const { cluster, load } = started(engine, () => regions)
     expect(Math.max(...load(cluster.members, 10, 1000, 2).slice(-1000))).toBeLessThan(1.15 * 122)
