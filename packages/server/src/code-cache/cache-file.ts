@@ -37,7 +37,8 @@ export function readCacheFile(path: string): CompiledCode {
 
 function readPrivateFile(path: string): Buffer {
   checkPrivate(dirname(path), statSync(dirname(path)))
-  const descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW)
+  // Without O_NONBLOCK, opening a FIFO would wait for a writer.
+  const descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
   try {
     checkPrivate(path, fstatSync(descriptor))
     return readFileSync(descriptor)

@@ -1,7 +1,8 @@
+import { execFileSync } from 'node:child_process'
 import { chmodSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { temporaryFolder } from '../../test/fixtures/processes.ts'
+import { main, temporaryFolder } from '../../test/fixtures/processes.ts'
 import { cacheFileFor } from './cache-file.ts'
 import { CachedBundle } from './cached-bundle.ts'
 
@@ -42,6 +43,21 @@ test('a damaged cache is replaced', async () => {
     expect(await start()).toMatchObject({ ...saved, reason: expect.stringContaining('is damaged') })
   }
   expect(await start()).toMatchObject(cached)
+})
+
+test('a FIFO in place of the cache is replaced', async () => {
+  const { file, start } = installation('.')
+  execFileSync('mkfifo', ['-m', '600', file])
+  expect([await start(), await start()]).toMatchObject([saved, cached])
+})
+
+// Most tests start members with Node's own loader, which has both.
+test("a member's files use neither import() nor require.resolve, which cached code lacks", () => {
+  const folder = dirname(main)
+  const users = readdirSync(folder)
+    .filter((name) => name.endsWith('.cjs'))
+    .filter((name) => /[ (\t]import\([^)]|\brequire\.resolve\(/.test(readFileSync(join(folder, name), 'latin1')))
+  expect(users).toEqual([expect.stringMatching(/^cluster-dev-/), expect.stringMatching(/^protocol-file-/)])
 })
 
 test('a cache that other users could have written is not run', async () => {
