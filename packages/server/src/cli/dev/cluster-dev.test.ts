@@ -142,6 +142,10 @@ describe('its settings', () => {
         },
       })
       expect(cluster.stdout).toContain('--max-wals has no effect: journal files are kept')
+      // A member would save its code cache outside the data directory.
+      expect(readFileSync(`/proc/${pids(cluster)[0]}/environ`, 'utf8').includes('NODE_DISABLE_COMPILE_CACHE=1')).toBe(
+        true,
+      )
       const learner = ['member', 'add', 'm2', '--learner', '--peer-urls', 'http://127.0.0.1:1']
       const added = await runHere([...learner, '--endpoints', `127.0.0.1:${port}`])
       expect(added.code + added.stderr).toContain('too many learner')

@@ -72,7 +72,8 @@ export class MemberProcess {
       detached: true,
       windowsHide: true,
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-      env: environment,
+      // A development cluster writes nothing outside its data directory.
+      env: { ...environment, NODE_DISABLE_COMPILE_CACHE: '1' },
     })
     this.child = child
     const { log } = this
