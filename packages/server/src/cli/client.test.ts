@@ -117,6 +117,13 @@ async function startSecure(): Promise<string> {
   return `127.0.0.1:${(await server.listen('127.0.0.1', 0)).port}`
 }
 
+test.each(['doctor', 'status'])("%s says that it has rejected the member's certificate", async (command) => {
+  const { code, stdout } = await runHere([command, '--endpoints', `https://${await startSecure()}`])
+  expect(code).toBe(1)
+  expect(stdout).toContain('this command does not trust it: its certificate was issued by an untrusted CA')
+  expect(stdout).not.toContain('refuse')
+})
+
 test('mixing plaintext and TLS gives an explanation and a definite failure', async () => {
   const secure = await startSecure()
   const node = await start()

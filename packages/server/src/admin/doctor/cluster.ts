@@ -12,6 +12,7 @@ import type { LocalClient } from '../../cli/local-client.ts'
 import {
   askStatus,
   isHeardByPeers,
+  isUntrusted,
   lostQuorumAdvice,
   quorumOf,
   reportedHealth,
@@ -99,6 +100,11 @@ function reachability(
   const check = `endpoint ${url}`
   if (wantsUser(error))
     return problem(check, 'the member is running, and requires a login', 'give --user NAME:PASSWORD')
+  if (isUntrusted(error)) {
+    const advice =
+      "give the cluster's CA with --cacert, or check the member's certificate with `synod certificates show`"
+    return problem(check, `the member is running, but this command does not trust it: ${error}`, advice)
+  }
   if (refuses === true) {
     const advice = 'check --user and the TLS flags of this command; the member does not need a restart'
     return problem(check, `the member is running, but refused the request: ${error}`, advice)

@@ -11,6 +11,7 @@ import type { LocalClient } from '../local-client.ts'
 import {
   askStatus,
   isHeardByPeers,
+  isUntrusted,
   lostQuorumAdvice,
   phiOfTheDead,
   quorumOf,
@@ -113,17 +114,18 @@ function faultModelIn(reports: readonly Report[]): FaultModel {
 
 const failureTexts = {
   refuses: 'refuses',
+  untrusted: 'is running, but this command does not trust it',
   unreachable: 'is running, since its peers hear from it, but cannot be reached from here',
   silent: 'does not respond',
 } as const
 
 /** How to describe a member that has reported no status. */
 function failureOf(
-  { url = '', refuses }: Report,
+  { url = '', error = '', refuses }: Report,
   reports: readonly Report[],
   members: readonly Member[],
 ): keyof typeof failureTexts {
-  if (refuses === true) return 'refuses'
+  if (refuses === true) return isUntrusted(error) ? 'untrusted' : 'refuses'
   const isHeard = members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, reports))
   return isHeard ? 'unreachable' : 'silent'
 }

@@ -15,7 +15,7 @@ export interface MemberStatus {
   readonly url: string | undefined
   readonly said: StatusResponse | undefined
   readonly error: string | undefined
-  /** The member is running, but refused the request or the TLS handshake. */
+  /** The member is running, but it refused the request, or the TLS handshake failed on either side. */
   readonly refuses?: boolean
 }
 
@@ -39,6 +39,11 @@ export async function askStatus(client: LocalClient, endpoint: Endpoint): Promis
   ])
   if (said instanceof Error) return { url, said: undefined, error: explained(said), refuses: isRunning }
   return { url, said, error: undefined }
+}
+
+/** Whether this command rejected the member's certificate. `tlsFailure` begins all such reasons with these words. */
+export function isUntrusted(error: string): boolean {
+  return error.startsWith('its certificate ')
 }
 
 /** Whether another member hears from this one. If so it is running, even if its client URL is unreachable from here. */
