@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
-import { build as bundle, type BuildOptions } from 'rolldown'
+import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { build as bundle, type BuildOptions, type Plugin } from 'rolldown'
 import { bundledCommand, refreshCommand } from '../../scripts/build/fresh-bundle.ts'
 
 export interface Release {
@@ -80,10 +80,28 @@ function unpack(commit: string, root: string): void {
   }
 }
 
-/** Returns the arguments with which Node.js runs one of our files, so that it imports the build's packages. */
-export function programIn({ root }: Build, program: string): string[] {
-  const copy = join(root, relative(repository, program))
-  // Another process may be reading the copy.
-  if (!existsSync(copy) || !readFileSync(copy).equals(readFileSync(program))) cpSync(program, copy)
-  return ['-C', '@synod/source', copy]
+/**
+ * Bundles one of our programs with the build's packages into `folder`, and returns its file. Bundling costs less than
+ * one start from source. `threads` are the programs of its worker threads.
+ */
+export async function programIn(
+  { root }: Build,
+  program: string,
+  folder: string,
+  threads: readonly string[] = [],
+): Promise<string> {
+  const packagesOfBuild: Plugin = {
+    name: 'packages-of-build',
+    resolveId: {
+      filter: { id: /^@?synod($|\/)/ },
+      async handler(id) {
+        // A program imports a later entry point only if the release has it.
+        return (await this.resolve(id, join(root, 'packages/synod/package.json'))) ?? false
+      },
+    },
+  }
+  const dir = mkdtempSync(join(folder, 'program-'))
+  const output = { dir, entryFileNames: '[name].mjs', chunkFileNames: '[name].mjs' }
+  await bundle({ ...fromSource, input: [program, ...threads], plugins: [packagesOfBuild], output })
+  return join(dir, `${basename(program, '.ts')}.mjs`)
 }

@@ -31,8 +31,8 @@ for (const release of releases) {
     using project = new Project()
     const program = join(import.meta.dirname, 'replica-data.ts')
     const port = String(await freePorts(1))
-    project.run(process.execPath, ...programIn(old, program), 'write', port, ...lacks)
-    project.run(process.execPath, ...programIn(current, program), 'read', port, ...lacks)
+    project.run(process.execPath, await programIn(old, program, project.folder), 'write', port, ...lacks)
+    project.run(process.execPath, await programIn(current, program, project.folder), 'read', port, ...lacks)
   })
 }
 process.exitCode = list.finish()

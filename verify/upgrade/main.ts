@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
 import { currentBuild, lastRelease, releasedBuild, whyUnavailable } from '../released/builds.ts'
+import { programsOf } from './programs.ts'
 import { Replicas } from './replicas.ts'
 import { upgrade } from './rolling-upgrade.ts'
 import { Servers } from './servers.ts'
@@ -52,7 +53,8 @@ async function run({ chosen, port }: Options): Promise<number> {
     return 0
   }
   const root = mkdtempSync(join(tmpdir(), 'synod-upgrade-'))
-  const [old, current] = await Promise.all([releasedBuild(lastRelease), currentBuild()])
+  const old = await programsOf(await releasedBuild(lastRelease), root)
+  const current = await programsOf(await currentBuild(), root)
   // Each build is compiled once, and not at every start.
   process.env['NODE_COMPILE_CACHE'] = join(root, 'compiled')
   let failed = 0

@@ -4,7 +4,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ReplicationEngine } from 'synod'
-import type { Build } from '../released/builds.ts'
+import type { Programs } from './programs.ts'
 
 const timeoutMs = 120_000
 
@@ -28,7 +28,7 @@ export abstract class Member {
   }
 
   /** Resolves when the member serves. */
-  abstract start(build: Build): Promise<void>
+  abstract start(build: Programs): Promise<void>
   /** Returns true if the write was acknowledged. */
   abstract write(key: string): Promise<boolean>
   /** The index of the last decided log entry. */
@@ -79,14 +79,13 @@ export interface Cluster {
   readonly members: readonly Member[]
   /** Writes the data with which the upgrade begins. */
   fill?(): Promise<void>
-  /** Makes these members discard the log entries that the stopped one needs. The writers keep running. */
-  outrun(running: readonly Member[]): Promise<void>
+  /** Writes enough bytes that these members reuse their journal's segments. */
+  fillJournals?(running: readonly Member[]): Promise<void>
+  /** Waits until these members have the kind of snapshot that is hardest to send. */
+  awaitSnapshots?(running: readonly Member[]): Promise<void>
   /** Throws unless all members have the same state, with all of these keys. */
   compare(acknowledged: readonly string[]): Promise<void>
 }
-
-/** Small, so that the members take and exchange snapshots. */
-export const snapshotEntries = 200
 
 /** Waits until each of the members has decided this many more entries. */
 export async function advance(members: readonly Member[], entries: number): Promise<void> {

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { join } from 'node:path'
-import { programIn, type Build } from '../released/builds.ts'
-import { advance, Member, snapshotEntries, until, type Cluster, type Setup } from './member.ts'
+import { Member, until, type Cluster, type Setup } from './member.ts'
+import { snapshotEntries, type Programs } from './programs.ts'
 import type { Options, Request } from './replica-program.ts'
 
 /** A process that calls `replicate()`. Its state is the list of the written keys. */
@@ -18,9 +17,8 @@ class Replica extends Member {
     this.options = { ...options, data: this.directory }
   }
 
-  async start(build: Build): Promise<void> {
-    const program = programIn(build, join(import.meta.dirname, 'replica-program.ts'))
-    const child = await this.run([...program, JSON.stringify(this.options)], 'the replica serves')
+  async start(build: Programs): Promise<void> {
+    const child = await this.run([build.replica, JSON.stringify(this.options)], 'the replica serves')
     this.serving = child
     child.on('message', ([id, response]: readonly [number, unknown]) => this.settle(id, response))
     child.once('exit', () => {
@@ -85,11 +83,6 @@ export class Replicas implements Cluster {
       const signing = signs && { signing: { key, publicKeys } }
       return new Replica(folder, { node, members, engine, snapshotEntries, ...signing })
     })
-  }
-
-  /** A replica keeps at most `snapshotEntries` entries before its last snapshot. */
-  async outrun(running: readonly Member[]): Promise<void> {
-    await advance(running, 4 * snapshotEntries)
   }
 
   /** Also checks that no write was applied twice. */

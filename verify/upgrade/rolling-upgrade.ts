@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import type { Build } from '../released/builds.ts'
-import { until, type Cluster, type Member } from './member.ts'
+import { advance, until, type Cluster, type Member } from './member.ts'
+import { snapshotEntries, type Programs } from './programs.ts'
 import { Writers } from './writers.ts'
 
 const installed = 'installed a snapshot'
@@ -8,30 +8,41 @@ const installed = 'installed a snapshot'
 /** Upgrades the members from the build `old` to `current`, one at a time, while clients write. */
 export async function upgrade(
   cluster: Cluster,
-  old: Build,
-  current: Build,
+  old: Programs,
+  current: Programs,
   report: (step: string) => void,
 ): Promise<void> {
   const { members } = cluster
   const writers = new Writers(members)
+  const builds = new Map<Member, Programs>()
+  const start = async (member: Member, build: Programs): Promise<void> => {
+    builds.set(member, build)
+    await member.start(build)
+  }
   const check = async (step: string): Promise<void> => {
     for (const member of members) await writers.progressAt(member)
+    // The members take a snapshot in each combination of releases. With PBFT, they have to agree on it.
+    if (new Set(builds.values()).size > 1) await writers.underLoad(async () => advance(members, snapshotEntries))
     await cluster.compare([...writers.acknowledged])
     report(`${step}; all members have the ${writers.acknowledged.length} acknowledged writes`)
   }
+  const stop = async (member: Member): Promise<void> => writers.underLoad(async () => member.stop('SIGTERM'))
   // A member that has just served a snapshot keeps its log for 30 seconds, so one attempt may not be enough.
-  const restartFromSnapshot = async (member: Member, build: Build): Promise<void> =>
+  const restartFromSnapshot = async (member: Member, build: Programs): Promise<void> =>
     until(`${member.name} needs a snapshot`, async () => {
-      await member.stop('SIGTERM')
-      await cluster.outrun(members.filter((other) => other !== member))
+      await stop(member)
+      const running = members.filter((other) => other !== member)
+      await cluster.fillJournals?.(running)
+      await writers.underLoad(async () => advance(running, 3 * snapshotEntries))
+      await cluster.awaitSnapshots?.(running)
       const before = member.timesLogged(installed)
-      await member.start(build)
+      await start(member, build)
       await writers.progressAt(member)
       return member.timesLogged(installed) > before
     })
 
   try {
-    await Promise.all(members.map(async (member) => member.start(old)))
+    await Promise.all(members.map(async (member) => start(member, old)))
     await cluster.fill?.()
     await check('the last release runs')
     for (const member of members) {
@@ -44,16 +55,16 @@ export async function upgrade(
         await restartFromSnapshot(member, old)
         await check(`${member.name} runs the last release, and has installed a snapshot of this source`)
       }
-      await member.stop('SIGTERM')
-      await member.start(current)
+      await stop(member)
+      await start(member, current)
       await check(`${member.name} is upgraded`)
     }
-    await Promise.all(members.map(async (member) => member.stop('SIGKILL')))
-    await Promise.all(members.map(async (member) => member.start(current)))
+    await writers.underLoad(async () => Promise.all(members.map(async (member) => member.stop('SIGKILL'))))
+    await Promise.all(members.map(async (member) => start(member, current)))
     await check('all members were killed and restarted')
     for (const member of members.slice(0, 1)) {
-      await member.stop('SIGTERM')
-      await member.start(old)
+      await stop(member)
+      await start(member, old)
       await check(`${member.name} is back on the last release`)
     }
     for (const member of members) assert.equal(member.timesLogged('damaged frame'), 0, `${member.name} dropped frames`)

@@ -1,21 +1,20 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { defaultMemberOptions } from 'synod/internal/member'
 import { CertificateFolder } from '../../packages/server/src/certificates/folder.ts'
 import { createSigningKeys } from '../../packages/server/src/certificates/signing-keys.ts'
 import { signersName, signingKeyName } from '../../packages/server/src/config/certificate-flags.ts'
 import type { Json } from '../../packages/server/test/conformance/transcript.ts'
 import { EtcdClient } from '../../packages/server/test/fixtures/etcd-client.ts'
-import type { Build } from '../released/builds.ts'
-import { advance, Member, snapshotEntries, until, type Cluster, type Setup } from './member.ts'
+import { Member, until, type Cluster, type Setup } from './member.ts'
+import { snapshotEntries, type Programs } from './programs.ts'
 
 type Response = Readonly<Record<string, Json>>
 
 const lease = '77'
 const keysPerTxn = 100
 const txns = 10
-const segmentBytes = 4 * 1024 * 1024
+const segmentBytes = 1024 * 1024
 const ballastBytes = 512 * 1024
 
 function base64(text: string): string {
@@ -40,8 +39,8 @@ class Server extends Member {
     ]
   }
 
-  async start(build: Build): Promise<void> {
-    const child = await this.run([build.command, 'start', ...this.flags], 'serves clients')
+  async start(build: Programs): Promise<void> {
+    const child = await this.run([build.server, 'start', ...this.flags], 'serves clients')
     const client = new EtcdClient(this.port)
     this.client = client
     child.once('exit', () => {
@@ -122,17 +121,18 @@ export class Servers implements Cluster {
   }
 
   /** A put in the branch of a transaction that is not taken fills the journal, and leaves the state small. */
-  async outrun(running: readonly Server[]): Promise<void> {
+  async fillJournals(running: readonly Server[]): Promise<void> {
     const failure = [{ requestPut: { key: base64('ballast'), value: base64('b'.repeat(ballastBytes)) } }]
-    const enough = defaultMemberOptions.snapshots.keepBytes + 2 * segmentBytes
     await Promise.all(
       running.map(async (member) => {
-        for (let sent = 0; sent < enough; sent += running.length * ballastBytes)
+        for (let sent = 0; sent < 4 * segmentBytes; sent += running.length * ballastBytes)
           await member.call('KV/Txn', { failure })
       }),
     )
-    await advance(running, 3 * snapshotEntries)
-    // The peer that sends the snapshot then has to merge its increments. PBFT has none.
+  }
+
+  /** The peer that sends a snapshot then has to merge its increments. PBFT has none. */
+  async awaitSnapshots(running: readonly Server[]): Promise<void> {
     if (!this.signs) await until('there are incremental snapshots', () => running.every((each) => each.hasIncrements))
   }
 
