@@ -15,14 +15,14 @@ export class Clients {
   private readonly holders: LockHolders
   private readonly frozen: FrozenHolders
 
-  constructor(options: WorkloadOptions, meter: Meter, now: () => number) {
+  constructor(options: WorkloadOptions & { readonly holderProgram: string }, meter: Meter, now: () => number) {
     this.workload = new Workload(options, this.requests, meter, now)
     this.watchers = new Watchers(options.ports)
     this.holders = new LockHolders(options, this.requests)
     this.frozen = new FrozenHolders(options)
     this.workload.start()
     this.holders.start()
-    this.frozen.start()
+    this.frozen.start(options.holderProgram)
   }
 
   get operations(): readonly Operation[] {

@@ -1,5 +1,4 @@
 import { type ChildProcess, fork } from 'node:child_process'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, Rejected, type Client } from '@synod/client'
 import { choose, random, type RandomState, seeded } from 'synod/internal/core'
@@ -44,9 +43,10 @@ export class FrozenHolders {
     this.rng = seeded(seed * 1019)
   }
 
-  start(): void {
+  /** `program` is the bundle of frozen-holder.ts. */
+  start(program: string): void {
     for (let i = 0; i < processes; i++) {
-      const child = fork(join(import.meta.dirname, 'frozen-holder.ts'))
+      const child = fork(program)
       this.children.push(child)
       process.once('exit', () => child.kill('SIGKILL'))
       child.on('message', (message: HolderReport) => this.receive(child, message))

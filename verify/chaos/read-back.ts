@@ -1,5 +1,5 @@
 import type { ServerProcess } from '../../bench/src/cluster.ts'
-import { type KeyValue, paths, rangeRequest, readRange, readTxn, txnRequest } from '../../bench/src/etcd-api.ts'
+import { type KeyValue, paths, type RangeResponse, readTxn, txnRequest } from '../../bench/src/etcd-api.ts'
 import type { Revision } from './history.ts'
 import { prefix } from './requests.ts'
 
@@ -13,20 +13,13 @@ const timeoutMs = 30_000
  * where fewer keys are left than expected, the deleted ones.
  */
 export async function readBack(member: ServerProcess, last: number): Promise<Revision[]> {
-  const starts = Array.from({ length: Math.ceil((last - 1) / batch) }, (_, i) => 2 + i * batch)
+  const revisions = Array.from({ length: last - 1 }, (_, i) => i + 2)
   const responses: { readonly puts: readonly KeyValue[]; readonly count: number }[] = []
-  await eachOf(starts, async (start) => {
-    const revisions = Array.from({ length: Math.min(batch, last + 1 - start) }, (_, i) => start + i)
-    const success = revisions.map((revision) => ({
-      range: { key: prefix, prefix: true, revision, modRevision: revision, serializable: true },
-    }))
-    const { ranges } = readTxn(await member.endpoint.call(paths.txn, txnRequest({ success }), timeoutMs))
-    for (const [i, { found, count }] of ranges.entries()) responses[start + i] = { puts: found, count }
-  })
+  for (const [revision, { found, count }] of await readAt(member, revisions, 'changed keys'))
+    responses[revision] = { puts: found, count }
   const left = await keysAfterDeletions(member, last, responses)
   const present = new Set<string>()
-  return Array.from({ length: last - 1 }, (_, i) => {
-    const revision = i + 2
+  return revisions.map((revision) => {
     const puts = responses[revision]?.puts ?? []
     for (const { key } of puts) present.add(key)
     const remaining = left.get(revision)
@@ -52,12 +45,37 @@ async function keysAfterDeletions(
     if (before + created !== count || puts.length === 0) deleting.push(revision)
     before = count
   }
-  await eachOf(deleting, async (revision) => {
-    const request = rangeRequest({ key: prefix, prefix: true, revision, serializable: true })
-    const { found } = readRange(await member.endpoint.call(paths.range, request, timeoutMs))
+  for (const [revision, { found }] of await readAt(member, deleting, 'all keys'))
     left.set(revision, new Set(found.map(({ key }) => key)))
-  })
   return left
+}
+
+/** Reads the store at each of the revisions, many in one transaction. */
+async function readAt(
+  member: ServerProcess,
+  revisions: readonly number[],
+  what: 'all keys' | 'changed keys',
+): Promise<Map<number, RangeResponse>> {
+  const responses = new Map<number, RangeResponse>()
+  const batches = Map.groupBy(revisions, (_, i) => Math.floor(i / batch))
+  await eachOf([...batches.values()], async (some) => {
+    const success = some.map((revision) => ({
+      range: {
+        key: prefix,
+        prefix: true,
+        revision,
+        serializable: true,
+        ...(what === 'changed keys' && { modRevision: revision }),
+      },
+    }))
+    const { ranges } = readTxn(await member.endpoint.call(paths.txn, txnRequest({ success }), timeoutMs))
+    for (const [i, revision] of some.entries()) {
+      const response = ranges[i]
+      if (response === undefined) throw new Error(`${member.name} did not return revision ${revision}`)
+      responses.set(revision, response)
+    }
+  })
+  return responses
 }
 
 async function eachOf<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {

@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { awaitLeader, type ServerCommand, type ServerProcess } from '../../bench/src/cluster.ts'
 import {
   paths,
@@ -7,6 +8,7 @@ import {
   readMemberList,
   readRevision,
 } from '../../bench/src/etcd-api.ts'
+import { currentBuild, programIn } from '../released/builds.ts'
 import { Clients } from './clients.ts'
 import { MembershipChanges } from './membership-changes.ts'
 import { Faults } from './faults.ts'
@@ -53,6 +55,7 @@ const recoveryMs = 60_000
 
 /** Starts a cluster, injects faults for a while, and checks all responses that its clients received. */
 export async function run(options: RunOptions): Promise<Result> {
+  const holderProgram = await bundleHolder(options.directory)
   const startedAt = performance.now()
   const now = (): number => performance.now() - startedAt
   const log = (line: string): void => console.log(`${(now() / 1000).toFixed(1).padStart(7)} s  ${line}`)
@@ -80,7 +83,7 @@ export async function run(options: RunOptions): Promise<Result> {
       options.seed,
     )
     const membershipChanges = new MembershipChanges({ members, network, log }, options.seed)
-    const clients = new Clients({ ...options, ports, timeoutMs: callTimeoutMs }, meter, now)
+    const clients = new Clients({ ...options, ports, holderProgram, timeoutMs: callTimeoutMs }, meter, now)
     faults.start()
     if (options.changesMembers) membershipChanges.start()
     await interruptible(options.minutes * 60_000)
@@ -121,6 +124,12 @@ export async function run(options: RunOptions): Promise<Result> {
     await members.killAll()
     await network.close()
   }
+}
+
+async function bundleHolder(directory: string): Promise<string> {
+  const build = await currentBuild()
+  const thread = join(build.root, 'packages/client/src/leases/renewal-worker.ts')
+  return programIn(build, join(import.meta.dirname, 'frozen-holder.ts'), directory, [thread])
 }
 
 async function settle(membershipChanges: MembershipChanges, found: Violation[]): Promise<void> {

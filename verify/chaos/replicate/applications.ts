@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Rejected, replicate, Unknown, type Halt, type ReplicateOptions } from 'synod'
+import { choose, type RandomState } from 'synod/internal/core'
 import { machine as bankMachine, openedPerCommandMax } from '../../../examples/bank-machine.ts'
 import { version1, version2, type Order } from '../../../examples/orders-machine.ts'
 
@@ -10,7 +11,7 @@ export type MemberOptions = Omit<ReplicateOptions<unknown, unknown, unknown, unk
 export interface Application {
   readonly closed: Promise<Halt | undefined>
   /** Returns the item's position from 1, if the application keeps its items in order. */
-  add(item: string): Promise<number | undefined>
+  add(item: string, rng: RandomState): Promise<number | undefined>
   /** Throws if the application's own invariants do not hold. */
   items(): Promise<readonly string[]>
 }
@@ -47,11 +48,11 @@ async function bank(options: MemberOptions): Promise<Application> {
       await sleep(100)
     }
   }
-  const anyAccount = (): number => Math.floor(Math.random() * accounts)
   return {
     closed: member.closed,
-    async add(id) {
-      const result = await member.propose({ type: 'transfer', id, from: anyAccount(), to: anyAccount(), cents: 7n })
+    async add(id, rng) {
+      const [from, to] = [choose(rng, accounts), choose(rng, accounts)]
+      const result = await member.propose({ type: 'transfer', id, from, to, cents: 7n })
       assert.equal(result, 'transferred', `transfer ${id} was applied twice`)
       return undefined
     },

@@ -14,6 +14,9 @@ const timeoutMs = 180_000
 
 export interface ClusterOptions {
   readonly folder: string
+  /** The bundle of member.ts. */
+  readonly program: string
+  readonly seed: number
   readonly engine: ReplicationEngine
   readonly application: ApplicationName
 }
@@ -53,13 +56,13 @@ export class Cluster {
   }
 
   start(node: string): void {
-    const { folder, engine, application } = this.options
+    const { folder, program, seed, engine, application } = this.options
     const { members, startsUpgraded: isUpgraded } = this
     const place = { node, data: join(folder, node), members, listen: this.listen[node] ?? '' }
     const options = { ...place, engine, electionTimeout: 300, snapshotEntries: 300 }
-    const setup: Setup = { application, options, isUpgraded, prefix: `${node}${++this.starts}` }
-    const program = join(import.meta.dirname, 'member.ts')
-    const child = fork(program, [JSON.stringify(setup)], { execArgv: ['-C', '@synod/source'] })
+    const start = ++this.starts
+    const setup: Setup = { application, options, isUpgraded, prefix: `${node}${start}`, seed: seed * 1009 + start }
+    const child = fork(program, [JSON.stringify(setup)])
     const reported = new Set<Report['type']>()
     child.on('message', (report: Report) => {
       this.reports.push(report)

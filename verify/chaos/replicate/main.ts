@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { choose, random, seeded } from 'synod/internal/core'
 import { exitOnSignals } from '../../../bench/src/cluster.ts'
 import { positive, readOptions, runProgram, positiveInteger, WrongOption } from '../../../bench/src/options.ts'
+import { currentBuild, programIn } from '../../released/builds.ts'
 import { isApplicationName } from './applications.ts'
 import { Cluster, names, type ClusterOptions } from './cluster.ts'
 
@@ -17,15 +18,14 @@ Afterward, every acknowledged command must have been applied exactly once, and n
                     bank: the example with a million accounts in collections
                     orders: the example on SQLite, whose schema is migrated during the faults
   --minutes N       how long the faults continue (default 1)
-  --seed S          selects the faults (default: the time)
+  --seed S          selects the faults and commands (default: the time)
   --engine E        raft (default) or multi-paxos
 
 Exit code 0: no violation. 1: violations. 2: wrong usage.
 `
 
-interface Options extends Omit<ClusterOptions, 'folder'> {
+interface Options extends Omit<ClusterOptions, 'folder' | 'program'> {
   readonly minutes: number
-  readonly seed: number
 }
 
 function read(args: string[]): Options {
@@ -118,7 +118,8 @@ function violations(cluster: Cluster, lists: readonly (readonly string[])[]): st
 
 async function run(options: Options): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), 'synod-chaos-'))
-  const cluster = new Cluster({ ...options, folder })
+  const program = await programIn(await currentBuild(), join(import.meta.dirname, 'member.ts'), folder)
+  const cluster = new Cluster({ ...options, folder, program })
   const killAll = async (): Promise<unknown> => Promise.all(names.map(async (name) => cluster.kill(name)))
   exitOnSignals()
   process.once('exit', () => {

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Rejected, Unknown } from 'synod'
+import { random, seeded } from 'synod/internal/core'
 import { applications, type ApplicationName, type MemberOptions } from './applications.ts'
 
 /** The process's only argument, as JSON. */
@@ -9,6 +10,8 @@ export interface Setup {
   readonly isUpgraded: boolean
   /** Makes the items of this process unique. */
   readonly prefix: string
+  /** Selects the commands of this process, and the pauses between them. */
+  readonly seed: number
 }
 
 /** A message from the process to its parent. */
@@ -35,7 +38,7 @@ process.on('message', (order: Order) => {
 })
 process.on('disconnect', () => process.exit())
 
-const { application, options, isUpgraded, prefix } = JSON.parse(process.argv[2] ?? '') as Setup
+const { application, options, isUpgraded, prefix, seed } = JSON.parse(process.argv[2] ?? '') as Setup
 const member = await applications[application](options, isUpgraded)
 const report = (message: Report): void => void process.send?.(message)
 void member.closed.then((reason) => {
@@ -45,15 +48,16 @@ void member.closed.then((reason) => {
 report({ type: 'ready' })
 
 async function work(worker: number): Promise<void> {
+  const rng = seeded(seed * workers + worker)
   for (let i = 0; isWorking; i++) {
     const item = `${prefix}.${worker}.${i}`
     try {
-      report({ type: 'acknowledged', item, position: await member.add(item) })
+      report({ type: 'acknowledged', item, position: await member.add(item, rng) })
     } catch (error) {
       if (!(error instanceof Rejected || error instanceof Unknown)) throw error
       report({ type: error instanceof Rejected ? 'rejected' : 'unknown', item, reason: error.message })
     }
-    await sleep(5 * Math.random())
+    await sleep(5 * random(rng))
   }
 }
 
