@@ -66,7 +66,8 @@ const programs: Readonly<Record<string, Program>> = {
   java: {
     client: 'jetcd',
     tool: 'mvn',
-    commands: ['mvn -q -B -Dstyle.color=never compile', 'exec mvn -q -B -Dstyle.color=never exec:java'],
+    // The run is too short to repay Java's optimizing compiler.
+    commands: ['MAVEN_OPTS="$MAVEN_OPTS -XX:TieredStopAtLevel=1" exec mvn -q -B -Dstyle.color=never compile exec:java'],
   },
   synod: { client: '@synod/client', tool: 'sh', ...ownClient },
   'synod-with-etcd': { client: '@synod/client with etcd', tool: 'etcd', ...ownClient, start: startEtcd },
