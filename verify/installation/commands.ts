@@ -86,7 +86,7 @@ async function tryPbft(project: Project): Promise<void> {
 }
 
 async function tryTools(project: Project): Promise<void> {
-  synod(project, 'simulate --seeds 2 --jobs 1', /raft/i)
+  trySimulation(project, command)
   synod(project, 'explore paxos-register --clients 2', /16,?668/)
   project.write('history.edn', staleRead)
   synod(project, 'check history.edn --html history.html', /not linearizable/, { status: 1 })
@@ -98,6 +98,12 @@ async function tryTools(project: Project): Promise<void> {
   await project.whileRunning([command, 'play', '--port', String(port)], 'Ctrl-C', async () =>
     assertPage(`http://127.0.0.1:${port}/`),
   )
+}
+
+/** Runs two seeds with few requests. The test suite has the campaigns. */
+export function trySimulation(project: Project, program: string): void {
+  project.write('light.json', JSON.stringify({ duration: 10_000, load: 10 }))
+  assert.match(project.run(program, 'simulate', '--scenario', 'light.json', '--seeds', '2', '--jobs', '1'), /raft/i)
 }
 
 /** Asserts that a protocol in TypeScript is refused with this advice. */

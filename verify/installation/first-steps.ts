@@ -43,8 +43,10 @@ console.log('done')
 
 /** How a user runs what was installed. */
 export interface Usage {
-  /** The command that runs a program, such as `node`. */
-  readonly runtime: readonly string[]
+  /** The size of the cluster. */
+  readonly members: number
+  /** The commands that run a program, such as `node`. */
+  readonly runtimes: readonly (readonly string[])[]
   readonly synod: readonly string[]
   /** The client's module, which has another name after an installation from git. */
   readonly client: string
@@ -52,18 +54,23 @@ export interface Usage {
 
 /** The first steps of the README: `replicate()`, a cluster with its console, a write, a read, and the client. */
 export async function firstSteps(project: Project, usage: Usage): Promise<void> {
-  const { runtime, synod } = usage
-  const port = await freePorts(6)
+  const { members, runtimes, synod } = usage
   project.write('replica.mjs', replica)
   project.write('client.mjs', client)
-  assert.equal(project.run(...runtime, 'replica.mjs', String(port)), 'done\n')
-  const cluster = [...synod, 'cluster', 'dev', '--base-port', String(port), '--data-dir', `cluster-${port}`]
+  for (const runtime of runtimes)
+    assert.equal(project.run(...runtime, 'replica.mjs', String(await freePorts(1))), 'done\n')
+  const port = await freePorts(2 * members)
+  const cluster = [
+    ...synod,
+    ...`cluster dev --nodes ${members} --base-port ${port} --data-dir cluster-${port}`.split(' '),
+  ]
   await project.whileRunning(cluster, 'Ctrl-C stops the cluster', async () => {
     const endpoint = `127.0.0.1:${port}`
     await assertPage(`http://${endpoint}/console/`)
     project.run(...synod, 'put', 'greeting', 'hello', '--endpoints', endpoint)
     assert.match(project.run(...synod, 'get', 'greeting', '--endpoints', endpoint), /hello/)
-    assert.equal(project.run(...runtime, 'client.mjs', usage.client, endpoint), 'done\n')
+    for (const runtime of runtimes)
+      assert.equal(project.run(...runtime, 'client.mjs', usage.client, endpoint), 'done\n')
   })
 }
 

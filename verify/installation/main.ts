@@ -5,9 +5,10 @@ import { basename, dirname, join } from 'node:path'
 import { entryPointsOf } from '../../scripts/api/surface.ts'
 import { refreshCommand } from '../../scripts/build/fresh-bundle.ts'
 import { Checklist } from '../checklist.ts'
-import { assertRefusesProtocol, command, tryCommands } from './commands.ts'
+import { assertRefusesProtocol, command, tryCommands, trySimulation } from './commands.ts'
 import { firstSteps, type Usage } from './first-steps.ts'
 import { assertOnlyNode20Api } from './node-api.ts'
+import { assertTypesResolve } from './package-types.ts'
 import { Project } from './project.ts'
 
 // Goal: each documented installation works on each supported runtime, and leaves the user's Node.js alone. Method:
@@ -19,7 +20,13 @@ const oldest = '20.18.0'
 /** npm leaves out the bundler's native part on older versions, so the pages cannot be built there. */
 const oldestToBuild = '20.19.0'
 const newer = ['22', '24', '26']
-const installed: Usage = { runtime: ['node'], synod: ['node_modules/.bin/synod'], client: '@synod/client' }
+/** One member shows that an installation is complete. Each version of Node.js also runs three, once. */
+const installed: Usage = {
+  members: 1,
+  runtimes: [['node']],
+  synod: ['node_modules/.bin/synod'],
+  client: '@synod/client',
+}
 const withNpx: Usage = { ...installed, synod: ['npx', '--no', 'synod'] }
 const list = new Checklist('install:check', process.argv[2])
 
@@ -84,7 +91,7 @@ function installedWithNpm(): Project {
 
 await refreshCommand()
 await check('the packages use only the API of Node.js 20', () => assertOnlyNode20Api(tools))
-await check('the tarballs pass publint and attw', (project) => {
+await check('the tarballs pass publint and attw', async (project) => {
   project.path = [join(root, 'node_modules/.bin')]
   // attw does not expand the wildcard in the library's exports.
   const entryPoints = new Set(
@@ -92,9 +99,8 @@ await check('the tarballs pass publint and attw', (project) => {
   )
   for (const tarball of tarballs()) {
     project.run('publint', tarball, '--strict')
-    const attw = ['attw', tarball, '--profile', 'esm-only']
-    if (/^synod-\d/.test(basename(tarball))) project.run(...attw, '--entrypoints', ...entryPoints)
-    if (basename(tarball).startsWith('synod-client')) project.run(...attw)
+    if (/^synod-\d/.test(basename(tarball))) await assertTypesResolve(tarball, { entrypoints: [...entryPoints] })
+    if (basename(tarball).startsWith('synod-client')) await assertTypesResolve(tarball)
   }
 })
 await check(`the tarballs on Node.js ${oldest}, with all commands`, async () => {
@@ -126,7 +132,7 @@ await check('the tarballs with Yarn', async (project) => {
 await check('the tarballs, installed globally', (project) => {
   project.path = [nodeOf(oldest)]
   project.run('npm', 'install', '--global', '--prefix', 'global', ...tarballs())
-  assert.match(project.run('global/bin/synod', 'simulate', '--seeds', '1'), /raft/i)
+  trySimulation(project, 'global/bin/synod')
 })
 await check(`from git on Node.js ${oldestToBuild}`, async (project) => {
   project.path = [nodeOf(oldestToBuild)]
@@ -135,11 +141,14 @@ await check(`from git on Node.js ${oldestToBuild}`, async (project) => {
 })
 await check(`the tarballs on Bun, Deno and Node.js ${newer.join(', ')}`, async () => {
   const project = installedWithNpm()
-  await firstSteps(project, { ...installed, runtime: [tool('bun@1'), '--no-install'] })
-  await firstSteps(project, { ...installed, runtime: [tool('deno@2'), 'run', '--allow-all'] })
+  const others = [
+    [tool('bun@1'), '--no-install'],
+    [tool('deno@2'), 'run', '--allow-all'],
+  ]
   for (const version of newer) {
     project.path = [nodeOf(version)]
-    await firstSteps(project, installed)
+    const runtimes = [['node'], ...(version === newer.at(-1) ? others : [])]
+    await firstSteps(project, { ...installed, members: 3, runtimes })
   }
 })
 process.exitCode = list.finish()
