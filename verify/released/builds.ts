@@ -95,13 +95,14 @@ export async function programIn(
     resolveId: {
       filter: { id: /^@?synod($|\/)/ },
       async handler(id) {
-        // A program imports a later entry point only if the release has it.
+        // A program uses a later entry point or name only if the release has it.
         return (await this.resolve(id, join(root, 'packages/synod/package.json'))) ?? false
       },
     },
   }
   const dir = mkdtempSync(join(folder, 'program-'))
   const output = { dir, entryFileNames: '[name].mjs', chunkFileNames: '[name].mjs' }
-  await bundle({ ...fromSource, input: [program, ...threads], plugins: [packagesOfBuild], output })
+  const checks = { ...fromSource.checks, importIsUndefined: false }
+  await bundle({ ...fromSource, checks, input: [program, ...threads], plugins: [packagesOfBuild], output })
   return join(dir, `${basename(program, '.ts')}.mjs`)
 }
