@@ -116,6 +116,15 @@ export class Cluster {
     }
   }
 
+  /** Waits until this many more commands are acknowledged. Throws if a process exits, or if it takes too long. */
+  async progress(commands: number): Promise<void> {
+    const enough = this.of('acknowledged').length + commands
+    for (const deadline = performance.now() + timeoutMs; this.of('acknowledged').length < enough; await sleep(50)) {
+      if (this.exits.length > 0) throw new Error(this.exits.join('; '))
+      if (performance.now() > deadline) throw new Error(`fewer than ${commands} commands succeeded in ${timeoutMs} ms`)
+    }
+  }
+
   private async order(order: Order, response: Report['type']): Promise<void> {
     for (const { child } of this.running.values()) if (child.connected) child.send(order)
     await this.reported(response)

@@ -79,9 +79,13 @@ const faults: readonly (readonly [string, Fault])[] = [
   ],
 ]
 
+/** Without a minimum, a run on a busy machine would have few commands to check. */
+const commandsBetweenRounds = 400
+
 /** The kinds of faults take turns, so that even a short run has all of them. Returns a summary. */
 async function injectFaults(cluster: Cluster, { application, minutes, seed }: Options): Promise<string> {
   const rng = seeded(seed)
+  await cluster.progress(commandsBetweenRounds)
   const [began, durationMs] = [performance.now(), 60_000 * minutes]
   let rounds = 0
   for (; performance.now() < began + durationMs; rounds++) {
@@ -94,6 +98,7 @@ async function injectFaults(cluster: Cluster, { application, minutes, seed }: Op
     }
     // Otherwise an application that starts slowly would never get to write.
     await cluster.reported('ready')
+    await cluster.progress(commandsBetweenRounds)
   }
   if (application === 'orders') await cluster.finishUpgrade()
   return `${rounds} times each: ${faults.map(([name]) => name).join(', ')}`
