@@ -36,6 +36,13 @@ test('late requests are resent together, and pause the pipeline for a while', ()
   expect(propose(world, 'd', 'x', 6)).toBe(true)
 })
 
+test('no request is pipelined behind a higher number that a peer has forwarded', () => {
+  const world = pipelining()
+  world.deliverAll()
+  tell(world, 'c', 'd', plain(world, 1000))
+  expect(propose(world, 'd', 'x', 4)).toBe(false)
+})
+
 test('a skipped request pauses the pipeline', () => {
   const world = pipelining()
   tell(world, 'c', 'a', plain(world, 2))

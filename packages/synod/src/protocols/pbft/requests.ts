@@ -34,11 +34,13 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   // Metadata is never pipelined, because the member is not told when it is executed. Let the pipeline drain for it.
   if (content === 'contact') pausePipeline(pbft, 2)
   if (after !== undefined && (content === 'contact' || !canPipeline(pbft, command.bytes.length))) return false
+  // Another process with this member's key has signed the waiting request.
+  if (after !== undefined && after >= command.sequence) return false
   if (!isMember(state, env.self)) return false
   // A learner's first request announces that it has caught up.
   if (!isVoter(state, env.self) && !state.caughtUp) return false
   assert(command.origin === env.self, 'a member signs its own commands only')
-  assert(command.sequence > (after ?? state.lastExecuted[env.self] ?? 0), "a member's command numbers must increase")
+  assert(command.sequence > (state.lastExecuted[env.self] ?? 0), "a member's command numbers must increase")
   assert(command.bytes.length <= requestBytesMax, 'a request must not exceed the size limit')
   const digest = digestOf(env, command, content)
   const signature = env.sign(requestStatement(options.instance, digest))
