@@ -199,7 +199,7 @@ function beginHeartbeatRound(paxos: MultiPaxosContext): void {
 
 /**
  * Sends a heartbeat to all members. Values that were sent before the last heartbeat and are not accepted yet count as
- * lost, and are sent again, unless they may still be queued on the link.
+ * lost, and are sent again, unless they may still be queued on the link, or waiting for a distant member's disk.
  */
 export function sendHeartbeats(paxos: MultiPaxosContext): void {
   const { state } = paxos
@@ -211,14 +211,23 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
   const late = Object.keys(state.open)
     .map(Number)
     .filter((slot) => (state.open[slot]?.sent ?? 0) < state.heartbeatRounds.previous)
+  const awaited: Index[] = []
   for (const follower of followers(paxos)) {
     sendAccept(paxos, follower, [])
-    if (isActive(progressOf(paxos, follower)) && !isInTransit(paxos.env, follower)) sendAgain(paxos, follower, late)
+    if (!isActive(progressOf(paxos, follower)) || isInTransit(paxos.env, follower)) continue
+    const lost: Index[] = []
+    for (const slot of late) (mayBeSyncing(paxos, follower, slot) ? awaited : lost).push(slot)
+    sendAgain(paxos, follower, lost)
   }
   for (const slot of late) {
     const open = state.open[slot]
-    if (open !== undefined) open.sent = state.round
+    if (open !== undefined && !awaited.includes(slot)) open.sent = state.round
   }
+}
+
+/** A member responds to a later heartbeat only after it has stored the value. On a local network, a copy costs little. */
+function mayBeSyncing(paxos: MultiPaxosContext, follower: NodeId, slot: Index): boolean {
+  return isDistant(paxos.env, follower) && progressOf(paxos, follower).round <= (paxos.state.open[slot]?.sent ?? 0)
 }
 
 function sendAgain(paxos: MultiPaxosContext, to: NodeId, late: readonly Index[]): void {
