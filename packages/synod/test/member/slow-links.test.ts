@@ -139,8 +139,8 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     expect(Math.max(...latencies.slice(-16))).toBeLessThan(1.15 * (122 + 16))
   })
 
-  test('a value that waits for slow disks is not sent again', () => {
-    const { cluster, load, carried } = started(engine, () => regions)
+  test.each([1, 60])('a value that waits for slow disks is not sent again: %d ms', (roundTrip) => {
+    const { cluster, load, carried } = started(engine, () => ({ ...regions, roundTrip }))
     for (const id of ['b', 'c']) cluster.node(id).disk.faults.syncTime = 600
     expect(load(['a'], 100_000, 1, 0)[0]).toBeGreaterThan(600)
     expect((carried['a>b'] ?? 0) / 100_000).toBeLessThan(1.1)

@@ -23,11 +23,12 @@ export function settingsOf({ settings, fromVersion }: Plan): unknown {
   return { ...stated, ...Object.fromEntries(groups) }
 }
 
-/** Returns the environment with which a plan's engines run. In older files, no message is deferred. */
+/** Returns the environment with which a plan's engines run. In older files, no message is deferred or backlog measured. */
 export function environmentOf<Message, Durable>(
   { fromVersion }: Plan,
   env: MemberEnvironment<Message, Durable>,
 ): MemberEnvironment<Message, Durable> {
   if (fromVersion === undefined) return env
-  return overlay(env, { sendAhead: (to: NodeId, message: Message) => env.sendAhead(to, message) })
+  const unmeasured: object = { backlog: undefined }
+  return overlay(env, { ...unmeasured, sendAhead: (to: NodeId, message: Message) => env.sendAhead(to, message) })
 }

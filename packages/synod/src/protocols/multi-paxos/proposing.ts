@@ -199,7 +199,7 @@ function beginHeartbeatRound(paxos: MultiPaxosContext): void {
 
 /**
  * Sends a heartbeat to all members. Values that were sent before the last heartbeat and are not accepted yet count as
- * lost, and are sent again, unless they may still be queued on the link, or waiting for a distant member's disk.
+ * lost, and are sent again, unless they may still be queued on the link, or waiting for the member's disk.
  */
 export function sendHeartbeats(paxos: MultiPaxosContext): void {
   const { state } = paxos
@@ -225,9 +225,11 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
   }
 }
 
-/** A member responds to a later heartbeat only after it has stored the value. On a local network, a copy costs little. */
+/** A member responds to a later heartbeat only after it has stored the value. */
 function mayBeSyncing(paxos: MultiPaxosContext, follower: NodeId, slot: Index): boolean {
-  return isDistant(paxos.env, follower) && progressOf(paxos, follower).round <= (paxos.state.open[slot]?.sent ?? 0)
+  // Where links are not measured, messages may be lost at any time, so an early copy is worth its cost.
+  if (paxos.env.backlog === undefined) return false
+  return progressOf(paxos, follower).round <= (paxos.state.open[slot]?.sent ?? 0)
 }
 
 function sendAgain(paxos: MultiPaxosContext, to: NodeId, late: readonly Index[]): void {
