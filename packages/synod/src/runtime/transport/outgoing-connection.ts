@@ -360,7 +360,7 @@ export class OutgoingConnection {
     this.traffic.roundTrip.record(took / 1000)
     this.traffic.lastRoundTrip = took / 1000
     this.traffic.shortestRoundTrip = this.probes.shortest / 1000
-    if (this.probes.suspectsLongerRoute) this.timeProbe()
+    if (this.probes.needsConfirmation) this.timeProbe()
   }
 
   /**

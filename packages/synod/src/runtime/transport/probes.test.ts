@@ -10,14 +10,14 @@ function measure(times: number[]) {
     probes.sent(i)
     now.mockReturnValue(1000 * i + took)
     probes.acknowledged(i)
-    return { shortest: probes.shortest, probesAgain: probes.suspectsLongerRoute }
+    return { shortest: probes.shortest, probesAgain: probes.needsConfirmation }
   })
 }
 
 test('three similar measurements in quick succession confirm a longer route', () => {
   const states = measure([180, 1, 62, 60, 61, 63, 1])
   expect(states.map(({ shortest }) => shortest)).toEqual([180, 1, 1, 1, 60, 60, 1])
-  expect(states.map(({ probesAgain }) => probesAgain)).toEqual([false, false, true, true, false, false, false])
+  expect(states.map(({ probesAgain }) => probesAgain)).toEqual([true, false, true, true, false, false, false])
 })
 
 test('uneven delays cost one more probe each, and count only if they last', () => {

@@ -25,9 +25,9 @@ export class Probes {
     return this.samples.length < samplesMin
   }
 
-  /** Whether another probe should follow at once, to confirm that the route has become longer. */
-  get suspectsLongerRoute(): boolean {
-    return this.longer.length > 0
+  /** Whether another probe should follow at once, to confirm that a new route is long, or has become longer. */
+  get needsConfirmation(): boolean {
+    return this.longer.length > 0 || (this.needsSamples && this.roundTrip > 0)
   }
 
   /** The shortest recent measurement. Unlike `roundTrip`, it is not rounded to 0 on a local network. */
