@@ -42,7 +42,7 @@ interface Load {
   readonly failures: readonly Failure[]
 }
 
-/** V8 optimizes only code that has run often, so a cluster that has had little to do fails over more slowly. */
+/** V8 optimizes only code that has run often, so the result depends on what the cluster has done before. */
 const loads: readonly Load[] = [
   { name: 'busy', warmUp: 2000, putEveryMs: 2, failures },
   { name: 'quiet', warmUp: 0, putEveryMs: 10, failures: [terminated] },

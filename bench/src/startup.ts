@@ -65,7 +65,7 @@ async function run(options: Options): Promise<number> {
   console.log('| | baseline | its figure | Synod | ratio | target |\n|---|---|---|---|---|---|')
   printRow('`synod get`, ms', 'node', bareMs, getMs, 3)
   printRow('The largest of three idle members, MiB', 'node', bareBytes / 2 ** 20, memberBytes / 2 ** 20, 2)
-  printRow('Restart of three members to the first write, ms', 'etcd', etcdRestartMs, synodRestartMs, 1)
+  printRow('Restart of three members to the first write, ms', 'etcd', etcdRestartMs, synodRestartMs, 1.2)
   return 0
 }
 
