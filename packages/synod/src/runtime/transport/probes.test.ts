@@ -17,7 +17,7 @@ function measure(times: number[]) {
 test('three similar measurements in quick succession confirm a longer route', () => {
   const states = measure([180, 1, 62, 60, 61, 63, 1])
   expect(states.map(({ shortest }) => shortest)).toEqual([180, 1, 1, 1, 60, 60, 1])
-  expect(states.map(({ probesAgain }) => probesAgain)).toEqual([true, false, true, true, false, false, false])
+  expect(states.map(({ probesAgain }) => probesAgain)).toEqual([true, false, true, true, true, false, false])
 })
 
 test('uneven delays cost one more probe each, and count only if they last', () => {
