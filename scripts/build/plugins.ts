@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
+import { sourceCommit } from './source-commit.ts'
 
 // The edits move no line of code, so the source maps stay valid.
 
@@ -63,19 +65,43 @@ export function asciiOnly(): Plugin {
   }
 }
 
-/** Writes the licenses of all bundled packages to LICENSES.txt. */
+/** Sets the commit that `synod version` shows. */
+export function commit(): Plugin {
+  return {
+    name: 'commit',
+    transform: {
+      filter: { id: /config[/\\]version\.ts$/ },
+      handler: (code) => ({ code: code.replace("'unknown'", JSON.stringify(sourceCommit())), map: null }),
+    },
+  }
+}
+
+export interface BundledPackage {
+  readonly name: string
+  readonly version: string
+  readonly license: string
+}
+
+/** Lists the packages in the bundle and in the pages that it serves in packages.json, and their licenses in LICENSES.txt. */
 export function licenses(): Plugin {
   return {
     name: 'licenses',
     generateBundle(_, files) {
       const modules = Object.values(files).flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []))
-      const folders = modules.flatMap((id) => /^.*node_modules[/\\](?:@[^/\\]+[/\\])?[^/\\]+/.exec(id) ?? [])
-      const texts = [...new Set(folders)].toSorted().map((folder) => {
+      const fromPages = createRequire(join(import.meta.dirname, '../../packages/web/package.json'))
+      const { dependencies } = fromPages('./package.json') as { dependencies: object }
+      modules.push(...Object.keys(dependencies).map((name) => fromPages.resolve(`${name}/package.json`)))
+      const found = modules.flatMap((id) => /^.*node_modules[/\\](?:@[^/\\]+[/\\])?[^/\\]+/.exec(id) ?? [])
+      const folders = [...new Set(found)].toSorted()
+      const texts = folders.map((folder) => {
         const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name))
         if (file === undefined) this.error(`${folder} has no license file`)
         return `${folder.replace(/^.*node_modules./, '')}\n\n${readFileSync(join(folder, file), 'utf8')}`
       })
       this.emitFile({ type: 'asset', fileName: 'LICENSES.txt', source: texts.join('\n\n') })
+      const manifests = folders.map((folder): unknown => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')))
+      const fields: (keyof BundledPackage)[] = ['name', 'version', 'license']
+      this.emitFile({ type: 'asset', fileName: 'packages.json', source: JSON.stringify(manifests, fields) })
     },
   }
 }

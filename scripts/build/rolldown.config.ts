@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { BuildOptions } from 'rolldown'
-import { asciiOnly, lazyBuiltins, licenses, plainExports } from './plugins.ts'
+import { asciiOnly, commit, lazyBuiltins, licenses, plainExports } from './plugins.ts'
 
 export const serverFolder: string = join(import.meta.dirname, '../../packages/server')
 
@@ -17,7 +17,7 @@ export function bundleOptions(folder: string, input: Readonly<Record<string, str
     platform: 'node',
     resolve: { conditionNames: ['@synod/source', 'node', 'import', 'default'] },
     transform: { target: 'node20.18' },
-    plugins: [plainExports(), lazyBuiltins(), asciiOnly(), licenses()],
+    plugins: [plainExports(), lazyBuiltins(), asciiOnly(), commit(), licenses()],
     checks: { pluginTimings: false },
     output: {
       dir: join(serverFolder, folder),

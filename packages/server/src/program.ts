@@ -19,7 +19,7 @@ import { CommandError, exitCodes, UsageError } from './config/exit.ts'
 import { addSettings, checkEnvironment, coversEnvironment, exitCodeOf, whole, writtenOut } from './config/options.ts'
 import { sharedSettings, startSettingGroups, startSettings } from './config/start-settings.ts'
 import type { StartOptions } from './config/start-settings.ts'
-import { synodVersion } from './config/version.ts'
+import { synodCommit, synodVersion } from './config/version.ts'
 import { addDoctor } from './admin/doctor/program.ts'
 import { addAudit } from './admin/audit-program.ts'
 import { addLab, addRegisteredProtocols } from './lab/program.ts'
@@ -151,10 +151,11 @@ export function createProgram(argv: readonly string[], environment: Environment,
   addLab(program, done)
   program.commandsGroup('Other commands:').helpCommand('help [command]', 'Show help for a command.')
   addCompletion(program, done)
-  addCommand(program, 'version', 'Print the version.', [])
+  addCommand(program, 'version', 'Print the version and the commit.', [])
     .addHelpText('after', '\nExample:\n  synod version')
     .action(() => {
       printLine(synodVersion())
+      printLine(`commit ${synodCommit}`)
       done(exitCodes.ok)
     })
   return program

@@ -7,6 +7,9 @@ export function synodVersion(): string {
   throw new Error('the package.json of @synod/server has no version')
 }
 
+/** The commit that the command was built from. The bundler replaces the value. */
+export const synodCommit = 'unknown'
+
 /** The version of etcd's API. Clients use it to enable features. Synod's own version is reported separately. */
 export const etcdVersion = '3.7.5'
 /** The cluster version and the storage version. As in etcd, the patch number is 0. */
