@@ -23,6 +23,8 @@ export interface MachineObserver {
   migrated(version: number, failure?: { readonly error: unknown }): void
   /** Called when the state has reached a version above 0, through the log, a snapshot or the storage's files. */
   reachedKind(kind: string): void
+  /** Called when this member applies the entry that finalizes the Synod upgrade. */
+  finalized?(): void
 }
 
 /** What the platform's clock and random functions return during a command. Earlier releases send neither. */
@@ -66,6 +68,8 @@ export class MachineState {
   version = 0
   /** The time of the latest command that was applied. */
   clock = 0
+  /** Whether the log has finalized the Synod upgrade. Only then may anything begin that 0.1.0 cannot read or apply. */
+  isFinalized = false
   sessions: Sessions = new Sessions()
   /** Effects that are not yet performed, by ID. */
   effects: Map<number, unknown> = new Map()
@@ -78,7 +82,7 @@ export class MachineState {
 
   constructor(parts: StateParts) {
     this.parts = parts
-    this.storage = parts.code.machine.open(parts.options)
+    this.storage = parts.code.machine.open({ ...parts.options, isFinalized: () => this.isFinalized })
   }
 
   /** Whether this code can run the cluster's version. */
@@ -116,7 +120,20 @@ export class MachineState {
       case 'upgrade':
         if (operation.version > this.version) this.upgrade(entry, operation.version, operation.time, operation.kind)
         return undefined
+      case 'finalize':
+        if (!this.isFinalized) this.finalize(entry)
+        return undefined
     }
+  }
+
+  private finalize({ index }: Entry): void {
+    // It counts like a migration. If its number belonged to a rejected command, 0.1.0 would skip it as a failed one.
+    if (this.commands > 0) {
+      this.commands++
+      this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })
+    }
+    this.isFinalized = true
+    this.parts.observer?.finalized?.()
   }
 
   private readNote(entry: Entry, text: string): void {
@@ -244,12 +261,14 @@ export class MachineState {
       digests: { ...schedule },
       ...(version > 0 && { version, clock }),
       ...(kind !== undefined && { kind }),
+      ...(this.isFinalized && { finalized: true }),
     }
   }
 
   replace(head: Head): void {
     this.setVersion(head.version ?? 0)
     this.clock = head.clock ?? 0
+    this.isFinalized = head.finalized === true
     this.commands = head.commands
     this.sessions = Sessions.read(head.sessions, head.lastSession)
     this.lastEffect = head.lastEffect

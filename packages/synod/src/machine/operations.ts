@@ -1,4 +1,5 @@
 import { Malformed, Reader, type Index, type NodeId, type Writer } from '../core/index.ts'
+import { finalizedMark } from './finalization.ts'
 
 /**
  * What members put into the log. Numbers of sessions, commands and effects begin at 1.
@@ -11,6 +12,7 @@ import { Malformed, Reader, type Index, type NodeId, type Writer } from '../core
  * | 4 | a member's digest | text member, u53 index, u32 sum, u53 length |
  * | 5 | a command with its time | as 2, then u53 time |
  * | 6 | the cluster switches to a version | u53 version, u53 time, text kind |
+ * | 6 | the Synod upgrade is finalized | the same, with the version and kind of `finalizedMark` |
  */
 export type Operation =
   | {
@@ -33,6 +35,7 @@ export type Operation =
   | { readonly type: 'performed'; readonly effect: number }
   | { readonly type: 'digest'; readonly digest: Digest }
   | { readonly type: 'upgrade'; readonly version: number; readonly time: number; readonly kind: string }
+  | { readonly type: 'finalize' }
 
 /** A checksum of one member's state after it applied the entry at `index`. */
 export interface Digest {
@@ -46,6 +49,7 @@ export interface Digest {
 const kinds = { open: 1, command: 2, performed: 3, digest: 4, timed: 5, upgrade: 6 } as const
 
 export function writeOperation(operation: Operation, out: Writer): void {
+  if (operation.type === 'finalize') return writeOperation({ type: 'upgrade', time: 0, ...finalizedMark }, out)
   out.u8(operation.type === 'command' && operation.time !== undefined ? kinds.timed : kinds[operation.type])
   switch (operation.type) {
     case 'open':
@@ -101,8 +105,11 @@ function readFields(input: Reader): Operation {
       if (kind === kinds.command) return { type: 'command', session, sequence, lowest, text }
       return { type: 'command', session, sequence, lowest, text, time: input.u53() }
     }
-    case kinds.upgrade:
-      return { type: 'upgrade', version: input.u53(), time: input.u53(), kind: input.text() }
+    case kinds.upgrade: {
+      const [version, time, machineKind] = [input.u53(), input.u53(), input.text()]
+      if (version === finalizedMark.version && machineKind === finalizedMark.kind) return { type: 'finalize' }
+      return { type: 'upgrade', version, time, kind: machineKind }
+    }
     case kinds.performed:
       return { type: 'performed', effect: input.u53() }
     case kinds.digest:

@@ -1,5 +1,6 @@
 import { Malformed, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import type { DigestSchedule } from './digests.ts'
+import { barrierHead } from './finalization.ts'
 import { chunkBytesMax, framed, FrameReader } from './pieces.ts'
 import type { WrittenSessions } from './sessions.ts'
 import { hasFields, isNumber } from './stored-json.ts'
@@ -18,25 +19,32 @@ export interface Head {
   readonly clock?: number
   /** The kind of machine that wrote the state. Absent at version 0, and before the first command if there is no state. */
   readonly kind?: string | undefined
+  /** Present once the Synod upgrade is finalized. */
+  readonly finalized?: true
 }
 
-/** Earlier releases read only format 1, so it is kept until the machine has a version. */
-function formatOf({ version }: Head): number {
+/** Returns the oldest format that can hold the head, so that earlier releases can read it for as long as possible. */
+function formatOf({ version, finalized }: Head): number {
+  if (finalized === true) return 3
   return version === undefined ? 1 : 2
 }
 
 /** A snapshot is the head, as JSON behind its length in bytes (u32), followed by the storage's own bytes. */
 export class MachineSnapshot implements SnapshotSource {
+  private barrier: Uint8Array | undefined
   private head: Uint8Array
   private readonly state: SnapshotSource | undefined
 
   constructor(head: Head, state: SnapshotSource | undefined) {
+    this.barrier = head.finalized && framed(barrierHead)
     this.head = framed(headText(head))
     this.state = state
   }
 
   next(isBorrowed?: boolean): Uint8Array | undefined {
-    const { head } = this
+    const { barrier, head } = this
+    this.barrier = undefined
+    if (barrier !== undefined) return barrier
     if (head.length === 0) return this.state?.next(isBorrowed)
     this.head = head.subarray(chunkBytesMax)
     return head.subarray(0, chunkBytesMax)
@@ -60,7 +68,8 @@ export class MachineSink implements SnapshotSink {
   write(part: Uint8Array): void {
     if (this.state !== undefined) return this.state.write(part)
     this.frames.add(part)
-    const head = this.frames.next()
+    let head = this.frames.next()
+    if (head === barrierHead) head = this.frames.next()
     if (head === undefined) return
     this.state = this.begin(checkedHead(decodeValue(head)))
     this.state.write(this.frames.peek())
@@ -108,8 +117,8 @@ export function headText(head: Head): string {
 export function checkedHead(head: unknown): Head {
   if (!hasFields(head, { v: 'number' })) throw new Malformed('the snapshot of the state machine has no version')
   const { v } = head
-  if (v !== 1 && v !== 2)
-    throw new Malformed(`the snapshot has format version ${String(v)}, but this release supports versions 1 and 2`)
+  if (Number(v) > 3)
+    throw new Malformed(`the snapshot has format version ${String(v)}, but this release supports versions 1 to 3`)
   if (!isHead(head) || !isEncodable(head) || formatOf(head) !== v)
     throw new Malformed('the snapshot of the state machine has an invalid head')
   return head

@@ -56,6 +56,8 @@ export interface StorageOptions {
   readonly isByzantine: boolean
   /** The fastest available CRC-32. */
   readonly checksum: Checksum
+  /** @internal Returns `MachineState.isFinalized`. It is the same on all members during `apply`, `migrate` and `reset`. */
+  readonly isFinalized?: () => boolean
 }
 
 /**

@@ -1,7 +1,7 @@
 import { Malformed, type Index, type Membership, type NodeId } from '../core/index.ts'
 import { decodeValue, isRichText, readOperation } from '../machine/index.ts'
 import type { Admission, MachineState, Operation } from '../machine/index.ts'
-import { isMajorityKind, maySwitch, membersWithout, supportersOf } from './features.ts'
+import { isMajorityKind, mayFinalize, maySwitch, membersWithout, supportersOf } from './features.ts'
 
 interface Decided {
   readonly proposer: NodeId
@@ -59,6 +59,8 @@ export class ByzantineFilter {
         case 'upgrade':
           if (membership !== undefined && !isMajorityKind(membership, operation.version, operation.kind)) return false
           return membership !== undefined && maySwitch(membership, operation.version)
+        case 'finalize':
+          return membership !== undefined && mayFinalize(membership)
         case 'performed':
           // There are no effects with this engine.
           return false

@@ -5,7 +5,7 @@
  * @module
  */
 import { membersOf, Rejected, type Membership, type NodeId } from '../core/index.ts'
-import { asStrict, isRichText, withDialectsMark, type MachineCode } from '../machine/index.ts'
+import { asStrict, finalizedMark, isRichText, withDialectsMark, type MachineCode } from '../machine/index.ts'
 import { readContact } from '../member/index.ts'
 import { nameIn } from './names.ts'
 
@@ -13,19 +13,28 @@ import { nameIn } from './names.ts'
 const releaseFeatures = ['notes', 'strict', 'compare', 'clock'] as const
 type ReleaseFeature = (typeof releaseFeatures)[number]
 const prefix = 'versions:'
+const consentFeature = `kind:${finalizedMark.kind}:${finalizedMark.version}`
 const libraryPrefix = 'library:'
 /** A member's metadata has a size limit, and a cluster rarely skips a version. */
 const migrationsMax = 16
 
-/** Returns the features of a member that offers these versions of its code. */
-export function featuresOf({ migrations, kinds, machine }: MachineCode, versions: readonly number[]): string[] {
+/**
+ * Returns the features of a member that offers these versions of its code. The version of `finalizedMark` says that it
+ * runs this release, and the kind that it does not hold the upgrade.
+ */
+export function featuresOf(
+  { migrations, kinds, machine }: MachineCode,
+  versions: readonly number[],
+  isHolding = false,
+): string[] {
   return [
     ...releaseFeatures,
     ...[...migrations]
       .slice(-migrationsMax)
       .map(([version, sum]) => `migration:${kinds.get(version)}:${version}:${sum}`),
-    versionsFeature(versions),
+    versionsFeature([...versions, finalizedMark.version]),
     ...kindFeatures(kinds),
+    ...(isHolding ? [] : [consentFeature]),
     ...(machine.library === undefined ? [] : [libraryPrefix + machine.library]),
   ]
 }
@@ -134,6 +143,28 @@ export function maySwitch(membership: Membership, version: number): boolean {
   if (blockersOf(membership, version).length > 0) return false
   return 2 * supportersOf(membership, version).length > membership.voters.length
 }
+
+/**
+ * Whether all voters that have started run this release, and most voters do not hold the upgrade. Under PBFT this decides
+ * which entries are applied, so it must be the rule by which 0.1.0 admits a switch.
+ */
+export function mayFinalize(membership: Membership): boolean {
+  const { version, kind } = finalizedMark
+  return isMajorityKind(membership, version, kind) && maySwitch(membership, version)
+}
+
+/** What a member has published about its Synod release. `unknown`: it has never started. */
+export type UpgradeStage = 'unknown' | 'outdated' | 'holding' | 'upgraded'
+
+export const upgradeStagesOf: (membership: Membership) => ReadonlyMap<NodeId, UpgradeStage> = cached((membership) => {
+  const stageOf = (member: NodeId): UpgradeStage => {
+    const versions = advertised(membership, member)
+    if (versions === 'unknown') return versions
+    if (versions === 'old-release' || !versions.includes(finalizedMark.version)) return 'outdated'
+    return readContact(membership.contacts[member]).features.includes(consentFeature) ? 'upgraded' : 'holding'
+  }
+  return new Map(membersOf(membership).map((member) => [member, stageOf(member)]))
+})
 
 /**
  * Names the voters that have another text for a migration up to `target`, if any. Earlier releases advertise none, and a

@@ -56,6 +56,11 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    * that has caught up and stayed healthy. Any voter can still be elected. Not allowed with `pbft`. Default: 0.
    */
   readonly leaderPriority?: number
+  /**
+   * Keeps an upgrade of Synod reversible until `finalizeUpgrade` is called. Features that the previous release lacks are
+   * unavailable until then. Default: false, which finalizes the upgrade once all members run this release.
+   */
+  readonly holdUpgrade?: boolean
 }
 
 const nothing = (): void => undefined
@@ -76,6 +81,7 @@ function checkKinds(options: Readonly<Record<string, unknown>>): void {
       throw new TypeError(`${name} must be a non-empty string`)
   for (const name of ['members', 'machine'])
     if (!isObject(options[name])) throw new TypeError(`${name} must be an object`)
+  if (typeof (options['holdUpgrade'] ?? false) !== 'boolean') throw new TypeError('holdUpgrade must be true or false')
   const machine = options['machine'] as Readonly<Record<string, unknown>>
   checkMachine(machine)
   const log = (options['log'] === undefined ? silent : options['log']) as Readonly<Record<string, unknown>> | null

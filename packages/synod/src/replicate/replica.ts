@@ -2,7 +2,7 @@ import { engines, memberPartsOf, type AssemblyParts } from '../assembly/index.ts
 import type { EngineName } from '../assembly/names/index.ts'
 import { isByzantineEngine, Writer, type Command, type Halt, type Index, type Logger } from '../core/index.ts'
 import { notesIn, OutcomeGuard, ReplicatedMachine, type MachineCode, type MachineContext } from '../machine/index.ts'
-import { Member, type MemberDescription } from '../member/index.ts'
+import { isHealthy, Member, type MemberDescription } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { withInputs } from './ambient/command-scope.ts'
 import { ByzantineFilter } from './byzantine-filter.ts'
@@ -13,6 +13,7 @@ import { Quarantine } from './divergence/quarantine.ts'
 import { Effects, type Perform } from './effects.ts'
 import { Events } from './events.ts'
 import { featuresOf, libraryHint, markCommand } from './features.ts'
+import { Finalization } from './finalization.ts'
 import { deferred, inputsNote, LocalMember, type MachineMember, type MemberHost } from './local-member.ts'
 import { nameIn } from './names.ts'
 import { Proposer } from './proposer.ts'
@@ -29,6 +30,7 @@ interface ReplicaParts extends Omit<AssemblyParts<unknown, unknown, MachineConte
   readonly host: MemberHost
   readonly perform: Perform<never> | undefined
   readonly concurrentEffects?: number | undefined
+  readonly holdUpgrade?: boolean | undefined
   readonly log: Logger
   /** How long a call waits for its outcome, in milliseconds. */
   readonly timeout: number
@@ -44,6 +46,7 @@ export class Replica {
   readonly machine: ReplicatedMachine
   readonly member: MachineMember
   readonly local: LocalMember
+  readonly finalization: Finalization
   readonly upgrades: Upgrades
   readonly comparison: Comparison
   readonly proposer: Proposer
@@ -58,6 +61,7 @@ export class Replica {
   private haltReason: Halt | undefined
   readonly closed: Promise<Halt | undefined> = this.end.promise
   private hasWarned = false
+  private advertised: readonly number[] = []
 
   /** Opens the machine's storage, so it throws if the initial state is invalid. */
   constructor(parts: ReplicaParts) {
@@ -76,7 +80,18 @@ export class Replica {
     this.rejections = new Rejections(member, guard)
     this.clock = new ClusterClock({ member, host, state, log, checked: () => this.proposer.schedule() })
     const isJoining = (): boolean => this.member.phase === 'joining'
-    this.upgrades = new Upgrades({ member, code, state, clock: this.clock, isJoining, advertise, log })
+    this.finalization = this.createFinalization(isByzantine)
+    const awaitsFinalization = (): boolean => this.finalization.isImminent
+    this.upgrades = new Upgrades({
+      member,
+      code,
+      state,
+      clock: this.clock,
+      isJoining,
+      awaitsFinalization,
+      advertise,
+      log,
+    })
     this.comparison = new Comparison({ member, machine, guard, quarantine, faultModel, hint, log })
     this.effects = perform && new Effects({ member, state, perform, concurrency, log })
     const { rejections, upgrades, comparison, clock } = this
@@ -100,11 +115,27 @@ export class Replica {
     advertise(code.versions)
   }
 
-  private readonly advertise = (versions: readonly number[]): void =>
-    this.member.publish({ ...this.parts.description, features: featuresOf(this.parts.code, versions) })
+  private readonly advertise = (versions: readonly number[]): void => {
+    this.advertised = versions
+    const features = featuresOf(this.parts.code, versions, this.finalization.isHolding)
+    this.member.publish({ ...this.parts.description, features })
+  }
 
   private readonly hint = (): string =>
     libraryHint(this.member.status.membership, this.local.self, this.parts.code.machine.library)
+
+  private createFinalization(isByzantine: boolean): Finalization {
+    return new Finalization({
+      member: this.local,
+      state: this.machine.state,
+      holdUpgrade: this.parts.holdUpgrade === true,
+      isByzantine,
+      unhealthy: () =>
+        this.member.health.view().members.flatMap(({ id, condition }) => (isHealthy(condition) ? [] : id)),
+      advertise: () => this.local.enter(() => this.advertise(this.advertised)),
+      log: this.parts.log,
+    })
+  }
 
   private createGuard(isByzantine: boolean): OutcomeGuard {
     const { settings, ports, code } = this.parts
@@ -143,6 +174,7 @@ export class Replica {
         thrown: (error) => log.debug('`apply` threw an error', { error }),
         migrated: (version, failure) => this.upgrades.migrated(version, failure),
         reachedKind: (kind) => this.parts.markKind?.(kind),
+        finalized: () => log.info('the Synod upgrade is finalized: members can no longer return to an earlier release'),
       },
     })
   }
@@ -208,6 +240,7 @@ export class Replica {
     local.enter(() => this.guard.maintain())
     void this.rejections.sendVotes()
     this.clock.advance()
+    this.finalization.advance()
     this.upgrades.advance()
     local.checkWaits()
     if (this.comparison.problem === undefined) this.effects?.advance()

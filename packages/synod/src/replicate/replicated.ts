@@ -280,6 +280,17 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     if (failure !== undefined) throw failure
   }
 
+  /**
+   * Finalizes a Synod upgrade that `holdUpgrade` has kept reversible. Members can then no longer run the previous release.
+   * With `pbft`, most voters must make the same call. Throws `Rejected` if a member still runs an earlier release, and
+   * `Unknown` after a timeout. It is safe to repeat.
+   */
+  async finalizeUpgrade(): Promise<void> {
+    const { finalization, local, parts } = this.replica
+    const failure = await finalization.finalize(local.now() + parts.timeout)
+    if (failure !== undefined) throw failure
+  }
+
   private idOf(name: string): NodeId {
     const id = membersOf(this.replica.member.status.committedMembership).find((member) => nameIn(member) === name)
     if (id === undefined) throw new Rejected(`member ${name} does not exist`, { code: 'unknown-member' })

@@ -77,6 +77,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
         host: { ...platform, enter },
         perform: options.perform,
         concurrentEffects: options.concurrentEffects,
+        holdUpgrade: options.holdUpgrade,
         log,
         timeout,
         settings: {

@@ -22,6 +22,8 @@ interface UpgradesParts {
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   /** Whether the other initial members have yet to accept this one. */
   readonly isJoining: () => boolean
+  /** Whether the Synod upgrade is about to be finalized. A migration or a first command may depend on that. */
+  readonly awaitsFinalization: () => boolean
   /** Publishes the versions that this member supports. */
   readonly advertise: (versions: readonly number[]) => void
   readonly log: Logger
@@ -56,6 +58,7 @@ export class Upgrades {
   get isReady(): boolean {
     const { state, member } = this.parts
     const newest = this.offered.at(-1) ?? 0
+    if (state.commands === 0 && this.parts.awaitsFinalization()) return false
     if (state.commands > 0 || state.version >= newest) return true
     return state.isSupported && blockersOf(member.status.committedMembership, newest).length > 0
   }
@@ -89,7 +92,7 @@ export class Upgrades {
     if (offered !== this.published) member.enter(() => advertise(offered))
     this.published = offered
     this.reportLibraries()
-    if (this.isProposing || member.now() < this.nextAttempt) return
+    if (this.isProposing || member.now() < this.nextAttempt || this.parts.awaitsFinalization()) return
     const { membership, committedMembership } = member.status
     const version = offered.findLast(
       (one) => one > state.version && maySwitch(membership, one) && maySwitch(committedMembership, one),
@@ -155,6 +158,7 @@ export class Upgrades {
           'to each other: start those that are missing, with the same `members`',
         { code: 'no-leader' },
       )
+    if (newest === 0) return new Rejected('no quorum of the members responds', { code: 'no-leader' })
     const names = blockersOf(status.committedMembership, newest).map(nameIn)
     const why = names.length > 0 ? `it is not supported by ${names.join(', ')}` : this.whyWithoutBlockers(newest)
     return new Rejected(`the cluster cannot start at version ${newest}: ${why}`, { code: 'no-leader' })
