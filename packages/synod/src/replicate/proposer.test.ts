@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { Rejected, Unknown, type Failure } from '../core/index.ts'
 import type { MachineContext, Operation } from '../machine/index.ts'
 import type { Applied } from './local-member.ts'
@@ -15,6 +15,8 @@ const noLeader = new Rejected('no leader', { code: 'no-leader' })
 const stopping = new Rejected('the member is stopping', { code: 'stopping' })
 
 const unreadable = new Rejected('a member cannot read the command', { code: 'malformed' })
+
+const incarnation = vi.fn<() => number>(() => 1)
 
 function mark(text: string): string {
   if (text === '"unreadable"') throw unreadable
@@ -33,7 +35,7 @@ function proposer(...answers: (Applied | Failure)[]): { readonly proposer: Propo
     )
     return 1
   }
-  const host = { self: 'a', incarnation: () => 1, now: () => asked.length, enter: (call: () => void) => call() }
+  const host = { self: 'a', incarnation, now: () => asked.length, enter: (call: () => void) => call() }
   const calls = { submit, send, refusal: undefined, explained: <Answer>(answer: Answer) => answer }
   const upgrades = { isReady: true, ready: async () => undefined, timestamp: () => undefined }
   const parts = { member: { ...host, ...calls }, rejections: { isFinal: async () => true }, upgrades, mark }
@@ -53,6 +55,15 @@ test('pitfall G1: a command that times out is retried with the same sequence num
 test('pitfall G2: a command that may have been applied is never reported as rejected', async () => {
   await expect(proposer(opened(1), stopping).proposer.propose('x', undefined)).rejects.toBe(stopping)
   await expect(proposer(opened(1), timeout, stopping).proposer.propose('x', undefined)).rejects.toBe(timeout)
+})
+
+test('a session is opened only once the member knows how often it was started', async () => {
+  incarnation.mockReturnValueOnce(0)
+  const { proposer: one, asked } = proposer(opened(1), answered(7))
+  const result = one.propose('x', undefined)
+  one.advance()
+  expect(await result).toBe(7)
+  expect(asked[0]).toEqual({ type: 'open', member: 'a', opening: 1 })
 })
 
 test('an expired session is replaced, unless the command was proposed in it before', async () => {

@@ -114,7 +114,8 @@ export class Proposer {
     if (refusal !== undefined) return this.end(refusal)
     if (this.unsent.length === 0) return
     const { session } = this
-    if (session === undefined) return this.isOpening ? undefined : void this.open()
+    // Until the member has read its directory, a session would look like one of an earlier start, and expire at once.
+    if (session === undefined) return this.isOpening || this.member.incarnation() === 0 ? undefined : void this.open()
     const obstacle = this.parts.obstacle()
     if (obstacle !== undefined)
       return this.rejectUnsent(this.member.now(), () => new Rejected(obstacle, { code: 'no-leader' }))
