@@ -45,6 +45,8 @@ export class Comparison {
   private own: CountedDigest | undefined
   private compared: readonly Digest[] | undefined
   private differsSince: number | undefined
+  /** The newest comparison without a majority, and when this member learned of it. */
+  private split: { readonly index: Index; readonly since: number } | undefined
   /** The number of commands in the newest state that needs no further comparison. */
   private settledCommands: number | undefined
   /** The number of commands in the newest state that a majority is known to share. */
@@ -184,10 +186,17 @@ export class Comparison {
     const { voters } = member.status.committedMembership
     // The quorum ends with this stop, so the peers must first learn from a heartbeat that the last report is committed.
     const stopsAll = this.own !== undefined && difference === noMajorityAt(this.own.index) && this.peersRespond
-    if (stopsAll && now < this.differsSince + member.electionTimeout) return true
+    if (stopsAll && now < this.splitSince(now) + member.electionTimeout) return true
     const isUnreported = tally !== undefined && tally.logged === undefined && 2 * tally.different.length > voters.length
     const awaitsReport = isUnreported && quarantine.doubt !== 'repairing' && this.peersRespond
     return (awaitsReport || guard.awaitsVerdict) && now < this.differsSince + verdictTimeoutMs
+  }
+
+  /** Each comparison has its own wait, because a peer judges only the newest one in which it takes part. */
+  private splitSince(now: number): number {
+    const index = this.own?.index ?? 0
+    if (this.split?.index !== index) this.split = { index, since: now }
+    return this.split.since
   }
 
   /** A note is missing if a snapshot has passed over it, or if the report dates from before its member's upgrade. */
