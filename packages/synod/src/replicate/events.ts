@@ -15,27 +15,47 @@ export type ReplicatedEvent =
   /** This member cannot serve calls, for example because its disk is full, until the next `ready`. */
   | { readonly type: 'unhealthy'; readonly reason: string }
 
-/** A change in the health of the whole cluster, as one member sees it. See `Replicated.events`. */
-export interface ToleranceEvent {
-  readonly type: 'tolerance'
-  /** How many more voters can fail before commands stop. If negative, this many are missing from a quorum. */
-  readonly failures: number
-  /** The condition of each member that is not healthy, such as `unreachable` or `disk-full`, by its name. */
-  readonly unhealthy: Readonly<Record<string, string>>
-}
+/** What `Replicated.events` yields with the option `all`. Later releases may add types. */
+export type ClusterEvent =
+  | ReplicatedEvent
+  /** The health of the whole cluster, as this member sees it. */
+  | {
+      readonly type: 'tolerance'
+      /** How many more voters can fail before commands stop. If negative, this many are missing from a quorum. */
+      readonly failures: number
+      /** The condition of each member that is not healthy, such as `unreachable` or `disk-full`, by its name. */
+      readonly unhealthy: Readonly<Record<string, string>>
+    }
+  /** The cluster runs this version of the machine. */
+  | { readonly type: 'version'; readonly version: number }
+  /** This member has a newer version, to which the cluster cannot switch yet. `members` names those that lack it. */
+  | {
+      readonly type: 'switch-blocked'
+      readonly version: number
+      readonly members: readonly string[]
+      readonly reason: string
+    }
+  /** The migration to this version has thrown an error, and has changed nothing. */
+  | { readonly type: 'migration-failed'; readonly version: number; readonly reason: string }
 
 type WatchedMember = Pick<MachineMember, 'status' | 'applied' | 'reads' | 'health'>
+interface Versions {
+  /** False while a new cluster has yet to choose its machine's version. */
+  readonly isReady: boolean
+  readonly events: readonly ClusterEvent[]
+}
 type Condition = Exclude<ReplicatedEvent, { type: 'leader' }>
 
 /** Turns changes of a member's leader and health into events. */
 export class Events {
   private readonly member: WatchedMember
-  private readonly hasVersion: () => boolean
+  private readonly versions: Versions
   private readonly stateProblem: () => string | undefined
   private readonly feed = new Feed<ReplicatedEvent>()
-  /** For the readers that have also asked for the tolerance. */
-  private readonly fullFeed = new Feed<ReplicatedEvent | ToleranceEvent>()
-  private tolerance: ToleranceEvent | undefined
+  /** For the readers that have asked for all events. */
+  private readonly fullFeed = new Feed<ClusterEvent>()
+  /** The events that describe the cluster's current state, by their JSON text. */
+  private current = new Map<string, ClusterEvent>()
   private leader: NodeId | undefined
   /** Undefined while the member starts, and once it has stopped. */
   private condition: Condition | undefined
@@ -43,11 +63,10 @@ export class Events {
   private target: Index | undefined
   private hasEnded = false
 
-  /** `hasVersion` is false while a new cluster has yet to choose its machine's version. */
-  constructor(member: WatchedMember, hasVersion: () => boolean, stateProblem: () => string | undefined) {
+  constructor(member: WatchedMember, versions: Versions, stateProblem: () => string | undefined) {
     this.stateProblem = stateProblem
     this.member = member
-    this.hasVersion = hasVersion
+    this.versions = versions
   }
 
   get isReady(): boolean {
@@ -64,7 +83,7 @@ export class Events {
     }
     if (health.own.isQuorumLost) this.target = undefined
     else if (reads.confirmations.count > 0) this.target ??= reads.confirmations.index
-    this.followTolerance()
+    this.follow([this.tolerance(), ...(this.condition === undefined ? [] : this.versions.events)])
     const condition = this.currentCondition()
     if (condition === undefined || condition.type === this.condition?.type) return
     this.condition = condition
@@ -76,15 +95,23 @@ export class Events {
     this.fullFeed.add(event)
   }
 
-  private followTolerance(): void {
+  private follow(events: readonly ClusterEvent[]): void {
+    const before = this.current
+    this.current = new Map(events.map((event) => [JSON.stringify(event), event]))
+    for (const [text, event] of this.current) if (!before.has(text)) this.report(event)
+  }
+
+  /** Passes an event to the readers that have asked for all. */
+  report(event: ClusterEvent): void {
+    this.fullFeed.add(event)
+  }
+
+  private tolerance(): ClusterEvent {
     const { tolerance: failures, members } = this.member.health.view()
     const unhealthy = members
       .filter(({ condition }) => !isHealthy(condition))
       .map(({ id, condition }) => [nameIn(id), condition] as const)
-    const event = { type: 'tolerance', failures, unhealthy: Object.fromEntries(unhealthy) } as const
-    if (JSON.stringify(event) === JSON.stringify(this.tolerance)) return
-    this.tolerance = event
-    this.fullFeed.add(event)
+    return { type: 'tolerance', failures, unhealthy: Object.fromEntries(unhealthy) }
   }
 
   /** Returns undefined while the member waits for a quorum or catches up. */
@@ -95,7 +122,7 @@ export class Events {
     if (problem !== undefined) return { type: 'unhealthy', reason: problem }
     // Whoever waits for `ready` before stopping the next member counts on this one's vote.
     if (!isHealthy(health.condition)) return undefined
-    return applied >= (this.target ?? Infinity) && this.hasVersion() ? { type: 'ready' } : undefined
+    return applied >= (this.target ?? Infinity) && this.versions.isReady ? { type: 'ready' } : undefined
   }
 
   private leaderEvent(): ReplicatedEvent {
@@ -107,7 +134,7 @@ export class Events {
     this.hasEnded = true
     this.condition = undefined
     this.leader = undefined
-    this.tolerance = undefined
+    this.current.clear()
   }
 
   end(why: string | undefined): void {
@@ -120,11 +147,8 @@ export class Events {
     return this.feed.from(() => this.present(), signal)
   }
 
-  withTolerance(signal: AbortSignal | undefined): AsyncGenerator<ReplicatedEvent | ToleranceEvent, void, void> {
-    return this.fullFeed.from(
-      () => [...this.present(), ...(this.tolerance === undefined ? [] : [this.tolerance])],
-      signal,
-    )
+  all(signal: AbortSignal | undefined): AsyncGenerator<ClusterEvent, void, void> {
+    return this.fullFeed.from(() => [...this.present(), ...this.current.values()], signal)
   }
 
   private present(): ReplicatedEvent[] {

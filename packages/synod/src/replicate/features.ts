@@ -125,6 +125,14 @@ export function supportersOf(membership: Membership, version: number): NodeId[] 
   })
 }
 
+/** Returns the non-voting members that would stop at a switch to this version. */
+export function outdatedLearners(membership: Membership, version: number): NodeId[] {
+  return membership.learners.filter((learner) => {
+    const versions = advertised(membership, learner)
+    return typeof versions !== 'string' && !versions.includes(version)
+  })
+}
+
 /** Returns the members that prevent a switch to this version. */
 export function blockersOf(membership: Membership, version: number): NodeId[] {
   return membersOf(membership).filter((member) => {

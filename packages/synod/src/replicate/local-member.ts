@@ -99,6 +99,10 @@ export class LocalMember {
     return membersWithout(type, this.status.committedMembership).every((member) => member === this.self)
   }
 
+  isUnreachable(peer: NodeId): boolean {
+    return this.member.health.view().members.some(({ id, condition }) => id === peer && condition === 'unreachable')
+  }
+
   /** Number of calls in flight. */
   get count(): number {
     return this.calls.size

@@ -106,11 +106,7 @@ export class Replica {
       isNewCluster: () => member.incarnation() === 1 && nameIn(member.self) === member.self,
       hasRestoredData: () => this.member.replay.hasRestoredData,
     })
-    this.events = new Events(
-      this.member,
-      () => upgrades.isReady,
-      () => comparison.problem,
-    )
+    this.events = new Events(this.member, upgrades, () => comparison.problem)
     // Publish before the member opens, so that its metadata never looks like that of a release without notes.
     advertise(code.versions)
   }

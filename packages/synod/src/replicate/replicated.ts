@@ -3,7 +3,7 @@ import type { Failure, Halt, MembershipChange, NodeId, SnapshotSource } from '..
 import type { AnswerOf } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
 import { abortable } from './abort.ts'
-import type { ReplicatedEvent, ToleranceEvent } from './events.ts'
+import type { ClusterEvent, ReplicatedEvent } from './events.ts'
 import { asRejected } from './local-member.ts'
 import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
 import type { Replica } from './replica.ts'
@@ -203,14 +203,10 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * `changes`, it ends after `close`, and throws `Rejected` if the member stops by itself.
    */
   events(options?: CallOptions): AsyncIterableIterator<ReplicatedEvent>
-  /** With `tolerance`, it also yields how many failures the cluster tolerates, and which members are unhealthy. */
-  events(
-    options: CallOptions & { readonly tolerance: boolean },
-  ): AsyncIterableIterator<ReplicatedEvent | ToleranceEvent>
-  events({ signal, tolerance = false }: CallOptions & { readonly tolerance?: boolean } = {}): AsyncIterableIterator<
-    ReplicatedEvent | ToleranceEvent
-  > {
-    return tolerance ? this.replica.events.withTolerance(signal) : this.replica.events.from(signal)
+  /** With `all`, it also yields events of the whole cluster, such as its health and the switch to a new version. */
+  events(options: CallOptions & { readonly all: boolean }): AsyncIterableIterator<ClusterEvent>
+  events({ signal, all = false }: CallOptions & { readonly all?: boolean } = {}): AsyncIterableIterator<ClusterEvent> {
+    return all ? this.replica.events.all(signal) : this.replica.events.from(signal)
   }
 
   /** Whether this member is running, has caught up with the log, and reaches a quorum. Use it for a readiness probe. */

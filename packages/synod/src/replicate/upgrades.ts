@@ -1,6 +1,7 @@
-import { present, Rejected, type Failure, type Logger } from '../core/index.ts'
+import { present, Rejected, type Failure, type Logger, type NodeId } from '../core/index.ts'
 import type { MachineCode, MachineState } from '../machine/index.ts'
 import type { ClusterClock } from './cluster-clock.ts'
+import type { ClusterEvent } from './events.ts'
 import {
   blockersOf,
   differingLibraries,
@@ -8,6 +9,7 @@ import {
   isMajorityKind,
   maySwitch,
   migrationConflict,
+  outdatedLearners,
 } from './features.ts'
 import type { LocalMember } from './local-member.ts'
 import { nameIn } from './names.ts'
@@ -15,7 +17,17 @@ import { nameIn } from './names.ts'
 interface UpgradesParts {
   readonly member: Pick<
     LocalMember,
-    'self' | 'status' | 'now' | 'refusal' | 'enter' | 'read' | 'submit' | 'waitFor' | 'checkWaits'
+    | 'self'
+    | 'status'
+    | 'now'
+    | 'refusal'
+    | 'enter'
+    | 'read'
+    | 'submit'
+    | 'waitFor'
+    | 'checkWaits'
+    | 'electionTimeout'
+    | 'isUnreachable'
   >
   readonly code: MachineCode
   readonly state: Pick<MachineState, 'version' | 'commands' | 'isSupported'>
@@ -29,8 +41,12 @@ interface UpgradesParts {
   readonly log: Logger
 }
 
+type Obstacle = Extract<ClusterEvent, { type: 'switch-blocked' | 'migration-failed' }>
+
 /** The minimum interval between two proposals of the same switch. */
 const retryMs = 1000
+/** After this many election timeouts without contact, the switch no longer waits for a non-voting member. */
+const learnerTimeout = 10
 
 /** Proposes the switch to the newest version that all voters support. Every member does; only the first one counts. */
 export class Upgrades {
@@ -43,6 +59,10 @@ export class Upgrades {
   private nextAttempt = -Infinity
   private libraries: string | undefined
   private isProposing = false
+  private failure: Obstacle | undefined
+  private loggedReason: string | undefined
+  /** When each outdated non-voting member was last reachable, or first found to be outdated. */
+  private readonly learnersSeen = new Map<NodeId, number>()
 
   constructor(parts: UpgradesParts) {
     this.parts = parts
@@ -78,11 +98,52 @@ export class Upgrades {
     const { log, state } = this.parts
     if (failure === undefined) return log.info('the cluster has switched to a new version', { version })
     this.offered = this.offered.filter((one) => one < version)
+    const reason = failure.error instanceof Error ? failure.error.message : String(failure.error)
+    this.failure = { type: 'migration-failed', version, reason }
     log.error(
       `the migration to version ${version} has failed, so the cluster stays on version ${state.version}: ` +
         'fix it, and restart every member',
       { version, ...failure },
     )
+  }
+
+  /** The cluster's version, and what keeps it from the next one. */
+  get events(): ClusterEvent[] {
+    const { obstacle } = this
+    return [{ type: 'version', version: this.parts.state.version }, ...(obstacle === undefined ? [] : [obstacle])]
+  }
+
+  /** Why the cluster does not switch to this member's newest version, if a reason is known. */
+  private get obstacle(): Obstacle | undefined {
+    const { member, state, code } = this.parts
+    const version = code.versions.at(-1) ?? 0
+    if (state.version >= version) return undefined
+    if (this.failure !== undefined) return this.failure
+    const { membership } = member.status
+    const members = [...blockersOf(membership, version), ...this.awaitedLearners(version)]
+      .filter((one) => one !== member.self)
+      .map(nameIn)
+    const libraries = hasDialects(membership) ? differingLibraries(membership) : undefined
+    const reason =
+      members.length > 0 ? `version ${version} is not deployed on ${members.join(', ')}` : (this.conflict ?? libraries)
+    return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
+  }
+
+  private awaitedLearners(version: number): NodeId[] {
+    const { member } = this.parts
+    const now = member.now()
+    return outdatedLearners(member.status.membership, version).filter((learner) => {
+      const seen = member.isUnreachable(learner) ? (this.learnersSeen.get(learner) ?? now) : now
+      this.learnersSeen.set(learner, seen)
+      return now - seen < learnerTimeout * member.electionTimeout
+    })
+  }
+
+  private logObstacle(): void {
+    const { obstacle } = this
+    if (obstacle?.type !== 'switch-blocked' || obstacle.reason === this.loggedReason) return
+    this.loggedReason = obstacle.reason
+    this.parts.log.info(`the cluster stays on version ${this.parts.state.version} for now: ${obstacle.reason}`)
   }
 
   /** Called periodically, outside the member. */
@@ -92,6 +153,7 @@ export class Upgrades {
     if (offered !== this.published) member.enter(() => advertise(offered))
     this.published = offered
     this.reportLibraries()
+    this.logObstacle()
     if (this.isProposing || member.now() < this.nextAttempt || this.parts.awaitsFinalization()) return
     const { membership, committedMembership } = member.status
     const version = offered.findLast(
@@ -120,6 +182,7 @@ export class Upgrades {
     const isAllowed =
       !(read instanceof Error) &&
       isDue &&
+      this.awaitedLearners(version).length === 0 &&
       (state.commands === 0 || !hasDialects(membership)) &&
       maySwitch(membership, version) &&
       isMajorityKind(membership, version, kind) &&

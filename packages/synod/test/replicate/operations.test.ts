@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { isThorough } from '../../../../scripts/thorough.ts'
-import { collections, table } from '../../src/api/index.ts'
+import { isThorough, thorough } from '../../../../scripts/thorough.ts'
+import { collections, table, versioned } from '../../src/api/index.ts'
 import { engineNames } from '../../src/assembly/names/index.ts'
 import { Feed } from '../../src/replicate/feed.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
@@ -55,7 +55,7 @@ test.each(isThorough ? engineNames : (['raft'] as const))(
 test('on request, events report how many failures the cluster tolerates, and why', async () => {
   await simulateReplicas(calm, async (replicas) => {
     await replicas.sleep(2000)
-    const events = collect(replicas.replica('a').events({ tolerance: true }))
+    const events = collect(replicas.replica('a').events({ all: true }))
     await replicas.sleep(100)
     replicas.crash('c')
     await replicas.sleep(2000)
@@ -134,6 +134,23 @@ test('non-voting members serve calls, do not count toward the quorum, and can be
   expect(a.members.map(({ votes }) => votes)).toEqual([true, false, false])
   await expect.poll(async () => a.promoteMember('b').then(() => true)).toBe(true)
   expect(a.members.filter(({ votes }) => votes).map(({ name }) => name)).toEqual(['a', 'b'])
+})
+
+thorough('a switch waits for a non-voting member, unless it stays unreachable', async () => {
+  const cluster = await LocalCluster.create()
+  const old = await cluster.start(cluster.options('a', 'a'))
+  await old.addMember('b', cluster.addressOf('b'), { votes: false })
+  const b = await cluster.start({ ...cluster.options('b', 'ab'), join: true })
+  await b.propose(1)
+  await expect.poll(() => b.ready).toBe(true)
+  await old.close()
+  const machine = versioned({ ...counter, version: 1, previous: counter })
+  const a = await cluster.start({ ...cluster.options('a', 'a'), machine, electionTimeout: 500 })
+  const events = collect(a.events({ all: true }))
+  await expect.poll(() => events).toContainEqual(expect.objectContaining({ type: 'switch-blocked', members: ['b'] }))
+  expect([await b.propose(1), a.version]).toEqual([2, 0])
+  await b.close()
+  await expect.poll(() => events).toContainEqual({ type: 'version', version: 1 })
 })
 
 test('a new cluster says that it waits for an initial member', async () => {

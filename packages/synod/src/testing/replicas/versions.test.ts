@@ -106,6 +106,24 @@ test('the cluster runs the old version while one voter lacks the new one, even i
   })
 })
 
+test('events tell of the members that hold up a switch, of a failed migration, and of the switch', async () => {
+  await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
+    const next = async (type: string): Promise<unknown> => {
+      await replicas.sleep(1500)
+      for await (const event of replicas.replica('a').events({ all: true })) if (event.type === type) return event
+      return undefined
+    }
+    await replicas.replica().propose(1)
+    await replicas.sleep(500)
+    for (const member of ['a', 'b']) replicas.deploy(member, brokenV1)
+    expect(await next('switch-blocked')).toMatchObject({ version: 1, members: ['c'] })
+    replicas.deploy('c', brokenV1)
+    expect(await next('migration-failed')).toMatchObject({ version: 1, reason: 'no such column' })
+    await replicas.upgrade()
+    expect(await next('version')).toEqual({ type: 'version', version: 1 })
+  })
+})
+
 test.each([0, 45])('a member that is too old stops, and runs again with new code: %i commands', async (commands) => {
   await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
     await replicas.replica().propose(1)
