@@ -1,0 +1,43 @@
+import { hash } from 'node:crypto'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from '../../scripts/release/artifacts.ts'
+import { run } from './programs.ts'
+
+/** Returns a folder in the cache. `fill` writes it again if `inputs` have changed, or if it was left unfinished. */
+export function cached(name: string, inputs: unknown, fill: (folder: string) => void): string {
+  const folder = join(root, '.cache/deployment', name)
+  const [stamp, digest] = [`${folder}.inputs`, hash('sha256', JSON.stringify(inputs))]
+  if (existsSync(stamp) && existsSync(folder) && readFileSync(stamp, 'utf8') === digest) return folder
+  for (const path of [stamp, folder]) rmSync(path, { recursive: true, force: true })
+  mkdirSync(folder, { recursive: true })
+  fill(folder)
+  writeFileSync(stamp, digest)
+  return folder
+}
+
+/** A minimal Debian 12 with apt, like the image debian:bookworm-slim. It keeps its package lists, which saves time. */
+export function debianBase(): string {
+  const options = [
+    '--variant=apt',
+    '--skip=cleanup/apt/lists',
+    '--dpkgopt=force-unsafe-io',
+    ...['doc', 'info', 'locale', 'man'].map((name) => `--dpkgopt=path-exclude=/usr/share/${name}/*/*`),
+    '--aptopt=Acquire::Languages "none"',
+    'bookworm',
+  ]
+  return cached('base', options, (folder) => {
+    run(['unshare', '--mount', 'mmdebstrap', ...options, folder, 'deb http://deb.debian.org/debian bookworm main'])
+  })
+}
+
+/** A Debian host with systemd, and with Debian's etcd, which has never been started. */
+export function debianHost(): string {
+  const packages = ['systemd', 'etcd-server', 'etcd-client', 'libatomic1']
+  return cached('host', packages, (folder) => {
+    run(['cp', '--archive', `${debianBase()}/.`, folder])
+    const install = ['apt-get', 'install', '--yes', '--no-install-recommends', ...packages]
+    run(['env', 'DEBIAN_FRONTEND=noninteractive', 'chroot', folder, ...install])
+    run(['chroot', folder, 'systemctl', 'disable', 'etcd'])
+  })
+}
