@@ -3,10 +3,12 @@ import { assert, present } from '../core/index.ts'
 import type { StorageFailure } from '../machine/index.ts'
 import { ChangeChecksum, type RowSums } from './change-checksum.ts'
 import { statementErrorOf, type Disk } from './error-causes.ts'
+import { checkForeignKeys, MigrationForeignKeys } from './foreign-keys.ts'
 import { replaceFunctions, type Inputs } from './functions.ts'
 import { MigrationChecksum } from './migration-checksum.ts'
 import { failureOf, isCorruption, nodeSqlite } from './node-sqlite.ts'
-import { firstWordOf, refusalOfAccess, refusalOfClauses, refusalOfKind } from './sql-rules.ts'
+import { redoBytesMax, RedoLog } from './redo-log.ts'
+import { firstWordOf, refusalOfAccess, refusalOfClauses, refusalOfKind, withoutByteOrderMark } from './sql-rules.ts'
 import type { Role, SpecialTables } from './sql-rules.ts'
 import { VirtualChecksum } from './virtual-checksum.ts'
 
@@ -43,6 +45,8 @@ export class Connection {
   private isTransactionLost = false
   private sumsBefore: RowSums = { sum: 0, wholeSum: 0, correction: 0 }
   private hasMigrated = false
+  /** Set while a migration runs. */
+  private foreignKeys: MigrationForeignKeys | undefined
 
   constructor(db: DatabaseSync, disk: Disk = {}) {
     const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = nodeSqlite().constants
@@ -58,7 +62,9 @@ export class Connection {
       if (this.role === undefined) return SQLITE_OK
       const [first = '', second = '', database = '', inside = ''] = names.map((name) => name?.toLowerCase())
       if (this.role === 'migration' && writes.has(action)) this.migrated.written(first)
-      const refusal = refusalOfAccess({ action, first, second, database, inside }, this.role, this.tables)
+      const access = { action, first, second, database, inside }
+      if (this.foreignKeys?.hides(access, this.tables.cascading) === true) return SQLITE_IGNORE
+      const refusal = refusalOfAccess(access, this.role, this.tables)
       // ANALYZE skips Synod's tables, since a new cluster's migration cannot be rejected. In a later migration it is
       // refused, as earlier releases refuse it.
       if (refusal !== undefined && action === SQLITE_ANALYZE && this.inputs.isInitial === true) return SQLITE_IGNORE
@@ -128,6 +134,25 @@ export class Connection {
     if (!this.hasMigrated) return
     this.readSchema()
     this.orFail(() => this.virtual.watch())
+  }
+
+  /** Runs a part of a command, and undoes only that part if it throws. */
+  nested<Result>(work: () => Result): Result {
+    const step = (sql: string): void => {
+      this.exec(sql)
+      this.redo.add(() => this.exec(sql))
+    }
+    const sums = this.checksum.mark()
+    step('SAVEPOINT nested')
+    try {
+      return work()
+    } catch (error) {
+      step('ROLLBACK TO nested')
+      this.checksum.rewind(sums)
+      throw error
+    } finally {
+      step('RELEASE nested')
+    }
   }
 
   /** Calls `finish`, which may add changes of its own, and must commit the transaction. */
@@ -241,15 +266,28 @@ export class Connection {
       this.virtual.unwatch()
       this.migrated.begin()
     })
-    for (let rest = sql; firstWordOf(rest) !== undefined;) {
-      const statement = this.as('migration', inputs, () => this.prepareFirst(rest, 'migration'))
-      this.as('migration', inputs, () => statement.all())
-      rest = rest.slice(statement.sourceSQL.length)
-      this.readSchema()
-      this.orFail(() => this.migrated.afterStatement())
+    const keys = (this.foreignKeys = new MigrationForeignKeys(this.db))
+    try {
+      for (let rest = withoutByteOrderMark(sql); firstWordOf(rest) !== undefined;)
+        rest = rest.slice(this.orFail(() => keys.runPragma(rest)) || this.runFirst(rest, inputs, keys))
+      if (keys.isSuspended) this.as(undefined, inputs, () => checkForeignKeys(this.db))
+    } finally {
+      this.foreignKeys = undefined
+      this.orFail(() => keys.resume())
     }
     this.as(undefined, inputs, () => this.checksum.watch())
     this.orFail(() => this.virtual.watch())
+  }
+
+  /** Runs the next statement of a migration, and returns its length. */
+  private runFirst(sql: string, inputs: Inputs, keys: MigrationForeignKeys): number {
+    const statement = this.as('migration', inputs, () => this.prepareFirst(sql, 'migration'))
+    this.as(undefined, inputs, () => keys.beforeStatement(statement.sourceSQL))
+    this.as('migration', inputs, () => statement.all())
+    this.as(undefined, inputs, () => keys.afterStatement())
+    this.readSchema()
+    this.orFail(() => this.migrated.afterStatement())
+    return statement.sourceSQL.length
   }
 
   private readSchema(): void {
@@ -322,47 +360,4 @@ export class Connection {
 
 function refuse(reason: string | undefined): void {
   if (reason !== undefined) throw new Error(reason)
-}
-
-/** About how much memory a step holds besides its parameters. */
-const stepBytes = 400
-const redoBytesMax: number = 128 * 2 ** 20
-
-/**
- * The steps of the open transaction. After some errors, even in a query, SQLite rolls back the whole transaction, which
- * contains other commands. Repeating the steps brings those back.
- */
-class RedoLog {
-  private steps: (() => void)[] = []
-  private bytes = 0
-  private marked = { steps: 0, bytes: 0 }
-
-  /** False if the transaction is too large to be kept in memory. */
-  get isComplete(): boolean {
-    return this.bytes <= redoBytesMax
-  }
-
-  add(step: () => void, bytes = 0): void {
-    this.bytes += stepBytes + bytes
-    if (this.isComplete) this.steps.push(step)
-  }
-
-  mark(): void {
-    this.marked = { steps: this.steps.length, bytes: this.bytes }
-  }
-
-  /** Forgets the steps since `mark`. */
-  rewind(): void {
-    this.steps.length = this.marked.steps
-    this.bytes = this.marked.bytes
-  }
-
-  clear(): void {
-    this.steps = []
-    this.bytes = 0
-  }
-
-  repeat(): void {
-    for (const step of this.steps) step()
-  }
 }

@@ -13,6 +13,8 @@ export type SqlParameters = SqlValue[] | [named: Readonly<Record<string, SqlValu
 export interface PrepareOptions {
   /** Returns integers as `bigint`. Without it, reading an integer beyond 2^53 throws. */
   readonly readBigInts?: boolean
+  /** Returns each row as an array. An object keeps only the last of several columns with the same name, as in a join. */
+  readonly returnArrays?: boolean
 }
 
 /** A prepared query. `Row` is not checked against the SQL. */
@@ -31,14 +33,20 @@ export interface Statement<Row> extends Query<Row> {
 
 /** The database as `read` and `changes` see it. It is not a copy: each query sees the member's latest state. */
 export interface ReadonlyDatabase {
+  /** Prepares one query whose rows are arrays. */
+  prepare<Row = SqlValue[]>(sql: string, options: PrepareOptions & { readonly returnArrays: true }): Query<Row>
   /** Prepares one query, and throws if it would write. Statements are cached, so call this wherever you need one. */
   prepare<Row = SqlRow>(sql: string, options?: PrepareOptions): Query<Row>
 }
 
 /** The database as `apply` sees it. It works only until `apply` returns. */
 export interface Database extends ReadonlyDatabase {
+  /** Prepares one statement whose rows are arrays. */
+  prepare<Row = SqlValue[]>(sql: string, options: PrepareOptions & { readonly returnArrays: true }): Statement<Row>
   /** Prepares one SELECT, INSERT, UPDATE or DELETE. Statements are cached, so call this wherever you need one. */
   prepare<Row = SqlRow>(sql: string, options?: PrepareOptions): Statement<Row>
+  /** Calls `work`, and undoes its changes to the database if it throws. The command may catch the error and continue. */
+  transaction<Result>(work: () => Result): Result
 }
 
 /** Runs a statement on whichever connection is current, so that it outlives a restored snapshot. */
@@ -55,14 +63,15 @@ export interface Bound {
 interface NativeStatement {
   readonly sourceSQL: string
   setReadBigInts(enabled: boolean): void
+  setReturnArrays(enabled: boolean): void
   get(...parameters: never[]): object | undefined
   all(...parameters: never[]): object[]
   run(...parameters: never[]): { changes: number | bigint; lastInsertRowid: number | bigint }
 }
 
-export function databaseOn(runner: Runner): Database {
+export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
   return {
-    prepare<Row>(sql: string, { readBigInts = false }: PrepareOptions = {}): Statement<Row> {
+    prepare<Row>(sql: string, { readBigInts = false, returnArrays = false }: PrepareOptions = {}): Statement<Row> {
       runner(sql, () => undefined)
       const call = <Result>(
         given: readonly unknown[],
@@ -72,6 +81,7 @@ export function databaseOn(runner: Runner): Database {
         const bound = copyOf(given)
         const run = (statement: NativeStatement): Result => {
           statement.setReadBigInts(asBigInts)
+          statement.setReturnArrays(returnArrays)
           try {
             return use(statement, checked(bound.parameters, statement))
           } catch (error) {
@@ -81,7 +91,7 @@ export function databaseOn(runner: Runner): Database {
         return runner(sql, run, bound)
       }
       // Node.js returns rows without a prototype.
-      const plain = (row: object): Row => ({ ...row }) as Row
+      const plain = (row: object): Row => (returnArrays ? row : { ...row }) as Row
       return {
         get(...parameters) {
           const row = call(parameters, (statement, values) => statement.get(...values))

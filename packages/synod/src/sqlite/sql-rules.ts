@@ -21,6 +21,23 @@ export function firstWordOf(sql: string): string | undefined {
   return undefined
 }
 
+/** Returns the tokens of the first statement up to a semicolon, where they start, and the length through that semicolon. */
+export function leadingTokensOf(sql: string): { tokens: string[]; start: number; length: number } {
+  const tokens: string[] = []
+  let start = 0
+  for (const { 0: text, 1: isComment, index } of sql.matchAll(token)) {
+    if (tokens.length === 0) start = index
+    else if (text === ';') return { tokens, start, length: index + 1 }
+    if (isComment === undefined && text !== ';') tokens.push(text.toUpperCase())
+  }
+  return { tokens, start, length: sql.length }
+}
+
+/** Some editors begin a file with a byte-order mark. */
+export function withoutByteOrderMark(sql: string): string {
+  return sql.replace(/^\uFEFF/, '')
+}
+
 /** The parameters that a statement needs. */
 export interface Placeholders {
   /** The minimum number of positional parameters. */
@@ -108,6 +125,8 @@ export function refusalOfAccess(access: Access, role: Role, tables: SpecialTable
   const codes = nodeSqlite().constants
   const { action, first, second, database, inside } = access
   if (isReserved(inside)) return undefined
+  // Tools that inspect the schema ask for the columns of every table.
+  if (role === 'read' && action === codes.SQLITE_PRAGMA && reportingPragmas.test(first)) return undefined
   const reserved = [first, action === codes.SQLITE_READ || action === codes.SQLITE_UPDATE ? '' : second].find(
     isReserved,
   )
@@ -126,10 +145,6 @@ export function refusalOfAccess(access: Access, role: Role, tables: SpecialTable
       if (database === 'temp' && action === codes.SQLITE_INSERT)
         return 'temporary tables, views and triggers are not allowed, because a restart would lose them'
       return role === 'read' && first !== 'sqlite_master' && !tables.shadows.has(first) ? readsCannotWrite : undefined
-    case codes.SQLITE_DROP_TABLE:
-      return tables.cascading.has(first)
-        ? `dropping ${first} would run the ON DELETE actions of the tables that refer to it: drop or rebuild those first`
-        : undefined
     default:
       return undefined
   }

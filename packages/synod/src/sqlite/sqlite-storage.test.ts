@@ -99,7 +99,7 @@ test.each([
   [`CREATE TRIGGER u AFTER INSERT ON t BEGIN SELECT 1; SELECT RAISE(ROLLBACK, 'no'); END`, 'would undo other commands'],
   ['CREATE TABLE u (v REFERENCES t DEFERRABLE INITIALLY DEFERRED)', 'deferred foreign keys'],
   ['CREATE INDEX u ON t (date(v))', 'non-deterministic functions'],
-  ['CREATE TABLE u (v REFERENCES t ON DELETE CASCADE); DROP TABLE t', 'ON DELETE actions'],
+  ['PRAGMA journal_mode = OFF', 'begins with PRAGMA'],
   ['BEGIN; CREATE TABLE u (v); COMMIT', 'atomic already'],
   ['CREATE TABLE u (v REFERENCES t DEFERRABLE INITIALLY \ufeffDEFERRED)', 'deferred foreign keys'],
   ['ALTER TABLE t RENAME TO synod_state', 'already another table'],

@@ -14,7 +14,7 @@ import type { Inputs } from './functions.ts'
 import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
 import { failureOf, openDatabase, orFail } from './node-sqlite.ts'
-import { tokensOf } from './sql-rules.ts'
+import { tokensOf, withoutByteOrderMark } from './sql-rules.ts'
 
 /** One version of a machine. */
 export interface Definition {
@@ -24,7 +24,7 @@ export interface Definition {
 
 /** Identifies a migration, whatever its comments and white space. */
 export function fingerprintOf(migration: string): number {
-  return crc32(tokensOf(migration).join(' '))
+  return crc32(tokensOf(withoutByteOrderMark(migration)).join(' '))
 }
 
 /** One member's database. */
@@ -76,14 +76,29 @@ export class SqliteStorage<Command, Result, Effect>
       if (this.isClosed) throw new Error('the database is closed, because its member has stopped')
       return (this.version === 0 ? this.preview : this.connection).query('read', inputsOfRead(), sql, use)
     })
-    this.writer = databaseOn((sql, use, bound) => {
-      if (this.context === undefined) throw new Error('the database that `apply` receives works only until it returns')
-      const { connection, context } = this
+    const { prepare } = databaseOn((sql, use, bound) => {
+      const { connection } = this
+      const context = this.runningContext()
       if (bound === undefined) return connection.query('apply', context, sql, use)
       if (isAmongDialects(context))
         this.refusal ??= refusalAmongDialects(sql, bound.parameters, connection.floatColumns)
       if (this.refusal !== undefined) throw new Error(this.refusal)
       return connection.write(context, sql, use, bound.bytes)
+    })
+    this.writer = { prepare, transaction: (work) => this.transaction(work) }
+  }
+
+  private runningContext(): ApplyContext<Effect> {
+    if (this.context === undefined) throw new Error('the database that `apply` receives works only until it returns')
+    return this.context
+  }
+
+  private transaction<Value>(work: () => Value): Value {
+    this.runningContext()
+    return this.connection.nested(() => {
+      const result = work()
+      checkSynchronous(result, 'transaction')
+      return result
     })
   }
 

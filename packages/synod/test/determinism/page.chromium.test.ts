@@ -21,7 +21,7 @@ declare module 'vitest' {
 const seeds = 8
 
 /** The public modules that need Node.js. */
-const ofNode = new Set(['index', 'runtime', 'grpc', 'sqlite'])
+const ofNode = new Set(['index', 'runtime', 'grpc', 'sqlite', 'drizzle', 'kysely'])
 
 const folder = join(import.meta.dirname, '../..')
 const api = join(folder, 'src/api')

@@ -1,0 +1,6 @@
+/**
+ * Drizzle ORM in the commands and queries of a `sqlite` machine. It needs the package `drizzle-orm`.
+ *
+ * @module
+ */
+export { drizzle, readMigrations, type DrizzleDatabase, type ReadonlyDrizzleDatabase } from '../sqlite/orm/drizzle.ts'

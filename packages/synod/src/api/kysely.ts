@@ -1,0 +1,6 @@
+/**
+ * Kysely in the commands and queries of a `sqlite` machine. It needs the package `kysely`.
+ *
+ * @module
+ */
+export { execute, kysely } from '../sqlite/orm/kysely.ts'

@@ -1,0 +1,102 @@
+// oxlint-disable no-restricted-imports -- an optional peer, which only `synod/drizzle` loads
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { createTableRelationsHelpers, DefaultLogger, extractTablesRelationalConfig } from 'drizzle-orm'
+import type { DrizzleConfig, ExtractTablesWithRelations, RelationalSchemaConfig } from 'drizzle-orm'
+import type { TablesRelationalConfig } from 'drizzle-orm'
+import { BetterSQLiteSession } from 'drizzle-orm/better-sqlite3/session'
+import { readMigrationFiles } from 'drizzle-orm/migrator'
+import { BaseSQLiteDatabase, SQLiteSyncDialect, SQLiteTransaction } from 'drizzle-orm/sqlite-core'
+import type { Database, ReadonlyDatabase } from '../database.ts'
+import { tokensOf } from '../sql-rules.ts'
+import { statementOf, writable, type RunResult } from './statements.ts'
+
+/** Drizzle's synchronous database, for use in a command. */
+export type DrizzleDatabase<Schema extends Record<string, unknown> = Record<string, never>> = BaseSQLiteDatabase<
+  'sync',
+  { changes: number; lastInsertRowid: number | bigint },
+  Schema,
+  ExtractTablesWithRelations<Schema>
+>
+
+/** Drizzle's synchronous database without the methods that write, for use in a query. */
+export type ReadonlyDrizzleDatabase<Schema extends Record<string, unknown> = Record<string, never>> = Omit<
+  DrizzleDatabase<Schema>,
+  'insert' | 'update' | 'delete' | 'run' | 'transaction'
+>
+
+type AnySchema = Record<string, unknown>
+type Relations = RelationalSchemaConfig<TablesRelationalConfig>
+
+/**
+ * Wraps the database of a command. It is cheap, so call it in each one. End each statement with `run()`, `all()` or
+ * `get()`, and each relational query with `sync()`.
+ */
+export function drizzle<Schema extends Record<string, unknown> = Record<string, never>>(
+  db: Database,
+  config?: Omit<DrizzleConfig<Schema>, 'cache'>,
+): DrizzleDatabase<Schema>
+/** Wraps the database of a query or a read. */
+export function drizzle<Schema extends Record<string, unknown> = Record<string, never>>(
+  db: ReadonlyDatabase,
+  config?: Omit<DrizzleConfig<Schema>, 'cache'>,
+): ReadonlyDrizzleDatabase<Schema>
+export function drizzle(
+  db: ReadonlyDatabase,
+  { schema, casing, logger = false }: DrizzleConfig<AnySchema> = {},
+): unknown {
+  const dialect = new SQLiteSyncDialect(casing && { casing })
+  const relations = schema && relationsOf(schema)
+  // This session does not load better-sqlite3, and needs only these few of its methods.
+  const client = { prepare: (sql: string) => ({ ...statementOf(db, sql), raw: () => statementOf(db, sql, true) }) }
+  const options = logger === false ? {} : { logger: logger === true ? new DefaultLogger() : logger }
+  const session = new BetterSQLiteSession<AnySchema, TablesRelationalConfig>(client, dialect, relations, options)
+  session.transaction = (work) => new Transaction(writable(db), 'sync', dialect, session, relations).transaction(work)
+  // Drizzle would wrap an error in its own, and the caller would lose the constraint's code.
+  session.run = (sql): unknown => session.prepareOneTimeQuery(dialect.sqlToQuery(sql), undefined, 'run', false).run()
+  return new BaseSQLiteDatabase('sync', dialect, session, relations)
+}
+
+type Base = typeof SQLiteTransaction<'sync', RunResult, AnySchema, TablesRelationalConfig>
+
+class Transaction extends SQLiteTransaction<'sync', RunResult, AnySchema, TablesRelationalConfig> {
+  private readonly db: Database
+
+  constructor(db: Database, ...base: ConstructorParameters<Base>) {
+    super(...base)
+    this.db = db
+  }
+
+  override transaction<Result>(work: (transaction: Transaction) => Result): Result {
+    return this.db.transaction(() => work(this))
+  }
+}
+
+const knownRelations = new WeakMap<AnySchema, Relations>()
+
+function relationsOf(fullSchema: AnySchema): Relations {
+  let relations = knownRelations.get(fullSchema)
+  if (relations === undefined) {
+    const { tables, tableNamesMap } = extractTablesRelationalConfig(fullSchema, createTableRelationsHelpers)
+    knownRelations.set(fullSchema, (relations = { fullSchema, schema: tables, tableNamesMap }))
+  }
+  return relations
+}
+
+/** Reads the folder that `drizzle-kit generate` writes, and returns the `migrations` for `sqlite`. */
+export function readMigrations(folder: string | URL): string[] {
+  const migrationsFolder = typeof folder === 'string' ? resolve(folder) : fileURLToPath(folder)
+  if (!existsSync(resolve(migrationsFolder, 'meta/_journal.json')))
+    throw new Error(
+      `${migrationsFolder} has no meta/_journal.json: run \`drizzle-kit generate\`, and deploy its folder with your code`,
+    )
+  return readMigrationFiles({ migrationsFolder }).map(({ sql }) =>
+    sql.map((part, at) => (at < sql.length - 1 ? terminated(part) : part)).join('\n'),
+  )
+}
+
+/** A custom migration may end a statement with a breakpoint alone. A needless semicolon would change its fingerprint. */
+function terminated(sql: string): string {
+  return (tokensOf(sql).at(-1) ?? ';') === ';' ? sql : `${sql}\n;`
+}

@@ -1,0 +1,41 @@
+import type { Database, Query, ReadonlyDatabase, SqlRow, SqlValue, Statement } from '../database.ts'
+
+/** The result of a statement that returns no rows. */
+export type RunResult = ReturnType<Statement<never>['run']>
+
+/** A statement for a query builder, whose parameters are checked only when it runs. */
+export interface BuiltStatement {
+  get(...parameters: readonly unknown[]): unknown
+  all(...parameters: readonly unknown[]): unknown[]
+  run(...parameters: readonly unknown[]): RunResult
+}
+
+export function writable(db: ReadonlyDatabase | Database): Database {
+  if ('transaction' in db) return db
+  throw new Error('a read cannot write: propose a command instead')
+}
+
+/** A query builder cannot pass `readBigInts`, so an integer is a `bigint` only if a number would lose digits. */
+export function statementOf(db: ReadonlyDatabase, sql: string, returnArrays = false): BuiltStatement {
+  const query = (): Query<SqlRow> => db.prepare(sql, { readBigInts: true, returnArrays })
+  return {
+    get(...parameters) {
+      const row = query().get(...(parameters as SqlValue[]))
+      return row && narrowed(row)
+    },
+    all: (...parameters) =>
+      query()
+        .all(...(parameters as SqlValue[]))
+        .map(narrowed),
+    run: (...parameters) =>
+      writable(db)
+        .prepare(sql)
+        .run(...(parameters as SqlValue[])),
+  }
+}
+
+function narrowed(row: SqlRow): unknown {
+  for (const [column, value] of Object.entries(row))
+    if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) row[column] = Number(value)
+  return row
+}
