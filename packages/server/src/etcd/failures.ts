@@ -67,7 +67,9 @@ const rejections: Readonly<Record<RejectedDetail['code'], Status>> = {
   'too-many-learners': { code: 9, message: 'etcdserver: too many learner members in cluster' },
   'lost-disk': { code: 9, message: 'etcdserver: another disk of this member takes part' },
   malformed: invalidUrls,
-  // Only `replicate()` produces this.
+  // Only `replicate()` produces these.
+  undeclared: { code: 12, message: 'etcdserver: unknown command' },
+  invalid: { code: 3, message: 'etcdserver: invalid input' },
   thrown: { code: 9, message: 'etcdserver: refused by the state machine' },
   aborted: { code: 1, message: 'context canceled' },
   'fixed-members': { code: 9, message: 'etcdserver: the members of this cluster stay the same' },

@@ -19,6 +19,7 @@ export type { TableKey } from '../machine/collections/keys.ts'
 export { table } from '../machine/collections/table.ts'
 export type { Frozen, ReadonlyTable, ReadonlyTables, Table, TableDeclaration } from '../machine/collections/table.ts'
 export type { TableRange, Tables, TableSchema } from '../machine/collections/table.ts'
+export type { Declarations } from '../machine/handler-types.ts'
 export { reply, type AnswerOf, type EffectOf, type Machine, type Reply } from '../machine/machine.ts'
 export { StorageFailure } from '../machine/storage.ts'
 export type {
@@ -34,18 +35,12 @@ export type {
 export { versioned, type VersionedDefinition } from '../machine/versioned.ts'
 export type { DirectoryBackup, DirectoryBackupOptions } from '../replicate/backup/recover.ts'
 export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../replicate/backup/offline.ts'
+export type { CallOptions, ReadOptions } from '../replicate/calls.ts'
 export type { EffectDetails, Perform } from '../replicate/effects.ts'
 export type { ClusterEvent, ReplicatedEvent } from '../replicate/events.ts'
 export type { EngineName as ReplicationEngine } from '../assembly/names/index.ts'
 export type { ReplicateOptions, ReplicateSigning } from '../replicate/options.ts'
 export { replicate } from '../replicate/replicate.ts'
-export type {
-  AddMemberOptions,
-  CallOptions,
-  MemberDetails,
-  ReadOptions,
-  Replicated,
-  ReplicatedMetrics,
-} from '../replicate/replicated.ts'
+export type { AddMemberOptions, MemberDetails, Replicated, ReplicatedMetrics } from '../replicate/replicated.ts'
 export type { MemberTls as ReplicateTls } from '../runtime/member-addresses.ts'
 export * from './browser.ts'

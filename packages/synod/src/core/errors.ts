@@ -32,6 +32,13 @@ export type RejectedDetail =
   | { readonly code: 'malformed' }
   /** The `apply` function given to `replicate` threw an error. `cause` has that error's name and message. */
   | { readonly code: 'thrown' }
+  /** The machine has no command or query with this name that the caller may use. */
+  | { readonly code: 'undeclared' }
+  /** The input does not match its schema. `issues` lists up to 100 problems, each with its place in the input. */
+  | {
+      readonly code: 'invalid'
+      readonly issues: readonly { readonly message: string; readonly path: readonly (string | number)[] }[]
+    }
   /** The caller's `AbortSignal` was aborted before the operation was sent. */
   | { readonly code: 'aborted' }
   /** The engine does not support this membership change. */

@@ -3,6 +3,7 @@ import { isLenient } from './command-marks.ts'
 import { contentOf } from './content.ts'
 import { DigestWork } from './digests.ts'
 import { freeze } from './freeze.ts'
+import type { Handlers } from './handlers.ts'
 import { Reply, type Machine } from './machine.ts'
 import { PieceSink, PieceSource } from './pieces.ts'
 import { canonicalText, isPlainAfter, plainText } from './plain-value.ts'
@@ -29,8 +30,10 @@ export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'ap
 export class PlainMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
   readonly definitions: readonly Definition[]
   readonly versions: readonly number[]
+  readonly handlers: Handlers | undefined
 
-  constructor(definitions: readonly Definition[]) {
+  constructor(definitions: readonly Definition[], handlers?: Handlers) {
+    this.handlers = handlers
     this.definitions = definitions
     this.versions = definitions.map(({ version }) => version)
   }

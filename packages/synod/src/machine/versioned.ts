@@ -1,5 +1,8 @@
-import type { AnswerOf, EffectOf, Machine } from './machine.ts'
-import { definitionOf, PlainMachine, storageMachineOf } from './plain-storage.ts'
+import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn } from './handler-types.ts'
+import type { HandlersFor, InputSchemas, MachineApi, None } from './handler-types.ts'
+import { declaredIn, type GivenDeclarations } from './handlers.ts'
+import type { AnswerOf, EffectOf, Machine, Reply } from './machine.ts'
+import { definitionOf, PlainMachine, sourceText, storageMachineOf } from './plain-storage.ts'
 import type { ApplyContext, StorageMachine } from './storage.ts'
 
 /** The argument of `versioned`: a `Machine` with a version, whose `apply` also gets the time and random numbers. */
@@ -24,6 +27,39 @@ export interface VersionedDefinition<State, Command, Result, Piece, OldState, Ol
 }
 
 /**
+ * Defines a machine with an immutable state, and with declared commands and queries. Each command returns the next
+ * state, or a `reply`. `version` defaults to 1.
+ *
+ * Throws a `TypeError` if the definition is invalid.
+ */
+export function versioned<
+  State,
+  Commands extends HandlersFor<'command', State, Inputs, State | Reply<State, unknown, unknown>>,
+  Queries extends HandlersFor<'query', State, Inputs>,
+  Inputs extends InputSchemas = None,
+  Internal extends keyof Commands | keyof Queries = never,
+  OldCommand = never,
+  OldResult = never,
+  OldEffect = never,
+  OldApi extends MachineApi = never,
+  OldState = never,
+  Piece = unknown,
+>(
+  definition: Declarations<Commands, Queries, Inputs, Internal> &
+    Omit<VersionedDefinition<State, never, never, Piece, OldState, never, never>, 'apply' | 'version' | 'previous'> & {
+      readonly version?: number
+      readonly previous?:
+        | Machine<OldState, OldCommand, OldResult>
+        | (StorageMachine<OldState, OldCommand, OldResult, OldEffect> & Partial<Declares<OldApi>>)
+    },
+): StorageMachine<
+  State | OldState,
+  CommandIn<Commands> | OldCommand,
+  AnswerIn<Commands> | AnswerOf<OldResult>,
+  EffectIn<Commands> | EffectOf<OldResult> | OldEffect
+> &
+  Declares<ApiOf<Commands, Queries, Inputs, Internal, OldApi>>
+/**
  * Defines a version of a machine with an immutable state, for a rolling upgrade. The type of its state and results
  * includes those of `previous`, because new code runs the previous version until the switch.
  *
@@ -41,8 +77,16 @@ export function versioned<
   definition: VersionedDefinition<State, Command, Result, Piece, OldState, OldResult, OldEffect>,
 ): StorageMachine<State | OldState, Command, AnswerOf<Result | OldResult>, EffectOf<Result | OldResult> | OldEffect>
 export function versioned(
-  definition: VersionedDefinition<unknown, unknown, unknown, unknown, unknown, unknown, unknown>,
+  given: GivenDeclarations & Partial<AnyDefinition>,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
+  // A definition with `apply` may be an instance of a class, with any other fields.
+  const handlers =
+    Object.getPrototypeOf(given) === Object.prototype || given.apply === undefined
+      ? declaredIn(given, given.version ?? 1)
+      : undefined
+  const definition = (
+    handlers ? { ...given, version: handlers.version, apply: handlers.apply } : given
+  ) as AnyDefinition
   const { version, previous } = definition
   if (!Number.isSafeInteger(version) || version < 1)
     throw new TypeError(`version must be a positive integer, not ${String(version)}`)
@@ -54,5 +98,8 @@ export function versioned(
   if (!(earlier instanceof PlainMachine)) throw new TypeError('previous must be a `Machine` or a result of `versioned`')
   const last = earlier.versions.at(-1) ?? version - 1
   if (last !== version - 1) throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
-  return new PlainMachine([...earlier.definitions, definitionOf(definition, version)])
+  const source = sourceText(handlers ? { ...definition, apply: handlers.source } : definition)
+  return new PlainMachine([...earlier.definitions, { ...definitionOf(definition, version), source }], handlers)
 }
+
+type AnyDefinition = VersionedDefinition<unknown, unknown, unknown, unknown, unknown, unknown, unknown>

@@ -1,3 +1,4 @@
+import type { Declares, MachineApi } from '../machine/index.ts'
 import type { ReplicateOptions } from './options.ts'
 import type { Replicated } from './replicated.ts'
 import type * as Start from './start.ts'
@@ -11,11 +12,18 @@ import type * as Start from './start.ts'
  * another process uses the directory, `directory` or `address` if one of them is unusable, or a code of `Halt`, such as
  * `corrupt` or `incompatible`.
  */
-export async function replicate<State, Command, Result, Piece = unknown, Effect = never>(
-  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-): Promise<Replicated<State, Command, Result>> {
+export async function replicate<
+  State,
+  Command,
+  Result,
+  Piece = unknown,
+  Effect = never,
+  Api extends MachineApi = MachineApi,
+>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect> & { readonly machine: Declares<Api> | object },
+): Promise<Replicated<State, Command, Result, Api>> {
   const { startReplicated } = await loadReplicate()
-  return startReplicated(options)
+  return startReplicated(options) as Promise<Replicated<State, Command, Result, Api>>
 }
 
 let loaded: Promise<typeof Start> | undefined

@@ -1,31 +1,16 @@
 import { membersOf, Rejected } from '../core/index.ts'
 import type { Failure, Halt, MembershipChange, NodeId, SnapshotSource } from '../core/index.ts'
-import type { AnswerOf } from '../machine/index.ts'
+import { handlersOf, type AnswerOf, type MachineApi } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
 import { abortable } from './abort.ts'
 import type { ClusterEvent, ReplicatedEvent } from './events.ts'
+import { Calls, type CallOptions, type Commands, type Queries, type ReadOptions } from './calls.ts'
 import { asRejected } from './local-member.ts'
 import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
 import type { Replica } from './replica.ts'
 
 /** How long a backup waits for a comparison. A large immutable state is compared too rarely to insist on one. */
 const backupComparisonMs = 5000
-
-/** Options for a call that can be cancelled. */
-export interface CallOptions {
-  /** Stops the call from waiting. A command that was already sent may still be applied. */
-  readonly signal?: AbortSignal
-}
-
-/** Options for `Replicated.read`. */
-export interface ReadOptions extends CallOptions {
-  /**
-   * With `linearizable` (the default), the state includes every command that completed on any member before the call.
-   * With `local`, the read returns this member's state, which may be stale. After a restart, a local read waits until
-   * the member has replayed its log.
-   */
-  readonly consistency?: 'linearizable' | 'local'
-}
 
 /** Options for `Replicated.addMember`. */
 export interface AddMemberOptions {
@@ -97,7 +82,16 @@ interface ReplicatedParts {
 }
 
 /** This process's handle to a replicated state machine. `replicate` returns it. */
-export class Replicated<State, Command, Result> implements AsyncDisposable {
+export class Replicated<State, Command, Result, Api extends MachineApi = MachineApi> implements AsyncDisposable {
+  /**
+   * One method for each of the machine's `commands`. It validates its input, proposes the command, and returns that
+   * command's result. It throws `Rejected` or `Unknown`, as `propose` does.
+   */
+  readonly commands: Commands<Api>
+  /** One method for each of the machine's `queries`. It reads as `read` does, and throws `Rejected` if the query throws. */
+  readonly queries: Queries<Api>
+  /** @internal */
+  readonly calls: Calls
   private readonly replica: Replica
   private readonly parts: ReplicatedParts
   private closing: Promise<unknown> | undefined
@@ -106,6 +100,9 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   constructor(replica: Replica, parts: ReplicatedParts) {
     this.replica = replica
     this.parts = parts
+    this.calls = new Calls(handlersOf(replica.parts.code.machine), this)
+    this.commands = this.calls.methods('commands') as Commands<Api>
+    this.queries = this.calls.methods('queries') as Queries<Api>
   }
 
   /**

@@ -1,3 +1,6 @@
+import { declaredIn, type GivenDeclarations, type Handlers } from '../machine/index.ts'
+import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn } from '../machine/index.ts'
+import type { HandlersFor, InputSchemas, MachineApi, None } from '../machine/index.ts'
 import type { ApplyContext, StorageMachine, Synchronous } from '../machine/index.ts'
 import type { Database, ReadonlyDatabase } from './database.ts'
 import { libraryName } from './dialect.ts'
@@ -34,7 +37,9 @@ export interface SqliteMachine<Command, Result, Effect = never> extends StorageM
   readonly migrations: readonly string[]
 }
 
-const definitionsOf = new WeakMap<object, readonly Definition[]>()
+type Version = Definition & { readonly source: string }
+
+const definitionsOf = new WeakMap<object, readonly Version[]>()
 
 /**
  * Creates a machine for `replicate` whose state is a SQLite database, the file `state.sqlite` in each member's data
@@ -43,24 +48,50 @@ const definitionsOf = new WeakMap<object, readonly Definition[]>()
  * In `apply` and in migrations, `random()`, `randomblob()`, `'now'` and `CURRENT_TIMESTAMP` give the same result on
  * every member. SQL that cannot be made deterministic throws an error that says why.
  */
+export function sqlite<
+  Commands extends HandlersFor<'command', Database, Inputs>,
+  Queries extends HandlersFor<'query', ReadonlyDatabase, Inputs>,
+  Inputs extends InputSchemas = None,
+  Internal extends keyof Commands | keyof Queries = never,
+  OldCommand = never,
+  OldResult = never,
+  OldEffect = never,
+  OldApi extends MachineApi = never,
+>(
+  options: Declarations<Commands, Queries, Inputs, Internal> &
+    Omit<SqliteOptions<never, never>, 'apply' | 'previous'> & {
+      readonly previous?: SqliteMachine<OldCommand, OldResult, OldEffect> & Partial<Declares<OldApi>>
+    },
+): SqliteMachine<CommandIn<Commands> | OldCommand, AnswerIn<Commands> | OldResult, EffectIn<Commands> | OldEffect> &
+  Declares<ApiOf<Commands, Queries, Inputs, Internal, OldApi>>
+/** Creates a machine with one `apply` function for all commands, which you send with `propose`. */
 export function sqlite<Command, Result, Effect = never, OldResult = never, OldEffect = never>(
   options: SqliteOptions<Command, Result, Effect, OldResult, OldEffect>,
-): SqliteMachine<Command, Result | OldResult, Effect | OldEffect> {
+): SqliteMachine<Command, Result | OldResult, Effect | OldEffect>
+export function sqlite(
+  options: GivenDeclarations & Omit<SqliteOptions<never, unknown, unknown, unknown, unknown>, 'apply'>,
+): SqliteMachine<unknown, unknown, unknown> {
   nodeSqlite()
-  const { apply, previous } = options
+  const { previous } = options
   if (!Array.isArray(options.migrations) || options.migrations.length === 0)
     throw new TypeError('migrations: expected an array with at least one SQL script')
   const migrations: readonly string[] = [...options.migrations]
   const invalid = migrations.findIndex((sql) => typeof sql !== 'string')
   if (invalid >= 0) throw new TypeError(`migrations: migration ${invalid + 1} is not a string`)
-  if (typeof apply !== 'function') throw new TypeError('apply: expected a function')
-  const own = { version: migrations.length, apply: apply as Definition['apply'] }
+  const handlers = declaredIn(options, migrations.length)
+  const apply = handlers?.apply ?? options.apply
+  if (typeof apply !== 'function') throw new TypeError('apply: expected a function, unless you define `commands`')
+  const own = {
+    version: migrations.length,
+    apply: apply as Definition['apply'],
+    source: handlers?.source ?? String(apply),
+  }
   const definitions = [...(previous === undefined ? [] : earlierDefinitions(previous, migrations)), own]
-  const machine: SqliteMachine<Command, Result | OldResult, Effect | OldEffect> = {
+  const machine: SqliteMachine<unknown, unknown, unknown> & { readonly handlers: Handlers | undefined } = {
+    handlers,
     migrations,
     versions: definitions.map(({ version }) => version),
-    sourceOf: (version) =>
-      `${String(definitions.find((one) => one.version === version)?.apply)}${migrations[version - 1]}`,
+    sourceOf: (version) => `${definitions.find((one) => one.version === version)?.source}${migrations[version - 1]}`,
     migrationOf: (version) => migrations.slice(0, version).map(fingerprintOf).join(),
     kindOf: () => 'sqlite',
     library: libraryName(),
@@ -80,7 +111,7 @@ export function sqlite<Command, Result, Effect = never, OldResult = never, OldEf
 function earlierDefinitions(
   previous: Pick<SqliteMachine<never, unknown>, 'migrations'>,
   migrations: readonly string[],
-): readonly Definition[] {
+): readonly Version[] {
   const definitions = definitionsOf.get(previous)
   if (definitions === undefined) throw new TypeError('previous: expected a machine that sqlite() has returned')
   if (previous.migrations.length >= migrations.length)

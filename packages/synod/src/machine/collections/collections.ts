@@ -1,3 +1,6 @@
+import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn } from '../handler-types.ts'
+import type { HandlersFor, InputSchemas, MachineApi, None } from '../handler-types.ts'
+import { declarationFields, Handlers, type GivenDeclarations } from '../handlers.ts'
 import type { AnswerOf, EffectOf, Machine } from '../machine.ts'
 import { migrationText, PlainMachine, sourceText, storageMachineOf } from '../plain-storage.ts'
 import type { ApplyContext, Storage, StorageMachine, StorageOptions } from '../storage.ts'
@@ -26,13 +29,18 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
   migrate?(state: Tables<Schema>, previous: OldState, context: ApplyContext): undefined
 }
 
+type Version = TablesDefinition & { readonly source: string }
+type AnyOptions = CollectionsOptions<TableSchema, unknown, unknown, unknown>
+
 class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
   readonly versions: readonly number[]
   /** The versions from before the machine had tables. */
   readonly plain: PlainMachine
-  readonly definitions: readonly TablesDefinition[]
+  readonly definitions: readonly Version[]
+  readonly handlers: Handlers | undefined
 
-  constructor(plain: PlainMachine, definitions: readonly TablesDefinition[]) {
+  constructor(plain: PlainMachine, definitions: readonly Version[], handlers: Handlers | undefined) {
+    this.handlers = handlers
     this.plain = plain
     this.definitions = definitions
     this.versions = [...plain.versions, ...definitions.map(({ version }) => version)]
@@ -40,7 +48,7 @@ class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown
 
   sourceOf(version: number): string {
     const found = this.definitions.find((definition) => definition.version === version)
-    return found === undefined ? this.plain.sourceOf(version) : sourceText(found)
+    return found === undefined ? this.plain.sourceOf(version) : found.source
   }
 
   migrationOf(version: number): string | undefined {
@@ -58,6 +66,43 @@ class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown
   }
 }
 
+/**
+ * Defines a state machine whose state is a set of ordered in-memory tables, with declared commands and queries. Commands
+ * change the tables in place.
+ *
+ *     const machine = collections({ hits: table<string, number>() }, {
+ *       commands: { visit({ hits }, page: string) { hits.set(page, (hits.get(page) ?? 0) + 1) } },
+ *       queries: { hits: ({ hits }, page: string) => hits.get(page) ?? 0 },
+ *     })
+ *
+ * Throws a `TypeError` if the definition is invalid.
+ */
+export function collections<
+  Schema extends TableSchema,
+  Commands extends HandlersFor<'command', Tables<Schema>, Inputs>,
+  Queries extends HandlersFor<'query', ReadonlyTables<Schema>, Inputs>,
+  Inputs extends InputSchemas = None,
+  Internal extends keyof Commands | keyof Queries = never,
+  OldCommand = never,
+  OldResult = never,
+  OldEffect = never,
+  OldApi extends MachineApi = never,
+  OldState = never,
+>(
+  schema: Schema,
+  definition: Declarations<Commands, Queries, Inputs, Internal> &
+    Omit<CollectionsOptions<Schema, OldState, never, never>, 'previous'> & {
+      readonly previous?:
+        | Machine<OldState, OldCommand, OldResult>
+        | (StorageMachine<OldState, OldCommand, OldResult, OldEffect> & Partial<Declares<OldApi>>)
+    },
+): StorageMachine<
+  ReadonlyTables<Schema> | OldState,
+  CommandIn<Commands> | OldCommand,
+  AnswerIn<Commands> | AnswerOf<OldResult>,
+  EffectIn<Commands> | EffectOf<OldResult> | OldEffect
+> &
+  Declares<ApiOf<Commands, Queries, Inputs, Internal, OldApi>>
 /**
  * Defines a state machine whose state is a set of ordered in-memory tables. `apply` changes them in place, so the cost
  * of a command does not depend on the size of the state. Snapshots are written while commands continue.
@@ -93,38 +138,56 @@ export function collections<
 >
 export function collections(
   schema: TableSchema,
-  apply: TablesDefinition['apply'],
-  options: CollectionsOptions<TableSchema, unknown, unknown, unknown> = {},
+  second: TablesDefinition['apply'] | (GivenDeclarations & AnyOptions),
+  options?: AnyOptions,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
+  if (typeof second === 'function') return tablesMachine(schema, second, options ?? {}, undefined)
+  if ((second as GivenDeclarations | undefined)?.commands === undefined)
+    throw new TypeError('the second argument of `collections` must be a function, or an object with `commands`')
+  if (options !== undefined) throw new TypeError('pass the options beside `commands`, not as a third argument')
+  const handlers = new Handlers(second, second.version ?? 1)
+  return tablesMachine(schema, handlers.apply, second, handlers)
+}
+
+function tablesMachine(
+  schema: TableSchema,
+  apply: TablesDefinition['apply'],
+  options: AnyOptions,
+  handlers: Handlers | undefined,
+): TablesMachine {
   const { version = 1, previous } = options
-  checkDefinition(schema, apply, options)
+  checkDefinition(schema, options, handlers === undefined ? [] : declarationFields)
   const earlier = previous === undefined ? new PlainMachine([]) : storageMachineOf(previous)
   const last = earlier.versions.at(-1) ?? version - 1
   if (last !== version - 1) throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
+  const migrate = options.migrate?.bind(options)
   const definition = {
     version,
     names: Object.keys(schema),
     apply,
-    migrate: options.migrate?.bind(options),
+    migrate,
+    source: sourceText(handlers ? { ...options, apply: handlers.source } : { apply, migrate }),
     migration: migrationText(options),
   }
-  if (earlier instanceof TablesMachine) return new TablesMachine(earlier.plain, [...earlier.definitions, definition])
+  if (earlier instanceof TablesMachine)
+    return new TablesMachine(earlier.plain, [...earlier.definitions, definition], handlers)
   if (!(earlier instanceof PlainMachine))
     throw new TypeError('previous must be a `Machine`, or a result of `collections` or `versioned`')
   if (previous !== undefined && definition.migrate === undefined)
     throw new TypeError('migrate is required, to copy the state of `previous` into the tables')
-  return new TablesMachine(earlier, [definition])
+  return new TablesMachine(earlier, [definition], handlers)
 }
 
 /** Checks the types at run time, because JavaScript callers can pass anything. */
-function checkDefinition(schema: TableSchema, apply: unknown, options: { readonly version?: number }): void {
-  if (typeof apply !== 'function') throw new TypeError('the second argument of `collections` must be a function')
+function checkDefinition(schema: TableSchema, options: AnyOptions, otherFields: readonly string[]): void {
   const entries = Object.entries<{ readonly kind?: unknown } | undefined>(schema)
   if (entries.length === 0) throw new TypeError('the schema must declare at least one table')
   for (const [name, declaration] of entries)
     if (declaration?.kind !== 'table') throw new TypeError(`${name} in the schema must be a result of \`table()\``)
-  const unknown = Object.keys(options).find((name) => !['version', 'previous', 'migrate'].includes(name))
-  if (unknown !== undefined) throw new TypeError(`unknown option ${unknown}: use version, previous or migrate`)
+  const fields = [...otherFields, 'version', 'previous', 'migrate']
+  const unknown = Object.keys(options).find((name) => !fields.includes(name))
+  if (unknown !== undefined)
+    throw new TypeError(`unknown option ${unknown}: use ${fields.slice(0, -1).join(', ')} or migrate`)
   const { version = 1 } = options
   if (!Number.isSafeInteger(version) || version < 1)
     throw new TypeError(`version must be a positive integer, not ${String(version)}`)

@@ -1,3 +1,4 @@
+import type { Declares, MachineApi } from '../../machine/index.ts'
 import { SimulatedReplicas, type SimulatedReplicasOptions } from './simulated-replicas.ts'
 
 /** Options for `simulateReplicas`. */
@@ -21,14 +22,23 @@ export interface SimulateReplicasOptions<
  *
  * Rejects at the first failure, with an error that names the seed.
  */
-export async function simulateReplicas<State, Command, Result, Piece = unknown, Effect = never>(
-  options: SimulateReplicasOptions<State, Command, Result, Piece, Effect>,
-  scenario: (replicas: SimulatedReplicas<State, Command, Result, Piece, Effect>) => Promise<void>,
+export async function simulateReplicas<
+  State,
+  Command,
+  Result,
+  Piece = unknown,
+  Effect = never,
+  Api extends MachineApi = MachineApi,
+>(
+  options: SimulateReplicasOptions<State, Command, Result, Piece, Effect> & {
+    readonly machine: Declares<Api> | object
+  },
+  scenario: (replicas: SimulatedReplicas<State, Command, Result, Piece, Effect, Api>) => Promise<void>,
 ): Promise<void> {
   const { seeds = 20, seed: only } = options
   for (let seed = only ?? 1; seed <= (only ?? seeds); seed++) {
     try {
-      await new SimulatedReplicas(options, seed).play(scenario)
+      await new SimulatedReplicas<State, Command, Result, Piece, Effect, Api>(options, seed).play(scenario)
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error)
       throw new Error(`${message}\n\nIt happens again with \`seed: ${seed}\`.`, { cause: error })

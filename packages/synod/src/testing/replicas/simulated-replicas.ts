@@ -14,6 +14,7 @@ import { defaultMemberOptions, writeContact } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import type { Perform } from '../../replicate/effects.ts'
 import type { MachineMember, MemberHost } from '../../replicate/local-member.ts'
+import type { MachineApi } from '../../machine/index.ts'
 import { Replica } from '../../replicate/replica.ts'
 import { Replicated } from '../../replicate/replicated.ts'
 import { drawBottlenecks, Draws, VirtualSignatures, World } from '../../simulator/index.ts'
@@ -65,7 +66,14 @@ const byzantineTiming = { electionTimeoutMin: 800, heartbeatInterval: 100 }
  * A simulated cluster that replicates a state machine, as passed to a `simulateReplicas` scenario. It runs the
  * production code, with clocks, links and disks driven by a seed.
  */
-export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect = never> {
+export class SimulatedReplicas<
+  State,
+  Command,
+  Result,
+  Piece = unknown,
+  Effect = never,
+  Api extends MachineApi = MachineApi,
+> {
   readonly members: readonly NodeId[]
   /** A description of the first error in a state machine or a member, if there was one. */
   fault: string | undefined
@@ -73,7 +81,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
   private faultCause: Error | undefined
   private readonly options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>
   private readonly world: World<MachineMember>
-  private readonly handles = new Map<NodeId, Replicated<State, Command, Result>>()
+  private readonly handles = new Map<NodeId, Replicated<State, Command, Result, Api>>()
   private readonly replicas = new Map<NodeId, Replica>()
   private readonly deployed = new Map<NodeId, Deployed>()
   private readonly clockErrors = new Map<NodeId, number>()
@@ -151,7 +159,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
     }
   }
 
-  private handleOf(self: NodeId, replica: Replica): Replicated<State, Command, Result> {
+  private handleOf(self: NodeId, replica: Replica): Replicated<State, Command, Result, Api> {
     const { world } = this
     const { life } = world.node(self)
     return new Replicated(replica, {
@@ -166,7 +174,7 @@ export class SimulatedReplicas<State, Command, Result, Piece = unknown, Effect =
   }
 
   /** Returns a member's replica. Without an argument, the seed chooses one of the running members. */
-  replica(member?: NodeId): Replicated<State, Command, Result> {
+  replica(member?: NodeId): Replicated<State, Command, Result, Api> {
     if (member !== undefined) this.checkMember(member)
     const running = this.members.filter((each) => this.world.isUp(each))
     const choices = member === undefined && running.length > 0 ? running : [member ?? this.members[0]]

@@ -17,7 +17,10 @@ export function strictMachine(
 ): StorageMachine<unknown, unknown, unknown, unknown> {
   const machine = storageMachineOf(given)
   if (!(machine instanceof PlainMachine)) return strictStorageMachine(machine, fault, spendTime)
-  return new PlainMachine(machine.definitions.map((definition) => new StrictDefinition(definition, fault, spendTime)))
+  return new PlainMachine(
+    machine.definitions.map((definition) => new StrictDefinition(definition, fault, spendTime)),
+    machine.handlers,
+  )
 }
 
 /**

@@ -21,6 +21,7 @@ export function strictStorageMachine(
   spendTime: () => void,
 ): AnyStorageMachine {
   return {
+    ...('handlers' in machine && { handlers: machine.handlers }),
     versions: machine.versions,
     sourceOf: (version) => machine.sourceOf?.(version) ?? '',
     ...(machine.kindOf && { kindOf: machine.kindOf.bind(machine) }),

@@ -1,0 +1,130 @@
+import type { AnswerOf, EffectOf } from './machine.ts'
+import type { ApplyContext } from './storage.ts'
+
+/** A validator that implements Standard Schema, such as a schema of Zod, Valibot or ArkType. */
+export interface InputSchema<Input = unknown, Output = unknown> {
+  readonly '~standard': {
+    readonly validate: (value: unknown) => Validation<Output> | PromiseLike<Validation<Output>>
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined
+  }
+}
+
+export type Validation<Output = unknown> =
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] }
+
+export interface SchemaIssue {
+  readonly message: string
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
+}
+
+export type InputSchemas = Readonly<Record<string, InputSchema>>
+// oxlint-disable-next-line typescript/no-generated-empty-object-type -- a set of names that is empty
+export type None = Record<never, never>
+type TypesOf<Schema> = Schema extends InputSchema ? NonNullable<Schema['~standard']['types']> : never
+
+/** These are methods, so that a handler may declare a narrower input, and a context with effects and events. */
+interface Signatures<State, Input, Result> {
+  command(state: State, input: Input, context: ApplyContext): Result
+  query(state: State, input: Input): Result
+}
+
+/** Functions by name. One that has a schema gets the type of its input from it. */
+export type HandlersFor<Kind extends 'command' | 'query', State, Inputs, Result = unknown> = {
+  readonly [Name in keyof Inputs]?: Signatures<State, TypesOf<Inputs[Name]>['output'], Result>[Kind]
+} & Readonly<Record<string, Signatures<State, unknown, Result>[Kind]>>
+
+/** The fields with which `sqlite`, `collections` and `versioned` declare commands and queries, instead of `apply`. */
+export interface Declarations<Commands, Queries, Inputs, Internal> {
+  /**
+   * The functions that change the state, by name. Each gets the state, one input and an `ApplyContext`, and must be
+   * synchronous and deterministic. If it throws, its changes are rolled back, and the caller gets `Rejected`.
+   */
+  readonly commands: Commands
+  /** The functions that read the state, by name. Each gets the state and one input, and must be synchronous. */
+  readonly queries?: Queries
+  /**
+   * A Standard Schema for each command or query whose input should be validated. It runs once, on the member that
+   * accepts the call, and the function gets its output. It may be asynchronous, and need not be deterministic.
+   */
+  readonly inputs?: Inputs
+  /** The commands and queries that clients cannot call. Members and timers still can. */
+  readonly internal?: readonly Internal[]
+}
+
+/** The types of one command or query, as its caller sees them. */
+export interface CallTypes {
+  readonly input: unknown
+  readonly result: unknown
+}
+
+/** The types of all that a machine declares. */
+export interface MachineApi {
+  readonly commands: object
+  readonly queries: object
+  readonly internal: PropertyKey
+  readonly event: unknown
+}
+
+/** A machine with declared commands and queries. */
+export interface Declares<Api extends MachineApi = MachineApi> {
+  /** Carries the types for `replicate` and `connect`. Its content is internal. */
+  readonly handlers: { readonly types?: Api }
+}
+
+type InputOf<Handler> = Handler extends (state: never, ...rest: infer Rest) => unknown
+  ? Rest extends []
+    ? undefined
+    : Rest[0]
+  : never
+type ResultOf<Handler> = Handler extends (...parameters: never) => infer Result ? Result : never
+type ContextOf<Handler> = Handler extends (state: never, input: never, context: infer Context) => unknown
+  ? unknown extends Context
+    ? never
+    : Context
+  : never
+type ArgumentOf<Context, Name extends string> =
+  Context extends Record<Name, (value: infer Value) => void> ? Value : never
+
+/** The previous version responds until the switch, so its result is part of the type. */
+type CallsOf<Handlers, Inputs, Old> = {
+  readonly [Name in keyof Handlers]: {
+    readonly input: Name extends keyof Inputs ? TypesOf<Inputs[Name]>['input'] : InputOf<Handlers[Name]>
+    readonly result:
+      | AnswerOf<ResultOf<Handlers[Name]>>
+      | (Old extends Record<Name, { readonly result: infer Result }> ? Result : never)
+  }
+}
+
+/** The `MachineApi` of a definition. `Old` is that of `previous`. */
+export interface ApiOf<Commands, Queries, Inputs, Internal extends PropertyKey, Old extends MachineApi> {
+  readonly commands: CallsOf<Commands, Inputs, Old['commands']>
+  /** If a definition has no queries, their type is inferred as its constraint, which has every name. */
+  readonly queries: string extends keyof Queries ? None : CallsOf<Queries, Inputs, Old['queries']>
+  readonly internal: Internal
+  readonly event: ArgumentOf<ContextOf<Commands[keyof Commands]>, 'emit'> | Old['event']
+}
+
+/** The part of a machine's API that clients can call. */
+export type ClientApi<Machine extends Declares> =
+  Machine extends Declares<infer Api>
+    ? {
+        readonly commands: Omit<Api['commands'], Api['internal']>
+        readonly queries: Omit<Api['queries'], Api['internal']>
+        readonly internal: never
+        readonly event: Api['event']
+      }
+    : never
+
+/** Declared commands as they appear in the log. */
+export type CommandIn<Commands> = {
+  [Name in keyof Commands]:
+    | readonly [name: Name, input: Exclude<InputOf<Commands[Name]>, undefined>]
+    | (undefined extends InputOf<Commands[Name]> ? readonly [name: Name] : never)
+}[keyof Commands]
+
+export type AnswerIn<Commands> = AnswerOf<ResultOf<Commands[keyof Commands]>>
+
+export type EffectIn<Commands> =
+  | ArgumentOf<ContextOf<Commands[keyof Commands]>, 'effect'>
+  | EffectOf<ResultOf<Commands[keyof Commands]>>

@@ -1,0 +1,119 @@
+import type { Declarations, InputSchema, MachineApi } from './handler-types.ts'
+import type { ApplyContext } from './storage.ts'
+
+/** A declared command or query. */
+export interface Handler {
+  readonly run: (state: unknown, input: unknown, context?: unknown) => unknown
+  readonly source: string
+  readonly schema: InputSchema | undefined
+  readonly isInternal: boolean
+}
+
+/** JavaScript callers can pass anything. */
+export type GivenDeclarations = Partial<Declarations<unknown, unknown, unknown, unknown>> & {
+  readonly apply?: unknown
+  readonly previous?: object
+}
+
+export const declarationFields: readonly (keyof GivenDeclarations)[] = ['commands', 'queries', 'inputs', 'internal']
+
+/** `await` and `JSON.stringify` call methods with these names. */
+const reservedNames = new Set(['then', 'toJSON'])
+
+/** The commands and queries that one version of a machine declares. */
+export class Handlers {
+  declare readonly types?: MachineApi
+  readonly version: number
+  readonly commands: ReadonlyMap<string, Handler>
+  readonly queries: ReadonlyMap<string, Handler>
+  private readonly previous: Handlers | undefined
+
+  /** Throws a `TypeError` if the declarations are invalid. */
+  constructor(given: GivenDeclarations, version: number) {
+    const { commands, queries = {}, inputs = {}, internal = [] } = given
+    if (given.apply !== undefined) throw new TypeError('define either `commands` or `apply`, not both')
+    if (!Array.isArray(internal)) throw new TypeError('internal: expected an array of names')
+    const schemas = new Map(entriesOf(inputs, 'inputs').map(([name, schema]) => [name, checkedSchema(name, schema)]))
+    this.version = version
+    this.commands = handlersIn(commands, 'commands', schemas, internal)
+    this.queries = handlersIn(queries, 'queries', schemas, internal)
+    this.previous = given.previous && handlersOf(given.previous)
+    for (const name of this.queries.keys())
+      if (this.commands.has(name)) throw new TypeError(`${name} is both a command and a query: rename one of them`)
+    this.checkDeclared('inputs', schemas.keys())
+    this.checkDeclared('internal', internal)
+  }
+
+  /** A misspelled name would leave a command unvalidated, or open to clients. */
+  private checkDeclared(field: string, names: Iterable<string>): void {
+    for (const name of names)
+      if (!this.commands.has(name) && !this.queries.has(name))
+        throw new TypeError(`${field}: there is no command or query named ${name}`)
+  }
+
+  /** Applies `[name, input]`. Its errors become outcomes of commands, which are stored. Do not reword them. */
+  readonly apply = (state: unknown, command: unknown, context: ApplyContext): unknown => {
+    if (!Array.isArray(command) || typeof command[0] !== 'string' || command.length > 2)
+      throw new TypeError('this machine declares `commands`, so a command must be [name, input]')
+    const handler = this.commands.get(command[0])
+    if (handler === undefined) throw new TypeError(`the machine has no command named ${command[0].slice(0, 100)}`)
+    return handler.run(state, command[1], context)
+  }
+
+  /** The text of the commands, whatever their order. Queries and schemas do not affect a replay of the log. */
+  get source(): string {
+    return Array.from(this.commands, ([name, { source }]) => `${name}: ${source}`)
+      .toSorted()
+      .join('\n')
+  }
+
+  /** Returns the handlers that run at a version, or undefined if that version has an `apply`. */
+  at(version: number): Handlers | undefined {
+    return version >= this.version ? this : this.previous?.at(version)
+  }
+}
+
+/** Returns the handlers of a definition, or undefined if it has an `apply`. */
+export function declaredIn(given: GivenDeclarations, version: number): Handlers | undefined {
+  if (given.commands !== undefined) return new Handlers(given, version)
+  const stray = declarationFields.find((field) => given[field] !== undefined)
+  if (stray !== undefined) throw new TypeError(`\`${stray}\` requires \`commands\` instead of \`apply\``)
+  return undefined
+}
+
+/** Returns the handlers of a machine's newest version, if it declares any. */
+export function handlersOf(machine: object): Handlers | undefined {
+  return 'handlers' in machine && machine.handlers instanceof Handlers ? machine.handlers : undefined
+}
+
+function handlersIn(
+  functions: unknown,
+  field: string,
+  schemas: ReadonlyMap<string, InputSchema>,
+  internal: readonly unknown[],
+): Map<string, Handler> {
+  const handlers = new Map<string, Handler>()
+  for (const [name, run] of entriesOf(functions, field)) {
+    if (typeof run !== 'function') throw new TypeError(`${field}.${name} must be a function`)
+    if (Reflect.get(run, Symbol.toStringTag) === 'AsyncFunction')
+      throw new TypeError(`${field}.${name} must not be async: do asynchronous work in its caller, or in an effect`)
+    if (reservedNames.has(name))
+      throw new TypeError(`${field}.${name}: JavaScript calls a method with this name implicitly, so choose another`)
+    const isInternal = internal.includes(name)
+    handlers.set(name, { run: run.bind(functions), source: String(run), schema: schemas.get(name), isInternal })
+  }
+  return handlers
+}
+
+/** Refuses inherited fields, such as the methods of a class, which would otherwise be silently missing. */
+function entriesOf(value: unknown, field: string): [string, unknown][] {
+  if (typeof value !== 'object' || value === null || ![Object.prototype, null].includes(Object.getPrototypeOf(value)))
+    throw new TypeError(`${field} must be a plain object with one field for each name`)
+  return Object.entries(value)
+}
+
+function checkedSchema(name: string, schema: unknown): InputSchema {
+  if (typeof (schema as Partial<InputSchema> | undefined)?.['~standard']?.validate !== 'function')
+    throw new TypeError(`inputs.${name} must be a Standard Schema, such as a schema of Zod or Valibot`)
+  return schema as InputSchema
+}

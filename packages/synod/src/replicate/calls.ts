@@ -1,0 +1,139 @@
+import { Rejected } from '../core/index.ts'
+import type { CallTypes, Handler, Handlers, MachineApi } from '../machine/index.ts'
+import { abortable } from './abort.ts'
+import { isThenable, validated } from './validation.ts'
+
+/** Options for a call that can be cancelled. */
+export interface CallOptions {
+  /** Stops the call from waiting. A command that was already sent may still be applied. */
+  readonly signal?: AbortSignal
+}
+
+/** Options for a command. */
+export type CommandOptions = CallOptions
+
+/** Options for a query, and for `Replicated.read`. */
+export interface ReadOptions extends CallOptions {
+  /**
+   * With `linearizable` (the default), the state includes every command that completed on any member before the call.
+   * With `local`, the read returns this member's state, which may be stale. After a restart, a local read waits until
+   * the member has replayed its log.
+   */
+  readonly consistency?: 'linearizable' | 'local'
+}
+
+type Methods<Declared, Options> = {
+  readonly [Name in keyof Declared]: Declared[Name] extends CallTypes
+    ? undefined extends Declared[Name]['input']
+      ? (input?: Declared[Name]['input'], options?: Options) => Promise<Declared[Name]['result']>
+      : (input: Declared[Name]['input'], options?: Options) => Promise<Declared[Name]['result']>
+    : never
+}
+
+/** One method for each declared command. */
+export type Commands<Api extends MachineApi> = Methods<Api['commands'], CommandOptions>
+/** One method for each declared query. */
+export type Queries<Api extends MachineApi> = Methods<Api['queries'], ReadOptions>
+
+/** A client cannot call the commands and queries that are declared as internal. */
+type Caller = 'member' | 'client'
+type Kind = 'commands' | 'queries'
+type NamedCommand = readonly [name: string, input?: unknown]
+const nouns = { commands: 'command', queries: 'query' }
+
+interface CallTarget {
+  readonly version: number
+  propose(command: unknown, options?: CommandOptions): Promise<unknown>
+  read(select: (state: unknown) => unknown, options?: ReadOptions): Promise<unknown>
+}
+
+/** Calls declared commands and queries by name, for this member and for its clients. */
+export class Calls {
+  private readonly handlers: Handlers | undefined
+  private readonly target: CallTarget
+
+  constructor(handlers: Handlers | undefined, target: CallTarget) {
+    this.handlers = handlers
+    this.target = target
+  }
+
+  /** Returns a member's `commands` or `queries`. The object has no prototype, so it has only the declared names. */
+  methods(kind: Kind): object {
+    const methods: Record<string, unknown> = Object.create(null)
+    for (const name of this.handlers?.[kind].keys() ?? [])
+      methods[name] = (input: unknown, options?: CommandOptions & ReadOptions) =>
+        kind === 'commands' ? this.command(name, input, options, 'member') : this.query(name, input, options, 'member')
+    return methods
+  }
+
+  /** Validates and proposes a command. Commands keep the order of their calls, unless a schema is asynchronous. */
+  async command(name: string, input: unknown, options: CommandOptions | undefined, caller: Caller): Promise<unknown> {
+    const command = this.prepare(name, input, caller)
+    return this.target.propose(command instanceof Promise ? await unlessAborted(command, options) : command, options)
+  }
+
+  /** Returns the command to propose. Throws `Rejected`. */
+  prepare(name: string, input: unknown, caller: Caller): NamedCommand | Promise<NamedCommand> {
+    const checked = validated(name, this.declared('commands', name, caller).schema, input)
+    return checked instanceof Promise
+      ? checked.then(async ({ value }) => this.onceRunnable(name, value))
+      : this.onceRunnable(name, checked.value)
+  }
+
+  /** An earlier version's `apply` must never get a command in a form that it does not know. */
+  private onceRunnable(name: string, input: unknown): NamedCommand | Promise<NamedCommand> {
+    const command: NamedCommand = input === undefined ? [name] : [name, input]
+    if (this.handlers?.at(this.target.version)?.commands.has(name) === true) return command
+    // This member may not have applied the switch yet.
+    return this.target.read(() => this.running('commands', name)).then(() => command)
+  }
+
+  /** Validates and runs a query. Throws `Rejected`, also if the query throws. */
+  async query(name: string, input: unknown, options: ReadOptions | undefined, caller: Caller): Promise<unknown> {
+    const checked = validated(name, this.declared('queries', name, caller).schema, input)
+    const { value } = checked instanceof Promise ? await unlessAborted(checked, options) : checked
+    return this.target.read((state) => runQuery(name, this.running('queries', name), state, value), options)
+  }
+
+  private declared(kind: Kind, name: string, caller: Caller): Handler {
+    const handler = this.handlers?.[kind].get(name)
+    if (handler === undefined)
+      throw new Rejected(`the machine has no ${nouns[kind]} named ${name.slice(0, 100)}`, { code: 'undeclared' })
+    if (handler.isInternal && caller === 'client')
+      throw new Rejected(`the ${nouns[kind]} ${name} is internal, so clients cannot call it`, { code: 'undeclared' })
+    return handler
+  }
+
+  /** Returns the handler of the version that the state has. */
+  private running(kind: Kind, name: string): Handler {
+    const { version } = this.target
+    const handler = this.handlers?.at(version)?.[kind].get(name)
+    if (handler !== undefined) return handler
+    throw new Rejected(
+      `the cluster still runs version ${version} of the machine, which has no ${nouns[kind]} named ${name}: upgrade all members first`,
+      { code: 'undeclared' },
+    )
+  }
+}
+
+function runQuery(name: string, { run }: Handler, state: unknown, input: unknown): unknown {
+  try {
+    const result = run(state, input)
+    if (!isThenable(result)) return result
+    // The error below reports the mistake. An unhandled rejection would also end the process.
+    if (result instanceof Promise) result.catch(() => undefined)
+    throw new TypeError(
+      `the query ${name} returned a promise: read synchronously, with \`all()\` or \`get()\` in an ORM`,
+    )
+  } catch (error) {
+    throw new Rejected(error instanceof Error ? error.message : String(error), { code: 'thrown' }, error)
+  }
+}
+
+async function unlessAborted<Result>(work: Promise<Result>, options: CallOptions | undefined): Promise<Result> {
+  // After an abort, nobody waits for the outcome.
+  work.catch(() => undefined)
+  const result = await abortable(work, options?.signal)
+  if (result instanceof Error) throw result
+  return result
+}

@@ -1,0 +1,132 @@
+import * as v from 'valibot'
+import { expect, test } from 'vitest'
+import { z } from 'zod'
+import { collections, reply, table, versioned } from '../../src/api/index.ts'
+import { sqlite } from '../../src/api/sqlite.ts'
+import { simulateReplicas } from '../../src/api/testing.ts'
+
+const calm = { seeds: 1, disturbances: false }
+const schema = { names: table<string, number>() }
+const migrations = ['CREATE TABLE names (name TEXT)']
+const initial = (): string[] => []
+const rejected = (code: string): object => ({ name: 'Rejected', detail: { code } })
+
+test('SQLite runs commands and queries by name', async () => {
+  const machine = sqlite({
+    migrations,
+    commands: { add: (db, name: string) => db.prepare('INSERT INTO names VALUES (?)').run(name).changes },
+    queries: { all: (db) => db.prepare('SELECT name FROM names').all(), broken: (db) => db.prepare('SELECT x').get() },
+  })
+  await simulateReplicas({ machine, ...calm }, async (replicas) => {
+    const { commands, queries } = replicas.replica()
+    expect(await commands.add('ada')).toBe(1)
+    expect(await queries.all()).toEqual([{ name: 'ada' }])
+    await expect(queries.broken()).rejects.toMatchObject({ ...rejected('thrown'), message: 'no such column: x' })
+  })
+})
+
+test('inputs are validated once, before the proposal, and commands keep their order', async () => {
+  let validations = 0
+  const machine = versioned({
+    initial,
+    inputs: {
+      zod: z.object({ tags: z.array(z.string()), id: z.number().default(() => ++validations) }),
+      valibot: v.objectAsync({ tags: v.array(v.pipe(v.string(), v.trim())) }),
+      first: v.pipe(
+        v.string(),
+        v.transform((text) => BigInt(text)),
+      ),
+    },
+    commands: {
+      zod: (names, { id }) => [...names, `zod ${id}`],
+      valibot: (names, { tags }) => reply(names, tags),
+      unchecked: (names) => [...names, 'unchecked'],
+    },
+    queries: { first: (names, count) => names.slice(0, Number(count)) },
+  })
+  await simulateReplicas({ machine, ...calm }, async (replicas) => {
+    const member = replicas.replica()
+    await Promise.all([member.commands.zod({ tags: [] }), member.commands.unchecked()])
+    expect(await member.queries.first('2')).toEqual(['zod 1', 'unchecked'])
+    expect(validations).toBe(1)
+    expect(await member.commands.valibot({ tags: [' a '] })).toEqual(['a'])
+    for (const name of ['zod', 'valibot'])
+      await expect(member.calls.command(name, { tags: ['', 1] }, {}, 'client')).rejects.toMatchObject({
+        message: expect.stringContaining(`invalid input for ${name}: tags.1: `),
+        detail: { code: 'invalid', issues: [{ path: ['tags', 1] }] },
+      })
+    await expect(member.queries.first('the schema throws')).rejects.toMatchObject(rejected('invalid'))
+    expect(member.metrics().commands).toBe(3)
+  })
+})
+
+test('only declared names can be called, and internal ones not by clients', async () => {
+  const machine = collections(schema, {
+    commands: { ['__proto__']: () => 'declared', purge: () => 'purged' },
+    queries: { size: ({ names }) => names.size },
+    internal: ['purge', 'size'],
+  })
+  await simulateReplicas({ machine, ...calm }, async (replicas) => {
+    const member = replicas.replica()
+    for (const name of ['constructor', 'then', 'toString', 'purge', 'size']) {
+      await expect(member.calls.command(name, 1, {}, 'client')).rejects.toMatchObject(rejected('undeclared'))
+      await expect(member.calls.query(name, 1, {}, 'client')).rejects.toMatchObject(rejected('undeclared'))
+    }
+    expect(await member.commands['__proto__']()).toBe('declared')
+    expect(await member.commands.purge()).toBe('purged')
+    expect(await member.queries.size()).toBe(0)
+    expect('constructor' in member.commands).toBe(false)
+  })
+})
+
+test.each([
+  [['constructor'], 'no command named constructor'],
+  ['purge', 'must be [name, input]'],
+])('the simulator reports the undeclared command %j as a bug', async (command, message) => {
+  const machine = collections(schema, { commands: { purge: () => undefined } })
+  const run = simulateReplicas({ machine, ...calm }, async (replicas) => replicas.replica().propose(command as never))
+  await expect(run).rejects.toThrow(message)
+})
+
+test('a machine moves from apply to commands, and its apply never gets a named command', async () => {
+  const previous = { initial, apply: (names: string[], name: string) => [...names, name] }
+  const machine = versioned({ previous, initial, commands: { add: (names, name: string) => [...names, name] } })
+  await simulateReplicas({ machine, upgradeFrom: previous, ...calm }, async (replicas) => {
+    await replicas.replica().propose('old')
+    const [first = ''] = replicas.members
+    replicas.deploy(first)
+    await expect(replicas.replica(first).commands.add('early')).rejects.toThrow('still runs version 0')
+    await replicas.upgrade()
+    expect(await replicas.replica().commands.add('new')).toEqual(['old', 'new'])
+  })
+})
+
+test('the source of a version changes with its commands, but not with their order', () => {
+  const [one, two] = [(): string[] => ['one'], (): string[] => ['two']]
+  const sources = (commands: Record<string, () => string[]>): unknown[] =>
+    [sqlite({ migrations, commands }), collections(schema, { commands }), versioned({ initial, commands })].map(
+      (machine) => machine.sourceOf?.(1),
+    )
+  const original = sources({ a: one, b: two })
+  expect(sources({ b: two, a: one })).toEqual(original)
+  for (const changed of [...sources({ a: one, b: one }), ...sources({ a: one, c: two })])
+    expect(original).not.toContain(changed)
+})
+
+const add = (): number => 1
+
+test.each<[string, object]>([
+  // oxlint-disable-next-line unicorn/no-thenable -- the mistake under test
+  ['commands.then: JavaScript calls', { commands: { then: add } }],
+  ['commands must be a plain object', { commands: { __proto__: add } }],
+  ['commands.add must be a function', { commands: { add: {} } }],
+  ['queries.get must not be async', { commands: {}, queries: { get: async () => 1 } }],
+  ['add is both a command and a query', { commands: { add }, queries: { add } }],
+  ['inputs: there is no command or query named ad', { commands: { add }, inputs: { ad: z.string() } }],
+  ['inputs.add must be a Standard Schema', { commands: { add }, inputs: { add } }],
+  ['internal: there is no command or query named ad', { commands: { add }, internal: ['ad'] }],
+  ['either `commands` or `apply`', { commands: { add }, apply: add }],
+  ['`queries` requires `commands`', { queries: { add }, apply: add }],
+])('an invalid definition is refused: %s', (message, definition) => {
+  expect(() => sqlite({ migrations, ...definition } as never)).toThrow(message)
+})
