@@ -69,6 +69,11 @@ const rejections: Readonly<Record<RejectedDetail['code'], Status>> = {
   malformed: invalidUrls,
   // Only `replicate()` produces these.
   undeclared: { code: 12, message: 'etcdserver: unknown command' },
+  'key-reused': { code: 9, message: 'etcdserver: idempotency key was used for another command' },
+  'too-many-keys': { code: 8, message: 'etcdserver: too many idempotency keys' },
+  expired: { code: 9, message: 'etcdserver: client session has expired' },
+  'position-expired': { code: 11, message: 'etcdserver: position is no longer kept' },
+  'position-unknown': { code: 11, message: 'etcdserver: unknown position' },
   invalid: { code: 3, message: 'etcdserver: invalid input' },
   thrown: { code: 9, message: 'etcdserver: refused by the state machine' },
   aborted: { code: 1, message: 'context canceled' },

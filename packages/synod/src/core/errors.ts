@@ -39,6 +39,12 @@ export type RejectedDetail =
       readonly code: 'invalid'
       readonly issues: readonly { readonly message: string; readonly path: readonly (string | number)[] }[]
     }
+  /** The idempotency key was used for another command, or no more keys can be kept until some expire. */
+  | { readonly code: 'key-reused' | 'too-many-keys' }
+  /** The cluster no longer knows whether an earlier attempt of a client's call was applied. `connect` handles this. */
+  | { readonly code: 'expired' }
+  /** The events after a subscription's position are no longer kept, or the position is not in this cluster's history. */
+  | { readonly code: 'position-expired' | 'position-unknown' }
   /** The caller's `AbortSignal` was aborted before the operation was sent. */
   | { readonly code: 'aborted' }
   /** The engine does not support this membership change. */

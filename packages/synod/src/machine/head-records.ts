@@ -7,6 +7,7 @@
  * | `head` | the head, without results and effects |
  * | `results:SESSION:SEQUENCE` | the session's results that one save has added, beginning with that sequence number |
  * | `effect:ID` | a pending effect |
+ * | `KIND:NUMBER` | a page of the `SystemState` |
  *
  * @module
  */
@@ -15,6 +16,7 @@ import type { MachineState } from './machine-state.ts'
 import type { Outcome } from './sessions.ts'
 import { checkedHead, headText, type Head } from './snapshot.ts'
 import { isNumber } from './stored-json.ts'
+import { isPageName } from './system/system-state.ts'
 import { decodeValue, encodeValue } from './values.ts'
 
 type Records = ReadonlyMap<string, string>
@@ -52,6 +54,7 @@ export class HeadRecords {
     const results = new Map(head.sessions.map(({ number }) => [number, [] as Results[]]))
     this.results.clear()
     for (const [key, text] of records) {
+      if (isPageName(key)) continue
       const [kind, digits] = key.split(':')
       const number = Number(digits)
       if (kind === 'effect' && Number.isSafeInteger(number)) effects.push([number, decodeValue(text)])
@@ -100,6 +103,7 @@ export class HeadRecords {
       this.results.delete(key)
       changes.set(key, undefined)
     }
+    state.system.takeUnsaved(changes)
     return changes
   }
 }

@@ -1,16 +1,20 @@
 import { random, seeded, type Index, type RandomState } from '../core/index.ts'
-import { asLenient, isStrict, withDialectsOf } from './command-marks.ts'
+import { asLenient, isStrict, withDialectsMark, withDialectsOf } from './command-marks.ts'
 import { addReport, type DigestSchedule } from './digests.ts'
 import { extraSumsKeeperOf } from './extra-sums.ts'
 import type { MachineCode } from './machine-code.ts'
 import { parseNote, type InputsNote } from './notes.ts'
-import type { Operation } from './operations.ts'
+import type { CommandOperation, Operation } from './operations.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 import { plainText } from './plain-value.ts'
 import { Sessions, type Outcome, type Thrown } from './sessions.ts'
 import type { Head } from './snapshot.ts'
 import { StorageFailure, type ApplyContext, type Storage, type StorageOptions } from './storage.ts'
 import { storedOutcomes } from './stored-outcomes.ts'
+import { clockMax, systemLimits, type SystemLimits } from './system/limits.ts'
+import type { Attempt } from './system/outcome-text.ts'
+import { Requests } from './system/requests.ts'
+import { SystemState } from './system/system-state.ts'
 import { checkValue, decodeValue, encodeValue } from './values.ts'
 
 /** Receives a machine's events. It is called inside the member, and must not call the member. */
@@ -25,6 +29,10 @@ export interface MachineObserver {
   reachedKind(kind: string): void
   /** Called when this member applies the entry that finalizes the Synod upgrade. */
   finalized?(): void
+  /** Called when a command has emitted events. */
+  emitted?(): void
+  /** Called when a timer's command is rejected. The timer no longer exists. */
+  timerRejected?(name: string, command: unknown, thrown: Thrown): void
 }
 
 /** What the platform's clock and random functions return during a command. Earlier releases send neither. */
@@ -40,6 +48,9 @@ export interface StateParts {
   /** Keeps commands applied or rejected when `apply` changes. */
   readonly guard?: OutcomeGuard
   readonly observer?: MachineObserver
+  /** See `TimedTable`. */
+  readonly indexSeed?: number
+  readonly limits?: SystemLimits
   /** Runs `apply` or a migration. */
   readonly withInputs?: (inputs: CommandInputs, change: () => unknown) => unknown
 }
@@ -57,8 +68,12 @@ export interface Entry {
 /** The operation has changed nothing, and must be performed again once the guard stops waiting. */
 export class Postponed extends Error {}
 
-/** The latest time that a `Date` can represent. */
-const clockMax = 8.64e15
+/** What a command has requested through its context. */
+interface Outputs {
+  readonly effects: unknown[]
+  /** Most commands have none. */
+  requests: Requests | undefined
+}
 
 /** The replicated state, which is the user's storage with sessions, effects and a version, and its operations. */
 export class MachineState {
@@ -77,12 +92,21 @@ export class MachineState {
   schedule: DigestSchedule = { next: 1, reports: [] }
   /** The entry with the newest migration that this process has run. It is not replicated. */
   lastMigrationIndex: Index | undefined
+  system: SystemState
   readonly storage: Storage<unknown, unknown, unknown, unknown>
   private readonly parts: StateParts
 
   constructor(parts: StateParts) {
     this.parts = parts
     this.storage = parts.code.machine.open({ ...parts.options, isFinalized: () => this.isFinalized })
+    const { options, limits = systemLimits, indexSeed: seed = 0 } = parts
+    const isSaved = this.storage.files !== undefined
+    this.system = new SystemState({ isSaved, isByzantine: options.isByzantine, limits, seed })
+  }
+
+  /** The position of the newest event. */
+  get position(): string {
+    return this.system.events.position
   }
 
   /** Whether this code can run the cluster's version. */
@@ -107,10 +131,13 @@ export class MachineState {
         this.sessions.open(operation.member, operation.opening)
         return undefined
       case 'command': {
-        const { session, sequence, lowest, text, time } = operation
+        const { session, sequence, lowest, text } = operation
         if (session === 0) this.readNote(entry, text)
-        return this.sessions.once(session, sequence, lowest, () => this.command(entry, text, time))
+        return this.sessions.once(session, sequence, lowest, () => this.call(entry, operation))
       }
+      case 'fire':
+        this.fire(entry, operation.time, operation.isAmongDialects)
+        return undefined
       case 'performed':
         this.effects.delete(operation.effect)
         return undefined
@@ -148,11 +175,44 @@ export class MachineState {
     return { command: this.commands, time: version > 0 && seed !== undefined ? now : note?.time, seed }
   }
 
-  private command(entry: Entry, text: string, time: number | undefined): Outcome {
+  /** Applies a command, unless its client or its key already has an outcome. */
+  private call(entry: Entry, { text, time, key, client }: CommandOperation): Outcome {
+    if (key === undefined && client === undefined) return this.command(entry, text, time)
+    const { keys, clients } = this.system
+    const conclude = (outcome: Outcome): Outcome => this.conclude(entry, outcome)
+    const plain: Attempt = { apply: () => this.command(entry, text, time), conclude }
+    const keyed = key === undefined ? plain : { apply: () => keys.once(key, text, this.clock, plain), conclude }
+    return client === undefined ? keyed.apply() : clients.once(client, this.commands, keyed)
+  }
+
+  /** A known outcome counts as a command too, so that a majority confirms a repeated rejection like the first one. */
+  private conclude({ index }: Entry, outcome: Outcome): Outcome {
+    const { guard } = this.parts
+    const attempt = (): Thrown | undefined => (outcome.type === 'thrown' ? outcome : undefined)
+    const thrown = guard?.outcomeOf(this.commands + 1, attempt, { index, version: this.version })
+    if (guard?.isWaiting === true) throw new Postponed()
+    this.commands++
+    return thrown ?? outcome
+  }
+
+  private fire(entry: Entry, time: number, isAmongDialects: boolean): void {
+    const { timers } = this.system
+    const timer = timers.first()
+    if (timer === undefined || timer.time > Math.max(this.clock, time)) return
+    // The command may set a timer with the same name again.
+    const requests = new Requests(this.system, this.isFinalized)
+    requests.cancel(timer.name)
+    const outcome = this.command(entry, isAmongDialects ? withDialectsMark(timer.value) : timer.value, time, requests)
+    if (outcome.type !== 'thrown' || this.parts.guard?.hasStopped === true) return
+    timers.deleteFirst()
+    this.parts.observer?.timerRejected?.(timer.name, decodeValue(timer.value), outcome)
+  }
+
+  private command(entry: Entry, text: string, time: number | undefined, requests?: Requests): Outcome {
     if (!this.isSupported) throw this.parts.code.unsupported(this.version)
     const command = decodeValue(text)
     const strict = this.version > 0 || (isStrict(text) && !entry.isLenient)
-    return this.transaction(entry, this.version, time, strict, (context) =>
+    return this.transaction(entry, this.version, { time, strict, requests }, (context) =>
       this.storage.apply(command, strict ? withDialectsOf(text, context) : asLenient(context)),
     )
   }
@@ -165,7 +225,7 @@ export class MachineState {
     if (this.commands === 0) return this.beginAt(version, time)
     const isKnown = code.kinds.get(version) === kind
     if (!isKnown && !hasFailed) throw code.unsupported(version)
-    const outcome = this.transaction(entry, version, time, true, (context) => {
+    const outcome = this.transaction(entry, version, { time, strict: true }, (context) => {
       if (!isKnown) throw new Error(`the migration to version ${version} has failed`)
       try {
         return this.storage.migrate(version, context)
@@ -195,20 +255,19 @@ export class MachineState {
   private transaction(
     entry: Entry,
     version: number,
-    time: number | undefined,
-    strict: boolean,
+    { time, strict, requests }: { time: number | undefined; strict: boolean; requests?: Requests | undefined },
     change: (context: ApplyContext<unknown>) => unknown,
   ): Outcome {
     const { guard, observer, withInputs } = this.parts
     this.commands++
     const now = Math.max(this.clock, Math.min(time ?? 0, clockMax))
-    const effects: unknown[] = []
+    const outputs: Outputs = { effects: [], requests }
     let answer: unknown
     let isAttempted = false
     const attempt = (): Thrown | undefined => {
       isAttempted = true
       try {
-        const run = (): unknown => change(this.contextFor(now, strict, effects))
+        const run = (): unknown => change(this.contextFor(now, strict, outputs))
         answer = withInputs === undefined ? run() : withInputs(this.inputsAt(entry, version, now), run)
         return undefined
       } catch (error) {
@@ -229,12 +288,17 @@ export class MachineState {
     }
     const isChanged = this.storage.commit()
     this.clock = now
-    for (const effect of effects) this.effects.set(++this.lastEffect, effect)
+    for (const effect of outputs.effects) this.effects.set(++this.lastEffect, effect)
+    if (outputs.requests?.commit(now) === true) observer?.emitted?.()
     if (isChanged) observer?.changed()
     return strict ? { type: 'answer', answer, strict } : { type: 'answer', answer }
   }
 
-  private contextFor(now: number, strict: boolean, effects: unknown[]): ApplyContext<unknown> {
+  private requestsIn(outputs: Outputs): Requests {
+    return (outputs.requests ??= new Requests(this.system, this.isFinalized))
+  }
+
+  private contextFor(now: number, strict: boolean, outputs: Outputs): ApplyContext<unknown> {
     return {
       now,
       random: randomOf(this.commands, now),
@@ -245,8 +309,11 @@ export class MachineState {
         // The receiver could not tell whether the sender is faulty, nor the other members whether it was sent.
         if (this.parts.options.isByzantine) throw new TypeError(storedOutcomes.noEffects)
         // A copy, because it may be part of a state that changes in place.
-        effects.push(decodeValue(encodeValue(effect, 'effect')))
+        outputs.effects.push(decodeValue(encodeValue(effect, 'effect')))
       },
+      schedule: (name, at, command) => this.requestsIn(outputs).schedule(name, at, command),
+      cancel: (name) => this.requestsIn(outputs).cancel(name),
+      emit: (event) => this.requestsIn(outputs).emit(event),
     }
   }
 
@@ -265,7 +332,8 @@ export class MachineState {
     }
   }
 
-  replace(head: Head): void {
+  replace(head: Head, system: SystemState): void {
+    this.system = system
     this.setVersion(head.version ?? 0)
     this.clock = head.clock ?? 0
     this.isFinalized = head.finalized === true

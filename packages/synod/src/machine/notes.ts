@@ -71,7 +71,8 @@ export function notesIn(operations: Uint8Array): Note[] {
 function readNote(bytes: Uint8Array): Note | undefined {
   try {
     const operation = readOperation(bytes)
-    return operation.type === 'command' && operation.session === 0 ? parseNote(operation.text) : undefined
+    if (operation.type !== 'command' || (operation.key ?? operation.client) !== undefined) return undefined
+    return operation.session === 0 ? parseNote(operation.text) : undefined
   } catch (error) {
     if (error instanceof Malformed) return undefined
     throw error

@@ -7,12 +7,19 @@ import type { DigestSource } from './storage.ts'
 /** A digest of the state after this number of commands. */
 export type CountedDigest = OwnDigest & { readonly commands: number }
 
+interface Work {
+  readonly of: Omit<CountedDigest, 'sum' | 'length'>
+  readonly source: DigestSource
+  readonly systemSum: number
+  hasBegun: boolean
+}
+
 /** Decides after which entries this member computes a digest, and computes it in steps while commands continue. */
 export class OwnDigests {
   private readonly state: MachineState
   /** The newest decided entry that asks for a digest. A replay skips the earlier ones. */
   private requested: Index = 0
-  private work: { of: Omit<CountedDigest, 'sum' | 'length'>; source: DigestSource; hasBegun: boolean } | undefined
+  private work: Work | undefined
 
   constructor(state: MachineState) {
     this.state = state
@@ -35,10 +42,11 @@ export class OwnDigests {
   }
 
   begin(index: Index): void {
-    const { storage, commands } = this.state
+    const { storage, commands, system } = this.state
     this.cancel()
     const extra = extraSumsKeeperOf(storage)?.extraSums()
-    this.work = { of: { index, commands, ...(extra && { extra }) }, source: storage.digest(), hasBegun: false }
+    const of = { index, commands, ...(extra && { extra }) }
+    this.work = { of, systemSum: system.sum, source: storage.digest(), hasBegun: false }
   }
 
   /** Returns the digest once it is complete. */
@@ -48,11 +56,22 @@ export class OwnDigests {
     work.hasBegun = true
     const sums = work.source.step()
     if (sums !== undefined) this.cancel()
-    return sums && { ...sums, ...work.of }
+    return sums && including(work.systemSum, { ...sums, ...work.of })
   }
 
   cancel(): void {
     this.work?.source.close?.()
     this.work = undefined
+  }
+}
+
+/** Two states count as equal if either of their checksums is, so both must cover the system state. */
+function including(systemSum: number, digest: CountedDigest): CountedDigest {
+  if (systemSum === 0) return digest
+  const { sum, content } = digest
+  return {
+    ...digest,
+    sum: (sum ^ systemSum) >>> 0,
+    ...(typeof content === 'number' && { content: (content ^ systemSum) >>> 0 }),
   }
 }

@@ -16,6 +16,7 @@ import { OwnDigests } from './own-digests.ts'
 import type { Outcome } from './sessions.ts'
 import { deferringErrors, MachineSink, MachineSnapshot, type Head } from './snapshot.ts'
 import { StorageFailure, type StorageFiles, type StorageProgress } from './storage.ts'
+import { SystemState } from './system/system-state.ts'
 
 /** Represents an operation or a read on the member that accepted it. Exactly one of the methods is called, once. */
 export interface MachineContext {
@@ -91,7 +92,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     if (progress !== undefined) {
       const head = this.readSaved(progress)
       parts.code.checkUsable(head)
-      state.replace(head)
+      state.replace(head, state.system)
     }
     return {
       get index() {
@@ -111,6 +112,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private readSaved({ index, records }: StorageProgress): Head {
     try {
       this.saved.index = index
+      this.state.system.loadRecords(records)
       return this.saved.records.read(records)
     } catch (error) {
       throw error instanceof Malformed ? new StorageFailure(error.message, { code: 'corrupt', cause: error }) : error
@@ -248,22 +250,31 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     this.parts.guard?.snapshotAt(state.commands)
     this.hasSaved = true
     const head = { ...state.headWith(state.sessions.write(), [...state.effects]), ...replaced }
-    return new MachineSnapshot(head, state.isSupported ? state.storage.snapshot() : undefined)
+    return new MachineSnapshot(head, state.isSupported ? state.storage.snapshot() : undefined, state.system.snapshot())
   }
 
   install(index: Index = 0): SnapshotSink {
-    const sink = new MachineSink((head) => this.sinkFor(head, index))
+    const system = new SystemState(this.state.system.options)
+    const records = new Map<string, string>()
+    const sink = new MachineSink(
+      (head) => this.sinkFor(head, system, index, records),
+      (name, text) => {
+        system.load(name, text)
+        if (this.stored !== undefined) records.set(name, text)
+      },
+    )
     return deferringErrors(sink, (step) => this.guarded(step))
   }
 
   /** An unsupported snapshot is not `Malformed`: the member would discard it as damaged. */
-  private sinkFor(head: Head, index: Index): SnapshotSink {
+  private sinkFor(head: Head, system: SystemState, index: Index, records: Map<string, string>): SnapshotSink {
     const { code, guard, observer } = this.parts
     const { version = 0 } = head
     code.checkUsable(head)
     const progress = { index, records: this.stored === undefined ? new Map() : recordsOf(head) }
+    for (const [key, text] of progress.records) records.set(key, text)
     // A snapshot has no state if it precedes the first command and the first version.
-    const sink = code.versions.includes(version) ? this.state.storage.install(version, progress) : undefined
+    const sink = code.versions.includes(version) ? this.state.storage.install(version, { index, records }) : undefined
     return {
       write: (bytes) => sink?.write(bytes),
       prepare: () => sink?.prepare?.() === true,
@@ -271,7 +282,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
         this.backups.interrupt('this member had fallen behind, and received a snapshot during the backup: try again')
         sink?.finish()
         if (sink !== undefined && this.stored !== undefined) this.readSaved(progress)
-        this.state.replace(head)
+        this.state.replace(head, system)
         this.digests.cancel()
         guard?.snapshotAt(head.commands)
         observer?.changed()

@@ -9,6 +9,8 @@ export type Outcome =
   | Thrown
   /** The command was applied. Its answer was too long to be kept in a snapshot. */
   | { readonly type: 'forgotten' }
+  /** The command did not reach `apply`. */
+  | { readonly type: 'refused'; readonly code: 'key-reused' | 'too-many-keys' | 'expired' }
 
 /** `apply` has thrown this. */
 export interface Thrown {
@@ -43,7 +45,7 @@ export type WrittenSessions = readonly WrittenSession[]
 export const sessionsMax = 1000
 
 /** Longer responses are left out of snapshots, since each of a thousand callers may be waiting for the whole state. */
-const writtenAnswerMax = 16 * 1024
+export const writtenAnswerMax: number = 16 * 1024
 
 /**
  * Remembers which commands were applied, so that a retried command gets the same response instead of being applied

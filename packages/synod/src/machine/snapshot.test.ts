@@ -8,7 +8,10 @@ const head =
 
 function restore(text: string): unknown {
   let restored: unknown
-  const sink = new MachineSink((value) => new PieceSink(() => (restored = value)))
+  const sink = new MachineSink(
+    (value) => new PieceSink(() => (restored = value)),
+    () => undefined,
+  )
   sink.write(Uint8Array.of(text.length, 0, 0, 0, ...encodeUtf8(text), 0, 0, 0, 0))
   sink.finish()
   return restored

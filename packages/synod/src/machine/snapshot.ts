@@ -1,7 +1,7 @@
 import { Malformed, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import type { DigestSchedule } from './digests.ts'
 import { barrierHead } from './finalization.ts'
-import { chunkBytesMax, framed, FrameReader } from './pieces.ts'
+import { chunkBytesMax, framed, FrameReader, PieceSource } from './pieces.ts'
 import type { WrittenSessions } from './sessions.ts'
 import { hasFields, isNumber } from './stored-json.ts'
 import { decodeValue, encodeValue, isEncodable } from './values.ts'
@@ -21,6 +21,8 @@ export interface Head {
   readonly kind?: string | undefined
   /** Present once the Synod upgrade is finalized. */
   readonly finalized?: true
+  /** Present in a snapshot in which the pages of the `SystemState` follow the head. */
+  readonly hasPages?: true
 }
 
 /** Returns the oldest format that can hold the head, so that earlier releases can read it for as long as possible. */
@@ -29,15 +31,17 @@ function formatOf({ version, finalized }: Head): number {
   return version === undefined ? 1 : 2
 }
 
-/** A snapshot is the head, as JSON behind its length in bytes (u32), followed by the storage's own bytes. */
+/** A snapshot is the head, as JSON behind its length in bytes (u32), followed by any pages and the storage's own bytes. */
 export class MachineSnapshot implements SnapshotSource {
   private barrier: Uint8Array | undefined
   private head: Uint8Array
+  private readonly pages: SnapshotSource | undefined
   private readonly state: SnapshotSource | undefined
 
-  constructor(head: Head, state: SnapshotSource | undefined) {
+  constructor(head: Head, state: SnapshotSource | undefined, pages?: Iterator<string>) {
     this.barrier = head.finalized && framed(barrierHead)
-    this.head = framed(headText(head))
+    this.head = framed(headText(pages === undefined ? head : { ...head, hasPages: true }))
+    this.pages = pages && new PieceSource(pages)
     this.state = state
   }
 
@@ -45,7 +49,7 @@ export class MachineSnapshot implements SnapshotSource {
     const { barrier, head } = this
     this.barrier = undefined
     if (barrier !== undefined) return barrier
-    if (head.length === 0) return this.state?.next(isBorrowed)
+    if (head.length === 0) return this.pages?.next() ?? this.state?.next(isBorrowed)
     this.head = head.subarray(chunkBytesMax)
     return head.subarray(0, chunkBytesMax)
   }
@@ -55,24 +59,42 @@ export class MachineSnapshot implements SnapshotSource {
   }
 }
 
-/** Reads the head of a `MachineSnapshot`, and streams the rest to the sink that `begin` returns for it. */
+/** Reads the head and the pages of a `MachineSnapshot`, and streams the rest to the sink that `begin` returns. */
 export class MachineSink implements SnapshotSink {
   private readonly begin: (head: Head) => SnapshotSink
+  private readonly page: (name: string, text: string) => void
+  private head: Head | undefined
   private state: SnapshotSink | undefined
   private readonly frames = new FrameReader()
 
-  constructor(begin: (head: Head) => SnapshotSink) {
+  constructor(begin: (head: Head) => SnapshotSink, page: MachineSink['page']) {
+    this.page = page
     this.begin = begin
   }
 
   write(part: Uint8Array): void {
     if (this.state !== undefined) return this.state.write(part)
     this.frames.add(part)
-    let head = this.frames.next()
-    if (head === barrierHead) head = this.frames.next()
-    if (head === undefined) return
-    this.state = this.begin(checkedHead(decodeValue(head)))
-    this.state.write(this.frames.peek())
+    for (let text = this.frames.next(); text !== undefined; text = this.frames.next()) {
+      const head = this.read(text)
+      if (head === undefined) continue
+      this.state = this.begin(head)
+      return this.state.write(this.frames.peek())
+    }
+  }
+
+  /** Returns the head if the storage's bytes follow this text. */
+  private read(text: string): Head | undefined {
+    if (this.head === undefined) {
+      if (text === barrierHead) return undefined
+      const { hasPages, ...head } = checkedHead(decodeValue(text))
+      this.head = head
+      return hasPages === true ? undefined : head
+    }
+    if (text === '') return this.head
+    const end = text.indexOf('\n')
+    this.page(text.slice(0, end), text.slice(end + 1))
+    return undefined
   }
 
   prepare(): boolean {

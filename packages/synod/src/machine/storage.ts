@@ -1,7 +1,7 @@
 import type { Checksum, SnapshotSink, SnapshotSource } from '../core/index.ts'
 
 /** The inputs and outputs of `apply` besides its command and result. They are the same on every member. */
-export interface ApplyContext<Effect = never> {
+export interface ApplyContext<Effect = never, Event = unknown> {
   /**
    * When the command was proposed, in milliseconds since 1970. It never goes backward. A proposer whose clock
    * differs from the majority's uses their time, but a Byzantine one can advance it for all later commands.
@@ -11,6 +11,15 @@ export interface ApplyContext<Effect = never> {
   readonly random: () => number
   /** Requests an effect, which the leader passes to the `perform` option unless the command is rejected. */
   readonly effect: (effect: Effect) => void
+  /**
+   * Sets a timer that applies `command` once, when `now` has reached `at`. It replaces a pending timer with the same
+   * name. For a machine with `commands`, the command is `[name, input]`. Not allowed with `pbft`.
+   */
+  readonly schedule: (name: string, at: number | Date, command: unknown) => void
+  /** Removes the pending timer with this name, if there is one. */
+  readonly cancel: (name: string) => void
+  /** Adds an event, which `subscribe` delivers unless the command is rejected. */
+  readonly emit: (event: Event) => void
 }
 
 /**

@@ -1,5 +1,5 @@
 import { Malformed, type Index, type Membership, type NodeId } from '../core/index.ts'
-import { decodeValue, isRichText, readOperation } from '../machine/index.ts'
+import { decodeValue, isClientCall, isName, isRichText, readOperation } from '../machine/index.ts'
 import type { Admission, MachineState, Operation } from '../machine/index.ts'
 import { isMajorityKind, mayFinalize, maySwitch, membersWithout, supportersOf } from './features.ts'
 
@@ -48,6 +48,7 @@ export class ByzantineFilter {
           return member === proposer && own.length + ++opened <= sessionsPerMemberMax
         }
         case 'command':
+          if (!hasValidIdentity(operation, state)) return false
           if (isLenient && isRichText(operation.text)) return false
           decodeValue(operation.text)
           // Members of an earlier release cannot read a time, and skip the entry.
@@ -62,7 +63,8 @@ export class ByzantineFilter {
         case 'finalize':
           return membership !== undefined && mayFinalize(membership)
         case 'performed':
-          // There are no effects with this engine.
+        case 'fire':
+          // There are no effects or timers with this engine.
           return false
       }
     }
@@ -74,6 +76,12 @@ export class ByzantineFilter {
       throw error
     }
   }
+}
+
+/** Members of an earlier release cannot read a key or a client's call, and skip the entry. */
+function hasValidIdentity({ key, client }: Extract<Operation, { type: 'command' }>, state: MachineState): boolean {
+  if (key === undefined && client === undefined) return true
+  return state.isFinalized && (key === undefined || isName(key.name)) && (client === undefined || isClientCall(client))
 }
 
 /**

@@ -22,9 +22,13 @@ export class Changes {
     this.parts = parts
   }
 
+  /** Whether the member has passed through its history. */
+  get isCurrent(): boolean {
+    return this.phase === 'current' || this.parts.isNewCluster()
+  }
+
   changed(): void {
-    if ((this.phase === 'current' || this.parts.isNewCluster()) && !this.parts.isDoubted())
-      this.feed.add(this.parts.present())
+    if (this.isCurrent && !this.parts.isDoubted()) this.feed.add(this.parts.present())
     else this.feed.skip()
   }
 

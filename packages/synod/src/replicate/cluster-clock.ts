@@ -39,7 +39,7 @@ export class ClusterClock {
   /** The time at the last successful call of `read`. */
   reading = 0
   private readonly parts: ClockParts
-  private checked = { own: 0, correction: 0, until: -Infinity }
+  private checked = { own: 0, correction: 0, until: -Infinity, isAgreed: false }
   private check: Check | undefined
   /** The newest request of each peer that has no response yet. */
   private readonly requests = new Map<NodeId, number>()
@@ -64,6 +64,15 @@ export class ClusterClock {
     }
     this.reading = Math.max(0, wall + this.checked.correction)
     return true
+  }
+
+  /** Returns the time like `read`, but repeats no check on which the voters agreed, so an idle cluster stays silent. */
+  estimate(): number | undefined {
+    const { host } = this.parts
+    const wall = host.wallClock()
+    const { own, correction, isAgreed } = this.checked
+    if (isAgreed && Math.abs(wall - host.now() - own) <= toleranceMs) return wall + correction
+    return this.read() ? this.reading : undefined
   }
 
   private async ask(own: number): Promise<void> {
@@ -130,7 +139,7 @@ export class ClusterClock {
   private adopt(own: number, chosen: number, validForMs: number): void {
     const { host, state, log } = this.parts
     const correction = Math.round(chosen - own)
-    this.checked = { own, correction, until: host.now() + validForMs }
+    this.checked = { own, correction, until: host.now() + validForMs, isAgreed: validForMs === agreedForMs }
     if (correction !== 0)
       log.warn('this member’s clock differs from its peers’ clocks: its commands use their time', {
         aheadMs: -correction,

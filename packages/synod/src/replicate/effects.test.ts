@@ -17,6 +17,8 @@ test('a leader whose disk is full pauses before it records an effect again, and 
     state: { effects: new Map([[1, 'mail']]) },
     perform,
     concurrency: 16,
+    timeout: Infinity,
+    report() {},
     log,
   })
   const advance = async () => {
@@ -44,7 +46,7 @@ async function performedBy(perform: () => unknown): Promise<number[]> {
     ids.push(id)
     return perform()
   }
-  const effects = new Effects({ member, state, perform: noted, concurrency: 16, log })
+  const effects = new Effects({ member, state, perform: noted, concurrency: 16, timeout: Infinity, report() {}, log })
   // The first call only confirms the leadership.
   for (let i = 0; i < 2; i++) {
     effects.advance()
@@ -71,7 +73,7 @@ test('`perform` cannot change the effect that snapshots store', async () => {
   } as unknown as LocalMember
   const state = { effects: new Map([[1, { to: ['a'] }]]) }
   const perform = vi.fn<(mail: { to: string[] }) => number>((mail) => mail.to.push('b'))
-  const effects = new Effects({ member, state, perform, concurrency: 16, log })
+  const effects = new Effects({ member, state, perform, concurrency: 16, timeout: Infinity, report() {}, log })
   for (let i = 0; i < 2; i++) {
     effects.advance()
     await new Promise(setImmediate)

@@ -1,11 +1,12 @@
-import type { Logger } from '../core/index.ts'
+import { present, type Logger } from '../core/index.ts'
+import type { ClusterEvent } from './events.ts'
 import type { LocalMember } from './local-member.ts'
 
 /** The second argument of `perform`. */
 export interface EffectDetails {
   /** Identifies the effect. It is the same for every attempt, so use it as an idempotency key. */
   readonly id: number
-  /** Aborted when this member loses leadership or stops. From then on, another member may perform the effect. */
+  /** Aborted after `effectTimeout`, or when this member loses leadership or stops. Another attempt may then begin. */
   readonly signal: AbortSignal
 }
 
@@ -18,12 +19,27 @@ export interface EffectsParts<Effect> {
   readonly perform: Perform<Effect>
   /** Maximum number of concurrent calls of `perform`. */
   readonly concurrency: number
+  /** How long a call of `perform` may take, in milliseconds. */
+  readonly timeout: number
+  readonly report: (event: ClusterEvent) => void
   readonly log: Logger
+}
+
+/** A call of `perform` that is in progress. */
+interface Call {
+  readonly began: number
+  readonly abort: AbortController
+  readonly fail: (error: unknown) => void
 }
 
 /** Maximum number of effects that are started but not recorded. A new leader may repeat all of them. */
 const unrecordedMax = 5000
-const retryMs = 1000
+/** The pause after each failure. The last one repeats. */
+const retryMs = [1000, 2000, 4000, 8000, 16_000, 32_000, 60_000]
+/** An effect is reported from this failure on. */
+const reportedFailure = 3
+/** Calls that keep all other effects waiting for this long are reported. */
+const blockedMs = 10_000
 /** A `perform` that never waits must not block the event loop for longer than this. */
 const sliceMs = 10
 
@@ -36,16 +52,21 @@ export class Effects<Effect> {
   private readonly begun = new Set<number>()
   /** Performed here, and not recorded in the log yet. */
   private readonly performed = new Set<number>()
-  /** When each failed effect is retried, earliest first. */
-  private readonly pausedUntil = new Map<number, number>()
+  /** How often each effect has failed under the current leadership. */
+  private readonly attempts = new Map<number, number>()
+  /** For each length of a pause, when its effects are retried, earliest first. */
+  private readonly paused = retryMs.map((pause) => ({ pause, until: new Map<number, number>() }))
   /** The rest of the current pass over the machine's effects. It includes those that are added meanwhile. */
   private pass: Iterator<number> | undefined
-  private performing = 0
+  /** By the effect's ID, oldest first. */
+  private readonly calls = new Map<number, Call>()
+  /** When the calls count as blocking, unless another one begins first. */
+  private blockedAt = Infinity
   /** Each failure since the last `advance` counts as a call in progress, which slows retries during an outage. */
   private failures = 0
   private sliceEnd = 0
-  /** The current leadership. `end` is aborted when it is lost. `ready` is set once earlier leaders' work is known. */
-  private leadership: { readonly term: number; readonly end: AbortController; ready: boolean } | undefined
+  /** The current leadership. `ready` is set once earlier leaders' work is known. */
+  private leadership: { readonly term: number; ready: boolean } | undefined
 
   constructor(parts: EffectsParts<Effect>) {
     this.parts = parts
@@ -55,10 +76,11 @@ export class Effects<Effect> {
   advance(): void {
     const { member, state } = this.parts
     if (!this.leads) this.end()
+    this.expireCalls()
     const { leading, term } = member.status
     if (!leading || state.effects.size === 0) return
     if (this.leadership === undefined) {
-      const leadership = { term, end: new AbortController(), ready: false }
+      const leadership = { term, ready: false }
       this.leadership = leadership
       void this.prepare(leadership)
     }
@@ -66,6 +88,33 @@ export class Effects<Effect> {
     this.pass ??= state.effects.keys()
     this.sliceEnd = member.now() + sliceMs
     this.beginMore()
+    this.reportIfBlocked()
+  }
+
+  private expireCalls(): void {
+    const { member, timeout } = this.parts
+    for (const call of this.calls.values()) {
+      if (member.now() - call.began < timeout) return
+      const error = new DOMException(
+        `\`perform\` took longer than the \`effectTimeout\` of ${timeout} ms`,
+        'TimeoutError',
+      )
+      call.fail(error)
+      call.abort.abort(error)
+    }
+  }
+
+  private reportIfBlocked(): void {
+    const { member, state, concurrency, log, report } = this.parts
+    const waiting = state.effects.size - this.begun.size
+    if (this.calls.size < concurrency || waiting <= 0 || member.now() < this.blockedAt) return
+    this.blockedAt = Infinity
+    const ids = [...this.calls.keys()]
+    log.warn('slow effects are blocking the others: lower `effectTimeout`, or raise `concurrentEffects`', {
+      ids,
+      waiting,
+    })
+    report({ type: 'effects-blocked', ids, waiting })
   }
 
   private get leads(): boolean {
@@ -82,60 +131,94 @@ export class Effects<Effect> {
 
   private beginMore(): void {
     const { member, state, concurrency } = this.parts
-    while (this.performing + this.failures < concurrency && this.begun.size < unrecordedMax) {
+    while (this.calls.size + this.failures < concurrency && this.begun.size < unrecordedMax) {
       const { leadership } = this
       const now = member.now()
       if (leadership?.ready !== true || now >= this.sliceEnd || !this.leads) return
       const id = this.next(now)
       if (id === undefined) return
-      if (state.effects.has(id)) void this.begin(id, state.effects.get(id) as Effect, leadership.end.signal)
-      else this.performed.delete(id)
+      if (state.effects.has(id)) void this.begin(id, state.effects.get(id) as Effect)
+      else this.forget(id)
     }
   }
 
   private next(now: number): number | undefined {
-    const [retry] = this.pausedUntil
-    if (retry !== undefined && retry[1] <= now) {
-      this.pausedUntil.delete(retry[0])
+    for (const { until } of this.paused) {
+      if (until.size === 0) continue
+      const [retry] = until
+      if (retry === undefined || retry[1] > now) continue
+      until.delete(retry[0])
       return retry[0]
     }
     for (let next = this.pass?.next(); next?.done === false; next = this.pass?.next())
-      if (!this.begun.has(next.value) && !this.pausedUntil.has(next.value)) return next.value
+      if (!this.begun.has(next.value) && !this.attempts.has(next.value)) return next.value
     this.pass = undefined
     return undefined
   }
 
-  private async begin(id: number, effect: Effect, signal: AbortSignal): Promise<void> {
-    const { member, log } = this.parts
+  private async begin(id: number, effect: Effect): Promise<void> {
+    const { leadership } = this
     this.begun.add(id)
     try {
-      if (!this.performed.has(id)) await this.performOne(effect, { id, signal })
+      if (!this.performed.has(id)) await this.performOne(id, effect)
       await this.record(id)
-      this.performed.delete(id)
+      this.forget(id)
       // The record took at least one tick.
-      this.sliceEnd = member.now() + sliceMs
+      this.sliceEnd = this.parts.member.now() + sliceMs
     } catch (error) {
-      log.warn('an effect failed and will be retried', { id, error })
-      this.pausedUntil.set(id, member.now() + retryMs)
+      this.parts.log.warn('an effect failed and will be retried', { id, error })
+      if (this.leadership === leadership) this.pause(id, effect, error)
     }
     this.begun.delete(id)
     this.beginMore()
   }
 
+  private pause(id: number, effect: Effect, error: unknown): void {
+    const { member, report } = this.parts
+    const attempts = (this.attempts.get(id) ?? 0) + 1
+    this.attempts.set(id, attempts)
+    const { pause, until } = present(this.paused[attempts - 1] ?? this.paused.at(-1), 'there are pauses')
+    until.set(id, member.now() + pause)
+    if (attempts >= reportedFailure)
+      report({ type: 'effect-failing', id, effect: structuredClone(effect), attempts, error })
+  }
+
+  private forget(id: number): void {
+    this.performed.delete(id)
+    this.attempts.delete(id)
+  }
+
   /** The next effect starts as soon as this one is performed, and does not wait for its record. */
-  private async performOne(effect: Effect, details: EffectDetails): Promise<void> {
-    this.performing++
+  private async performOne(id: number, effect: Effect): Promise<void> {
+    const began = this.parts.member.now()
+    const abort = new AbortController()
+    this.blockedAt = began + blockedMs
     try {
-      // A copy, because the original is replicated state, which snapshots and later attempts use.
-      await this.parts.perform(structuredClone(effect), details)
+      await new Promise<void>((resolve, fail) => {
+        this.calls.set(id, { began, abort, fail })
+        this.call(id, effect, abort).then(resolve, fail)
+      })
     } catch (error) {
       this.failures++
       throw error
     } finally {
-      this.performing--
+      this.calls.delete(id)
     }
-    this.performed.add(details.id)
     this.beginMore()
+  }
+
+  /** A call that succeeds after its timeout still counts, or a slow effect would be repeated forever. */
+  private async call(id: number, effect: Effect, abort: AbortController): Promise<void> {
+    const details = {
+      id,
+      // Creating a signal costs more than the rest of an effect.
+      get signal() {
+        return abort.signal
+      },
+    }
+    // A copy, because the original is replicated state, which snapshots and later attempts use.
+    await this.parts.perform(structuredClone(effect), details)
+    if (this.parts.state.effects.has(id)) this.performed.add(id)
   }
 
   /**
@@ -152,7 +235,10 @@ export class Effects<Effect> {
 
   /** Called when this member loses leadership or stops. */
   end(): void {
-    this.leadership?.end.abort()
+    if (this.leadership === undefined) return
+    for (const { abort } of this.calls.values()) abort.abort()
+    for (const { until } of this.paused) until.clear()
+    this.attempts.clear()
     this.leadership = undefined
     this.pass = undefined
   }

@@ -1,4 +1,4 @@
-import type { Index, NodeId } from '../core/index.ts'
+import type { Index, NodeId, Rejected } from '../core/index.ts'
 import { isHealthy } from '../member/index.ts'
 import { Feed } from './feed.ts'
 import type { MachineMember } from './local-member.ts'
@@ -26,6 +26,18 @@ export type ClusterEvent =
       /** The condition of each member that is not healthy, such as `unreachable` or `disk-full`, by its name. */
       readonly unhealthy: Readonly<Record<string, string>>
     }
+  /** A timer's command was rejected, and will not be retried. Each member that applies it reports this. */
+  | { readonly type: 'timer-rejected'; readonly name: string; readonly command: unknown; readonly error: Rejected }
+  /** An effect has failed or timed out at least three times on this leader. It will be retried. */
+  | {
+      readonly type: 'effect-failing'
+      readonly id: number
+      readonly effect: unknown
+      readonly attempts: number
+      readonly error: unknown
+    }
+  /** The effects with these IDs have used all of `concurrentEffects` for ten seconds, while others are waiting. */
+  | { readonly type: 'effects-blocked'; readonly ids: readonly number[]; readonly waiting: number }
   /** The cluster runs this version of the machine. */
   | { readonly type: 'version'; readonly version: number }
   /** This member has a newer version, to which the cluster cannot switch yet. `members` names those that lack it. */

@@ -25,13 +25,17 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
   /** The state machine. It must be deterministic, and the same on every member. */
   readonly machine: Machine<State, Command, Result, Piece> | StorageMachine<State, Command, Result, Effect>
   /**
-   * Performs the effects that `apply` returns through `reply`. It runs on the leader, and is retried after a second if
+   * Performs the effects that `apply` returns through `reply`. It runs on the leader, and is retried with backoff if
    * it throws. If the leader fails before it records an effect as done, the next leader performs it again. Each effect
    * is therefore performed at least once; use `id` to detect duplicates. Not allowed with `pbft`.
    */
   readonly perform?: Perform<EffectOf<Result> | NoInfer<Effect>>
   /** Maximum number of calls of `perform` that run at the same time. Default: 16. */
   readonly concurrentEffects?: number
+  /** How long a call of `perform` may take before it is aborted and retried, in milliseconds. Default: 5 minutes. */
+  readonly effectTimeout?: number
+  /** How long the idempotency keys that this member accepts are remembered, in milliseconds. Default: 24 hours. */
+  readonly keyRetention?: number
   /** The consensus engine. Default: `raft`. It cannot be changed for an existing data directory. */
   readonly engine?: EngineName
   /** The signing keys. Required with `pbft`, and not allowed with other engines. */
@@ -87,7 +91,14 @@ function checkKinds(options: Readonly<Record<string, unknown>>): void {
   const log = (options['log'] === undefined ? silent : options['log']) as Readonly<Record<string, unknown>> | null
   if (Object.keys(silent).some((level) => typeof log?.[level] !== 'function'))
     throw new TypeError('log must be an object with the methods debug, info, warn and error, such as `console`')
-  for (const name of ['timeout', 'electionTimeout', 'snapshotEntries', 'concurrentEffects']) {
+  for (const name of [
+    'timeout',
+    'electionTimeout',
+    'snapshotEntries',
+    'concurrentEffects',
+    'effectTimeout',
+    'keyRetention',
+  ]) {
     const value = options[name]
     if (value !== undefined && !(typeof value === 'number' && value > 0))
       throw new TypeError(`${name} must be a positive number, not ${JSON.stringify(value)}`)

@@ -39,7 +39,8 @@ function proposer(...answers: (Applied | Failure)[]): { readonly proposer: Propo
   const calls = { submit, send, refusal: undefined, explained: <Answer>(answer: Answer) => answer }
   const upgrades = { isReady: true, ready: async () => undefined, timestamp: () => undefined }
   const parts = { member: { ...host, ...calls }, rejections: { isFinal: async () => true }, upgrades, mark }
-  return { proposer: new Proposer({ ...parts, obstacle: () => undefined, timeout: 10 }), asked }
+  const keys = { clock: { reading: 0 }, state: { isFinalized: false }, keyRetention: 1 }
+  return { proposer: new Proposer({ ...parts, obstacle: () => undefined, timeout: 10, ...keys }), asked }
 }
 
 const numbers = (operations: readonly Operation[]): string[] =>
@@ -91,7 +92,7 @@ test('a command that times out behind others in flight is rejected, and never se
 test('a command that is aborted while it waits is rejected, and never sent', async () => {
   const { proposer: one, asked } = proposer(opened(1), answered(7))
   const abort = new AbortController()
-  const [aborted, other] = [one.propose('x', abort.signal), one.propose('y', undefined)]
+  const [aborted, other] = [one.propose('x', abort), one.propose('y', undefined)]
   abort.abort()
   await expect(aborted).rejects.toMatchObject({ name: 'Rejected', detail: { code: 'aborted' } })
   expect(await other).toBe(7)

@@ -1,6 +1,8 @@
 import { Rejected, Unknown, type Failure } from '../core/index.ts'
-import { encodeValue, type MachineContext, type Outcome, type Thrown } from '../machine/index.ts'
+import { encodeValue, isClientCall, isName } from '../machine/index.ts'
+import type { ClientCall, MachineContext, Outcome, Thrown } from '../machine/index.ts'
 import { abortedBefore, abortedMeanwhile } from './abort.ts'
+import type { ClusterClock } from './cluster-clock.ts'
 import { asRejected, deferred, type LocalMember } from './local-member.ts'
 import type { Rejections } from './rejections.ts'
 import type { Upgrades } from './upgrades.ts'
@@ -15,8 +17,17 @@ interface ProposerParts {
   /** See `markCommand`. */
   readonly mark: (text: string) => string
   /** Returns why commands must wait instead of being sent, if so. */
-  readonly obstacle: () => string | undefined
+  readonly obstacle: (hasKeys: boolean) => string | undefined
+  readonly clock: Pick<ClusterClock, 'reading'>
+  readonly state: { readonly isFinalized: boolean }
   readonly timeout: number
+  readonly keyRetention: number
+}
+
+export interface ProposalOptions {
+  readonly signal?: AbortSignal | undefined
+  readonly key?: string | undefined
+  readonly client?: ClientCall | undefined
 }
 
 /** Limits on the commands in flight. They leave capacity within the member's own limits for all other operations. */
@@ -83,6 +94,8 @@ export class Proposer {
   private bytesInFlight = 0
   private session: Session | undefined
   private isOpening = false
+  /** Whether a command has had a key, which needs the time even at version 0. */
+  private hasKeys = false
 
   constructor(parts: ProposerParts) {
     this.parts = parts
@@ -97,10 +110,17 @@ export class Proposer {
   /**
    * Returns the state machine's response. Throws `Rejected`, `Unknown`, or `NotPlain` if the command cannot be encoded.
    */
-  propose(command: unknown, signal: AbortSignal | undefined): Promise<unknown> {
+  propose(command: unknown, { signal, key, client }: ProposalOptions = {}): Promise<unknown> {
     return new Promise((resolve, reject) => {
+      if (key !== undefined && !isName(key))
+        throw new Rejected('`key` must be a string of 1 to 256 characters', { code: 'malformed' })
+      if (client !== undefined && !isClientCall(client))
+        throw new Rejected('the client has sent an invalid ID or sequence number', { code: 'malformed' })
+      this.hasKeys ||= key !== undefined
       const until = this.member.now() + this.parts.timeout
       const proposal = new Proposal(encodeValue(command, 'command'), until, resolve, reject)
+      proposal.key = key
+      proposal.client = client
       if (signal !== undefined) proposal.abortWith(signal)
       this.unsent.push(proposal)
       this.schedule()
@@ -116,7 +136,7 @@ export class Proposer {
     const { session } = this
     // Until the member has read its directory, a session would look like one of an earlier start, and expire at once.
     if (session === undefined) return this.isOpening || this.member.incarnation() === 0 ? undefined : void this.open()
-    const obstacle = this.parts.obstacle()
+    const obstacle = this.parts.obstacle(this.hasKeys)
     if (obstacle !== undefined)
       return this.rejectUnsent(this.member.now(), () => new Rejected(obstacle, { code: 'no-leader' }))
     this.member.enter(() => this.sendUnsent(session))
@@ -158,6 +178,7 @@ export class Proposer {
   /** Needs an open session, by which time this member knows its peers. Returns undefined if it rejects the command. */
   private marked(proposal: Proposal): string | undefined {
     try {
+      if ((proposal.key ?? proposal.client) !== undefined && !this.parts.state.isFinalized) throw notFinalized()
       return this.parts.mark(proposal.text)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
@@ -172,7 +193,13 @@ export class Proposer {
     // Commands of an expired session may still be ahead of this session's.
     const lowest = oldest?.session === session ? oldest.sequence : 1
     const time = this.parts.upgrades.timestamp()
-    return this.member.send({ type: 'command', session: session.number, sequence, lowest, text, time }, numbered)
+    const { key: name, client } = numbered.proposal
+    const key =
+      name === undefined ? undefined : { name, time: this.parts.clock.reading, retention: this.parts.keyRetention }
+    return this.member.send(
+      { type: 'command', session: session.number, sequence, lowest, text, time, key, client },
+      numbered,
+    )
   }
 
   /** Called inside the member. `outcome` is undefined if the session has expired. */
@@ -181,6 +208,8 @@ export class Proposer {
     this.retire(numbered)
     if (outcome?.type === 'answer') return proposal.resolve(outcome.answer)
     if (outcome?.type === 'thrown') return void this.rejectOnceFinal(proposal, outcome)
+    if (outcome?.type === 'refused')
+      return proposal.reject(new Rejected(refusals[outcome.code], { code: outcome.code }))
     if (outcome !== undefined || numbered.unknown !== undefined) return proposal.reject(forgotten(outcome))
     // The command was not applied. Its next attempt has a new session.
     if (this.session === numbered.session) this.session = undefined
@@ -239,13 +268,27 @@ export class Proposer {
   }
 }
 
+const refusals = {
+  'key-reused': 'this idempotency key was already used for a different command or input: give each request its own key',
+  'too-many-keys':
+    'the idempotency keys have reached their limit of 256 MiB, and none has expired yet: lower `keyRetention`, or return smaller results',
+  expired: 'the cluster no longer remembers this client’s earlier calls',
+} as const
+
+function notFinalized(): Rejected {
+  return new Rejected(
+    'idempotency keys and clients need a finalized upgrade: run this Synod release on all members, and finalize it',
+    { code: 'malformed' },
+  )
+}
+
 function overloaded(): Rejected {
   return new Rejected('timed out while earlier commands were in flight: the command was not applied', {
     code: 'overloaded',
   })
 }
 
-function rejection({ name, message }: Thrown): Rejected {
+export function rejection({ name, message }: Thrown): Rejected {
   return new Rejected(message, { code: 'thrown' }, Object.assign(new Error(message), { name }))
 }
 
@@ -253,7 +296,7 @@ function forgotten(outcome: Outcome | undefined): Unknown {
   const message =
     outcome === undefined
       ? 'the session expired before the result arrived: the command may have been applied'
-      : 'the command was applied, but its result was too large to be kept in a snapshot'
+      : 'the command was applied, but its result was too large to be kept for a retry'
   return new Unknown(message, { code: 'forgotten' })
 }
 
@@ -275,6 +318,8 @@ class Proposal {
   readonly text: string
   /** The command is not sent, or sent again, after this time. */
   readonly until: number
+  key: string | undefined
+  client: ClientCall | undefined
   /** Whether the command may be in the log. */
   isSent = false
   /** Whether the caller has its response. */

@@ -1,7 +1,8 @@
 import { engines, memberPartsOf, type AssemblyParts } from '../assembly/index.ts'
 import type { EngineName } from '../assembly/names/index.ts'
 import { isByzantineEngine, Writer, type Command, type Halt, type Index, type Logger } from '../core/index.ts'
-import { notesIn, OutcomeGuard, ReplicatedMachine, type MachineCode, type MachineContext } from '../machine/index.ts'
+import { clockMax, hashOf, notesIn, OutcomeGuard, ReplicatedMachine } from '../machine/index.ts'
+import type { MachineCode, MachineContext, Thrown } from '../machine/index.ts'
 import { isHealthy, Member, type MemberDescription } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { withInputs } from './ambient/command-scope.ts'
@@ -16,8 +17,10 @@ import { featuresOf, libraryHint, markCommand } from './features.ts'
 import { Finalization } from './finalization.ts'
 import { deferred, inputsNote, LocalMember, type MachineMember, type MemberHost } from './local-member.ts'
 import { nameIn } from './names.ts'
-import { Proposer } from './proposer.ts'
+import { Proposer, rejection } from './proposer.ts'
 import { Rejections } from './rejections.ts'
+import { Subscriptions } from './subscriptions.ts'
+import { Timers } from './timers.ts'
 import { Upgrades } from './upgrades.ts'
 
 interface ReplicaParts extends Omit<AssemblyParts<unknown, unknown, MachineContext>, 'engine' | 'machine' | 'hooks'> {
@@ -28,8 +31,10 @@ interface ReplicaParts extends Omit<AssemblyParts<unknown, unknown, MachineConte
   readonly markKind?: (kind: string) => void
   readonly description: Omit<MemberDescription, 'features'>
   readonly host: MemberHost
-  readonly perform: Perform<never> | undefined
+  readonly perform?: Perform<never> | undefined
   readonly concurrentEffects?: number | undefined
+  readonly effectTimeout?: number | undefined
+  readonly keyRetention?: number | undefined
   readonly holdUpgrade?: boolean | undefined
   readonly log: Logger
   /** How long a call waits for its outcome, in milliseconds. */
@@ -52,6 +57,8 @@ export class Replica {
   readonly proposer: Proposer
   readonly changes: Changes
   readonly events: Events
+  readonly subscriptions: Subscriptions
+  private readonly timers: Timers
   private readonly guard: OutcomeGuard
   private readonly filter: ByzantineFilter | undefined
   private readonly rejections: Rejections
@@ -65,7 +72,7 @@ export class Replica {
 
   /** Opens the machine's storage, so it throws if the initial state is invalid. */
   constructor(parts: ReplicaParts) {
-    const { code, host, log, perform, timeout, concurrentEffects: concurrency = 16 } = parts
+    const { code, host, log, perform } = parts
     const { faultModel } = engines[parts.engine]
     const { isByzantine } = faultModel
     this.parts = parts
@@ -93,16 +100,15 @@ export class Replica {
       log,
     })
     this.comparison = new Comparison({ member, machine, guard, quarantine, faultModel, hint, log })
-    this.effects = perform && new Effects({ member, state, perform, concurrency, log })
-    const { rejections, upgrades, comparison, clock } = this
-    const mark = (text: string): string => markCommand(text, member.status.membership, state.version)
-    const obstacle = (): string | undefined =>
-      comparison.problem ??
-      (state.version === 0 || clock.read() ? undefined : 'no quorum of the members has confirmed the time')
-    this.proposer = new Proposer({ member, rejections, upgrades, mark, obstacle, timeout })
+    this.effects = perform && this.createEffects(perform)
+    this.proposer = this.createProposer()
+    const { upgrades, comparison, clock } = this
+    const isDoubted = (): boolean => comparison.problem !== undefined
+    this.timers = new Timers({ member, state, clock, isDoubted })
+    this.subscriptions = new Subscriptions({ member, state, isDoubted, isCurrent: () => this.changes.isCurrent })
     this.changes = new Changes({
       present: () => state.storage.state,
-      isDoubted: () => comparison.problem !== undefined,
+      isDoubted,
       isNewCluster: () => member.incarnation() === 1 && nameIn(member.self) === member.self,
       hasRestoredData: () => this.member.replay.hasRestoredData,
     })
@@ -131,6 +137,33 @@ export class Replica {
       advertise: () => this.local.enter(() => this.advertise(this.advertised)),
       log: this.parts.log,
     })
+  }
+
+  private createEffects(perform: Perform<never>): Effects<never> {
+    const { log, concurrentEffects: concurrency = 16, effectTimeout: timeout = 300_000 } = this.parts
+    const { local: member, machine } = this
+    const report: Events['report'] = (event) => this.events.report(event)
+    return new Effects({ member, state: machine.state, perform, concurrency, timeout, report, log })
+  }
+
+  private createProposer(): Proposer {
+    const { local: member, rejections, upgrades, comparison, clock } = this
+    const { state } = this.machine
+    const { timeout, keyRetention: retention = 86_400_000 } = this.parts
+    const mark = (text: string): string => markCommand(text, member.status.membership, state.version)
+    const obstacle = (hasKeys: boolean): string | undefined => {
+      if (comparison.problem !== undefined) return comparison.problem
+      if ((state.version > 0 || hasKeys) && !clock.read()) return 'no quorum of the members has confirmed the time'
+      return this.subscriptions.isStarting ? 'this member reaches no quorum, or has not caught up' : undefined
+    }
+    const keyRetention = Math.min(Math.ceil(retention), clockMax)
+    return new Proposer({ member, rejections, upgrades, clock, state, mark, obstacle, timeout, keyRetention })
+  }
+
+  private timerRejected(name: string, command: unknown, thrown: Thrown): void {
+    const error = rejection(thrown)
+    this.parts.log.error('a timer’s command was rejected, and will not be retried', { name, error })
+    this.events.report({ type: 'timer-rejected', name, command, error })
   }
 
   private createGuard(isByzantine: boolean): OutcomeGuard {
@@ -162,11 +195,14 @@ export class Replica {
       guard: this.guard,
       filter: this.filter,
       withInputs,
+      indexSeed: hashOf(0, host.seed()),
       halt: (reason) => this.quarantine.halt(reason),
       // A storage may also call back at once, while the member is still inside another call.
       enter: (call) => queueMicrotask(() => host.enter(call)),
       observer: {
         changed: () => this.changes.changed(),
+        emitted: () => this.subscriptions.changed(),
+        timerRejected: (name, command, thrown) => this.timerRejected(name, command, thrown),
         thrown: (error) => log.debug('`apply` threw an error', { error }),
         migrated: (version, failure) => this.upgrades.migrated(version, failure),
         reachedKind: (kind) => this.parts.markKind?.(kind),
@@ -238,6 +274,8 @@ export class Replica {
     this.clock.advance()
     this.finalization.advance()
     this.upgrades.advance()
+    this.timers.advance()
+    this.subscriptions.advance()
     local.checkWaits()
     if (this.comparison.problem === undefined) this.effects?.advance()
     else this.effects?.end()
@@ -259,7 +297,7 @@ export class Replica {
     // A halt also completes a `close` that is in progress, which must not hide the reason.
     const reason = this.haltReason ?? given
     this.halted(reason)
-    for (const feed of [this.changes, this.events]) feed.end(reason && whyStopped(reason))
+    for (const feed of [this.changes, this.events, this.subscriptions]) feed.end(reason && whyStopped(reason))
     this.effects?.end()
     this.end.resolve(reason)
   }

@@ -113,7 +113,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * may still be. The response may share objects with the member's state, so do not modify it.
    */
   propose(command: Command, options?: CallOptions): Promise<AnswerOf<Result>> {
-    return this.replica.proposer.propose(command, options?.signal) as Promise<AnswerOf<Result>>
+    return this.replica.proposer.propose(command, options) as Promise<AnswerOf<Result>>
   }
 
   /**

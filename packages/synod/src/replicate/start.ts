@@ -75,9 +75,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
         directory: data,
         markKind: (kind) => markKind(parts.ports, kind),
         host: { ...platform, enter },
-        perform: options.perform,
-        concurrentEffects: options.concurrentEffects,
-        holdUpgrade: options.holdUpgrade,
+        ...passedOn(options),
         log,
         timeout,
         settings: {
@@ -102,6 +100,17 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   void supervise(running, halted.promise, data)
   await closeOnAbort(replicated, options.signal)
   return replicated
+}
+
+/** The options that a replica takes as they are. */
+type PassedOn = Pick<
+  Replica['parts'],
+  'perform' | 'concurrentEffects' | 'effectTimeout' | 'keyRetention' | 'holdUpgrade'
+>
+
+function passedOn(options: PassedOn): PassedOn {
+  const { perform, concurrentEffects, effectTimeout, keyRetention, holdUpgrade } = options
+  return { perform, concurrentEffects, effectTimeout, keyRetention, holdUpgrade }
 }
 
 /** Runs the periodic work until the member is closed or halts, and closes one that has halted. */

@@ -19,7 +19,14 @@ import { table, type Table, type TableRange } from './table.ts'
 // Goal: tables behave like sorted maps through commits, rollbacks, snapshots and migrations. Method: call the storage as
 // a member does, with functions as commands.
 
-const context: ApplyContext = { now: 5, random: () => 0.5, effect: () => undefined }
+const context: ApplyContext = {
+  now: 5,
+  random: () => 0.5,
+  effect: () => undefined,
+  schedule() {},
+  cancel() {},
+  emit() {},
+}
 type Rows = Table<TableKey, unknown>
 const machine = collections({ rows: table<TableKey, unknown>() }, ({ rows }, change: (rows: Rows) => unknown) =>
   change(rows),

@@ -71,12 +71,15 @@ class StrictDefinition implements Definition {
     context: ApplyContext<unknown>,
     run: (given: ApplyContext<unknown>) => unknown,
   ): unknown {
-    const { real, trial } = repeatable(context)
+    const { real, realRequests, trial, trialRequests } = repeatable(context)
     const first = this.attempt(() => run(real))
     rewindCommand()
     const second = this.attempt(() => run(trial))
     if (first.text !== second.text)
       this.fault(`\`${name}\` is not deterministic ${at}: it gives ${first.text}, and then ${second.text}`)
+    const [requested, again] = [realRequests, trialRequests].map((requests) => encodeValue(requests, 'the requests'))
+    if (requested !== again)
+      this.fault(`\`${name}\` is not deterministic ${at}: it requests ${requested}, and then ${again}`)
     if ('error' in first) {
       const { error } = first
       if (error instanceof TypeError) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)

@@ -77,11 +77,11 @@ class StrictStorage implements AnyStorage {
     const { storage, at } = this
     const before = sumOf(storage.digest())
     const contexts = repeatable(context)
-    const first = attempt(() => run(contexts.trial), contexts.trialEffects)
+    const first = attempt(() => run(contexts.trial), contexts.trialRequests)
     storage.rollback()
     if (sumOf(storage.digest()) !== before) this.fault(`a rollback does not restore the state ${at}`)
     rewindCommand()
-    const second = attempt(() => run(contexts.real), contexts.realEffects)
+    const second = attempt(() => run(contexts.real), contexts.realRequests)
     if (first.text !== second.text)
       this.fault(`\`${name}\` is not deterministic ${at}: it gives ${first.text}, and then ${second.text}`)
     if ('result' in second) return second.result
@@ -146,10 +146,10 @@ class StrictStorage implements AnyStorage {
 
 type Attempt = { readonly text: string } & ({ readonly result: unknown } | { readonly error: unknown })
 
-function attempt(run: () => unknown, effects: readonly unknown[]): Attempt {
+function attempt(run: () => unknown, requests: readonly unknown[]): Attempt {
   try {
     const result = run()
-    return { result, text: encodeValue([result ?? null, effects], 'the result') }
+    return { result, text: encodeValue([result ?? null, requests], 'the result') }
   } catch (error) {
     if (error instanceof StorageFailure) throw error
     return { error, text: String(error) }

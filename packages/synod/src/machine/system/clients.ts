@@ -1,0 +1,161 @@
+import { Malformed } from '../../core/index.ts'
+import type { Outcome } from '../sessions.ts'
+import type { SystemLimits } from './limits.ts'
+import { outcomeText, parseOutcome, type Attempt } from './outcome-text.ts'
+import type { Paged } from './pages.ts'
+
+/** Identifies a call of a client, which may send it through several members. */
+export interface ClientCall {
+  readonly id: string
+  readonly sequence: number
+  /** The client no longer waits for any call with a lower sequence number. */
+  readonly lowest: number
+  /** A count of the cluster's commands that the client saw before it first sent this call. */
+  readonly since: number
+}
+
+interface Client {
+  readonly id: string
+  /** The horizon when this record was created. An evicted record of the same client had no later command. */
+  readonly floor: number
+  /** The number of its latest command in the cluster. */
+  latest: number
+  lowest: number
+  readonly outcomes: Map<number, string>
+  /** The record as a page, unless it has changed since that was needed. */
+  text: string | undefined
+}
+
+/** Counts toward the limit for each outcome, beside its text. */
+const outcomeOverhead = 64
+const expired: Outcome = { type: 'refused', code: 'expired' }
+
+export function isClientCall({ id, sequence, lowest, since }: ClientCall): boolean {
+  return typeof id === 'string' && /^[\w-]{1,64}$/.test(id) && isCount(sequence) && isCount(lowest) && isCount(since)
+}
+
+function isCount(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0
+}
+
+/**
+ * Remembers the outcomes that clients still wait for. The least recently used client is evicted at a limit. A call that
+ * is old enough to have been in an evicted record is refused, so it is never applied twice.
+ *
+ * A client's page has its latest command as the ID. Page 0 has the horizon.
+ */
+export class Clients implements Paged {
+  /** The latest command of any evicted client. */
+  private horizon = 0
+  private length = 0
+  private latestSum = 0
+  /** Ordered from least to most recently used. */
+  private readonly clients = new Map<string, Client>()
+  private newest: Client | undefined
+  private readonly limits: SystemLimits
+  /** The ID under which each changed client was last saved, or 0. */
+  private readonly unsaved: Map<Client, number> | undefined
+
+  constructor(isSaved: boolean, limits: SystemLimits) {
+    this.limits = limits
+    this.unsaved = isSaved ? new Map() : undefined
+  }
+
+  get sum(): number {
+    return this.latestSum ^ this.horizon
+  }
+
+  /** `commands` is the count before this call. Nothing changes if `attempt` throws. */
+  once({ id, sequence, lowest, since }: ClientCall, commands: number, attempt: Attempt): Outcome {
+    const found = this.clients.get(id)
+    const client = found ?? { id, floor: this.horizon, latest: 0, lowest: 0, outcomes: new Map(), text: undefined }
+    const known = found?.outcomes.get(sequence)
+    if (known !== undefined) return attempt.conclude(parseOutcome(known))
+    if (sequence < client.lowest || since < client.floor || since > commands) return expired
+    const outcome = attempt.apply()
+    this.changed(client)
+    this.use(client, commands + 1)
+    if (lowest > client.lowest) this.forgetBelow(client, lowest)
+    this.remember(client, sequence, outcomeText(outcome))
+    if (this.isOverLimit) this.evict()
+    return outcome
+  }
+
+  private get isOverLimit(): boolean {
+    return this.clients.size > this.limits.clients || this.length > this.limits.clientsLength
+  }
+
+  private changed(client: Client): void {
+    client.text = undefined
+    if (this.unsaved?.has(client) === false) this.unsaved.set(client, client.latest)
+  }
+
+  private use(client: Client, command: number): void {
+    this.latestSum ^= client.latest ^ command
+    client.latest = command
+    if (client === this.newest) return
+    this.clients.delete(client.id)
+    this.clients.set(client.id, client)
+    this.newest = client
+  }
+
+  private remember(client: Client, sequence: number, text: string): void {
+    client.outcomes.set(sequence, text)
+    this.length += text.length + outcomeOverhead
+  }
+
+  /** An outcome that has arrived out of order is forgotten a little later. */
+  private forgetBelow(client: Client, lowest: number): void {
+    client.lowest = lowest
+    for (const [sequence, text] of client.outcomes) {
+      if (sequence >= lowest) break
+      client.outcomes.delete(sequence)
+      this.length -= text.length + outcomeOverhead
+    }
+  }
+
+  private evict(): void {
+    for (const client of this.clients.values()) {
+      if (!this.isOverLimit) return
+      this.changed(client)
+      this.forgetBelow(client, Infinity)
+      this.clients.delete(client.id)
+      this.latestSum ^= client.latest
+      this.horizon = client.latest
+    }
+  }
+
+  /** Pages must be loaded in ascending order. Throws `Malformed`. */
+  load(page: string, text: string): void {
+    if (page === '0') return void (this.horizon = countIn(text))
+    const [id = '', floor, lowest, ...outcomes] = text.split('\t')
+    const client = { id, floor: countIn(floor), latest: 0, lowest: countIn(lowest), outcomes: new Map(), text }
+    this.use(client, countIn(page))
+    for (let at = 0; at < outcomes.length; at += 2) this.remember(client, countIn(outcomes[at]), outcomes[at + 1] ?? '')
+  }
+
+  all(): ReturnType<Paged['all']> {
+    const clients = [...this.clients.values()]
+    const [ids, texts] = [clients.map(({ latest }) => latest), clients.map(textOf)]
+    return this.horizon === 0 ? { ids, texts } : { ids: [0, ...ids], texts: [String(this.horizon), ...texts] }
+  }
+
+  takeUnsaved(): ReturnType<Paged['takeUnsaved']> {
+    const changes: [number, string | undefined][] = []
+    for (const [client, saved] of this.unsaved ?? []) {
+      if (saved > 0) changes.push([saved, undefined])
+      changes.push(this.clients.get(client.id) === client ? [client.latest, textOf(client)] : [0, String(this.horizon)])
+    }
+    this.unsaved?.clear()
+    return changes
+  }
+}
+
+function textOf(client: Client): string {
+  return (client.text ??= [client.id, client.floor, client.lowest, ...[...client.outcomes].flat()].join('\t'))
+}
+
+function countIn(text: string | undefined): number {
+  if (!isCount(Number(text))) throw new Malformed('it has an invalid number')
+  return Number(text)
+}

@@ -1,0 +1,30 @@
+const mebi = 2 ** 20
+
+/** Lengths count the characters of the encoded values. */
+export interface SystemLimits {
+  readonly keysLength: number
+  readonly timersLength: number
+  readonly eventsLength: number
+  /** The timers and events of one command. */
+  readonly commandLength: number
+  readonly clients: number
+  readonly clientsLength: number
+}
+
+/** They decide the outcomes of commands, so all members must have the same. */
+export const systemLimits: SystemLimits = {
+  keysLength: 256 * mebi,
+  timersLength: 256 * mebi,
+  eventsLength: 32 * mebi,
+  commandLength: 8 * mebi,
+  clients: 10_000,
+  clientsLength: 64 * mebi,
+}
+
+/** The latest time that a `Date` can represent. */
+export const clockMax = 8.64e15
+
+/** Whether a value can be an idempotency key or a timer's name. UTF-8 cannot encode an unpaired surrogate. */
+export function isName(value: unknown): value is string {
+  return typeof value === 'string' && value.length >= 1 && value.length <= 256 && !/\p{Surrogate}/u.test(value)
+}

@@ -1,0 +1,28 @@
+import { isShortPlain } from '../plain-value.ts'
+import { writtenAnswerMax, type Outcome } from '../sessions.ts'
+import { decodeValue, encodeValue, isShortValue } from '../values.ts'
+
+/** Decides the outcome of a call that has none yet, and counts one that has. Both may throw `Postponed`. */
+export interface Attempt {
+  apply(): Outcome
+  /** Returns an outcome that does not come from `apply`. */
+  conclude(outcome: Outcome): Outcome
+}
+
+/** A result is its encoded value, or empty if it is undefined. Any other outcome follows an exclamation mark. */
+export function outcomeText(outcome: Outcome): string {
+  if (outcome.type !== 'answer') return `!${encodeValue(shortened(outcome), 'outcome')}`
+  const { answer } = outcome
+  if (answer === undefined) return ''
+  if (isShortPlain(answer, writtenAnswerMax)) return JSON.stringify(answer)
+  return isShortValue(answer, writtenAnswerMax) ? encodeValue(answer, 'result') : outcomeText({ type: 'forgotten' })
+}
+
+function shortened(outcome: Outcome): Outcome {
+  return outcome.type === 'thrown' ? { ...outcome, message: outcome.message.slice(0, writtenAnswerMax) } : outcome
+}
+
+export function parseOutcome(text: string): Outcome {
+  if (text.startsWith('!')) return decodeValue(text.slice(1)) as Outcome
+  return { type: 'answer', answer: text === '' ? undefined : decodeValue(text), strict: true }
+}

@@ -1,0 +1,80 @@
+import { Malformed } from '../../core/index.ts'
+
+/** Maximum length of a page with more than one row. Two pages fit into one of SQLite's. */
+const pageLengthMax = 1950
+
+/** A part of the system state, as texts by ID. Snapshots and saved records contain these texts as they are. */
+export interface Paged {
+  /** Returns the current IDs and texts, in the same order on every member. */
+  all(): { readonly ids: readonly number[]; readonly texts: readonly string[] }
+  /** Returns the pages that have changed since the last call. Undefined stands for a deleted page. */
+  takeUnsaved(): (readonly [number, string | undefined])[]
+}
+
+/**
+ * Lines of text in numbered pages. Strings are immutable, so a snapshot can keep pages while commands replace them, and
+ * a million rows are only some tens of thousands of objects for the garbage collector.
+ */
+export class Pages implements Paged {
+  /** The total length of all pages. */
+  length = 0
+  /** The page that receives new rows. It is kept even if it is empty, so that no number is used twice. */
+  last = 0
+  private readonly texts = new Map<number, string>()
+  private readonly unsaved: Set<number> | undefined
+
+  constructor(isSaved: boolean) {
+    this.unsaved = isSaved ? new Set() : undefined
+  }
+
+  get(page: number): string {
+    return this.texts.get(page) ?? ''
+  }
+
+  set(page: number, text: string): void {
+    this.length += text.length - this.get(page).length
+    if (text === '' && page !== this.last) this.texts.delete(page)
+    else this.texts.set(page, text)
+    this.unsaved?.add(page)
+  }
+
+  /** Adds a row, and returns its page. A new page begins with `header`. */
+  append(row: string, header = ''): number {
+    const text = this.get(this.last)
+    const isFull = text !== '' && text.length + row.length > pageLengthMax
+    if (isFull) this.last++
+    // Unlike `+`, `join` returns a flat string, which does not keep its parts in memory.
+    this.set(this.last, [isFull || text === '' ? header : text, row].join(''))
+    return this.last
+  }
+
+  /** Adds a stored page, and returns its number. Pages must be loaded in ascending order. */
+  load(id: string, text: string): number {
+    const page = Number(id)
+    const isNext = Number.isSafeInteger(page) && page >= this.last && !this.texts.has(page)
+    if (!isNext || (text !== '' && !text.endsWith('\n'))) throw new Malformed('it is misplaced or truncated')
+    this.texts.set(page, text)
+    this.length += text.length
+    return (this.last = page)
+  }
+
+  all(): ReturnType<Paged['all']> {
+    return { ids: [...this.texts.keys()], texts: [...this.texts.values()] }
+  }
+
+  takeUnsaved(): ReturnType<Paged['takeUnsaved']> {
+    const changes = [...(this.unsaved ?? [])].map((page) => [page, this.texts.get(page)] as const)
+    this.unsaved?.clear()
+    return changes
+  }
+}
+
+/** A 32-bit hash of a part of a text. Positions and digests depend on it, so it must never change. */
+export function hashOf(seed: number, text: string, start = 0, end: number = text.length): number {
+  let hash = seed
+  for (let at = start; at < end; at++) {
+    hash = Math.imul(hash + text.charCodeAt(at), 0x9e37_79b1)
+    hash ^= hash >>> 15
+  }
+  return hash
+}

@@ -1,0 +1,83 @@
+// oxlint-disable no-restricted-globals -- a date is an argument here, and the clock is not read
+import { checkValue, encodeValue } from '../values.ts'
+import { clockMax, isName } from './limits.ts'
+import type { SystemState } from './system-state.ts'
+import type { TimedRow } from './timed-table.ts'
+
+/**
+ * The timers and events that one command has requested. They take effect only if it is applied. The errors can become
+ * a command's outcome, which is stored in snapshots. Do not reword them.
+ */
+export class Requests {
+  private readonly system: SystemState
+  /** A name alone cancels its timer. */
+  private readonly timers: (TimedRow | string)[] = []
+  private readonly events: string[] = []
+  private length = 0
+
+  constructor(system: SystemState, isFinalized: boolean) {
+    if (!isFinalized)
+      throw new Error(
+        'timers and events need a finalized upgrade: run this Synod release on all members, and finalize it',
+      )
+    this.system = system
+  }
+
+  schedule(name: string, at: number | Date, command: unknown): void {
+    const { timers, options } = this.system
+    if (options.isByzantine)
+      throw new TypeError(
+        'timers do not work with pbft, because a faulty member could advance the time: use another engine',
+      )
+    checkName(name)
+    const time = at instanceof Date ? at.getTime() : at
+    if (!Number.isFinite(time) || time > clockMax)
+      throw new TypeError(`the time of timer ${name} must be a valid Date or milliseconds since 1970`)
+    const value = this.encoded(command, 'command', name.length)
+    // A recurring timer must not end because others have filled the table.
+    const { length } = timers.pages
+    if (length >= options.limits.timersLength && value.length > this.replaceableLength(name))
+      throw new RangeError('too many timers are pending: cancel some, or give them smaller commands')
+    this.timers.push({ name, time: Math.max(0, Math.ceil(time)), value, unchecked: '' })
+  }
+
+  private replaceableLength(name: string): number {
+    return this.system.timers.get(name)?.value.length ?? 0
+  }
+
+  cancel(name: string): void {
+    checkName(name)
+    this.timers.push(name)
+  }
+
+  emit(event: unknown): void {
+    this.events.push(this.encoded(event, 'event', 0))
+  }
+
+  private encoded(value: unknown, what: string, nameLength: number): string {
+    checkValue(value, what)
+    const text = encodeValue(value, what)
+    this.length += text.length + nameLength + rowOverhead
+    if (this.length > this.system.options.limits.commandLength)
+      throw new RangeError('the timers and events of one command exceed 8 MiB: split the command')
+    return text
+  }
+
+  /** Returns true if there are new events. */
+  commit(now: number): boolean {
+    const { timers, events } = this.system
+    for (const timer of this.timers) {
+      if (typeof timer === 'string') timers.delete(timer)
+      else timers.put(timer)
+    }
+    for (const event of this.events) events.add(event, now)
+    return this.events.length > 0
+  }
+}
+
+/** About what a row needs beside its name and value. */
+const rowOverhead = 27
+
+function checkName(name: unknown): void {
+  if (!isName(name)) throw new TypeError('the name of a timer must be a string of 1 to 256 characters')
+}

@@ -1,0 +1,89 @@
+import { Malformed } from '../../core/index.ts'
+import { Clients } from './clients.ts'
+import { EventLog } from './event-log.ts'
+import { Keys } from './keys.ts'
+import type { SystemLimits } from './limits.ts'
+import type { Paged } from './pages.ts'
+import { TimedTable } from './timed-table.ts'
+
+export interface SystemOptions {
+  /** Whether the storage has its own files, so that `takeUnsaved` is called. */
+  readonly isSaved: boolean
+  readonly isByzantine: boolean
+  readonly limits: SystemLimits
+  /** See `TimedTable`. */
+  readonly seed: number
+}
+
+const pageName = /^(keys|timers|events|clients):(\d+)$/
+
+export function isPageName(name: string): boolean {
+  return pageName.test(name)
+}
+
+/**
+ * Idempotency keys, timers, events and the calls of clients. They can be large, so they are not in the head, but in
+ * pages with names such as `timers:17`.
+ */
+export class SystemState {
+  readonly options: SystemOptions
+  readonly keys: Keys
+  /** A row's value is the encoded command. */
+  readonly timers: TimedTable
+  readonly events: EventLog
+  readonly clients: Clients
+  private readonly paged: readonly (readonly [string, Paged])[]
+
+  constructor(options: SystemOptions) {
+    const { isSaved, isByzantine, limits, seed } = options
+    this.options = options
+    this.keys = new Keys(new TimedTable(isSaved, seed), limits.keysLength, isByzantine)
+    this.timers = new TimedTable(isSaved, seed)
+    this.events = new EventLog(isSaved, limits.eventsLength)
+    this.clients = new Clients(isSaved, limits)
+    const { keys, timers, events, clients } = this
+    this.paged = Object.entries({ keys: keys.table.pages, timers: timers.pages, events: events.pages, clients })
+  }
+
+  /** A running checksum. It is 0 while nothing is stored, so digests then equal those of earlier releases. */
+  get sum(): number {
+    return this.keys.table.sum ^ this.timers.sum ^ this.events.sum ^ this.clients.sum
+  }
+
+  /** Returns each page as its name, a line break and its text, or undefined if there are none. Commands may continue. */
+  snapshot(): Iterator<string> | undefined {
+    const parts = this.paged.map(([kind, part]) => ({ kind, ...part.all() }))
+    function* pages(): Generator<string> {
+      for (const { kind, ids, texts } of parts)
+        for (const [at, id] of ids.entries()) yield `${kind}:${id}\n${texts[at]}`
+    }
+    return parts.some(({ ids }) => ids.length > 0) ? pages() : undefined
+  }
+
+  /** Adds the pages that have changed since the last call to `changes`. Undefined deletes a record. */
+  takeUnsaved(changes: Map<string, string | undefined>): void {
+    for (const [kind, part] of this.paged)
+      for (const [id, text] of part.takeUnsaved()) changes.set(`${kind}:${id}`, text)
+  }
+
+  /** Adds the next page of a snapshot. Throws `Malformed`. */
+  load(name: string, text: string): void {
+    const [, kind, id = ''] = pageName.exec(name) ?? []
+    try {
+      if (kind === 'keys') this.keys.table.load(id, text)
+      else if (kind === 'timers' || kind === 'events' || kind === 'clients') this[kind].load(id, text)
+      else throw new Malformed('this release does not know its kind')
+    } catch (error) {
+      throw error instanceof Malformed
+        ? new Malformed(`cannot read the page ${name.slice(0, 40)}: ${error.message}`)
+        : error
+    }
+  }
+
+  /** Adds the pages among a storage's records, which may be in any order. Throws `Malformed`. */
+  loadRecords(records: ReadonlyMap<string, string>): void {
+    const pages = [...records].filter(([name]) => isPageName(name))
+    pages.sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1))
+    for (const [name, text] of pages) this.load(name, text)
+  }
+}

@@ -1,0 +1,157 @@
+import { Malformed } from '../../core/index.ts'
+import { PageHeap } from './page-heap.ts'
+import { PageIndex } from './page-index.ts'
+import { hashOf, Pages } from './pages.ts'
+
+export interface TimedRow {
+  readonly name: string
+  /** A non-negative integer. */
+  readonly time: number
+  readonly value: string
+  /** A second value, which the checksum omits. Neither may contain a tab or a line break. */
+  readonly unchecked: string
+}
+
+/** Where a row begins. */
+interface Place {
+  readonly page: number
+  readonly start: number
+}
+
+const [tab, zero] = [0x09, 0x30]
+const validRows = /^(?:\d{1,16}\t"[^\t\n]+"\t[^\t\n]*\t[^\t\n]*\n)*$/
+
+/**
+ * Rows with unique names, ordered by their time and then by insertion. A row is a line with the time, the name as JSON
+ * and the two values, separated by tabs. New rows share the last page, so a save writes little more than those rows.
+ */
+export class TimedTable {
+  readonly pages: Pages
+  size = 0
+  /** The sum of the rows' hashes. It does not depend on how they are divided into pages. */
+  sum = 0
+  private readonly index = new PageIndex()
+  private readonly heap = new PageHeap()
+  private readonly seed: number
+
+  /** `seed` affects only the index. If callers cannot guess it, they cannot choose names that collide. */
+  constructor(isSaved: boolean, seed: number) {
+    this.pages = new Pages(isSaved)
+    this.seed = seed
+  }
+
+  /** The earliest time, or Infinity if the table is empty. */
+  get firstTime(): number {
+    return this.heap.first?.time ?? Infinity
+  }
+
+  first(): TimedRow | undefined {
+    return this.rowAt(this.firstPlace())
+  }
+
+  get(name: string): TimedRow | undefined {
+    return this.rowAt(this.placeOf(JSON.stringify(name)))
+  }
+
+  /** Counts the rows whose time is at most `time`, up to `limit`. */
+  countThrough(time: number, limit: number): number {
+    let count = 0
+    for (const page of this.heap.through(time)) {
+      const text = this.pages.get(page)
+      for (let at = 0; at < text.length; at = endOf(text, at)) if (timeAt(text, at) <= time) count++
+      if (count >= limit) return limit
+    }
+    return count
+  }
+
+  /** Replaces any row with the same name. */
+  put({ name, time, value, unchecked }: TimedRow): void {
+    const quoted = JSON.stringify(name)
+    this.remove(this.placeOf(quoted))
+    const row = `${time}\t${quoted}\t${value}\t${unchecked}\n`
+    const page = this.pages.append(row)
+    const text = this.pages.get(page)
+    this.account(page, text, text.length - row.length, 1)
+    if (time < this.heap.timeOf(page)) this.heap.set(page, time)
+  }
+
+  delete(name: string): void {
+    this.remove(this.placeOf(JSON.stringify(name)))
+  }
+
+  deleteFirst(): void {
+    this.remove(this.firstPlace())
+  }
+
+  /** Throws `Malformed`. */
+  load(id: string, text: string): void {
+    const page = this.pages.load(id, text)
+    if (!validRows.test(text)) throw new Malformed('it has an invalid row')
+    for (let at = 0; at < text.length; at = endOf(text, at)) this.account(page, text, at, 1)
+    this.heap.set(page, earliestIn(text))
+  }
+
+  private firstPlace(): Place | undefined {
+    const { first } = this.heap
+    if (first === undefined) return undefined
+    const text = this.pages.get(first.page)
+    let start = 0
+    while (timeAt(text, start) !== first.time) start = endOf(text, start)
+    return { page: first.page, start }
+  }
+
+  private placeOf(quoted: string): Place | undefined {
+    return this.index.find(hashOf(this.seed, quoted), (page) => {
+      const text = this.pages.get(page)
+      for (let start = 0; start < text.length; start = endOf(text, start))
+        if (text.startsWith(quoted, text.indexOf('\t', start) + 1)) return { page, start }
+      return undefined
+    })
+  }
+
+  private rowAt(place: Place | undefined): TimedRow | undefined {
+    if (place === undefined) return undefined
+    const text = this.pages.get(place.page)
+    const [time, name = '', value = '', unchecked = ''] = text
+      .slice(place.start, endOf(text, place.start) - 1)
+      .split('\t')
+    return { name: JSON.parse(name) as string, time: Number(time), value, unchecked }
+  }
+
+  private remove(place: Place | undefined): void {
+    if (place === undefined) return
+    const { page, start } = place
+    const text = this.pages.get(page)
+    const rest = [text.slice(0, start), text.slice(endOf(text, start))].join('')
+    this.account(page, text, start, -1)
+    this.pages.set(page, rest)
+    if (timeAt(text, start) === this.heap.timeOf(page)) this.heap.set(page, earliestIn(rest))
+  }
+
+  /** Adds a row to the index, the size and the sum, or removes it from them. */
+  private account(page: number, text: string, start: number, sign: 1 | -1): void {
+    const nameStart = text.indexOf('\t', start) + 1
+    const nameEnd = text.indexOf('\t', nameStart)
+    const hash = hashOf(this.seed, text, nameStart, nameEnd)
+    if (sign === 1) this.index.add(hash, page)
+    else this.index.delete(hash, page)
+    this.size += sign
+    this.sum = (this.sum + sign * hashOf(0, text, start, text.indexOf('\t', nameEnd + 1))) | 0
+  }
+}
+
+function endOf(text: string, start: number): number {
+  return text.indexOf('\n', start) + 1
+}
+
+function timeAt(text: string, start: number): number {
+  let time = 0
+  for (let at = start; text.charCodeAt(at) !== tab; at++) time = 10 * time + (text.charCodeAt(at) - zero)
+  return time
+}
+
+function earliestIn(text: string): number {
+  let earliest = Infinity
+  for (let at = 0; at < text.length; at = endOf(text, at)) earliest = Math.min(earliest, timeAt(text, at))
+  return earliest
+}

@@ -1,0 +1,178 @@
+import { Rejected, type Failure } from '../core/index.ts'
+import { decodeValue, isPosition, type LoggedEvent, type MachineState } from '../machine/index.ts'
+import { abortable } from './abort.ts'
+import { asRejected, deferred, type LocalMember } from './local-member.ts'
+
+/** Options for `subscribe`. */
+export interface SubscribeOptions {
+  /** The position of an event or a read, from any member. The events after it are delivered. Default: the current one. */
+  readonly after?: string | undefined
+  /** Ends the subscription. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** An event that a command has emitted. */
+export interface Emitted<Event> {
+  /** Pass it as `after` to resume with the next event. A later position is a greater string. */
+  readonly position: string
+  /** A copy of the value that was passed to `emit`. */
+  readonly event: Event
+}
+
+interface SubscriptionsParts {
+  readonly member: Pick<LocalMember, 'read' | 'now' | 'refusal'>
+  readonly state: Pick<MachineState, 'system' | 'position'>
+  /** False while a starting member passes through its history. */
+  readonly isCurrent: () => boolean
+  readonly isDoubted: () => boolean
+}
+
+/** A subscriber with a backlog pauses until the next `advance` once it has blocked the event loop for this long. */
+const sliceMs = 75
+
+/** Streams the emitted events. A subscriber is only a position in the replicated state, so nothing is buffered for it. */
+export class Subscriptions {
+  private readonly parts: SubscriptionsParts
+  /** Each is called until it removes itself. */
+  private readonly waits = new Set<() => void>()
+  private ended: { readonly why: string | undefined } | undefined
+  private starting: Promise<string | Failure> | undefined
+  private ticks = 0
+  private readonly checkWaits = deferred(() => {
+    for (const wait of this.waits) wait()
+  })
+
+  constructor(parts: SubscriptionsParts) {
+    this.parts = parts
+  }
+
+  /** While this is true, the member's own commands must wait, or a subscriber could miss their events. */
+  get isStarting(): boolean {
+    return this.starting !== undefined
+  }
+
+  /** Called inside the member when there may be new events. */
+  changed(): void {
+    if (this.waits.size > 0) this.checkWaits()
+  }
+
+  /** Called periodically, outside the member. */
+  advance(): void {
+    this.ticks++
+    this.changed()
+  }
+
+  /** Ends the streams. If `why` is set, they end with an error. */
+  end(why: string | undefined): void {
+    this.ended ??= { why }
+    this.changed()
+  }
+
+  /** Returns the position at which a subscription without `after` begins. Throws `Rejected` if the member stops. */
+  async start(): Promise<string> {
+    const position = await this.currentPosition()
+    if (position instanceof Error) throw position
+    return position
+  }
+
+  /** The starting position is taken now, not when the caller first asks for an event. */
+  from({ after, signal }: SubscribeOptions = {}): AsyncGenerator<Emitted<unknown>, void, void> {
+    if (after !== undefined && !isPosition(after))
+      throw new Rejected('`after` must be the position of an event or a read', { code: 'position-unknown' })
+    return this.follow(after === undefined ? this.currentPosition() : Promise.resolve(after), signal)
+  }
+
+  private async currentPosition(): Promise<string | Failure> {
+    const { state, isCurrent, isDoubted } = this.parts
+    if (isCurrent() && !isDoubted()) return state.position
+    return (this.starting ??= this.caughtUp(undefined).finally(() => (this.starting = undefined)))
+  }
+
+  private async *follow(
+    start: Promise<string | Failure>,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Emitted<unknown>, void, void> {
+    const { member } = this.parts
+    const first = await abortable(start, signal)
+    let position = typeof first === 'string' ? first : ''
+    let slice = { tick: this.ticks, began: member.now() }
+    while (!this.isOver(signal)) {
+      for (const next of await this.eventsAfter(position, signal)) {
+        if (this.isOver(signal)) break
+        position = next.position
+        yield { position, event: decodeValue(next.text) }
+      }
+      if (slice.tick !== this.ticks) slice = { tick: this.ticks, began: member.now() }
+      else if (member.now() - slice.began > sliceMs) await this.nextTick(signal)
+    }
+    await this.until(() => false, signal)
+    if (signal?.aborted !== true && this.ended?.why !== undefined)
+      throw new Rejected(this.ended.why, { code: 'stopping' })
+  }
+
+  private isOver(signal: AbortSignal | undefined): boolean {
+    return signal?.aborted === true || this.parts.member.refusal !== undefined
+  }
+
+  /** Waits for the next few events. Returns none if the subscription is over, or the state is in doubt. */
+  private async eventsAfter(position: string, signal: AbortSignal | undefined): Promise<readonly LoggedEvent[]> {
+    const { state, isDoubted } = this.parts
+    await this.until(() => state.position !== position && !isDoubted(), signal)
+    let events = state.system.events.after(position)
+    if (events === 'ahead') {
+      // The position may come from a member that has applied more than this one.
+      await abortable(this.caughtUp(signal), signal)
+      events = state.system.events.after(position)
+    }
+    if (this.isOver(signal) || isDoubted()) return []
+    if (typeof events === 'string') throw events === 'expired' ? expired(position) : unknown(position)
+    return events
+  }
+
+  /** Returns the position at a linearizable read. It waits for a quorum until the subscription is over. */
+  private async caughtUp(signal: AbortSignal | undefined): Promise<string | Failure> {
+    const { member, state } = this.parts
+    for (;;) {
+      const read = await member.read(() => state.position)
+      if (!(read instanceof Error)) return read.state
+      if (this.isOver(signal)) return asRejected(read)
+      await this.nextTick(signal)
+    }
+  }
+
+  private async nextTick(signal: AbortSignal | undefined): Promise<void> {
+    const { ticks } = this
+    await this.until(() => this.ticks !== ticks, signal)
+  }
+
+  /** Also resolves when the signal is aborted or the streams end. */
+  private async until(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+    const isDone = (): boolean => condition() || signal?.aborted === true || this.ended !== undefined
+    if (isDone()) return
+    await new Promise<void>((resolve) => {
+      const check = (): void => {
+        if (!isDone()) return
+        this.waits.delete(check)
+        signal?.removeEventListener('abort', check)
+        resolve()
+      }
+      this.waits.add(check)
+      signal?.addEventListener('abort', check)
+    })
+  }
+}
+
+const remedy = 'read the state again, and subscribe after the position of that read'
+
+function expired(position: string): Rejected {
+  return new Rejected(`the events after position ${position} are no longer kept: ${remedy}`, {
+    code: 'position-expired',
+  })
+}
+
+function unknown(position: string): Rejected {
+  return new Rejected(
+    `position ${position} belongs to another cluster, or to events that were lost in a restore from a backup: ${remedy}`,
+    { code: 'position-unknown' },
+  )
+}
