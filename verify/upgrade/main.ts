@@ -1,19 +1,21 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
 import { currentBuild, lastRelease, releasedBuild, whyUnavailable } from '../released/builds.ts'
-import { programsOf } from './programs.ts'
+import { programsOf, programsOfTarballs, tarballs } from './programs.ts'
 import { Replicas } from './replicas.ts'
 import { upgrade } from './rolling-upgrade.ts'
 import { Servers } from './servers.ts'
 
-const usage = `Upgrades clusters from the last release (commit ${lastRelease.commit}) to this source, one member at a time, while clients write.
+const usage = `Upgrades clusters from the last release (commit ${lastRelease.commit}) to this source and back, one member at a time, under load.
 In each cluster, a member of each release falls behind and installs a snapshot from the other release.
+A cluster of replicate() then finalizes the upgrade, after which the last release must refuse its data.
 
   npm run upgrade
 
   --only TEXT     only the clusters whose name contains the text, such as pbft, server or replicate-raft
+  --artifacts     upgrade to the tarballs from npm run release, instead of this source
   --base-port N   the first of eight ports (default 32200)
 
 Exit code 0: the members agree, and have every acknowledged write. 1: a check failed; data and logs are kept.
@@ -21,9 +23,9 @@ Exit code 0: the members agree, and have every acknowledged write. 1: a check fa
 `
 
 const engines = [
-  { engine: 'raft', signs: false, names: ['a', 'b', 'c'] },
-  { engine: 'multi-paxos', signs: false, names: ['a', 'b', 'c'] },
-  { engine: 'pbft', signs: true, names: ['a', 'b', 'c', 'd'] },
+  { engine: 'raft', signs: false, kind: 'sqlite', names: ['a', 'b', 'c'] },
+  { engine: 'multi-paxos', signs: false, kind: 'plain', names: ['a', 'b', 'c'] },
+  { engine: 'pbft', signs: true, kind: 'collections', names: ['a', 'b', 'c', 'd'] },
 ] as const
 
 const clusters = Object.entries({ server: Servers, replicate: Replicas }).flatMap(([product, Cluster]) =>
@@ -32,21 +34,30 @@ const clusters = Object.entries({ server: Servers, replicate: Replicas }).flatMa
 
 interface Options {
   readonly chosen: typeof clusters
+  readonly artifacts: boolean
   readonly port: number
 }
 
 function read(args: string[]): Options {
-  const { only, 'base-port': port } = readOptions(args, {
+  const {
+    only,
+    artifacts,
+    'base-port': port,
+  } = readOptions(args, {
     only: { type: 'string', default: '' },
+    artifacts: { type: 'boolean', default: false },
     'base-port': { type: 'string', default: '32200' },
   })
   const chosen = clusters.filter(({ name }) => name.includes(only))
   if (chosen.length === 0)
     throw new WrongOption(`--only is ${only}: expected a part of ${clusters.map(({ name }) => name).join(', ')}`)
-  return { chosen, port: positiveInteger('--base-port', port) }
+  const missing = artifacts ? Object.keys(tarballs).find((file) => !existsSync(file)) : undefined
+  if (missing !== undefined)
+    throw new WrongOption(`--artifacts: ${missing} is missing: run npm run release -- packages`)
+  return { chosen, artifacts, port: positiveInteger('--base-port', port) }
 }
 
-async function run({ chosen, port }: Options): Promise<number> {
+async function run({ chosen, artifacts, port }: Options): Promise<number> {
   const why = whyUnavailable(lastRelease)
   if (why !== undefined) {
     console.log(`skipped, because ${why}\n0 passed, 0 failed, ${chosen.length} skipped`)
@@ -54,7 +65,7 @@ async function run({ chosen, port }: Options): Promise<number> {
   }
   const root = mkdtempSync(join(tmpdir(), 'synod-upgrade-'))
   const old = await programsOf(await releasedBuild(lastRelease), root)
-  const current = await programsOf(await currentBuild(), root)
+  const current = artifacts ? await programsOfTarballs(root) : await programsOf(await currentBuild(), root)
   // Each build is compiled once, and not at every start.
   process.env['NODE_COMPILE_CACHE'] = join(root, 'compiled')
   let failed = 0

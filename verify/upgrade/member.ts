@@ -1,10 +1,11 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, openSync, readFileSync } from 'node:fs'
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ReplicationEngine } from 'synod'
 import type { Programs } from './programs.ts'
+import type { Kind } from './replica-program.ts'
 
 const timeoutMs = 120_000
 
@@ -25,6 +26,7 @@ export abstract class Member {
   constructor(name: string, folder: string) {
     this.name = name
     this.directory = join(folder, name)
+    writeFileSync(`${this.directory}.log`, '')
   }
 
   /** Resolves when the member serves. */
@@ -36,18 +38,23 @@ export abstract class Member {
 
   /** Runs a program, and waits until it logs `ready`. */
   protected async run(program: readonly string[], ready: string): Promise<ChildProcess> {
-    const log = openSync(`${this.directory}.log`, 'a')
     const starts = this.timesLogged(ready)
+    const child = this.spawn(program)
+    await until(`${this.name} serves`, () => {
+      this.assertAlive()
+      return this.timesLogged(ready) > starts
+    })
+    return child
+  }
+
+  protected spawn(program: readonly string[]): ChildProcess {
+    const log = openSync(`${this.directory}.log`, 'a')
     const child = spawn(process.execPath, program, { stdio: ['ignore', log, log, 'ipc'] })
     closeSync(log)
     const kill = (): boolean => child.kill('SIGKILL')
     process.once('exit', kill)
     child.once('exit', () => process.off('exit', kill))
     this.child = child
-    await until(`${this.name} serves`, () => {
-      this.assertAlive()
-      return this.timesLogged(ready) > starts
-    })
     return child
   }
 
@@ -83,6 +90,8 @@ export interface Cluster {
   fillJournals?(running: readonly Member[]): Promise<void>
   /** Waits until these members have the kind of snapshot that is hardest to send. */
   awaitSnapshots?(running: readonly Member[]): Promise<void>
+  /** Finalizes the upgrade, and checks that the last release then stops. The server has nothing to finalize. */
+  finalize?(old: Programs, current: Programs): Promise<void>
   /** Throws unless all members have the same state, with all of these keys. */
   compare(acknowledged: readonly string[]): Promise<void>
 }
@@ -101,6 +110,8 @@ export interface Setup {
   readonly engine: ReplicationEngine
   /** Whether the members need signing keys. */
   readonly signs: boolean
+  /** The kind of state for `replicate()`. */
+  readonly kind: Kind
   readonly names: readonly string[]
   /** For data and logs. */
   readonly folder: string

@@ -1,26 +1,81 @@
 // A user's program. It imports only `synod`, so the same file runs on both releases.
-import { Rejected, replicate, Unknown, type ReplicateOptions } from 'synod'
+import { collections, Rejected, replicate, table, Unknown, type Replicated, type ReplicateOptions } from 'synod'
+import { sqlite } from 'synod/sqlite'
 
 export type Options = Omit<ReplicateOptions<unknown, unknown, unknown, unknown>, 'machine' | 'perform'>
+export type Kind = 'plain' | 'collections' | 'sqlite'
 
-export type Request = { readonly type: 'write'; readonly key: string } | { readonly type: 'index' | 'keys' }
+export type Request =
+  | { readonly type: 'write'; readonly key: string }
+  | { readonly type: 'index' | 'keys' | 'finalize' }
+
+/** Binary values and rejections are part of the workload, because both releases must encode them alike. */
+interface Command {
+  readonly key: string
+  readonly bytes: Uint8Array
+}
+
+interface List {
+  readonly member: Pick<
+    Replicated<unknown, Command, unknown>,
+    'propose' | 'metrics' | 'finalizeUpgrade' | 'close' | 'closed'
+  >
+  keys(): Promise<readonly unknown[]>
+}
 
 const print = (message: string, fields: object = {}): void => console.log(message, JSON.stringify(fields))
-
-const list = await replicate({
-  ...(JSON.parse(process.argv[2] ?? '') as Options),
+const options: Options = {
+  ...(JSON.parse(process.argv[3] ?? '') as Options),
   log: { debug: () => undefined, info: print, warn: print, error: print },
-  machine: {
-    initial: (): readonly string[] => [],
-    apply: (keys: readonly string[], key: string): readonly string[] => [...keys, key],
+}
+
+function keyOf({ key }: Command): string {
+  if (key === '') throw Object.assign(new Error('the key is empty'), { code: 'empty' })
+  return key
+}
+
+const lists: Readonly<Record<Kind, () => Promise<List>>> = {
+  async plain() {
+    const machine = {
+      initial: (): readonly string[] => [],
+      apply: (keys: readonly string[], command: Command): readonly string[] => [...keys, keyOf(command)],
+    }
+    const member = await replicate({ ...options, machine })
+    return { member, keys: async () => member.read() }
   },
-})
+  async collections() {
+    const machine = collections({ list: table<number, Command>() }, ({ list }, command: Command) => {
+      list.set(list.size, { key: keyOf(command), bytes: command.bytes })
+      return command.bytes
+    })
+    const member = await replicate({ ...options, machine })
+    return { member, keys: async () => member.read(({ list }) => [...list].map(([, { key }]) => key)) }
+  },
+  async sqlite() {
+    const machine = sqlite({
+      migrations: ['CREATE TABLE list (key TEXT, bytes BLOB, added DEFAULT CURRENT_TIMESTAMP)'],
+      apply: (db, command: Command) => {
+        db.prepare('INSERT INTO list (key, bytes) VALUES (?, ?)').run(keyOf(command), command.bytes)
+        return command.bytes
+      },
+    })
+    const member = await replicate({ ...options, machine })
+    const query = 'SELECT key FROM list ORDER BY rowid'
+    return { member, keys: async () => (await member.read((db) => db.prepare(query).all())).map(({ key }) => key) }
+  },
+}
+
+const list = await lists[process.argv[2] as Kind]()
+const { member } = list
 
 /** Returns null if the call failed. */
 async function respond(request: Request): Promise<unknown> {
   try {
-    if (request.type === 'write') return (await list.propose(request.key)).length
-    return request.type === 'index' ? list.metrics().decidedIndex : await list.read()
+    if (request.type === 'index') return member.metrics().decidedIndex
+    if (request.type === 'keys') return await list.keys()
+    if (request.type === 'write') await member.propose({ key: request.key, bytes: new Uint8Array(100).fill(200) })
+    else await member.finalizeUpgrade()
+    return true
   } catch (error) {
     if (error instanceof Rejected || error instanceof Unknown) return null
     throw error
@@ -30,6 +85,8 @@ async function respond(request: Request): Promise<unknown> {
 process.on('message', ([id, request]: readonly [number, Request]) => {
   void respond(request).then((response) => process.send?.([id, response]))
 })
-process.on('SIGTERM', () => void list.close())
+process.on('SIGTERM', () => void member.close())
 print('the replica serves')
-process.exit((await list.closed) === undefined ? 0 : 1)
+const halt = await member.closed
+if (halt !== undefined) print(halt.message)
+process.exit(halt === undefined ? 0 : 1)

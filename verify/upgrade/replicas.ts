@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { Member, until, type Cluster, type Setup } from './member.ts'
+import { advance, Member, until, type Cluster, type Setup } from './member.ts'
 import { snapshotEntries, type Programs } from './programs.ts'
-import type { Options, Request } from './replica-program.ts'
+import type { Kind, Options, Request } from './replica-program.ts'
 
 /** A process that calls `replicate()`. Its state is the list of the written keys. */
 class Replica extends Member {
-  private readonly options: Options
+  private readonly args: readonly string[]
   private readonly pending = new Map<number, (response: unknown) => void>()
   private serving: ChildProcess | undefined
   private lastId = 0
 
-  constructor(folder: string, options: Omit<Options, 'data'>) {
+  constructor(folder: string, kind: Kind, options: Omit<Options, 'data'>) {
     super(options.node, folder)
-    this.options = { ...options, data: this.directory }
+    this.args = [kind, JSON.stringify({ ...options, data: this.directory })]
   }
 
   async start(build: Programs): Promise<void> {
-    const child = await this.run([build.replica, JSON.stringify(this.options)], 'the replica serves')
+    const child = await this.run([build.replica, ...this.args], 'the replica serves')
     this.serving = child
     child.on('message', ([id, response]: readonly [number, unknown]) => this.settle(id, response))
     child.once('exit', () => {
@@ -27,7 +27,24 @@ class Replica extends Member {
     })
   }
 
+  /** Starts a build that must stop by itself, because the data is too new for it. */
+  async startRefused(build: Programs): Promise<void> {
+    const child = this.spawn([build.replica, ...this.args])
+    await until(`${this.name} refuses the finalized data`, () => child.exitCode !== null)
+    const reasons = ['the state of a newer Synod release', 'but this release supports']
+    assert.ok(
+      reasons.some((reason) => this.timesLogged(reason) > 0),
+      `${this.name} has stopped for another reason`,
+    )
+  }
+
+  async finalize(): Promise<void> {
+    await this.call({ type: 'finalize' })
+  }
+
+  /** Every tenth write follows a command that is rejected. */
   async write(key: string): Promise<boolean> {
+    if (key.endsWith('0')) await this.attempt({ type: 'write', key: '' })
     return (await this.attempt({ type: 'write', key })) !== null
   }
 
@@ -58,7 +75,7 @@ class Replica extends Member {
   /** Repeats the request until it succeeds. */
   private async call(request: Request): Promise<unknown> {
     let response: unknown
-    await until(`${this.name} returns its ${request.type}`, async () => {
+    await until(`${this.name} responds to ${request.type}`, async () => {
       this.assertAlive()
       response = await this.attempt(request)
       return response !== null
@@ -71,7 +88,7 @@ class Replica extends Member {
 export class Replicas implements Cluster {
   readonly members: readonly Replica[]
 
-  constructor({ engine, signs, names, folder, port }: Setup) {
+  constructor({ engine, signs, kind, names, folder, port }: Setup) {
     const members = Object.fromEntries(names.map((name, i) => [name, `127.0.0.1:${port + i}`]))
     const pem = {
       privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
@@ -81,8 +98,23 @@ export class Replicas implements Cluster {
     const publicKeys = Object.fromEntries(keys.map(({ node, publicKey }) => [node, publicKey]))
     this.members = keys.map(({ node, privateKey: key }) => {
       const signing = signs && { signing: { key, publicKeys } }
-      return new Replica(folder, { node, members, engine, snapshotEntries, ...signing })
+      return new Replica(folder, kind, { node, members, engine, snapshotEntries, holdUpgrade: true, ...signing })
     })
+  }
+
+  /** One member is on its way back at that moment, and learns of it from its peers. Another tries with its own files. */
+  async finalize(old: Programs, current: Programs): Promise<void> {
+    const [returning, ...running] = this.members
+    const [late] = running
+    assert.ok(returning !== undefined && late !== undefined)
+    await returning.stop('SIGTERM')
+    await Promise.all(running.map(async (member) => member.finalize()))
+    await returning.startRefused(old)
+    await returning.start(current)
+    await advance([late], snapshotEntries)
+    await late.stop('SIGTERM')
+    await late.startRefused(old)
+    await late.start(current)
   }
 
   /** Also checks that no write was applied twice. */

@@ -5,7 +5,7 @@ import { Writers } from './writers.ts'
 
 const installed = 'installed a snapshot'
 
-/** Upgrades the members from the build `old` to `current`, one at a time, while clients write. */
+/** Upgrades the members from the build `old` to `current` and back, one at a time, while clients write. */
 export async function upgrade(
   cluster: Cluster,
   old: Programs,
@@ -14,19 +14,18 @@ export async function upgrade(
 ): Promise<void> {
   const { members } = cluster
   const writers = new Writers(members)
-  const builds = new Map<Member, Programs>()
-  const start = async (member: Member, build: Programs): Promise<void> => {
-    builds.set(member, build)
-    await member.start(build)
-  }
   const check = async (step: string): Promise<void> => {
     for (const member of members) await writers.progressAt(member)
-    // The members take a snapshot in each combination of releases. With PBFT, they have to agree on it.
-    if (new Set(builds.values()).size > 1) await writers.underLoad(async () => advance(members, snapshotEntries))
     await cluster.compare([...writers.acknowledged])
     report(`${step}; all members have the ${writers.acknowledged.length} acknowledged writes`)
   }
-  const stop = async (member: Member): Promise<void> => writers.underLoad(async () => member.stop('SIGTERM'))
+  // The members take a snapshot in each combination of releases. With PBFT, they have to agree on it.
+  const checkSnapshots = async (step: string): Promise<void> => {
+    await writers.underLoad(async () => advance(members, snapshotEntries))
+    await check(step)
+  }
+  const stop = async (member: Member, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> =>
+    writers.underLoad(async () => member.stop(signal))
   // A member that has just served a snapshot keeps its log for 30 seconds, so one attempt may not be enough.
   const restartFromSnapshot = async (member: Member, build: Programs): Promise<void> =>
     until(`${member.name} needs a snapshot`, async () => {
@@ -36,19 +35,19 @@ export async function upgrade(
       await writers.underLoad(async () => advance(running, 3 * snapshotEntries))
       await cluster.awaitSnapshots?.(running)
       const before = member.timesLogged(installed)
-      await start(member, build)
+      await member.start(build)
       await writers.progressAt(member)
       return member.timesLogged(installed) > before
     })
 
   try {
-    await Promise.all(members.map(async (member) => start(member, old)))
+    await Promise.all(members.map(async (member) => member.start(old)))
     await cluster.fill?.()
     await check('the last release runs')
     for (const member of members) {
       if (member === members[0]) {
         await restartFromSnapshot(member, current)
-        await check(`${member.name} is upgraded, and has installed a snapshot of the last release`)
+        await checkSnapshots(`${member.name} is upgraded, and has installed a snapshot of the last release`)
         continue
       }
       if (member === members.at(-1)) {
@@ -56,16 +55,21 @@ export async function upgrade(
         await check(`${member.name} runs the last release, and has installed a snapshot of this source`)
       }
       await stop(member)
-      await start(member, current)
-      await check(`${member.name} is upgraded`)
+      await member.start(current)
+      await checkSnapshots(`${member.name} is upgraded`)
+    }
+    for (const member of members) {
+      // The last release must also recover a directory that this source has not closed.
+      await stop(member, member === members[0] ? 'SIGKILL' : 'SIGTERM')
+      await member.start(old)
+      await check(`${member.name} is back on the last release`)
     }
     await writers.underLoad(async () => Promise.all(members.map(async (member) => member.stop('SIGKILL'))))
-    await Promise.all(members.map(async (member) => start(member, current)))
-    await check('all members were killed and restarted')
-    for (const member of members.slice(0, 1)) {
-      await stop(member)
-      await start(member, old)
-      await check(`${member.name} is back on the last release`)
+    await Promise.all(members.map(async (member) => member.start(current)))
+    await check('all members were killed, and upgraded again')
+    if (cluster.finalize !== undefined) {
+      await cluster.finalize(old, current)
+      await check('the upgrade is finalized, and the last release refuses the data')
     }
     for (const member of members) assert.equal(member.timesLogged('damaged frame'), 0, `${member.name} dropped frames`)
   } finally {
