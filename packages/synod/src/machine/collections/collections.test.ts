@@ -292,3 +292,29 @@ test.each([
   const message = `a key of table t must be a string, a finite number or an array of those, not ${found}`
   expect(() => checkKey(key, 't')).toThrow(new TypeError(message))
 })
+
+test('a command that keeps moving entries ahead of its iteration is rejected, once the upgrade is finalized', () => {
+  let isFinalized = true
+  const storage = machine.open({
+    directory: undefined,
+    isByzantine: false,
+    checksum: crc32,
+    isFinalized: () => isFinalized,
+  })
+  const value = 'x'.repeat(2 ** 20)
+  const move = (rows: Rows): void => {
+    for (const [key] of rows.range({ to: 30 })) {
+      rows.delete(key)
+      rows.set(Number(key) + 1, value)
+    }
+  }
+  run(storage, (rows) => rows.set(0, value))
+  expect(() => run(storage, move)).toThrow('table rows keeps reaching entries that were added meanwhile')
+  expect(storage.state.rows.has(0)).toBe(true)
+  isFinalized = false
+  run(storage, move)
+  expect(storage.state.rows.has(30)).toBe(true)
+  isFinalized = true
+  for (let key = 0; key < 19; key++) run(storage, (rows) => rows.set(key, value))
+  expect(run(storage, (rows) => [...rows].length)).toBe(20)
+})

@@ -31,13 +31,15 @@ interface Contents {
 export class TableStorage implements Storage<Views, unknown, unknown, unknown>, TableAccess {
   private readonly definitions: readonly TablesDefinition[]
   private readonly checksum: Checksum
+  private readonly isFinalized: (() => boolean) | undefined
   private contents: Contents
   /** The contents before the tentative migration, which works on copies and needs no undo log. */
   private beforeMigration: Contents | undefined
   private undo: { readonly tree: Tree; readonly key: TableKey; readonly row: string }[] = []
   private isWritable = false
 
-  constructor(definitions: readonly TablesDefinition[], checksum: Checksum) {
+  constructor(definitions: readonly TablesDefinition[], checksum: Checksum, isFinalized?: () => boolean) {
+    this.isFinalized = isFinalized
     this.definitions = definitions
     this.checksum = checksum
     this.contents = this.contentsOf(present(definitions[0], 'a machine has a version'), new Map())
@@ -61,6 +63,11 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     if (old !== row && this.beforeMigration === undefined)
       this.undo.push({ tree, key: typeof key === 'object' ? [...key] : key, row: old })
     return old
+  }
+
+  /** Earlier releases have no limit, and may have applied a command that exceeds it. */
+  limitsIteration(): boolean {
+    return this.isWritable && this.isFinalized?.() === true
   }
 
   apply(command: unknown, context: ApplyContext<unknown>): unknown {

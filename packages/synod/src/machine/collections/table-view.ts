@@ -1,5 +1,6 @@
 import { freeze } from '../freeze.ts'
 import { decodeValue, encodeValue } from '../values.ts'
+import { IterationBudget } from './iteration-budget.ts'
 import { checkKey, compareKeys, hasPrefix, type TableKey } from './keys.ts'
 import { encodedValueOf, keyAt, rowEnd, rowOf, rowStart, type IsBefore } from './pages.ts'
 import type { Table, TableRange } from './table.ts'
@@ -10,6 +11,8 @@ export interface TableAccess {
   tree(name: string): Tree
   /** As `Tree.put`. Throws a `TypeError` if the table may not be changed now. */
   put(name: string, key: TableKey, row: string): string
+  /** Whether a command or a migration is running, and must fail instead of iterating forever. */
+  limitsIteration?(): boolean
 }
 
 /** Implements `Table`: checks keys, and converts between values and rows. */
@@ -72,6 +75,7 @@ export class TableView implements Table<TableKey, unknown> {
     side: 'before' | 'after',
     isOutside: (key: TableKey) => boolean,
   ): Generator<[TableKey, unknown]> {
+    const budget = this.#access.limitsIteration?.() === true ? new IterationBudget(this.#name) : undefined
     for (let boundary = start; ;) {
       const tree = this.#access.tree(this.#name)
       const { writes } = tree
@@ -83,6 +87,7 @@ export class TableView implements Table<TableKey, unknown> {
         rows = side === 'after' ? rows.slice(at) : rows.slice(0, at)
         const key = keyAt(row, 0)
         if (isOutside(key)) return
+        budget?.spend(row, tree)
         boundary = (other) => (side === 'after' ? compareKeys(other, key) <= 0 : compareKeys(other, key) < 0)
         yield [typeof key === 'object' ? [...key] : key, valueOf(row)]
       }

@@ -1,0 +1,31 @@
+// These limits and the error decide the outcomes of commands, so they must never change.
+import type { Tree } from './tree.ts'
+
+/** A row costs its length and this much. Counting rows alone would let growing keys exhaust the memory first. */
+const rowCost = 160
+/** About 100,000 short rows. */
+const initialBudget = 16 * 1024 * 1024
+const passesMax = 10
+
+/** Ends an iteration that keeps reaching the entries that its command adds, which would block every member forever. */
+export class IterationBudget {
+  private readonly table: string
+  private left = initialBudget
+  private isExtended = false
+
+  constructor(table: string) {
+    this.table = table
+  }
+
+  /** Throws a `TypeError` once the budget is spent. Only a long iteration pays for measuring the table. */
+  spend(row: string, tree: Tree): void {
+    this.left -= row.length + rowCost
+    if (this.left >= 0) return
+    if (this.isExtended)
+      throw new TypeError(
+        `the iteration over table ${this.table} keeps reaching entries that were added meanwhile: copy the range into an array first`,
+      )
+    this.isExtended = true
+    this.left = passesMax * tree.pages().reduce((sum, page) => sum + page.length, rowCost * tree.size)
+  }
+}
