@@ -9,6 +9,7 @@ import { withInputs } from './ambient/command-scope.ts'
 import { ByzantineFilter } from './byzantine-filter.ts'
 import { Changes } from './changes.ts'
 import { ClusterClock } from './cluster-clock.ts'
+import { checkCommandSize, operationBytesFor } from './command-size.ts'
 import { Comparison } from './comparison.ts'
 import { Quarantine } from './divergence/quarantine.ts'
 import { Effects, type Perform } from './effects.ts'
@@ -150,7 +151,10 @@ export class Replica {
     const { local: member, rejections, upgrades, comparison, clock } = this
     const { state } = this.machine
     const { timeout, keyRetention: retention = 86_400_000 } = this.parts
-    const mark = (text: string): string => markCommand(text, member.status.membership, state.version)
+    const mark = (text: string): string => {
+      checkCommandSize(text, state.isFinalized && !isByzantine)
+      return markCommand(text, member.status.membership, state.version)
+    }
     const obstacle = (hasKeys: boolean): string | undefined => {
       if (comparison.problem !== undefined) return comparison.problem
       if ((state.version > 0 || hasKeys) && !clock.read()) return 'no quorum of the members has confirmed the time'
@@ -222,7 +226,7 @@ export class Replica {
         ...settings,
         acknowledgesFirst: !isByzantine,
         // Commands and the records of effects each have a lower limit, and wait instead of being rejected.
-        proposals: { ...settings.proposals, operations: 12_000 },
+        proposals: { ...settings.proposals, operations: 12_000, operationBytes: operationBytesFor(isByzantine) },
       },
       hooks: {
         prepare: (done) => this.prepare(done),
