@@ -30,8 +30,11 @@ export type RejectedDetail =
   | { readonly code: 'lost-disk' }
   /** The member's address or metadata is invalid, or a member's release cannot read the command. */
   | { readonly code: 'malformed' }
-  /** The `apply` function given to `replicate` threw an error. `cause` has that error's name and message. */
-  | { readonly code: 'thrown' }
+  /**
+   * A command or a query of `replicate` threw an error. `errorCode` and `data` are that error's `code` and `data`, and
+   * `cause` also has its name and message.
+   */
+  | { readonly code: 'thrown'; readonly errorCode?: string | number; readonly data?: unknown }
   /** The machine has no command or query with this name that the caller may use. */
   | { readonly code: 'undeclared' }
   /** The input does not match its schema. `issues` lists up to 100 problems, each with its place in the input. */

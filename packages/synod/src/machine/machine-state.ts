@@ -15,6 +15,7 @@ import { clockMax, systemLimits, type SystemLimits } from './system/limits.ts'
 import type { Attempt } from './system/outcome-text.ts'
 import { Requests } from './system/requests.ts'
 import { SystemState } from './system/system-state.ts'
+import { bareThrown, thrownOf } from './thrown.ts'
 import { checkValue, decodeValue, encodeValue } from './values.ts'
 
 /** Receives a machine's events. It is called inside the member, and must not call the member. */
@@ -273,9 +274,7 @@ export class MachineState {
       } catch (error) {
         if (error instanceof StorageFailure) throw error
         observer?.thrown(error)
-        return error instanceof Error
-          ? { type: 'thrown', name: error.name, message: error.message }
-          : { type: 'thrown', name: 'Error', message: String(error) }
+        return this.isFinalized ? thrownOf(error) : bareThrown(error)
       }
     }
     const place = { index: entry.index, version }

@@ -22,7 +22,7 @@ export type OutcomePorts = Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly
 
 type FileRecord =
   | { readonly disk: string; readonly after: number; readonly code?: CodeSums | undefined }
-  | { readonly command: number; readonly name: string; readonly message: string }
+  | ({ readonly command: number } & Omit<Thrown, 'type'>)
   | { readonly through: number; readonly overruled: number; readonly overruledAt: Index }
 
 /**
@@ -100,7 +100,8 @@ export class OutcomeFile {
     if ('disk' in record)
       [this.disk, this.after, this.through, this.code] = [record.disk, record.after, record.after, record.code]
     else if ('command' in record) {
-      this.rejected.set(record.command, { type: 'thrown', name: record.name, message: record.message })
+      const { command, ...error } = record
+      this.rejected.set(command, { type: 'thrown', ...error })
       this.through = record.command
     } else [this.through, this.overruled, this.overruledAt] = [record.through, record.overruled, record.overruledAt]
     return 'through' in record ? 'last' : 'more'
@@ -188,7 +189,9 @@ export class OutcomeFile {
     }
     for (const command of end === undefined ? this.rejected.keys() : this.unwritten) {
       const thrown = this.rejected.get(command)
-      if (thrown !== undefined) add({ command, name: thrown.name, message: thrown.message })
+      if (thrown === undefined) continue
+      const { type: _, ...error } = thrown
+      add({ command, ...error })
     }
     this.unwritten = []
     const offset = end?.offset ?? 0

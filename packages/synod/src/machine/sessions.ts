@@ -17,6 +17,9 @@ export interface Thrown {
   readonly type: 'thrown'
   readonly name: string
   readonly message: string
+  /** The error's code, and its data as a result of `encodeValue`. Both are kept only once the upgrade is finalized. */
+  readonly code?: string | number
+  readonly data?: string
 }
 
 interface Session {

@@ -31,3 +31,10 @@ export async function abortable<Result>(
     signal.removeEventListener('abort', abort)
   }
 }
+
+/** Like `abortable`, but throws `Rejected`, and the work may fail. */
+export async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+  const outcome = await abortable(Promise.allSettled([work]), signal)
+  if (outcome instanceof Error) throw outcome
+  return work
+}

@@ -1,6 +1,8 @@
 import { Rejected } from '../core/index.ts'
 import type { CallTypes, Handler, Handlers, MachineApi } from '../machine/index.ts'
-import { abortable } from './abort.ts'
+import { rejectionOf, thrownOf } from '../machine/index.ts'
+import { unlessAborted } from './abort.ts'
+import { refusePromise } from './selections.ts'
 import { isThenable, validated } from './validation.ts'
 
 /** Options for a call that can be cancelled. */
@@ -69,7 +71,10 @@ export class Calls {
   /** Validates and proposes a command. Commands keep the order of their calls, unless a schema is asynchronous. */
   async command(name: string, input: unknown, options: CommandOptions | undefined, caller: Caller): Promise<unknown> {
     const command = this.prepare(name, input, caller)
-    return this.target.propose(command instanceof Promise ? await unlessAborted(command, options) : command, options)
+    return this.target.propose(
+      command instanceof Promise ? await unlessAborted(command, options?.signal) : command,
+      options,
+    )
   }
 
   /** Returns the command to propose. Throws `Rejected`. */
@@ -91,7 +96,7 @@ export class Calls {
   /** Validates and runs a query. Throws `Rejected`, also if the query throws. */
   async query(name: string, input: unknown, options: ReadOptions | undefined, caller: Caller): Promise<unknown> {
     const checked = validated(name, this.declared('queries', name, caller).schema, input)
-    const { value } = checked instanceof Promise ? await unlessAborted(checked, options) : checked
+    const { value } = checked instanceof Promise ? await unlessAborted(checked, options?.signal) : checked
     return this.target.read((state) => runQuery(name, this.running('queries', name), state, value), options)
   }
 
@@ -120,20 +125,11 @@ function runQuery(name: string, { run }: Handler, state: unknown, input: unknown
   try {
     const result = run(state, input)
     if (!isThenable(result)) return result
-    // The error below reports the mistake. An unhandled rejection would also end the process.
-    if (result instanceof Promise) result.catch(() => undefined)
-    throw new TypeError(
+    return refusePromise(
+      result,
       `the query ${name} returned a promise: read synchronously, with \`all()\` or \`get()\` in an ORM`,
     )
   } catch (error) {
-    throw new Rejected(error instanceof Error ? error.message : String(error), { code: 'thrown' }, error)
+    throw rejectionOf(thrownOf(error), error)
   }
-}
-
-async function unlessAborted<Result>(work: Promise<Result>, options: CallOptions | undefined): Promise<Result> {
-  // After an abort, nobody waits for the outcome.
-  work.catch(() => undefined)
-  const result = await abortable(work, options?.signal)
-  if (result instanceof Error) throw result
-  return result
 }

@@ -1,5 +1,5 @@
 import { Rejected, Unknown, type Failure } from '../core/index.ts'
-import { encodeValue, isClientCall, isName } from '../machine/index.ts'
+import { encodeValue, isClientCall, isName, rejectionOf } from '../machine/index.ts'
 import type { ClientCall, MachineContext, Outcome, Thrown } from '../machine/index.ts'
 import { abortedBefore, abortedMeanwhile } from './abort.ts'
 import type { ClusterClock } from './cluster-clock.ts'
@@ -220,7 +220,7 @@ export class Proposer {
 
   private async rejectOnceFinal(proposal: Proposal, thrown: Thrown): Promise<void> {
     const isFinal = await this.parts.rejections.isFinal(thrown, proposal.until)
-    proposal.reject(isFinal ? rejection(thrown) : unconfirmed(thrown))
+    proposal.reject(isFinal ? rejectionOf(thrown) : unconfirmed(thrown))
   }
 
   /** Called inside the member. */
@@ -286,10 +286,6 @@ function overloaded(): Rejected {
   return new Rejected('timed out while earlier commands were in flight: the command was not applied', {
     code: 'overloaded',
   })
-}
-
-export function rejection({ name, message }: Thrown): Rejected {
-  return new Rejected(message, { code: 'thrown' }, Object.assign(new Error(message), { name }))
 }
 
 function forgotten(outcome: Outcome | undefined): Unknown {

@@ -2,6 +2,7 @@ import { engines, memberPartsOf, type AssemblyParts } from '../assembly/index.ts
 import type { EngineName } from '../assembly/names/index.ts'
 import { isByzantineEngine, Writer, type Command, type Halt, type Index, type Logger } from '../core/index.ts'
 import { clockMax, hashOf, notesIn, OutcomeGuard, ReplicatedMachine } from '../machine/index.ts'
+import { rejectionOf } from '../machine/index.ts'
 import type { MachineCode, MachineContext, Thrown } from '../machine/index.ts'
 import { isHealthy, Member, type MemberDescription } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
@@ -18,7 +19,7 @@ import { featuresOf, libraryHint, markCommand } from './features.ts'
 import { Finalization } from './finalization.ts'
 import { deferred, inputsNote, LocalMember, type MachineMember, type MemberHost } from './local-member.ts'
 import { nameIn } from './names.ts'
-import { Proposer, rejection } from './proposer.ts'
+import { Proposer } from './proposer.ts'
 import { Rejections } from './rejections.ts'
 import { Subscriptions } from './subscriptions.ts'
 import { Timers } from './timers.ts'
@@ -152,7 +153,7 @@ export class Replica {
     const { state } = this.machine
     const { timeout, keyRetention: retention = 86_400_000 } = this.parts
     const mark = (text: string): string => {
-      checkCommandSize(text, state.isFinalized && !isByzantine)
+      checkCommandSize(text, state.isFinalized && !engines[this.parts.engine].faultModel.isByzantine)
       return markCommand(text, member.status.membership, state.version)
     }
     const obstacle = (hasKeys: boolean): string | undefined => {
@@ -165,7 +166,7 @@ export class Replica {
   }
 
   private timerRejected(name: string, command: unknown, thrown: Thrown): void {
-    const error = rejection(thrown)
+    const error = rejectionOf(thrown)
     this.parts.log.error('a timer’s command was rejected, and will not be retried', { name, error })
     this.events.report({ type: 'timer-rejected', name, command, error })
   }

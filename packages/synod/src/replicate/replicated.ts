@@ -2,12 +2,13 @@ import { membersOf, Rejected } from '../core/index.ts'
 import type { Failure, Halt, MembershipChange, NodeId, SnapshotSource } from '../core/index.ts'
 import { handlersOf, type AnswerOf, type MachineApi } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
-import { abortable } from './abort.ts'
+import { abortable, abortedBefore } from './abort.ts'
 import type { ClusterEvent, ReplicatedEvent } from './events.ts'
 import { Calls, type CallOptions, type Commands, type Queries, type ReadOptions } from './calls.ts'
 import { asRejected } from './local-member.ts'
 import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
 import type { Replica } from './replica.ts'
+import { Selections } from './selections.ts'
 
 /** How long a backup waits for a comparison. A large immutable state is compared too rarely to insist on one. */
 const backupComparisonMs = 5000
@@ -94,12 +95,14 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   readonly calls: Calls
   private readonly replica: Replica
   private readonly parts: ReplicatedParts
+  private readonly selections: Selections
   private closing: Promise<unknown> | undefined
 
   /** @internal Use `replicate`. */
   constructor(replica: Replica, parts: ReplicatedParts) {
     this.replica = replica
     this.parts = parts
+    this.selections = new Selections(replica.parts)
     this.calls = new Calls(handlersOf(replica.parts.code.machine), this)
     this.commands = this.calls.methods('commands') as Commands<Api>
     this.queries = this.calls.methods('queries') as Queries<Api>
@@ -130,17 +133,25 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * stopped.
    */
   async read(): Promise<State>
-  /** Returns the result of calling `select` on the state. Set `options.consistency` to `local` to allow a stale read. */
+  /**
+   * Returns the result of calling `select` on the state. Set `options.consistency` to `local` to allow a stale read.
+   * `select` must be synchronous unless the state is immutable. It blocks the member, and no signal can interrupt it.
+   */
   async read<Selected>(select: (state: State) => Selected, options?: ReadOptions): Promise<Selected>
   async read(select: (state: State) => unknown = (state) => state, options: ReadOptions = {}): Promise<unknown> {
     // A stopped member serves no reads: it may have stopped because its state is wrong.
     const { refusal } = this.replica.local
     if (refusal !== undefined) throw refusal
     const isLocal = options.consistency === 'local'
-    if (isLocal && this.servesLocally) return select(this.state)
-    const read = await abortable(isLocal ? this.afterReplay() : this.linearizableState(), options.signal)
-    if (read instanceof Error) throw read
-    return select(read.state)
+    const { signal } = options
+    if (signal?.aborted === true) throw abortedBefore(signal)
+    if (!isLocal || !this.servesLocally) {
+      const read = await abortable(isLocal ? this.afterReplay() : this.linearizableState(), signal)
+      if (read instanceof Error) throw read
+      // Commands may have been applied since. `select` gets the newest state, so that it matches the version.
+      if (read.state !== this.state && this.replica.local.refusal !== undefined) throw this.replica.local.refusal
+    }
+    return this.selections.run(() => select(this.state), this.version, signal)
   }
 
   private get state(): State {

@@ -1,0 +1,47 @@
+import { DatabaseSync } from 'node:sqlite'
+import { DrizzleQueryError } from 'drizzle-orm'
+import { expect, test } from 'vitest'
+import { rejectionOf, thrownOf } from './thrown.ts'
+
+const withFields = (fields: object, cause?: unknown): Error => Object.assign(new Error('no', { cause }), fields)
+const detailOf = (error: unknown): unknown => rejectionOf(thrownOf(error)).detail
+
+test.each([
+  ['(1, 2, 1, NULL)', 'PRIMARYKEY', 't.id'],
+  ['(2, 1, 1, NULL)', 'UNIQUE', 't.name'],
+  ['(2, NULL, 1, NULL)', 'NOTNULL', 't.name'],
+  ['(2, 2, 0, NULL)', 'CHECK', 'positive'],
+  ['(2, 2, 1, 9)', 'FOREIGNKEY', undefined],
+  ["(2, 'x', 1, NULL)", 'DATATYPE', undefined],
+])('the row %s violates SQLITE_CONSTRAINT_%s, also inside an error of Drizzle', async (row, kind, constraint) => {
+  using db = new DatabaseSync(':memory:')
+  db.exec(`CREATE TABLE t (id INTEGER PRIMARY KEY, name INT NOT NULL UNIQUE, n INT CONSTRAINT positive CHECK (n > 0),
+    parent INT REFERENCES t) STRICT; INSERT INTO t VALUES (1, 1, 1, NULL)`)
+  const insert = async (): Promise<void> => db.exec(`INSERT INTO t VALUES ${row}`)
+  const error = (await insert().catch((thrown: unknown) => thrown)) as Error
+  const expected = { code: 'thrown', errorCode: `SQLITE_CONSTRAINT_${kind}`, data: constraint && { constraint } }
+  expect(detailOf(error)).toEqual(expected)
+  expect(detailOf(new DrizzleQueryError('', [], error))).toEqual(expected)
+})
+
+test('the outermost code wins, and a circular cause ends', () => {
+  expect(detailOf(withFields({ code: 404 }, withFields({ code: 'inner', data: 1 })))).toEqual({
+    code: 'thrown',
+    errorCode: 404,
+  })
+  const circular = new Error('no')
+  circular.cause = circular
+  expect(thrownOf(circular)).toStrictEqual({ type: 'thrown', name: 'Error', message: 'no' })
+})
+
+test('data that cannot be kept is omitted, and the message says so', () => {
+  const message = "no (the error's code or data is omitted, because it is too long or cannot be encoded)"
+  for (const data of ['x'.repeat(20_000), { at: /x/ }])
+    expect(thrownOf(withFields({ code: 'full', data }))).toEqual({
+      type: 'thrown',
+      name: 'Error',
+      message,
+      code: 'full',
+    })
+  expect(thrownOf(Object.defineProperty(new Error('no'), 'data', { get: () => JSON.parse('') })).message).toBe(message)
+})

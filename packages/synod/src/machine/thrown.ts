@@ -1,0 +1,79 @@
+// The results of this file become outcomes of commands, which are stored in snapshots. Do not change them.
+import { Rejected } from '../core/index.ts'
+import type { Thrown } from './sessions.ts'
+import { decodeValue, encodeValue, isShortValue } from './values.ts'
+
+/** A chain of causes may be circular. */
+const causesMax = 8
+const codeLengthMax = 256
+const dataLengthMax = 16 * 1024
+const droppedNote = " (the error's code or data is omitted, because it is too long or cannot be encoded)"
+
+const sqliteConstraint = 19
+/** SQLite's extended result codes for constraints, from 1. Node.js reports only their numbers. */
+const constraints =
+  'CHECK COMMITHOOK FOREIGNKEY FUNCTION NOTNULL PRIMARYKEY TRIGGER UNIQUE VTAB ROWID PINNED DATATYPE'.split(' ')
+
+interface Details {
+  readonly code?: unknown
+  readonly data?: unknown
+}
+
+/** Describes an error by its name and message alone, as earlier releases do. */
+export function bareThrown(error: unknown): Thrown {
+  return error instanceof Error
+    ? { type: 'thrown', name: error.name, message: error.message }
+    : { type: 'thrown', name: 'Error', message: String(error) }
+}
+
+/** Also keeps the error's `code` and `data`. If it has neither, like an ORM's wrapper, they come from its causes. */
+export function thrownOf(error: unknown): Thrown {
+  const bare = bareThrown(error)
+  const dropped = { message: bare.message + droppedNote }
+  try {
+    const { code, data } = detailsIn(error)
+    return {
+      ...bare,
+      ...(code !== undefined && (isCode(code) ? { code } : dropped)),
+      ...(data !== undefined && (isShortValue(data, dataLengthMax) ? { data: encodeValue(data, 'data') } : dropped)),
+    }
+  } catch {
+    // A getter has thrown. That must reject the command, and not stop every member.
+    return { ...bare, ...dropped }
+  }
+}
+
+/** Creates the caller's error. Without the original error as its cause, it gets a copy. */
+export function rejectionOf({ name, message, code, data }: Thrown, original?: unknown): Rejected {
+  const withData = data === undefined ? {} : { data: decodeValue(data) }
+  const cause = original ?? Object.assign(new Error(message), { name, ...(code !== undefined && { code }) }, withData)
+  return new Rejected(message, { code: 'thrown', ...(code !== undefined && { errorCode: code }), ...withData }, cause)
+}
+
+function isCode(code: unknown): code is string | number {
+  return typeof code === 'string' ? code.length <= codeLengthMax : Number.isFinite(code)
+}
+
+function detailsIn(error: unknown, depth = 0): Details {
+  if (typeof error !== 'object' || error === null || depth > causesMax) return {}
+  const { code, data, cause }: Details & { readonly cause?: unknown } = error
+  if (code === 'ERR_SQLITE_ERROR') return constraintIn(error) ?? { code }
+  if ((code ?? data) === undefined) return detailsIn(cause, depth + 1)
+  return { code: code ?? undefined, data }
+}
+
+function constraintIn({
+  errcode,
+  message,
+}: {
+  readonly errcode?: unknown
+  readonly message?: unknown
+}): Details | undefined {
+  if (typeof errcode !== 'number' || (errcode & 0xff) !== sqliteConstraint) return undefined
+  const kind = constraints[(errcode >> 8) - 1]
+  const constraint = /^[ A-Z]+ constraint failed: (.+)/s.exec(String(message))?.[1]
+  return {
+    code: kind === undefined ? 'SQLITE_CONSTRAINT' : `SQLITE_CONSTRAINT_${kind}`,
+    data: constraint && { constraint },
+  }
+}
