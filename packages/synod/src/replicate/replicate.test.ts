@@ -180,7 +180,7 @@ thorough('an added member cannot join again with an empty directory', async () =
 
 test('a command that is too large for a message is rejected, and the member keeps running', async () => {
   const a = await start('a', 'a')
-  const large = { add: 1, padding: 'x'.repeat(16 * 1024 * 1024) }
+  const large = { add: 1, padding: 'x'.repeat(19 * 1024 * 1024) }
   await expect(a.propose(large)).rejects.toMatchObject({ name: 'Rejected', detail: { code: 'too-large' } })
   expect(await a.propose({ add: 1 })).toEqual({ hits: 1 })
 })

@@ -1,9 +1,11 @@
 import * as v from 'valibot'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
+import { thorough } from '../../../../scripts/thorough.ts'
 import { collections, reply, table, versioned } from '../../src/api/index.ts'
 import { sqlite } from '../../src/api/sqlite.ts'
 import { simulateReplicas } from '../../src/api/testing.ts'
+import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 const calm = { seeds: 1, disturbances: false }
 const schema = { names: table<string, number>() }
@@ -129,4 +131,16 @@ test.each<[string, object]>([
   ['`queries` requires `commands`', { queries: { add }, apply: add }],
 ])('an invalid definition is refused: %s', (message, definition) => {
   expect(() => sqlite({ migrations, ...definition } as never)).toThrow(message)
+})
+
+thorough('a command carries 14 MiB of binary data once the upgrade is finalized', async () => {
+  const cluster = await LocalCluster.create()
+  const machine = collections(schema, { commands: { measure: (_, blob: Uint8Array) => blob.length } })
+  const start = async (node: string) =>
+    cluster.start({ ...cluster.options(node, 'ab'), machine, holdUpgrade: true, electionTimeout: 2000 })
+  const [a] = await Promise.all([start('a'), start('b')])
+  const blob = new Uint8Array(14 * 2 ** 20)
+  await expect(a.commands.measure(blob)).rejects.toMatchObject(rejected('too-large'))
+  await a.finalizeUpgrade()
+  expect(await a.commands.measure(blob)).toBe(blob.length)
 })
