@@ -23,10 +23,21 @@ export type InputSchemas = Readonly<Record<string, InputSchema>>
 export type None = Record<never, never>
 type TypesOf<Schema> = Schema extends InputSchema ? NonNullable<Schema['~standard']['types']> : never
 
+/** The last argument of a query, and of the function that is passed to `read`. */
+export interface ReadContext {
+  /** The position of the newest event in this state. Pass it to `subscribe` as `after` to get exactly the later events. */
+  readonly position: string
+}
+
+/** `emit` is a method here, so that a context with a narrower type of events is compatible. */
+export interface CommandContext extends Omit<ApplyContext, 'emit'> {
+  emit(this: void, event: unknown): void
+}
+
 /** These are methods, so that a handler may declare a narrower input, and a context with effects and events. */
 interface Signatures<State, Input, Result> {
-  command(state: State, input: Input, context: ApplyContext): Result
-  query(state: State, input: Input): Result
+  command(state: State, input: Input, context: CommandContext): Result
+  query(state: State, input: Input, context: ReadContext): Result
 }
 
 /** Functions by name. One that has a schema gets the type of its input from it. */
@@ -41,11 +52,11 @@ export interface Declarations<Commands, Queries, Inputs, Internal> {
    * synchronous and deterministic. If it throws, its changes are rolled back, and the caller gets `Rejected`.
    */
   readonly commands: Commands
-  /** The functions that read the state, by name. Each gets the state and one input, and must be synchronous. */
+  /** The functions that read the state, by name. Each gets the state, one input and a `ReadContext`, and must be synchronous. */
   readonly queries?: Queries
   /**
    * A Standard Schema for each command or query whose input should be validated. It runs once, on the member that
-   * accepts the call, and the function gets its output. It may be asynchronous, and need not be deterministic.
+   * accepts the call, and the function gets its output. It may be asynchronous.
    */
   readonly inputs?: Inputs
   /** The commands and queries that clients cannot call. Members and timers still can. */
@@ -84,7 +95,9 @@ type ContextOf<Handler> = Handler extends (state: never, input: never, context: 
     : Context
   : never
 type ArgumentOf<Context, Name extends string> =
-  Context extends Record<Name, (value: infer Value) => void> ? Value : never
+  Context extends Record<Name, (value: infer Value) => void> ? Known<Value> : never
+type Known<Value> = unknown extends Value ? never : Value
+type OrUnknown<Value> = [Value] extends [never] ? unknown : Value
 
 /** The previous version responds until the switch, so its result is part of the type. */
 type CallsOf<Handlers, Inputs, Old> = {
@@ -102,7 +115,7 @@ export interface ApiOf<Commands, Queries, Inputs, Internal extends PropertyKey, 
   /** If a definition has no queries, their type is inferred as its constraint, which has every name. */
   readonly queries: string extends keyof Queries ? None : CallsOf<Queries, Inputs, Old['queries']>
   readonly internal: Internal
-  readonly event: ArgumentOf<ContextOf<Commands[keyof Commands]>, 'emit'> | Old['event']
+  readonly event: OrUnknown<ArgumentOf<ContextOf<Commands[keyof Commands]>, 'emit'> | Known<Old['event']>>
 }
 
 /** The part of a machine's API that clients can call. */

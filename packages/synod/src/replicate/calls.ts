@@ -1,5 +1,5 @@
 import { Rejected } from '../core/index.ts'
-import type { CallTypes, Handler, Handlers, MachineApi } from '../machine/index.ts'
+import type { CallTypes, Handler, Handlers, MachineApi, ReadContext } from '../machine/index.ts'
 import { rejectionOf, thrownOf } from '../machine/index.ts'
 import { unlessAborted } from './abort.ts'
 import { refusePromise } from './selections.ts'
@@ -12,7 +12,13 @@ export interface CallOptions {
 }
 
 /** Options for a command. */
-export type CommandOptions = CallOptions
+export interface CommandOptions extends CallOptions {
+  /**
+   * An idempotency key of 1 to 256 characters. Until `keyRetention` has passed, the same command with the same key is
+   * not applied again, and gets the first call's result or rejection, from any process.
+   */
+  readonly key?: string | undefined
+}
 
 /** Options for a query, and for `Replicated.read`. */
 export interface ReadOptions extends CallOptions {
@@ -46,7 +52,7 @@ const nouns = { commands: 'command', queries: 'query' }
 interface CallTarget {
   readonly version: number
   propose(command: unknown, options?: CommandOptions): Promise<unknown>
-  read(select: (state: unknown) => unknown, options?: ReadOptions): Promise<unknown>
+  read(select: (state: unknown, context: ReadContext) => unknown, options?: ReadOptions): Promise<unknown>
 }
 
 /** Calls declared commands and queries by name, for this member and for its clients. */
@@ -97,7 +103,10 @@ export class Calls {
   async query(name: string, input: unknown, options: ReadOptions | undefined, caller: Caller): Promise<unknown> {
     const checked = validated(name, this.declared('queries', name, caller).schema, input)
     const { value } = checked instanceof Promise ? await unlessAborted(checked, options?.signal) : checked
-    return this.target.read((state) => runQuery(name, this.running('queries', name), state, value), options)
+    return this.target.read(
+      (state, context) => runQuery(name, this.running('queries', name), state, value, context),
+      options,
+    )
   }
 
   private declared(kind: Kind, name: string, caller: Caller): Handler {
@@ -121,9 +130,9 @@ export class Calls {
   }
 }
 
-function runQuery(name: string, { run }: Handler, state: unknown, input: unknown): unknown {
+function runQuery(name: string, { run }: Handler, state: unknown, input: unknown, context: ReadContext): unknown {
   try {
-    const result = run(state, input)
+    const result = run(state, input, context)
     if (!isThenable(result)) return result
     return refusePromise(
       result,

@@ -1,14 +1,15 @@
 import { membersOf, Rejected } from '../core/index.ts'
 import type { Failure, Halt, MembershipChange, NodeId, SnapshotSource } from '../core/index.ts'
-import { handlersOf, type AnswerOf, type MachineApi } from '../machine/index.ts'
+import { handlersOf, type AnswerOf, type MachineApi, type ReadContext } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
 import { abortable, abortedBefore } from './abort.ts'
 import type { ClusterEvent, ReplicatedEvent } from './events.ts'
-import { Calls, type CallOptions, type Commands, type Queries, type ReadOptions } from './calls.ts'
+import { Calls, type CallOptions, type CommandOptions, type Commands, type Queries, type ReadOptions } from './calls.ts'
 import { asRejected } from './local-member.ts'
 import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
 import type { Replica } from './replica.ts'
 import { Selections } from './selections.ts'
+import type { Emitted, SubscribeOptions } from './subscriptions.ts'
 
 /** How long a backup waits for a comparison. A large immutable state is compared too rarely to insist on one. */
 const backupComparisonMs = 5000
@@ -115,7 +116,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * Throws `Rejected` if the command was not applied and never will be, and `Unknown` if it may have been applied or
    * may still be. The response may share objects with the member's state, so do not modify it.
    */
-  propose(command: Command, options?: CallOptions): Promise<AnswerOf<Result>> {
+  propose(command: Command, options?: CommandOptions): Promise<AnswerOf<Result>> {
     return this.replica.proposer.propose(command, options) as Promise<AnswerOf<Result>>
   }
 
@@ -137,8 +138,14 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * Returns the result of calling `select` on the state. Set `options.consistency` to `local` to allow a stale read.
    * `select` must be synchronous unless the state is immutable. It blocks the member, and no signal can interrupt it.
    */
-  async read<Selected>(select: (state: State) => Selected, options?: ReadOptions): Promise<Selected>
-  async read(select: (state: State) => unknown = (state) => state, options: ReadOptions = {}): Promise<unknown> {
+  async read<Selected>(
+    select: (state: State, context: ReadContext) => Selected,
+    options?: ReadOptions,
+  ): Promise<Selected>
+  async read(
+    select: (state: State, context: ReadContext) => unknown = (state) => state,
+    options: ReadOptions = {},
+  ): Promise<unknown> {
     // A stopped member serves no reads: it may have stopped because its state is wrong.
     const { refusal } = this.replica.local
     if (refusal !== undefined) throw refusal
@@ -148,10 +155,11 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     if (!isLocal || !this.servesLocally) {
       const read = await abortable(isLocal ? this.afterReplay() : this.linearizableState(), signal)
       if (read instanceof Error) throw read
-      // Commands may have been applied since. `select` gets the newest state, so that it matches the version.
+      // Commands may have been applied since. `select` gets the newest state, which matches the version and the position.
       if (read.state !== this.state && this.replica.local.refusal !== undefined) throw this.replica.local.refusal
     }
-    return this.selections.run(() => select(this.state), this.version, signal)
+    const { position } = this.replica.machine.state
+    return this.selections.run(() => select(this.state, { position }), this.version, signal)
   }
 
   private get state(): State {
@@ -204,6 +212,14 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    */
   changes({ signal }: CallOptions = {}): AsyncIterableIterator<State> {
     return this.replica.changes.from(signal) as AsyncIterableIterator<State>
+  }
+
+  /**
+   * Yields the events that commands emit, in order and each once. It ends when its signal is aborted or the member is
+   * closed. Throws `Rejected` if the next event is no longer kept, or if the member stops by itself.
+   */
+  subscribe(options: SubscribeOptions = {}): AsyncIterableIterator<Emitted<Api['event']>> {
+    return this.replica.subscriptions.from(options)
   }
 
   /**

@@ -23,7 +23,7 @@ test('sqlite infers the input and the result of each command and query', () => {
         expectTypeOf(job).toEqualTypeOf<{ name: string; tries: number }>()
         return { id: now }
       },
-      mail: (_db, to: string, { effect }: ApplyContext<{ to: string }>) => effect({ to }),
+      mail: (_db, to: string, { effect }: ApplyContext<{ to: string }, 'sent'>) => effect({ to }),
       purge: (db) => db.prepare('').run().changes,
     },
     queries: {
@@ -35,6 +35,7 @@ test('sqlite infers the input and the result of each command and query', () => {
     },
     internal: ['purge'],
   })
+  expectTypeOf<ClientApi<typeof machine>['event']>().toEqualTypeOf<'sent'>()
   expectTypeOf<keyof Commands<ClientApi<typeof machine>>>().toEqualTypeOf<'add' | 'mail'>()
   expectTypeOf(async () => {
     const member = await replicate({
@@ -69,6 +70,7 @@ test('collections infer them, and include the results of the previous version', 
     queries: { pages: ({ hits }) => Array.from(hits, ([page]) => page) },
     inputs: { visit: z.string() },
   })
+  expectTypeOf<ClientApi<typeof machine>['event']>().toBeUnknown()
   expectTypeOf<keyof ClientApi<typeof previous>['queries']>().toBeNever()
   expectTypeOf(async () => {
     const { commands, queries } = await replicate({ ...options, machine })

@@ -5,6 +5,7 @@ import { thorough } from '../../../../scripts/thorough.ts'
 import { collections, reply, table, versioned } from '../../src/api/index.ts'
 import { sqlite } from '../../src/api/sqlite.ts'
 import { simulateReplicas } from '../../src/api/testing.ts'
+import { smallMemberOptions } from '../../src/testing/member-world.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 const calm = { seeds: 1, disturbances: false }
@@ -24,6 +25,52 @@ test('SQLite runs commands and queries by name', async () => {
     expect(await commands.add('ada')).toBe(1)
     expect(await queries.all()).toEqual([{ name: 'ada' }])
     await expect(queries.broken()).rejects.toMatchObject({ ...rejected('thrown'), message: 'no such column: x' })
+  })
+})
+
+test('a rejection keeps its code and data through a retry, a restart and a snapshot', async () => {
+  const data = { until: new Date(5), balance: 7n }
+  const machine = collections(schema, {
+    commands: {
+      fill: ({ names }, name: string) => names.set(name, 0),
+      pay({ names }) {
+        if (names.size === 0) throw Object.assign(new RangeError('too little'), { code: 'funds', data })
+      },
+    },
+  })
+  await simulateReplicas({ machine, ...calm, members: ['a'] }, async (replicas) => {
+    for (const commands of [1, 2 * Number(smallMemberOptions.snapshots?.entries), 0]) {
+      await expect(replicas.replica().commands.pay(undefined, { key: 'k' })).rejects.toMatchObject({
+        detail: { code: 'thrown', errorCode: 'funds', data },
+        cause: { name: 'RangeError', code: 'funds', data },
+      })
+      for (let i = 0; i < commands; i++) await replicas.replica().commands.fill(`${i}`)
+      replicas.crash('a', false)
+      replicas.start('a')
+    }
+  })
+})
+
+test('a subscription from the position of a query gets exactly the later events', async () => {
+  const machine = versioned({
+    initial,
+    commands: {
+      add(names, name: string, { emit }) {
+        emit(name)
+        return [...names, name]
+      },
+    },
+    queries: { all: (names, _, { position }) => ({ names, position }) },
+  })
+  await simulateReplicas({ machine, ...calm }, async (replicas) => {
+    const member = replicas.replica()
+    await member.commands.add('before')
+    const { names, position } = await member.queries.all()
+    await member.commands.add('after')
+    expect(names).toEqual(['before'])
+    expect(await member.subscribe({ after: position }).next()).toMatchObject({ value: { event: 'after' } })
+    const local = member.queries.all(undefined, { consistency: 'local', signal: AbortSignal.abort() })
+    await expect(local).rejects.toMatchObject(rejected('aborted'))
   })
 })
 
