@@ -74,6 +74,7 @@ const rejections: Readonly<Record<RejectedDetail['code'], Status>> = {
   expired: { code: 9, message: 'etcdserver: client session has expired' },
   'position-expired': { code: 11, message: 'etcdserver: position is no longer kept' },
   'position-unknown': { code: 11, message: 'etcdserver: unknown position' },
+  'version-pending': { code: 12, message: 'etcdserver: unknown command' },
   invalid: { code: 3, message: 'etcdserver: invalid input' },
   thrown: { code: 9, message: 'etcdserver: refused by the state machine' },
   aborted: { code: 1, message: 'context canceled' },

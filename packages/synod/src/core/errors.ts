@@ -37,6 +37,8 @@ export type RejectedDetail =
   | { readonly code: 'thrown'; readonly errorCode?: string | number; readonly data?: unknown }
   /** The machine has no command or query with this name that the caller may use. */
   | { readonly code: 'undeclared' }
+  /** The command needs a version of the machine to which the cluster has not switched yet. */
+  | { readonly code: 'version-pending' }
   /** The input does not match its schema. `issues` lists up to 100 problems, each with its place in the input. */
   | {
       readonly code: 'invalid'

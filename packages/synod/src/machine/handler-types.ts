@@ -61,6 +61,23 @@ export interface Declarations<Commands, Queries, Inputs, Internal> {
   readonly inputs?: Inputs
   /** The commands and queries that clients cannot call. Members and timers still can. */
   readonly internal?: readonly Internal[]
+  /**
+   * Says which calls may run before the cluster has switched to this version. All other commands wait for the switch.
+   * If `sqlite` has no `previous`, this also lets the same commands and queries run on the earlier schema.
+   */
+  readonly rollout?: Rollout<Commands>
+}
+
+/** The change from the deployed version of a machine to a new one. */
+export interface Rollout<Commands> {
+  /** The version that the cluster runs before the deployment. */
+  readonly from: number
+  /** The new version. It must be the machine's own, so that an outdated `rollout` is noticed. */
+  readonly to: number
+  /** The commands that the deployed version handles correctly: always, or for the inputs that a function accepts. */
+  readonly commands: {
+    readonly [Name in keyof Commands & string]?: boolean | ((input: InputOf<Commands[Name]>) => boolean)
+  }
 }
 
 /** The types of one command or query, as its caller sees them. */

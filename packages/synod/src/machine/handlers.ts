@@ -1,4 +1,5 @@
 import type { Declarations, InputSchema, MachineApi } from './handler-types.ts'
+import { checkedRollout, runsEarly, type AnyRollout } from './rollout.ts'
 import type { ApplyContext } from './storage.ts'
 
 /** A declared command or query. */
@@ -15,7 +16,13 @@ export type GivenDeclarations = Partial<Declarations<unknown, unknown, unknown, 
   readonly previous?: object
 }
 
-export const declarationFields: readonly (keyof GivenDeclarations)[] = ['commands', 'queries', 'inputs', 'internal']
+export const declarationFields: readonly (keyof GivenDeclarations)[] = [
+  'commands',
+  'queries',
+  'inputs',
+  'internal',
+  'rollout',
+]
 
 /** `await` and `JSON.stringify` call methods with these names. */
 const reservedNames = new Set(['then', 'toJSON'])
@@ -26,7 +33,10 @@ export class Handlers {
   readonly version: number
   readonly commands: ReadonlyMap<string, Handler>
   readonly queries: ReadonlyMap<string, Handler>
+  /** The oldest version that these same functions run. */
+  readonly oldest: number
   private readonly previous: Handlers | undefined
+  private readonly rollout: AnyRollout | undefined
 
   /** Throws a `TypeError` if the declarations are invalid. */
   constructor(given: GivenDeclarations, version: number) {
@@ -38,6 +48,8 @@ export class Handlers {
     this.commands = handlersIn(commands, 'commands', schemas, internal)
     this.queries = handlersIn(queries, 'queries', schemas, internal)
     this.previous = given.previous && handlersOf(given.previous)
+    this.rollout = given.rollout === undefined ? undefined : checkedRollout(given.rollout, version, this.commands)
+    this.oldest = given.previous === undefined ? (this.rollout?.from ?? version) : version
     for (const name of this.queries.keys())
       if (this.commands.has(name)) throw new TypeError(`${name} is both a command and a query: rename one of them`)
     this.checkDeclared('inputs', schemas.keys())
@@ -69,7 +81,16 @@ export class Handlers {
 
   /** Returns the handlers that run at a version, or undefined if that version has an `apply`. */
   at(version: number): Handlers | undefined {
-    return version >= this.version ? this : this.previous?.at(version)
+    return version >= this.oldest ? this : this.previous?.at(version)
+  }
+
+  /** Whether a command may be proposed at a version. An earlier one could ignore a part of its input. */
+  allows(version: number, name: string, input: unknown): boolean {
+    if (version >= this.version) return true
+    const { rollout } = this
+    return (
+      rollout !== undefined && this.at(version)?.commands.has(name) === true && runsEarly(rollout, version, name, input)
+    )
   }
 }
 

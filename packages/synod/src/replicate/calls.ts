@@ -49,6 +49,9 @@ type Kind = 'commands' | 'queries'
 type NamedCommand = readonly [name: string, input?: unknown]
 const nouns = { commands: 'command', queries: 'query' }
 
+/** Resolves once the cluster has a version that `allows` accepts. Throws `Rejected` after the timeout. */
+type UntilVersion = (allows: (version: number) => boolean) => Promise<void>
+
 interface CallTarget {
   readonly version: number
   propose(command: unknown, options?: CommandOptions): Promise<unknown>
@@ -59,8 +62,10 @@ interface CallTarget {
 export class Calls {
   private readonly handlers: Handlers | undefined
   private readonly target: CallTarget
+  private readonly untilVersion: UntilVersion
 
-  constructor(handlers: Handlers | undefined, target: CallTarget) {
+  constructor(handlers: Handlers | undefined, target: CallTarget, untilVersion: UntilVersion) {
+    this.untilVersion = untilVersion
     this.handlers = handlers
     this.target = target
   }
@@ -74,7 +79,7 @@ export class Calls {
     return methods
   }
 
-  /** Validates and proposes a command. Commands keep the order of their calls, unless a schema is asynchronous. */
+  /** Validates and proposes a command. Commands keep their order, unless one waits for a schema or a version. */
   async command(name: string, input: unknown, options: CommandOptions | undefined, caller: Caller): Promise<unknown> {
     const command = this.prepare(name, input, caller)
     return this.target.propose(
@@ -91,12 +96,16 @@ export class Calls {
       : this.onceRunnable(name, checked.value)
   }
 
-  /** An earlier version's `apply` must never get a command in a form that it does not know. */
   private onceRunnable(name: string, input: unknown): NamedCommand | Promise<NamedCommand> {
     const command: NamedCommand = input === undefined ? [name] : [name, input]
-    if (this.handlers?.at(this.target.version)?.commands.has(name) === true) return command
-    // This member may not have applied the switch yet.
-    return this.target.read(() => this.running('commands', name)).then(() => command)
+    const allows = (version: number): boolean => {
+      try {
+        return this.handlers?.allows(version, name, input) === true
+      } catch (error) {
+        throw new Rejected(`rollout.commands.${name} threw an error: ${String(error)}`, { code: 'malformed' }, error)
+      }
+    }
+    return allows(this.target.version) ? command : this.untilVersion(allows).then(() => command)
   }
 
   /** Validates and runs a query. Throws `Rejected`, also if the query throws. */

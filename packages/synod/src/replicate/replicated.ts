@@ -104,7 +104,9 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     this.replica = replica
     this.parts = parts
     this.selections = new Selections(replica.parts)
-    this.calls = new Calls(handlersOf(replica.parts.code.machine), this)
+    this.calls = new Calls(handlersOf(replica.parts.code.machine), this, async (allows) =>
+      replica.upgrades.until(allows, replica.local.now() + replica.parts.timeout),
+    )
     this.commands = this.calls.methods('commands') as Commands<Api>
     this.queries = this.calls.methods('queries') as Queries<Api>
   }

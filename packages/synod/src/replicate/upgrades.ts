@@ -90,6 +90,23 @@ export class Upgrades {
     return member.refusal ?? (isReady ? undefined : this.notReady())
   }
 
+  /** Resolves once the cluster has a version that `allows` accepts. Throws `Rejected` if it has none at `until`. */
+  async until(allows: (version: number) => boolean, until: number): Promise<void> {
+    const { member, state, code } = this.parts
+    while (!allows(state.version)) {
+      const { version } = state
+      await member.waitFor(() => state.version > version || this.failure !== undefined, until)
+      if (state.version > version) continue
+      const reason = this.obstacle?.reason
+      if (member.refusal !== undefined || !this.isReady) throw member.refusal ?? this.notReady()
+      throw new Rejected(
+        `the command needs version ${code.versions.at(-1)} of the machine, but the cluster still runs version ` +
+          `${version}: ${reason ?? 'no quorum of the members responds'}`,
+        { code: reason === undefined ? 'no-leader' : 'version-pending' },
+      )
+    }
+  }
+
   /**
    * Called inside the member. After a failure, this process no longer offers the version. The switch is therefore tried
    * again only when all voters have been restarted, presumably with a fix.

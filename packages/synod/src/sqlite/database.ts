@@ -33,6 +33,8 @@ export interface Statement<Row> extends Query<Row> {
 
 /** The database as `read` and `changes` see it. It is not a copy: each query sees the member's latest state. */
 export interface ReadonlyDatabase {
+  /** The number of migrations that have run. During a rollout, it is lower than the machine's version. */
+  readonly version: number
   /** Prepares one query whose rows are arrays. */
   prepare<Row = SqlValue[]>(sql: string, options: PrepareOptions & { readonly returnArrays: true }): Query<Row>
   /** Prepares one query, and throws if it would write. Statements are cached, so call this wherever you need one. */

@@ -14,11 +14,14 @@ import type { Inputs } from './functions.ts'
 import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
 import { failureOf, openDatabase, orFail } from './node-sqlite.ts'
+import { columnsOf, pendingColumns, pendingColumnsOf, type Column, type PendingColumns } from './pending-columns.ts'
 import { tokensOf, withoutByteOrderMark } from './sql-rules.ts'
 
 /** One version of a machine. */
 export interface Definition {
   readonly version: number
+  /** Set if `apply` is that of a later version. */
+  readonly writtenFor?: number
   readonly apply: (db: Database, command: unknown, context: ApplyContext<unknown>) => unknown
 }
 
@@ -60,6 +63,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.migrations = migrations
     this.fingerprints = migrations.map(fingerprintOf)
     this.definitions = definitions
+    const pending = pendingByVersion(migrations, definitions)
     this.preview = previewOf(migrations, this.oldest)
     const file = directory === undefined ? undefined : openFile(directory)
     this.medium = file ?? new MemoryMedium()
@@ -72,7 +76,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.files = file && this.filesOf(file)
     const { random } = initialInputs(0)
     const inputsOfRead = file === undefined ? (): Inputs => ({ now: this.lastTime, random, isLocal: true }) : realInputs
-    this.state = databaseOn((sql, use) => {
+    const reader = databaseOn((sql, use) => {
       if (this.isClosed) throw new Error('the database is closed, because its member has stopped')
       return (this.version === 0 ? this.preview : this.connection).query('read', inputsOfRead(), sql, use)
     })
@@ -85,7 +89,21 @@ export class SqliteStorage<Command, Result, Effect>
       if (this.refusal !== undefined) throw new Error(this.refusal)
       return connection.write(context, sql, use, bound.bytes)
     })
-    this.writer = { prepare, transaction: (work) => this.transaction(work) }
+    const version = (): number => (this.version === 0 ? this.oldest : this.version)
+    this.state = {
+      ...reader,
+      get version() {
+        return version()
+      },
+    }
+    this.writer = {
+      prepare,
+      transaction: (work) => this.transaction(work),
+      get version() {
+        return version()
+      },
+    }
+    for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pending.get(version()))
   }
 
   private runningContext(): ApplyContext<Effect> {
@@ -333,6 +351,22 @@ function previewOf(migrations: readonly string[], version: number): Connection {
   run(version, migrations.length)
   connection.undo()
   return connection
+}
+
+function pendingByVersion(
+  migrations: readonly string[],
+  definitions: readonly Definition[],
+): Map<number, PendingColumns> {
+  const columnsAt = (version: number): Column[] => {
+    const { db } = previewOf(migrations.slice(0, version), version)
+    const columns = columnsOf(db)
+    db.close()
+    return columns
+  }
+  const pending = new Map<number, PendingColumns>()
+  for (const { version, writtenFor } of definitions)
+    if (writtenFor !== undefined) pending.set(version, pendingColumns(columnsAt(version), columnsAt(writtenFor)))
+  return pending
 }
 
 /** A new cluster's migrations run before its first command, which would bring a time and a seed. */

@@ -86,7 +86,10 @@ export function sqlite(
     apply: apply as Definition['apply'],
     source: handlers?.source ?? String(apply),
   }
-  const definitions = [...(previous === undefined ? [] : earlierDefinitions(previous, migrations)), own]
+  const shared: Version[] = []
+  for (let version = handlers?.oldest ?? own.version; version < own.version; version++)
+    shared.push({ ...own, version, writtenFor: own.version })
+  const definitions = [...(previous === undefined ? shared : earlierDefinitions(previous, migrations)), own]
   const machine: SqliteMachine<unknown, unknown, unknown> & { readonly handlers: Handlers | undefined } = {
     handlers,
     migrations,

@@ -144,9 +144,10 @@ test('a machine moves from apply to commands, and its apply never gets a named c
     await replicas.replica().propose('old')
     const [first = ''] = replicas.members
     replicas.deploy(first)
-    await expect(replicas.replica(first).commands.add('early')).rejects.toThrow('still runs version 0')
-    await replicas.upgrade()
-    expect(await replicas.replica().commands.add('new')).toEqual(['old', 'new'])
+    const early = replicas.replica(first).commands.add('new')
+    await replicas.sleep(1000)
+    for (const other of replicas.members.slice(1)) replicas.deploy(other)
+    expect(await early).toEqual(['old', 'new'])
   })
 })
 

@@ -9,7 +9,9 @@ import { BetterSQLiteSession } from 'drizzle-orm/better-sqlite3/session'
 import { readMigrationFiles } from 'drizzle-orm/migrator'
 import { BaseSQLiteDatabase, SQLiteSyncDialect, SQLiteTransaction } from 'drizzle-orm/sqlite-core'
 import type { Database, ReadonlyDatabase } from '../database.ts'
+import { pendingColumnsOf } from '../pending-columns.ts'
 import { tokensOf } from '../sql-rules.ts'
+import { RolloutDialect } from './drizzle-rollout.ts'
 import { statementOf, writable, type RunResult } from './statements.ts'
 
 /** Drizzle's synchronous database, for use in a command. */
@@ -46,7 +48,9 @@ export function drizzle(
   db: ReadonlyDatabase,
   { schema, casing, logger = false }: DrizzleConfig<AnySchema> = {},
 ): unknown {
-  const dialect = new SQLiteSyncDialect(casing && { casing })
+  const pending = pendingColumnsOf.get(db)?.()
+  const dialect =
+    pending === undefined ? new SQLiteSyncDialect(casing && { casing }) : new RolloutDialect(pending, casing)
   const relations = schema && relationsOf(schema)
   // This session does not load better-sqlite3, and needs only these few of its methods.
   const client = { prepare: (sql: string) => ({ ...statementOf(db, sql), raw: () => statementOf(db, sql, true) }) }
@@ -55,6 +59,10 @@ export function drizzle(
   session.transaction = (work) => new Transaction(writable(db), 'sync', dialect, session, relations).transaction(work)
   // Drizzle would wrap an error in its own, and the caller would lose the constraint's code.
   session.run = (sql): unknown => session.prepareOneTimeQuery(dialect.sqlToQuery(sql), undefined, 'run', false).run()
+  if (dialect instanceof RolloutDialect && 'transaction' in db) {
+    const prepare = session.prepareQuery.bind(session)
+    session.prepareQuery = (query, fields, ...rest) => dialect.hidingPending(prepare(query, fields, ...rest), fields)
+  }
   return new BaseSQLiteDatabase('sync', dialect, session, relations)
 }
 

@@ -1,0 +1,124 @@
+// oxlint-disable no-restricted-imports -- an optional peer, which only `synod/drizzle` loads
+import { Column, getTableColumns, is, sql } from 'drizzle-orm'
+import type { BuildRelationalQueryResult, Casing, QueryWithTypings, SQL, UpdateSet } from 'drizzle-orm'
+import { CasingCache } from 'drizzle-orm/casing'
+import { SQLiteSyncDialect } from 'drizzle-orm/sqlite-core'
+import type { SelectedFieldsOrdered, SQLiteColumn, SQLiteInsertConfig, SQLiteTable } from 'drizzle-orm/sqlite-core'
+import type { PendingColumns } from '../pending-columns.ts'
+
+type Path = readonly string[]
+type RelationalQuery = BuildRelationalQueryResult<SQLiteTable, SQLiteColumn>
+
+/** A reference to a pending column, whose name was replaced with a number between two NUL characters. */
+// oxlint-disable-next-line no-control-regex -- no SQL contains them
+const marked = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
+
+/**
+ * Builds SQL for a database that lacks some columns of the Drizzle schema. Drizzle names every column in its statements,
+ * so they would all fail. Here, a pending column is never written, and reads as its default.
+ */
+export class RolloutDialect extends SQLiteSyncDialect {
+  private readonly pending: PendingColumns
+  private readonly names: CasingCache
+  private readonly fallbacks: string[] = []
+  /** The selection of the relational query that was built last. An outer query is complete after its inner ones. */
+  private selection: RelationalQuery['selection'] = []
+
+  constructor(pending: PendingColumns, casing: Casing | undefined) {
+    super()
+    this.pending = pending
+    this.names = new CasingCache(casing)
+    const getColumnCasing = (column: Column): string => {
+      const fallback = this.fallbackOf(column)
+      return fallback === undefined ? this.names.getColumnCasing(column) : `\0${this.fallbacks.push(fallback) - 1}\0`
+    }
+    Object.assign(this, { casing: { getColumnCasing } })
+  }
+
+  private fallbackOf(field: unknown): string | undefined {
+    if (!is(field, Column)) return undefined
+    const table = String(Reflect.get(field.table, Symbol.for('drizzle:OriginalName')))
+    return this.pending.get(`${table}.${this.names.getColumnCasing(field)}`.toLowerCase())
+  }
+
+  private isPending(field: unknown): boolean {
+    return this.fallbackOf(field) !== undefined
+  }
+
+  private withoutPending(table: SQLiteTable): SQLiteTable {
+    const columns = Object.entries(getTableColumns(table)).filter(([, column]) => !this.isPending(column))
+    return Object.create(table, { [Symbol.for('drizzle:Columns')]: { value: Object.fromEntries(columns) } })
+  }
+
+  override sqlToQuery(given: SQL): QueryWithTypings {
+    const query = super.sqlToQuery(given)
+    // In ORDER BY, a bare integer would mean the position of a column.
+    const text = query.sql.replaceAll(marked, (_, at) => `coalesce(${this.fallbacks[Number(at)]}, NULL)`)
+    return { ...query, sql: text }
+  }
+
+  override buildInsertQuery(config: SQLiteInsertConfig): SQL {
+    const table = this.withoutPending(config.table)
+    if (Array.isArray(config.values)) return super.buildInsertQuery({ ...config, table })
+    const namesOf = (one: SQLiteTable): SQL => {
+      const columns = Object.entries(getTableColumns(one)).filter(([, column]) => column.generated === undefined)
+      return sql.join(
+        columns.map(([key]) => sql.identifier(key)),
+        sql`, `,
+      )
+    }
+    const source = sql`with selected_rows(${namesOf(config.table)}) as (${config.values.getSQL()})`
+    const values = sql`${source} select ${namesOf(table)} from selected_rows where true`
+    return super.buildInsertQuery({ ...config, table, values })
+  }
+
+  override buildUpdateSet(table: SQLiteTable, set: UpdateSet): SQL {
+    const present = this.withoutPending(table)
+    const assignments = super.buildUpdateSet(present, set)
+    if (assignments.queryChunks.length > 0) return assignments
+    // SQL requires an assignment, so one column gets its own value.
+    return super.buildUpdateSet(present, Object.fromEntries(Object.entries(getTableColumns(present)).slice(-1)))
+  }
+
+  override buildRelationalQuery(config: Parameters<SQLiteSyncDialect['buildRelationalQuery']>[0]): RelationalQuery {
+    const query = super.buildRelationalQuery(config)
+    this.selection = query.selection
+    return query
+  }
+
+  /**
+   * Makes the pending fields in a statement's rows non-enumerable. A command can still read them, but a row that it
+   * returns, emits or stores is then the same as on the members that have the old code.
+   */
+  hidingPending<Statement extends Record<'all' | 'get', (values?: Record<string, unknown>) => unknown>>(
+    statement: Statement,
+    fields: SelectedFieldsOrdered | undefined,
+  ): Statement {
+    const paths =
+      fields?.filter(({ field }) => this.isPending(field)).map(({ path }) => path) ?? this.pathsIn(this.selection)
+    this.selection = []
+    for (const method of ['all', 'get'] as const) {
+      const run = statement[method].bind(statement)
+      Reflect.set(statement, method, (values?: Record<string, unknown>) => {
+        const result = run(values)
+        for (const path of paths) hide(result, path)
+        return result
+      })
+    }
+    return statement
+  }
+
+  private pathsIn(selection: BuildRelationalQueryResult['selection']): Path[] {
+    return selection.flatMap(({ tsKey, field, selection: inner }) =>
+      this.isPending(field) ? [[tsKey]] : this.pathsIn(inner).map((path) => [tsKey].concat(path)),
+    )
+  }
+}
+
+function hide(value: unknown, path: Path): void {
+  const [name = '', ...rest] = path
+  if (typeof value !== 'object' || value === null) return
+  if (Array.isArray(value)) for (const row of value) hide(row, path)
+  else if (rest.length > 0) hide(Reflect.get(value, name), rest)
+  else Object.defineProperty(value, name, { enumerable: false })
+}

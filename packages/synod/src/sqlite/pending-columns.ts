@@ -1,0 +1,46 @@
+/**
+ * During a rollout without `previous`, new code runs on the old schema. A column is pending if its table exists there,
+ * but a later migration adds the column.
+ *
+ * @module
+ */
+import type { DatabaseSync } from 'node:sqlite'
+import type { ReadonlyDatabase } from './database.ts'
+
+/** The default of each column as SQL, by `table.column` in lower case. */
+export type PendingColumns = ReadonlyMap<string, string>
+
+export interface Column {
+  readonly table: string
+  readonly key: string
+  readonly fallback: string
+}
+
+/** Lets an ORM's adapter ask which columns a database lacks at present. */
+export const pendingColumnsOf: WeakMap<ReadonlyDatabase, () => PendingColumns | undefined> = new WeakMap()
+
+export function columnsOf(db: DatabaseSync): Column[] {
+  const rows = db.prepare(
+    `SELECT t.name AS owner, c.name, c.dflt_value FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table'`,
+  )
+  return rows.all().map(({ owner, name, dflt_value: fallback }) => ({
+    table: String(owner).toLowerCase(),
+    key: `${String(owner)}.${String(name)}`.toLowerCase(),
+    fallback: String(fallback ?? 'NULL'),
+  }))
+}
+
+/** Throws a `TypeError` if code for the new schema could not write the old one as the old code does. */
+export function pendingColumns(before: readonly Column[], after: readonly Column[]): PendingColumns {
+  const tables = new Set(before.map(({ table }) => table))
+  const pending = new Map(after.filter(({ table }) => tables.has(table)).map(({ key, fallback }) => [key, fallback]))
+  for (const { key, fallback } of before) {
+    if (pending.get(key) !== fallback)
+      throw new TypeError(
+        `rollout: a new migration ${pending.has(key) ? 'changes the default of' : 'removes or renames'} ${key}, so the ` +
+          'same commands cannot run before and after it: pass the deployed machine as `previous`',
+      )
+    pending.delete(key)
+  }
+  return pending
+}
