@@ -15,7 +15,7 @@ import { artefactIn } from '../../../packages/server/src/lab/simulate/artefact-f
 import { checkPlan } from '../../../packages/server/src/lab/simulate/plan-shape.ts'
 import { protocolNamed, protocols } from '../../../packages/server/src/lab/simulate/protocols.ts'
 import { scenarioOf } from '../../../packages/server/src/lab/simulate/scenario.ts'
-import { revokedSerials } from '../../../packages/server/src/tls/revocations.ts'
+import { readRevocations } from '../../../packages/server/src/tls/revocations.ts'
 import { revocationLists, withoutSubject } from '../../../packages/server/test/fixtures/certificates.ts'
 import { Malformed } from '../../../packages/synod/src/core/index.ts'
 import {
@@ -111,7 +111,7 @@ export const userFileTargets: Targets = {
   'signers-file': fileTarget(signers, signersIn),
   crl: {
     input: (draw) => mutate(draw, draw.of(revocations), revocations),
-    run: (input) => accepts(() => revokedSerials(Buffer.from(input)), Malformed),
+    run: (input) => accepts(() => readRevocations(Buffer.from(input)), Malformed),
   },
   pem: {
     input: (draw) => mutate(draw, draw.of(certificates), certificates),

@@ -1,10 +1,22 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { CommandError, messageOf } from '../config/exit.ts'
+import { readBytes } from '../config/input.ts'
 import { purposeIds, type Purpose } from './certificate.ts'
 
 const dayMs = 86_400_000
 
 /** A certificate causes a warning when it expires in fewer than this many days. */
 export const soonDays = 30
+
+/** Reads certificates, a key or revocation lists. Throws a `CommandError` that starts with `name`. */
+export function readTlsFile(file: string, name: string): Buffer {
+  try {
+    return readBytes(file, name, { bytes: 100_000_000 })
+  } catch (error) {
+    // The file may be mounted later. After a `UsageError`, a service manager would not try again.
+    throw new CommandError(messageOf(error))
+  }
+}
 
 /**
  * Converts a certificate or key file to ASCII PEM. The file may also hold a single item in DER, or PEM in UTF-16, as
@@ -40,6 +52,12 @@ function pemOfDer(der: Buffer): string | undefined {
 export function certificatesIn(pem: string): X509Certificate[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []
   return blocks.map((block) => new X509Certificate(block))
+}
+
+/** Whether the certificate is this CA's own, or has its name and signature as the issuer's. */
+export function isOf(certificate: X509Certificate, authority: X509Certificate): boolean {
+  if (certificate.fingerprint256 === authority.fingerprint256) return true
+  return certificate.checkIssued(authority) && certificate.verify(authority.publicKey)
 }
 
 /** Whole days until the certificate expires. Negative if it has expired. */

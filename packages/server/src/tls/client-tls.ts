@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs'
 import { createSecureContext } from 'node:tls'
 import type { ChannelTls } from 'synod/internal/grpc'
-import { pemOf } from '../certificates/reading.ts'
+import { pemOf, readTlsFile } from '../certificates/reading.ts'
 import { CommandError, messageOf, UsageError } from '../config/exit.ts'
 import { isYes } from '../config/options.ts'
 
@@ -34,12 +33,8 @@ export function clientTlsOf(options: ClientTlsOptions): ChannelTls | undefined {
 
 function read(flag: string, file: string | undefined): string | undefined {
   if (file === undefined) return undefined
-  try {
-    const text = pemOf(readFileSync(file))
-    if (text.includes('-----BEGIN ')) return text
-  } catch (error) {
-    throw new CommandError(`${flag} ${file} cannot be read: ${messageOf(error)}`)
-  }
+  const text = pemOf(readTlsFile(file, `${flag} ${file}`))
+  if (text.includes('-----BEGIN ')) return text
   throw new CommandError(`${flag} ${file} contains no certificate or key in PEM or DER format`)
 }
 

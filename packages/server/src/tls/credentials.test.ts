@@ -9,10 +9,11 @@ import { CommandError } from '../config/exit.ts'
 import { configFor, silent } from '../../test/fixtures/one-node.ts'
 import { temporaryFolder } from '../../test/fixtures/processes.ts'
 import { revocationLists, TestAuthority, withoutSubject, writePair } from '../../test/fixtures/certificates.ts'
+import { ca as companyCa, Certificate } from '../../test/fixtures/company-pki.ts'
 import { Credentials } from './credentials.ts'
 import { mustName, type CertificateCheck } from './material.ts'
 import { openCredentials } from './open.ts'
-import { revokedSerials } from './revocations.ts'
+import { readRevocations } from './revocations.ts'
 import type { TlsSettings } from '../config/tls-settings.ts'
 
 // Goal: a bad file is reported at startup with its flag and advice, and files that are replaced at runtime are used
@@ -307,24 +308,25 @@ test('peers are identified by host only if the member starts without a name in i
 describe('certificate revocation lists', () => {
   test('are read from PEM and DER, and other files are refused', () => {
     const der = Buffer.from(revocationLists.split('-----')[6] ?? '', 'base64')
-    for (const file of [Buffer.from(revocationLists), der]) expect(revokedSerials(file)).toEqual(new Set([1n, 0x80ffn]))
+    for (const file of [Buffer.from(revocationLists), der])
+      expect(readRevocations(file)).toEqual(new Map([['ca', new Set([1n, 0x80ffn])]]))
     const cut = [der.subarray(0, -1), Buffer.from(revocationLists.slice(0, -30)), Buffer.alloc(0)]
     for (const file of [...cut, Buffer.from(authority.pem), new X509Certificate(authority.pem).raw])
-      expect(() => revokedSerials(file)).toThrow(Malformed)
+      expect(() => readRevocations(file)).toThrow(Malformed)
   })
 
   test('refuse a certificate once the file lists it, and stay in effect if the file is damaged', () => {
-    const { settings, directory } = files()
+    const root = companyCa()
+    const { settings, directory } = files(undefined, root.pem)
     const revocations = { flag: '--client-crl-file', path: join(directory, 'revoked') }
     const open = (): Credentials => new Credentials({ ...settings, revocations }, ['server'], anything, silent)
     expect(open).toThrow(/^--client-crl-file .* cannot be read/)
     writeFileSync(revocations.path, revocationLists)
     const credentials = open()
-    const [revoked, other] = [authority.parsed({}).x509, authority.parsed({}).x509]
+    const leaf = new Certificate({}, root)
+    const [revoked, other] = [new X509Certificate(leaf.pem), new X509Certificate(new Certificate({}, root).pem)]
     expect(credentials.refuses(revoked)).toBeUndefined()
-    const time = item(0x17, Buffer.from('260101000000Z'))
-    const serial = item(0x02, Buffer.from(`00${revoked.serialNumber}`, 'hex'))
-    for (const content of [item(0x30, item(0x30, time, item(0x30, item(0x30, serial, time)))), 'damaged']) {
+    for (const content of [leaf.revocation(), 'damaged']) {
       writeFileSync(revocations.path, content)
       credentials.check()
       credentials.check()
@@ -334,8 +336,43 @@ describe('certificate revocation lists', () => {
   })
 })
 
-/** A DER item of fewer than 128 bytes. */
-function item(tag: number, ...parts: readonly Buffer[]): Buffer {
-  const content = Buffer.concat(parts)
-  return Buffer.concat([Buffer.of(tag, content.length), content])
-}
+test('an endless file is refused', () => {
+  const revocations = { flag: '--client-crl-file', path: '/dev/zero' }
+  expect(() => new Credentials({ ...files().settings, revocations }, ['server'], anything, silent)).toThrow(
+    '--client-crl-file /dev/zero has more than 100 MB',
+  )
+})
+
+test('a self-signed certificate can be its own CA file, unlike one that a CA issued', () => {
+  const { pem, key } = new Certificate({})
+  expect(failure(files({ certificate: pem, key }, pem), ['server', 'client'])).toBe('accepted')
+  expect(failure(files(undefined, authority.issue().certificate))).toContain('which is not a CA certificate')
+})
+
+test("a peer needs both usages if the clients' CA may descend from the peers' CA", () => {
+  const root = companyCa()
+  const peerCa = companyCa(root)
+  const { pem, key } = new Certificate({ names: ['127.0.0.1'] }, peerCa)
+  const { settings, directory } = files({ certificate: pem, key }, peerCa.pem)
+  const [certFile, keyFile, trustedCaFile] = [settings.certificate.path, settings.key.path, join(directory, 'clients')]
+  const config = configFor('m1', {
+    listenClientUrls: 'https://127.0.0.1:2379',
+    initialCluster: 'm1=https://127.0.0.1:2380',
+    certFile,
+    keyFile,
+    trustedCaFile,
+    clientCertAuth: true,
+    peerCertFile: certFile,
+    peerKeyFile: keyFile,
+    peerClientCertFile: certFile,
+    peerClientKeyFile: keyFile,
+    peerTrustedCaFile: join(directory, 'ca.crt'),
+  })
+  const acceptsOneUsage = (issuer: Certificate | undefined): boolean | undefined => {
+    writeFileSync(trustedCaFile, companyCa(issuer).pem)
+    const credentials = openCredentials(config, silent)
+    credentials.close()
+    return credentials.peers?.acceptsOneUsage
+  }
+  expect([undefined, root, peerCa, companyCa(peerCa)].map(acceptsOneUsage)).toEqual([true, true, false, false])
+})

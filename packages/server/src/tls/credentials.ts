@@ -7,7 +7,7 @@ import { daysLeft, soonDays } from '../certificates/reading.ts'
 import { messageOf } from '../config/exit.ts'
 import { isOpenToAll } from '../config/file-modes.ts'
 import { readMaterial, refusalOf, type CertificateCheck, type Material } from './material.ts'
-import { serialOf } from './revocations.ts'
+import { revocationProblem } from './revocations.ts'
 import type { TlsSettings } from '../config/tls-settings.ts'
 
 /** How often the log repeats that a certificate has to be renewed. */
@@ -56,9 +56,8 @@ export class Credentials {
   readonly context = (): SecureContext => this.material.context
 
   readonly refuses = (certificate: X509Certificate): string | undefined =>
-    this.material.revoked.has(serialOf(certificate.serialNumber))
-      ? `its certificate was revoked (serial number ${certificate.serialNumber})`
-      : refusalOf(certificate, this.settings)
+    revocationProblem(certificate, this.material.authorities, this.material.revoked) ??
+    refusalOf(certificate, this.settings)
 
   readonly onRenewed = (listener: () => void): (() => void) => {
     this.listeners.add(listener)

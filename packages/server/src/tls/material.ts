@@ -1,23 +1,20 @@
 import { constants, createPrivateKey } from 'node:crypto'
 import type { KeyObject, X509Certificate } from 'node:crypto'
-import { readFileSync } from 'node:fs'
-import { createSecureContext } from 'node:tls'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
-import { namesHost } from 'synod/internal/runtime'
+import { lastCommonName, namesHost, secureContextOf } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../config/exit.ts'
 import { commonNameOf, subjectText, type Purpose } from '../certificates/certificate.ts'
 import { namesIn } from '../certificates/names.ts'
-import { certificatesIn, pemOf, purposesOf } from '../certificates/reading.ts'
+import { certificatesIn, isOf, pemOf, purposesOf, readTlsFile } from '../certificates/reading.ts'
 import type { NamedFile, TlsProtocol, TlsSettings } from '../config/tls-settings.ts'
-import { revokedSerials } from './revocations.ts'
+import { readRevocations, type Revocations } from './revocations.ts'
 
 /** The checked contents of the files. */
 export interface Material {
   /** The first certificate in its file. The others are intermediates. */
   readonly certificate: X509Certificate
   readonly authorities: readonly X509Certificate[]
-  /** The serial numbers of revoked certificates. */
-  readonly revoked: ReadonlySet<bigint>
+  readonly revoked: Revocations
   readonly options: SecureContextOptions
   readonly context: SecureContext
 }
@@ -48,10 +45,9 @@ export function readMaterial(
   if (problem !== undefined) throw wrong(file, problem)
   const ca = authorityFile === undefined ? undefined : readPem(authorityFile)
   const authorities = authorityFile === undefined || ca === undefined ? [] : readAuthorities(ca, authorityFile)
-  const last = chain.at(-1) ?? certificate
   // Peers trust the same CAs as this member. Clients may trust others.
   const isForPeers = purposes.includes('client') || settings.outgoing !== undefined
-  if (isForPeers && authorityFile !== undefined && !authorities.some((one) => isOf(last, one))) {
+  if (isForPeers && authorityFile !== undefined && !authorities.some((one) => chain.some((own) => isOf(own, one)))) {
     const authority = `${authorityFile.flag} ${authorityFile.path}`
     throw wrong(
       file,
@@ -61,7 +57,7 @@ export function readMaterial(
   const options = { cert, key, ...(ca === undefined ? {} : { ca }), ...protocolOptions(settings) }
   const revoked = readRevoked(settings.revocations)
   try {
-    return { certificate, authorities, revoked, options, context: createSecureContext(options) }
+    return { certificate, authorities, revoked, options, context: secureContextOf(options) }
   } catch (error) {
     throw wrong(file, `cannot be used: ${messageOf(error)}`)
   }
@@ -78,19 +74,14 @@ export function protocolOptions({ minVersion, maxVersion, ciphers, curves }: Tls
   }
 }
 
-function readRevoked(file: NamedFile | undefined): ReadonlySet<bigint> {
-  if (file === undefined) return new Set()
+function readRevoked(file: NamedFile | undefined): Revocations {
+  if (file === undefined) return new Map()
+  const bytes = readTlsFile(file.path, `${file.flag} ${file.path}`)
   try {
-    return revokedSerials(readFileSync(file.path))
+    return readRevocations(bytes)
   } catch (error) {
     throw wrong(file, `cannot be read as a certificate revocation list in PEM or DER: ${messageOf(error)}`)
   }
-}
-
-/** Checks the signature and the issuer name. The chain may also end with the CA itself. */
-function isOf(certificate: X509Certificate, authority: X509Certificate): boolean {
-  if (certificate.fingerprint256 === authority.fingerprint256) return true
-  return certificate.checkIssued(authority) && certificate.verify(authority.publicKey)
 }
 
 function readAuthorities(text: string, file: NamedFile): X509Certificate[] {
@@ -98,9 +89,9 @@ function readAuthorities(text: string, file: NamedFile): X509Certificate[] {
   const valid = all.filter((one) => new Date(one.validTo) > new Date())
   // During a CA rotation, the old CA may stay in the file even after it has expired.
   if (valid.length === 0) refuseInvalid(file, all[0])
-  const notCa = all.find((one) => !one.ca)
-  if (notCa !== undefined)
-    throw wrong(file, `contains the certificate of ${subjectText(notCa.subject)}, which is not a CA certificate`)
+  // A self-signed certificate can be trusted by itself. Any other one alone is most likely the wrong file.
+  if (!all.some((one) => one.ca || one.subject === one.issuer))
+    throw wrong(file, `contains the certificate of ${subjectText(all[0].subject)}, which is not a CA certificate`)
   return all
 }
 
@@ -135,12 +126,8 @@ export function mustBeReadable(sides: readonly (TlsSettings | undefined)[]): voi
   if (faults.length > 0) throw new CommandError(faults.join('\n'))
 }
 
-function readPem(file: NamedFile): string {
-  try {
-    return pemOf(readFileSync(file.path))
-  } catch (error) {
-    throw wrong(file, `cannot be read: ${messageOf(error)}`)
-  }
+function readPem({ flag, path }: NamedFile): string {
+  return pemOf(readTlsFile(path, `${flag} ${path}`))
 }
 
 function certificatesOf(file: NamedFile, text: string): [X509Certificate, ...X509Certificate[]] {
@@ -175,8 +162,9 @@ export function refusalOf(
   certificate: X509Certificate,
   { allowedNames, allowedHosts }: TlsSettings,
 ): string | undefined {
-  const name = commonNameOf(certificate.subject)
-  if (allowedNames !== undefined && (name === undefined || !allowedNames.includes(name))) {
+  const name = allowedNames && lastCommonName(certificate.toLegacyObject())
+  // Of several common names, etcd compares the last, and earlier releases compared the first.
+  if (allowedNames?.some((one) => one === name || one === commonNameOf(certificate.subject)) === false) {
     if (name === undefined) return 'its certificate has no common name'
     return `the common name of its certificate is ${JSON.stringify(name)}, not ${allowedNames.join(' or ')}`
   }

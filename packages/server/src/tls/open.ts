@@ -5,7 +5,7 @@ import type { Logger } from 'synod/internal/core'
 import type { ServerTls } from 'synod/internal/grpc'
 import { memberNamesIn, type PeerTls } from 'synod/internal/runtime'
 import { createAuthority, issue } from '../certificates/certificate.ts'
-import { purposesOf } from '../certificates/reading.ts'
+import { isOf, purposesOf } from '../certificates/reading.ts'
 import { isSocketUrl, parseAddress } from '../config/addresses.ts'
 import { CommandError } from '../config/exit.ts'
 import { peerUrlsOf } from '../config/identity.ts'
@@ -72,9 +72,13 @@ export function openCredentials(config: ServerConfig, log: Logger): MemberCreden
 
 /** Whether the peer port refuses the certificates of clients for another reason than their extended key usage. */
 function keepsClientsOut(peers: Credentials, clients: Credentials | undefined): boolean {
-  const isShared = peers.authorities.some(({ publicKey }) =>
-    (clients?.authorities ?? []).some((other) => other.publicKey.equals(publicKey)),
-  )
+  const theirs = clients?.authorities ?? []
+  const mayOverlap = (own: X509Certificate, other: X509Certificate): boolean => {
+    if (other.publicKey.equals(own.publicKey) || isOf(other, own)) return true
+    // An intermediate whose issuer is unknown may descend from the peers' CA, unless the two are siblings.
+    return other.issuer !== own.issuer && !theirs.some(({ subject }) => subject === other.issuer)
+  }
+  const isShared = peers.authorities.some((own) => theirs.some((other) => mayOverlap(own, other)))
   return !isShared || peers.settings.allowedNames !== undefined
 }
 
@@ -84,7 +88,7 @@ function mustHaveBothUsages(credentials: Credentials | undefined): void {
   if (purposes.includes('server') && purposes.includes('client')) return
   const { flag, path } = credentials.settings.certificate
   throw new CommandError(
-    `${flag} ${path} lacks serverAuth or clientAuth, and clients have the same CA as peers, so a client could pass for ` +
+    `${flag} ${path} lacks serverAuth or clientAuth, and clients may have the same CA as peers, so a client could pass for ` +
       'a member: use a separate peer CA, or set --peer-cert-allowed-cn',
   )
 }

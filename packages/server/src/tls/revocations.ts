@@ -1,4 +1,10 @@
+import type { X509Certificate } from 'node:crypto'
 import { Malformed } from 'synod/internal/core'
+import { subjectText } from '../certificates/certificate.ts'
+import { isOf } from '../certificates/reading.ts'
+
+/** The revoked serial numbers of each issuer. */
+export type Revocations = ReadonlyMap<string, ReadonlySet<bigint>>
 
 /** One item of DER (X.690 §8.1). */
 interface Item {
@@ -8,22 +14,78 @@ interface Item {
 
 const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 } as const
 
+/** Returns the reason if a verified certificate was revoked, or one that was sent with it, or a CA above them. */
+export function revocationProblem(
+  leaf: X509Certificate,
+  authorities: readonly X509Certificate[],
+  revoked: Revocations,
+): string | undefined {
+  if (revoked.size === 0) return undefined
+  const named = ({ subject, serialNumber }: X509Certificate): string =>
+    `${subjectText(subject)}, serial number ${serialNumber}`
+  // As in etcd, any list can revoke a leaf.
+  if ([...revoked.values()].some((serials) => serials.has(serialOf(leaf.serialNumber))))
+    return `its certificate was revoked (${named(leaf)})`
+  const chain = new Set([leaf])
+  for (const one of chain) {
+    if (one.issuerCertificate !== undefined) chain.add(one.issuerCertificate)
+    for (const authority of authorities) if (isOf(one, authority)) chain.add(authority)
+    if (isListed(one, revoked)) return `a CA of its certificate was revoked (${named(one)})`
+  }
+  return authorities.some((one) => chain.has(one)) ? undefined : 'its intermediates cannot be checked for revocation'
+}
+
+/** The issuer must match: many CAs count from the same number, and a revoked leaf must not lock out a whole CA. */
+function isListed(certificate: X509Certificate, revoked: Revocations): boolean {
+  const serial = serialOf(certificate.serialNumber)
+  try {
+    return [...revoked].some(
+      ([issuer, serials]) => serials.has(serial) && issuer === issuerIn(signedFields(certificate.raw)),
+    )
+  } catch (error) {
+    // OpenSSL also accepts encodings other than DER.
+    if (error instanceof Malformed) return true
+    throw error
+  }
+}
+
 /**
- * Returns the serial numbers in one certificate revocation list in DER, or in several in PEM (RFC 5280 §5.1). Throws
- * `Malformed` for anything else. As in etcd, the file is trusted: its signature, issuer and dates are not checked.
+ * Reads one certificate revocation list in DER, or in several in PEM (RFC 5280 §5.1). Throws
+ * `Malformed` for anything else. As in etcd, the file is trusted: its signature and dates are not checked.
  */
-export function revokedSerials(file: Buffer): Set<bigint> {
+export function readRevocations(file: Buffer): Revocations {
   const text = file.toString('latin1')
   const blocks = [...text.matchAll(/-----BEGIN X509 CRL-----([^-]*)-----END X509 CRL-----/g)]
   if (blocks.length !== text.split('-----BEGIN X509 CRL').length - 1) throw new Malformed('a PEM block has no end')
   const lists = blocks.length === 0 ? [file] : blocks.map(([, base64 = '']) => Buffer.from(base64, 'base64'))
-  return new Set(lists.flatMap(serialsIn))
+  const revoked = new Map<string, Set<bigint>>()
+  for (const fields of lists.map(signedFields)) {
+    const issuer = issuerIn(fields)
+    for (const serial of serialsIn(fields)) revoked.set(issuer, (revoked.get(issuer) ?? new Set()).add(serial))
+  }
+  return revoked
 }
 
-function serialsIn(der: Buffer): bigint[] {
-  const [list, ...more] = itemsIn(der)
+/** The fields of a certificate or a list. */
+function signedFields(der: Buffer): Item[] {
+  const [whole, ...more] = itemsIn(der)
   if (more.length > 0) throw new Malformed('more bytes follow the list')
-  const fields = childrenOf(childrenOf(list)[0])
+  return childrenOf(childrenOf(whole)[0])
+}
+
+/** The issuer follows the signature algorithm. Case, spacing and the type of string do not count (RFC 5280 §7.1). */
+function issuerIn(fields: readonly Item[]): string {
+  const [, name] = fields.filter(({ tag }) => tag === tags.sequence)
+  const values = childrenOf(name).flatMap(({ content }) =>
+    itemsIn(content).map((pair) => childrenOf(pair)[1]?.content.toString()),
+  )
+  return values
+    .join()
+    .toLowerCase()
+    .replaceAll(/[\s\p{Cc}]/gu, '')
+}
+
+function serialsIn(fields: readonly Item[]): bigint[] {
   // The entries follow the times of this update and the next. A certificate has no time at this level.
   const time = fields.findLastIndex(({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime)
   if (time < 0) throw new Malformed('it has no time of issue')
@@ -38,7 +100,7 @@ function serialsIn(der: Buffer): bigint[] {
 }
 
 /** Converts `X509Certificate.serialNumber`. Some CAs have issued negative numbers. */
-export function serialOf(hexadecimal: string): bigint {
+function serialOf(hexadecimal: string): bigint {
   return hexadecimal.startsWith('-') ? -BigInt(`0x${hexadecimal.slice(1)}`) : BigInt(`0x${hexadecimal}`)
 }
 

@@ -12,6 +12,7 @@ import { certificateNameOf, connect, serve } from 'synod/internal/grpc'
 import type { GrpcServer, PageRequest, ServeOptions, ServerTls, Unary } from 'synod/internal/grpc'
 import { silent } from '../fixtures/one-node.ts'
 import { TestAuthority } from '../fixtures/certificates.ts'
+import { ca, Certificate } from '../fixtures/company-pki.ts'
 import { until } from '../fixtures/until.ts'
 
 // Goal: the client port enforces TLS. It refuses clients without the required certificate and old TLS versions, and
@@ -106,6 +107,15 @@ test("a handler gets the common name of the client's certificate", async () => {
   }
 })
 
+test('the last of several common names identifies the user, as in etcd', async () => {
+  const name = { unary: (call: Unary) => call.respond(Buffer.from(String(call.certificateName))) }
+  const { port, renew } = await start({}, { routes: new Map([[path, name]]) })
+  const intermediate = ca(ca())
+  renew({ ca: intermediate.pem })
+  const { pem: cert, key } = new Certificate({ commonNames: ['Users', 'alice'] }, intermediate)
+  expect(await ask(port, { tls: { ca: authority.pem, cert, key } })).toEqual([...Buffer.from('alice')])
+})
+
 test('an HTTP handler gets the common name over both HTTP versions, since permissions may depend on it', async () => {
   const over2 = (request: PageRequest): void => request.respond(200, {}, Buffer.from(String(request.certificateName)))
   const over1 = (socket: Socket): void => void socket.end(certificateNameOf(socket) ?? '')
@@ -182,12 +192,12 @@ describe('over TLS', () => {
 
 describe('a refused client is not served, and knows that nothing was applied', () => {
   test('no certificate', async () => {
-    const { port, debug, server } = await start()
+    const { port, warnings, server } = await start()
     const error = await ask(port, { tls: { ca: authority.pem } })
     expect(error).toMatchObject({ code: 14, mayHaveBeenSent: false })
     expect(String(error)).toContain('the other side requires a client certificate, but none was presented')
     await until(() => server.counters.handshakesFailed === 1)
-    expect(debug.join()).toContain('it presented no certificate, but one is required')
+    expect(warnings.join()).toContain('it presented no certificate, but one is required')
   })
 
   test('a certificate is optional unless the settings require one', async () => {
@@ -206,48 +216,54 @@ describe('a refused client is not served, and knows that nothing was applied', (
     { name: 'for servers', pair: own, says: 'not made for this side of a connection' },
   ]
   test.each(cases)('a certificate $name', async ({ pair, says }) => {
-    const { port, debug } = await start()
+    const { port, warnings } = await start()
     const error = await ask(port, { tls: { ca: authority.pem, cert: pair.certificate, key: pair.key } })
     expect(error).toMatchObject({ code: 14 })
-    await until(() => debug.some((line) => line.includes(says)))
+    await until(() => warnings.some((line) => line.includes(says)))
   })
 
   test('a certificate that the settings do not allow', async () => {
-    const { port, debug } = await start({
+    const { port, warnings } = await start({
       refuses: (certificate) => `not ${certificate.subject.replaceAll('\n', ' ')}`,
     })
     expect(await ask(port)).toMatchObject({ code: 14 })
-    await until(() => debug.some((line) => line.includes('refused a client: not O=Synod CN=client')))
+    await until(() => warnings.some((line) => line.includes('refused a client: not O=Synod CN=client')))
   })
 
-  test('a resumed session whose certificate is no longer allowed', async () => {
-    let allowed = true
-    const { port, debug } = await start({ refuses: () => (allowed ? undefined : 'not any more') })
+  test('a session cannot replace the certificate', async () => {
+    const { port, server } = await start()
     for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
-      allowed = true
       const first = await shake(port, { ...shown, maxVersion })
       if (first instanceof Error) throw first
       // With TLS 1.3 it comes after the handshake.
       const session = maxVersion === 'TLSv1.2' ? first.getSession() : ((await once(first, 'session')) as [Buffer])[0]
-      const again = await shake(port, { ca: authority.pem, maxVersion, session })
-      if (again instanceof Error) throw again
-      expect([again.isSessionReused(), again.destroyed]).toEqual([true, false])
-      again.resume()
-      allowed = false
-      const refused = await shake(port, { ca: authority.pem, maxVersion, session })
-      if (!(refused instanceof Error) && !refused.closed) await once(refused.resume(), 'close')
-      await until(() => debug.some((line) => line.includes('not any more')))
-      debug.length = 0
+      const again = await shake(port, { maxVersion, session })
+      expect(again instanceof Error || !again.isSessionReused()).toBe(true)
     }
+    await until(() => server.counters.handshakesFailed === 2)
+  })
+
+  test('warnings name the client, and are limited in number', async () => {
+    const warnings: unknown[] = []
+    const log = { ...silent, warn: (...warning: unknown[]) => void warnings.push(warning) }
+    let refusals = 0
+    const { port, server } = await start({ refuses: () => `reason ${++refusals}` }, { log })
+    connectPlain(port, '127.0.0.1').end().resume()
+    for (let i = 0; i < 2; i++) await shake(port, { cert: expired.certificate, key: expired.key })
+    await until(() => server.counters.handshakesFailed === 3)
+    expect(warnings).toMatchObject([[expect.stringContaining('has expired'), { client: '127.0.0.1' }]])
+    for (let i = 0; i < 11; i++) await shake(port, shown)
+    await until(() => refusals === 11)
+    expect(warnings).toHaveLength(10)
   })
 
   test('TLS 1.1', async () => {
-    const { port, debug } = await start()
+    const { port, warnings } = await start()
     const old = { minVersion: 'TLSv1', maxVersion: 'TLSv1.1', ciphers: 'DEFAULT@SECLEVEL=0' }
     expect(await shake(port, { ...shown, ...old })).toMatchObject({
       code: expect.stringContaining('PROTOCOL_VERSION') as string,
     })
-    await until(() => debug.some((line) => line.includes('offers no version of TLS that is allowed here')))
+    await until(() => warnings.some((line) => line.includes('offers no version of TLS that is allowed here')))
     expect(await shake(port, { ...shown, maxVersion: 'TLSv1.2' })).toMatchObject({ authorized: true })
   })
 
@@ -288,13 +304,13 @@ describe('our client', () => {
 
 describe('a TLS port', () => {
   test('closes a connection whose handshake times out, and at once when the port closes', async () => {
-    const { port, debug } = await start({}, { limits: { handshakeTimeoutMs: 200 } })
+    const { port, warnings } = await start({}, { limits: { handshakeTimeoutMs: 200 } })
     const slow = connectPlain(port, '127.0.0.1')
     endings.push(() => void slow.destroy())
     let closed = false
     slow.resume().on('close', () => (closed = true))
     await until(() => closed)
-    expect(debug.join()).toContain('took too long')
+    expect(warnings.join()).toContain('took too long')
     // The handshake timeout is longer than this test's timeout, so it cannot be what closes the connection.
     const { port: another, server } = await start({}, { limits: { handshakeTimeoutMs: 600_000 } })
     const idle = connectPlain(another, '127.0.0.1')

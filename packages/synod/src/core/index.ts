@@ -82,7 +82,7 @@ export {
   simpleMembership,
   writeMembership,
 } from './membership.ts'
-export { tlsFailure, tlsReason } from './tls-failure.ts'
+export { handshakeFailure, tlsFailure, tlsReason } from './tls-failure.ts'
 export { applyMembershipSteps, type MembershipStep } from './membership-steps.ts'
 export { planChanges, refused, refuseWithoutQuorum } from './reconfiguration.ts'
 export { subprotocolEnvironment, Subprotocol, subprotocolTimer } from './subprotocol.ts'

@@ -15,16 +15,21 @@ const reasons: Readonly<Record<string, string>> = {
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: 'the other side does not trust the CA that issued the certificate',
   ERR_SSL_SSL_ALERT_BAD_CERTIFICATE: 'the other side does not accept the certificate',
   ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: 'the other side does not accept the certificate',
+  'ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE': 'the other side does not accept the certificate',
   ERR_SSL_NO_APPLICATION_PROTOCOL: 'it speaks neither HTTP/2 nor HTTP/1.1 (ALPN)',
   ERR_TLS_HANDSHAKE_TIMEOUT: 'the TLS handshake took too long',
-  CERT_HAS_EXPIRED: 'its certificate has expired: renew it',
+  CERT_HAS_EXPIRED: 'its certificate has expired, or that of one of its CAs: renew it',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet: check the clocks of both machines',
-  INVALID_PURPOSE: 'its certificate is not made for this side of a connection (extended key usage)',
+  INVALID_PURPOSE: 'its certificate is not made for this side of a connection (key usage or extended key usage)',
+  INVALID_CA: 'an issuer of its certificate is not a CA',
+  PATH_LENGTH_EXCEEDED: 'its certificate has more intermediates than one of its CAs allows',
+  UNSPECIFIED:
+    'its certificate breaks a rule such as a name constraint or a minimum key size: `openssl verify -auth_level 2` shows which',
   DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is self-signed, not issued by a trusted CA',
   SELF_SIGNED_CERT_IN_CHAIN: 'its certificate was issued by an untrusted CA',
   UNABLE_TO_GET_ISSUER_CERT: 'its certificate was issued by an untrusted CA',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate was issued by an untrusted CA',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate was issued by an untrusted CA',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate was issued by an untrusted CA, or an intermediate is missing',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate was issued by an untrusted CA, or an intermediate is missing',
   CERT_SIGNATURE_FAILURE: 'its certificate was issued by an untrusted CA that has the same name as a trusted one',
 }
 
@@ -36,7 +41,15 @@ export function tlsFailure(error: Error): string | undefined {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : ''
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return `its certificate was issued for a different host: ${error.message}`
+  // Only the side that connects gets OpenSSL's reason.
+  if (code === 'UNSPECIFIED') return `its certificate is invalid: ${error.message}`
   return tlsReason(code === 'EPROTO' ? codeIn(error.message) : code)
+}
+
+/** Explains why a server's handshake failed. `verdict` is the socket's `authorizationError`, which is only a code. */
+export function handshakeFailure(error: Error, verdict: unknown): string {
+  if (typeof verdict === 'string') return tlsReason(verdict) ?? `its certificate is invalid (${verdict})`
+  return tlsFailure(error) ?? error.message
 }
 
 /**

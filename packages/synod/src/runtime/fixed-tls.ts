@@ -1,4 +1,5 @@
-import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
+import type { SecureContext, SecureContextOptions } from 'node:tls'
+import { secureContextOf } from '../platform/index.ts'
 import type { MemberTls } from './member-addresses.ts'
 import type { PeerTls } from './transport/authentication.ts'
 
@@ -17,7 +18,7 @@ export function fixedTls(material: MemberTls, names: readonly string[]): PeerTls
 
 function contextOf(options: SecureContextOptions): SecureContext {
   try {
-    return createSecureContext(options)
+    return secureContextOf(options)
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error)
     throw new TypeError(`tls: cert, key and ca must be valid and in PEM format: ${reason}`, {

@@ -18,6 +18,7 @@ export {
   type RunParticipantOptions,
 } from './run-participant.ts'
 export { HaltedAtStart, type RunningMember } from './start-member.ts'
+export { lastCommonName, secureContextOf } from '../platform/index.ts'
 export { type Resolvers, startInterval, startTimeout, withResolvers } from '../platform/index.ts'
 export { addedKeyProblem } from './added-member-keys.ts'
 export { Ed25519Signatures, Ed25519Verifier, nativeDigest } from './signatures.ts'

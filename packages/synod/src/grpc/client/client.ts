@@ -1,7 +1,7 @@
 import { connect as connectPlain, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { tlsFailure, type Logger } from '../../core/index.ts'
-import { keepAlive, lookupName, startTimeout } from '../../platform/index.ts'
+import { checkServerName, keepAlive, lookupName, startTimeout } from '../../platform/index.ts'
 import { Counts } from '../counters.ts'
 import { Connection, receiveStreamWindow, type ConnectionLimits } from '../http2/connection.ts'
 import { ErrorCode, maxStreamId, preface, Setting } from '../http2/frames.ts'
@@ -76,7 +76,8 @@ function connectSocket(host: string, port: number, tls: ChannelTls | undefined):
     servername: isIP(host) === 0 ? host : '',
     rejectUnauthorized: !insecureSkipVerify,
     ALPNProtocols: ['h2'],
-    ...(ca === undefined ? {} : { ca }),
+    checkServerIdentity: checkServerName,
+    ...(ca === undefined ? {} : { ca, allowPartialTrustChain: true }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
   })

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import { lastCommonName } from '../../platform/index.ts'
 
 /** The peer's address and port, formatted as in a URL. */
 export function addressOf(socket: Socket): string {
@@ -11,7 +12,5 @@ export function addressOf(socket: Socket): string {
 export function certificateNameOf(socket: Socket): string | undefined {
   // The first test keeps the bundled command from loading TLS for a plaintext connection.
   if (!('encrypted' in socket && socket instanceof TLSSocket) || !socket.authorized) return undefined
-  // Node.js returns multiple names as an array. Such a certificate does not identify one user.
-  const name: unknown = socket.getPeerCertificate()?.subject?.CN
-  return typeof name === 'string' && name !== '' ? name : undefined
+  return lastCommonName(socket.getPeerCertificate() ?? {})
 }

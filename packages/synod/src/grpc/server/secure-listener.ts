@@ -1,8 +1,8 @@
 import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls'
-import { tlsFailure, tlsReason, type Logger } from '../../core/index.ts'
-import { keepAlive } from '../../platform/index.ts'
+import { handshakeFailure, type Logger } from '../../core/index.ts'
+import { clientAddressOf, keepAlive, setServerCertificates, verifiedCertificate } from '../../platform/index.ts'
 import { addressOf } from './address.ts'
 import type { Counts } from '../counters.ts'
 import { plaintextToTlsAnswer } from '../http2/non-http2-peer.ts'
@@ -24,8 +24,9 @@ const plaintext: ReadonlySet<string> = new Set([
   'ERR_SSL_WRONG_VERSION_NUMBER',
   'ERR_SSL_PACKET_LENGTH_TOO_LONG',
 ])
-/** Anyone can connect without TLS as often as they like, so this is logged at most once per interval. */
-const silenceMs = 60_000
+/** Anyone can connect as often as they like, so each warning is logged once per period, and their number is limited. */
+const periodMs = 60_000
+const warningsMax = 10
 
 /** Listens with TLS, and passes on the connections whose handshake succeeded. */
 export class SecureListener {
@@ -35,7 +36,8 @@ export class SecureListener {
   private readonly unwatch: () => void
   /** Connections whose handshake is in progress, by the client's address and port. */
   private readonly handshakes = new Map<unknown, Socket>()
-  private warnedAt = Number.NEGATIVE_INFINITY
+  private readonly warned = new Set<string>()
+  private periodEnd = Number.NEGATIVE_INFINITY
 
   constructor(
     tls: ServerTls,
@@ -56,7 +58,9 @@ export class SecureListener {
       requestCert: tls.requiresCertificate,
       rejectUnauthorized: tls.requiresCertificate,
     })
-    this.unwatch = tls.onRenewed(() => this.server.setSecureContext(tls.options()))
+    const setCertificates = (): void => setServerCertificates(this.server, tls.options(), tls.requiresCertificate)
+    setCertificates()
+    this.unwatch = tls.onRenewed(setCertificates)
     this.server.on('connection', (socket: Socket) => this.begin(socket))
     this.server.on('tlsClientError', (error, socket) => {
       const isPlaintext = this.fail(error, socket)
@@ -94,19 +98,29 @@ export class SecureListener {
   private fail(error: Error, socket: TLSSocket): boolean {
     this.counts.handshakesFailed++
     const code = 'code' in error ? String(error.code) : ''
-    // A certificate verification failure is only a code, without a message.
     const verdict: unknown = socket.authorizationError
-    const reason = (typeof verdict === 'string' ? tlsReason(verdict) : undefined) ?? tlsFailure(error) ?? error.message
-    const fields = { client: socket.remoteAddress, failures: this.counts.handshakesFailed }
-    const now = performance.now()
+    const message = `refused a client: ${handshakeFailure(error, verdict)}`
+    const fields = { client: clientAddressOf(socket), failures: this.counts.handshakesFailed }
     const isPlaintext = plaintext.has(code)
-    if (isPlaintext && now - this.warnedAt > silenceMs) {
-      this.warnedAt = now
+    // A load balancer's health check connects and leaves.
+    const hasLeft = code === 'ECONNRESET' && typeof verdict !== 'string'
+    if (hasLeft || !this.mayWarn(isPlaintext ? 'plaintext' : `${fields.client} ${message}`))
+      this.log.debug(message, fields)
+    else if (isPlaintext)
       this.log.warn('refused a plaintext connection on a TLS port: the client has to use https://', fields)
-    } else {
-      this.log.debug(`refused a client: ${reason}`, fields)
-    }
+    else this.log.warn(message, fields)
     return isPlaintext
+  }
+
+  private mayWarn(warning: string): boolean {
+    const now = performance.now()
+    if (now >= this.periodEnd) {
+      this.periodEnd = now + periodMs
+      this.warned.clear()
+    }
+    if (this.warned.has(warning) || this.warned.size >= warningsMax) return false
+    this.warned.add(warning)
+    return true
   }
 }
 
@@ -118,8 +132,7 @@ function keyOf(socket: Socket): unknown {
   return socket.remoteAddress === undefined ? (Reflect.get(socket, '_parent') ?? socket) : addressOf(socket)
 }
 
-/** This also covers resumed sessions, which remember their certificate. */
 function refusalOf(socket: TLSSocket, tls: ServerTls): string | undefined {
-  const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined
+  const certificate = verifiedCertificate(socket)
   return certificate === undefined ? 'it presented no certificate' : tls.refuses(certificate)
 }

@@ -1,16 +1,10 @@
 import type { X509Certificate } from 'node:crypto'
 import { connect as connectPlain, type Socket } from 'node:net'
 import { isIP } from 'node:net'
-import {
-  checkServerIdentity,
-  connect as connectTls,
-  TLSSocket,
-  type SecureContext,
-  type SecureContextOptions,
-} from 'node:tls'
+import { connect as connectTls, TLSSocket, type SecureContext, type SecureContextOptions } from 'node:tls'
 import type { NodeId } from '../../core/index.ts'
 import { addressIn, type Address } from '../../member/index.ts'
-import { keepAlive, lookupName } from '../../platform/index.ts'
+import { checkServerName, keepAlive, lookupName, verifiedCertificate } from '../../platform/index.ts'
 import { alternativeNames, memberNamesIn, namesHost, withoutZone } from './certificate-names.ts'
 import { contactIn } from './contact.ts'
 
@@ -151,10 +145,9 @@ export function membershipProblem(socket: Socket, tls: PeerTls): string | undefi
 }
 
 function certificateOf(socket: Socket): X509Certificate | undefined {
-  // `authorized`: verified up to the authority, on both sides of a connection.
   // The first test keeps the bundled command from loading TLS for a plaintext connection.
   const isSecure = 'encrypted' in socket && socket instanceof TLSSocket
-  return isSecure && socket.authorized ? socket.getPeerX509Certificate() : undefined
+  return isSecure ? verifiedCertificate(socket) : undefined
 }
 
 /** Returns why this address cannot be dialed, or undefined if it can. */
@@ -189,7 +182,7 @@ export function dialPeer(
     checkServerIdentity: (_, certificate) => {
       // Node.js falls back to the common name, which must not identify a member's host.
       const subject = tls.identifiesByHost === true ? { ...certificate.subject, CN: '' } : certificate.subject
-      return checkServerIdentity(withoutZone(host), { ...certificate, subject })
+      return checkServerName(withoutZone(host), { ...certificate, subject })
     },
   })
   socket.setNoDelay(true)

@@ -1,5 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
+import { hasDnsName } from '../../platform/index.ts'
 
 /**
  * A certificate has the member's name in a URI of its own, and not among the names of hosts. Otherwise a member `a` on
@@ -40,9 +41,7 @@ function decoded(text: string): string | undefined {
 
 /** The common name of the subject does not count: it is no longer used for hosts (RFC 9110 §4.3.4). */
 export function namesHost(certificate: X509Certificate, host: string): boolean {
-  const found =
-    isIP(host) === 0 ? certificate.checkHost(host, { subject: 'never' }) : certificate.checkIP(withoutZone(host))
-  return found !== undefined
+  return isIP(host) === 0 ? hasDnsName(certificate, host) : certificate.checkIP(withoutZone(host)) !== undefined
 }
 
 /** `fe80::1%eth0`: the zone has a meaning on one machine alone, and no certificate contains it (RFC 4007 §6). */

@@ -16,7 +16,7 @@ export class ConnectionWarnings {
     this.log = log
   }
 
-  warn(message: string, fields: { readonly from: NodeId | undefined }): void {
+  warn(message: string, fields: { readonly from: NodeId | undefined; readonly address?: string | undefined }): void {
     const warning = `${fields.from} ${message}`
     if (this.logged.has(warning) || this.logged.size >= warningsMax) {
       this.suppressed++

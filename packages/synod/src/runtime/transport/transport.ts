@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls'
-import { type Channel, type Links, type Logger, type NodeId, tlsFailure, tlsReason } from '../../core/index.ts'
-import { keepAlive, longestDelay, startInterval } from '../../platform/index.ts'
+import { type Channel, type Links, type Logger, type NodeId, handshakeFailure } from '../../core/index.ts'
+import { clientAddressOf, keepAlive, longestDelay, startInterval, setServerCertificates } from '../../platform/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
 import { StartFailed } from '../start-failed.ts'
 import { systemFailure } from '../system-error.ts'
@@ -139,7 +139,9 @@ export class Transport implements Links {
       rejectUnauthorized: tls.trustsAnybody !== true,
       handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay),
     })
-    this.unwatchers.push(tls.onRenewed(() => server.setSecureContext(tls.options())))
+    const setCertificates = (): void => setServerCertificates(server, tls.options(), true)
+    setCertificates()
+    this.unwatchers.push(tls.onRenewed(setCertificates))
     server.on('connection', (socket: Socket) => this.guardHandshake(socket))
     server.on('tlsClientError', (error, socket) => this.refuseHandshake(error, socket))
     server.on('secureConnection', (socket) => {
@@ -278,11 +280,12 @@ export class Transport implements Links {
     })
   }
 
-  /** A problem with the peer's certificate is reported as a code alone. */
   private refuseHandshake(error: Error, socket: TLSSocket): void {
-    const verdict: unknown = socket.authorizationError
-    const why = (typeof verdict === 'string' ? tlsReason(verdict) : undefined) ?? tlsFailure(error) ?? error.message
-    this.warnings.warn(`a connection to the peer address was refused: ${why}`, { from: undefined })
+    const why = handshakeFailure(error, socket.authorizationError)
+    this.warnings.warn(`a connection to the peer address was refused: ${why}`, {
+      from: undefined,
+      address: clientAddressOf(socket),
+    })
     // Node.js leaves the socket open after a timeout of the handshake.
     socket.destroy()
   }

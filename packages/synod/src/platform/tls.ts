@@ -1,0 +1,63 @@
+import { constants, X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
+import { checkServerIdentity, createSecureContext } from 'node:tls'
+import type { PeerCertificate, SecureContext, SecureContextOptions, Server, TLSSocket } from 'node:tls'
+
+// Where Node.js and Go verify certificates differently, these functions follow Go, as etcd's users expect.
+
+/** Creates a context that trusts every certificate in `ca`. By default, OpenSSL trusts only self-signed ones. */
+export function secureContextOf(options: SecureContextOptions): SecureContext {
+  return createSecureContext({ ...options, allowPartialTrustChain: options.ca !== undefined })
+}
+
+/**
+ * Sets or replaces a server's certificates, and trusts `ca` as `secureContextOf` does. A server that verifies its
+ * clients resumes no sessions: a session omits the client's intermediates, and can outlive its certificate.
+ */
+export function setServerCertificates(server: Server, options: SecureContextOptions, verifiesClients: boolean): void {
+  const secureOptions = (options.secureOptions ?? 0) | (verifiesClients ? constants.SSL_OP_NO_TICKET : 0)
+  server.setSecureContext({ ...options, secureOptions })
+  // A server ignores `allowPartialTrustChain`. On a runtime without this field, `ca` must include the root.
+  const shared = Reflect.get(server, '_sharedCreds') as { context?: { setAllowPartialTrustChain?(): void } } | undefined
+  if (options.ca !== undefined) shared?.context?.setAllowPartialTrustChain?.()
+}
+
+const verified = new WeakMap<TLSSocket, X509Certificate | undefined>()
+
+/**
+ * Returns the other side's certificate if it was verified. `issuerCertificate` links all others that it sent, whether
+ * or not they are issuers. The result is cached, because Node.js 20 and 22 return those only once.
+ */
+export function verifiedCertificate(socket: TLSSocket): X509Certificate | undefined {
+  if (!socket.authorized) return undefined
+  if (!verified.has(socket)) verified.set(socket, socket.getPeerX509Certificate())
+  return verified.get(socket)
+}
+
+/** The address of a client, also after a failed handshake has closed its socket. The TCP socket remembers it. */
+export function clientAddressOf(socket: TLSSocket): string | undefined {
+  return socket.remoteAddress ?? (Reflect.get(socket, '_parent') as TLSSocket | null | undefined)?.remoteAddress
+}
+
+/** Of several common names, the last is the most specific, as in `CN=Users, CN=alice`. */
+export function lastCommonName({ subject }: Partial<PeerCertificate>): string | undefined {
+  const name = [subject?.CN].flat().at(-1)
+  return name === '' ? undefined : name
+}
+
+/** Whether a subject alternative name matches this host name. */
+export function hasDnsName(certificate: X509Certificate, host: string): boolean {
+  const name = host.replace(/(?<=.)\.$/, '')
+  if ([host, name].some((one) => certificate.checkHost(one, { subject: 'never' }) !== undefined)) return true
+  // OpenSSL and Node.js require two labels after a wildcard, so `*.etcd` is looked up literally.
+  const wildcard = name.replace(/^[^.]+\./, '*.')
+  return certificate.checkHost(wildcard, { subject: 'never', wildcards: false }) !== undefined
+}
+
+/** A `checkServerIdentity` that also accepts the names that `hasDnsName` does. */
+export function checkServerName(host: string, certificate: PeerCertificate): Error | undefined {
+  const error = checkServerIdentity(host, certificate)
+  return error !== undefined && isIP(host) === 0 && hasDnsName(new X509Certificate(certificate.raw), host)
+    ? undefined
+    : error
+}
