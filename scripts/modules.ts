@@ -17,7 +17,7 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
   platform: [],
   runtime: ['core', 'chain', 'protocols', 'journal', 'member', 'participant', 'assembly', 'platform'],
   replicate: ['core', 'protocols', 'member', 'assembly', 'runtime', 'machine', 'platform'],
-  sqlite: ['core', 'machine'],
+  sqlite: ['core', 'machine', 'runtime', 'replicate'],
   simulator: ['core', 'journal', 'member', 'participant'],
   explorer: ['core'],
   grpc: ['core', 'platform'],

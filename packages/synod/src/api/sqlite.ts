@@ -14,3 +14,5 @@ export type {
   SqlValue,
   Statement,
 } from '../sqlite/index.ts'
+export { exportDatabase } from '../sqlite/transfer/export.ts'
+export { backupFromDatabase, type DatabaseBackupOptions } from '../sqlite/transfer/import.ts'

@@ -241,6 +241,16 @@ export class MachineState {
     observer?.migrated(version)
   }
 
+  /** Migrates a trial copy, which belongs to no log, to the newest version. Returns the error if that fails. */
+  tryMigration(time: number): Thrown | undefined {
+    const version = Math.max(...this.parts.code.versions)
+    const entry = { index: 0, isLenient: false, done: 0, inputs: undefined }
+    const outcome = this.transaction(entry, version, { time, strict: true }, (context) =>
+      this.storage.migrate(version, context),
+    )
+    return outcome.type === 'thrown' ? outcome : undefined
+  }
+
   /** A cluster without commands has nothing to migrate, so its members need not know any earlier version. */
   private beginAt(version: number, time: number): void {
     const { code, observer } = this.parts

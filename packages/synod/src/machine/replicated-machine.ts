@@ -9,6 +9,7 @@ import type {
   StateMachine,
   StoredState,
 } from '../core/index.ts'
+import { databaseStorageOf } from './database-storage.ts'
 import { HeadRecords, recordsOf } from './head-records.ts'
 import { MachineState, Postponed, type Entry, type StateParts } from './machine-state.ts'
 import { readOperationAt, type Operation } from './operations.ts'
@@ -232,25 +233,38 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     this.guarded(() => this.state.storage.files?.verify?.())
   }
 
-  /** A snapshot from which a new cluster can start. Sessions, digests and the clock belong to the old members. */
-  backup(): SnapshotSource {
+  /**
+   * A snapshot from which a new cluster can start. Sessions, digests and the clock belong to the old members. Given a
+   * directory for temporary files, a database leaves out its deleted data.
+   */
+  backup(scratch?: string): SnapshotSource {
     return this.backups.add(
-      this.snapshotWith({
-        sessions: [],
-        digests: { next: this.state.commands + 1, reports: [] },
-        ...(this.state.version > 0 && { clock: 0 }),
-      }),
+      this.snapshotWith(
+        {
+          sessions: [],
+          digests: { next: this.state.commands + 1, reports: [] },
+          ...(this.state.version > 0 && { clock: 0 }),
+        },
+        scratch,
+      ),
     )
   }
 
-  private snapshotWith(replaced: Partial<Head>): SnapshotSource {
+  private snapshotWith(replaced: Partial<Head>, scratch?: string): SnapshotSource {
     const { state } = this
     this.stored?.save(Math.max(this.appliedIndex, this.stored.index))
     assert(!this.hasHalted, 'a machine that has halted takes no snapshot')
     this.parts.guard?.snapshotAt(state.commands)
     this.hasSaved = true
     const head = { ...state.headWith(state.sessions.write(), [...state.effects]), ...replaced }
-    return new MachineSnapshot(head, state.isSupported ? state.storage.snapshot() : undefined, state.system.snapshot())
+    return new MachineSnapshot(head, this.storageSnapshot(scratch), state.system.snapshot())
+  }
+
+  private storageSnapshot(scratch: string | undefined): SnapshotSource | undefined {
+    const { storage, isSupported, commands } = this.state
+    if (!isSupported && commands === 0) return undefined
+    const database = databaseStorageOf(storage)
+    return scratch === undefined || database === undefined ? storage.snapshot() : database.compactedSnapshot(scratch)
   }
 
   install(index: Index = 0): SnapshotSink {
@@ -274,7 +288,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     const progress = { index, records: this.stored === undefined ? new Map() : recordsOf(head) }
     for (const [key, text] of progress.records) records.set(key, text)
     // A snapshot has no state if it precedes the first command and the first version.
-    const sink = code.versions.includes(version) ? this.state.storage.install(version, { index, records }) : undefined
+    const hasState = head.commands > 0 || code.versions.includes(version)
+    const sink = hasState ? this.state.storage.install(version, { index, records }) : undefined
     return {
       write: (bytes) => sink?.write(bytes),
       prepare: () => sink?.prepare?.() === true,

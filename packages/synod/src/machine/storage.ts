@@ -1,4 +1,4 @@
-import type { Checksum, SnapshotSink, SnapshotSource } from '../core/index.ts'
+import type { Checksum, Logger, SnapshotSink, SnapshotSource } from '../core/index.ts'
 
 /** The inputs and outputs of `apply` besides its command and result. They are the same on every member. */
 export interface ApplyContext<Effect = never, Event = unknown> {
@@ -51,6 +51,11 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
    */
   readonly library?: string
   /**
+   * Set this if `install` and `migrate` also accept the state of a version before `versions`. A cluster that is restored from
+   * such a backup then migrates it before it serves any call.
+   */
+  readonly keepsAllMigrations?: boolean
+  /**
    * Called once per start of a member, while its directory is locked. Returns a storage with the initial state of the
    * oldest version. Throwing fails the start.
    */
@@ -65,6 +70,8 @@ export interface StorageOptions {
   readonly isByzantine: boolean
   /** The fastest available CRC-32. */
   readonly checksum: Checksum
+  /** The member's log. It is absent while a backup is restored or recovered. */
+  readonly log?: Logger
   /** @internal Returns `MachineState.isFinalized`. It is the same on all members during `apply`, `migrate` and `reset`. */
   readonly isFinalized?: () => boolean
 }

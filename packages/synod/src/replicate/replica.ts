@@ -196,7 +196,7 @@ export class Replica {
     const { code, directory, ports, host, log } = this.parts
     return new ReplicatedMachine({
       code,
-      options: { directory, isByzantine, checksum: ports.checksum },
+      options: { directory, isByzantine, log, checksum: ports.checksum },
       guard: this.guard,
       filter: this.filter,
       withInputs,

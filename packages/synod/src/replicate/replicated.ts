@@ -75,7 +75,7 @@ interface ReplicatedParts {
   /** Undefined in a simulation. */
   readonly writeBackup?: (
     file: string,
-    open: () => Promise<SnapshotSource>,
+    open: (scratch: string) => Promise<SnapshotSource>,
     signal: AbortSignal | undefined,
     approve: () => Promise<void>,
   ) => Promise<void>
@@ -339,8 +339,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const { machine } = this.replica
     if (writeBackup === undefined) throw new TypeError('a simulated member cannot write a backup')
     let commands = 0
-    const open = async (): Promise<SnapshotSource> => {
-      const reading = this.linearizable(() => (signal?.aborted === true ? undefined : beginBackup(machine)))
+    const open = async (scratch: string): Promise<SnapshotSource> => {
+      const reading = this.linearizable(() => (signal?.aborted === true ? undefined : beginBackup(machine, scratch)))
       const read = await abortable(reading, signal)
       if (read instanceof Error || read.state === undefined) throw signal?.aborted === true ? signal.reason : read
       if (read.state instanceof Error) throw read.state
@@ -420,9 +420,9 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
 }
 
 /** Returns an error instead of throwing it, which inside the member would halt it. */
-function beginBackup(machine: { backup(): SnapshotSource }): SnapshotSource | Error {
+function beginBackup(machine: { backup(scratch: string): SnapshotSource }, scratch: string): SnapshotSource | Error {
   try {
-    return machine.backup()
+    return machine.backup(scratch)
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error))
   }

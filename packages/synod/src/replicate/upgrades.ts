@@ -1,5 +1,5 @@
 import { present, Rejected, type Failure, type Logger, type NodeId } from '../core/index.ts'
-import type { MachineCode, MachineState } from '../machine/index.ts'
+import { databaseStorageOf, type MachineCode, type MachineState } from '../machine/index.ts'
 import type { ClusterClock } from './cluster-clock.ts'
 import type { ClusterEvent } from './events.ts'
 import {
@@ -30,7 +30,7 @@ interface UpgradesParts {
     | 'isUnreachable'
   >
   readonly code: MachineCode
-  readonly state: Pick<MachineState, 'version' | 'commands' | 'isSupported'>
+  readonly state: Pick<MachineState, 'version' | 'commands' | 'isSupported' | 'isFinalized' | 'storage'>
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   /** Whether the other initial members have yet to accept this one. */
   readonly isJoining: () => boolean
@@ -74,12 +74,13 @@ export class Upgrades {
     return this.parts.state.version === 0 ? undefined : this.parts.clock.reading
   }
 
-  /** False while a new cluster has yet to choose its first version. Calls wait, so that they never see an older one. */
+  /** False while a new cluster has yet to choose its first version, or to migrate its backup. Calls wait until then. */
   get isReady(): boolean {
     const { state, member } = this.parts
     const newest = this.offered.at(-1) ?? 0
     if (state.commands === 0 && this.parts.awaitsFinalization()) return false
-    if (state.commands > 0 || state.version >= newest) return true
+    if (state.commands > 0) return state.isSupported
+    if (state.version >= newest) return true
     return state.isSupported && blockersOf(member.status.committedMembership, newest).length > 0
   }
 
@@ -142,8 +143,21 @@ export class Upgrades {
       .map(nameIn)
     const libraries = hasDialects(membership) ? differingLibraries(membership) : undefined
     const reason =
-      members.length > 0 ? `version ${version} is not deployed on ${members.join(', ')}` : (this.conflict ?? libraries)
+      members.length > 0
+        ? `version ${version} is not deployed on ${members.join(', ')}`
+        : (this.conflict ?? libraries ?? this.whyNotBeforeFinalization(version))
     return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
+  }
+
+  /** A member must be able to go back to the earlier release, unless the cluster has yet to serve its first call. */
+  private whyNotBeforeFinalization(version: number): string | undefined {
+    const { isFinalized, isSupported, commands, storage } = this.parts.state
+    return !isFinalized &&
+      isSupported &&
+      commands > 0 &&
+      databaseStorageOf(storage)?.needsFinalization(version) === true
+      ? 'the previous Synod release refuses its migration, so it waits until the Synod upgrade is finalized'
+      : undefined
   }
 
   private awaitedLearners(version: number): NodeId[] {
@@ -199,6 +213,7 @@ export class Upgrades {
     const isAllowed =
       !(read instanceof Error) &&
       isDue &&
+      this.whyNotBeforeFinalization(version) === undefined &&
       this.awaitedLearners(version).length === 0 &&
       (state.commands === 0 || !hasDialects(membership)) &&
       maySwitch(membership, version) &&
@@ -238,6 +253,8 @@ export class Upgrades {
           'to each other: start those that are missing, with the same `members`',
         { code: 'no-leader' },
       )
+    if (this.failure !== undefined)
+      return new Rejected(`the cluster cannot start from its backup: ${this.failure.reason}`, { code: 'no-leader' })
     if (newest === 0) return new Rejected('no quorum of the members responds', { code: 'no-leader' })
     const names = blockersOf(status.committedMembership, newest).map(nameIn)
     const why = names.length > 0 ? `it is not supported by ${names.join(', ')}` : this.whyWithoutBlockers(newest)

@@ -30,7 +30,7 @@ export function readBookmark(db: DatabaseSync): Bookmark | undefined {
   const row = tables.some(({ name }) => name === 'synod_state')
     ? db.prepare('SELECT * FROM synod_state').get()
     : undefined
-  if (row === undefined) throw incompatible('was not created by Synod; load existing data with commands instead')
+  if (row === undefined) throw incompatible('was not created by Synod; import it with `backupFromDatabase` instead')
   const { applied, sum, migrations } = row
   if (row['format'] !== format)
     throw incompatible(`has format version ${String(row['format'])}, but this release supports version ${format}`)
@@ -92,7 +92,22 @@ export function writeRecords(db: DatabaseSync, changes: ReadonlyMap<string, stri
   }
 }
 
-export function replaceRecords(db: DatabaseSync, records: ReadonlyMap<string, string>): void {
-  db.exec('DELETE FROM synod_records')
-  writeRecords(db, records)
+const recordsPerStep = 500
+
+/** Works in steps, because there may be many records. A peer's copy has nearly all of them already. */
+export function* replaceRecords(db: DatabaseSync, records: ReadonlyMap<string, string>): Generator<void> {
+  const page = db.prepare(`SELECT rowid, key FROM synod_records WHERE rowid > ? ORDER BY rowid LIMIT ${recordsPerStep}`)
+  const remove = db.prepare('DELETE FROM synod_records WHERE key = ?')
+  for (let rows = page.all(0); rows.length > 0; rows = page.all(Number(rows.at(-1)?.['rowid']))) {
+    for (const { key } of rows) if (!records.has(String(key))) remove.run(String(key))
+    if (rows.length === recordsPerStep) yield
+  }
+  const put = db.prepare(
+    'INSERT INTO synod_records VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value WHERE value <> excluded.value',
+  )
+  let count = 0
+  for (const [key, value] of records) {
+    put.run(key, value)
+    if (++count % recordsPerStep === 0) yield
+  }
 }

@@ -1,3 +1,4 @@
+import { statSync, writeSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import type { StorageFailure } from '../machine/index.ts'
 import { lastWriterOf } from './bookmark.ts'
@@ -10,7 +11,7 @@ import { Pages } from './pages.ts'
 
 /** The values of `application_id`, "Synd" and "sYND": `user_version` has the sum of this commit, or of the previous one. */
 const [current, previous] = [0x53796e64, 0x73594e44]
-const pageCountOffset = 28
+const [pageCountOffset, userVersionOffset, applicationIdOffset] = [28, 60, 68]
 
 /**
  * A database file with a checksum of all its pages in its header. SQLite has none, and would serve a changed byte.
@@ -35,6 +36,7 @@ export class CheckedFile {
     const opened: { close(): void }[] = []
     try {
       opened.push((this.db = openDatabase(path)))
+      if (statSync(path).size === 0) this.db.exec('PRAGMA auto_vacuum = INCREMENTAL')
       this.db.exec(`PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; ${settings}`)
       opened.push((this.reader = openDatabase(path, { readOnly: true })))
       const [state, writer] = [this.pragma('application_id'), lastWriterOf(this.db)]
@@ -85,13 +87,17 @@ export class CheckedFile {
     const frames = pages.laterFrames()
     const countBefore = new DataView(pages.read(0, buffer).buffer).getUint32(pageCountOffset)
     const count = Number(this.db.prepare('PRAGMA page_count').get()?.['page_count'])
-    for (const [page, frame] of frames) {
+    const changed = new Set(frames.keys())
+    for (let removed = count; removed < countBefore; removed++) changed.add(removed)
+    for (const page of changed) {
+      const frame = frames.get(page)
       // A command that was rolled back may leave frames for pages beyond the end of the database.
-      const added = page < count ? scan.hash(page, pages.readFrame(frame, buffer)) : 0
+      const added = frame !== undefined && page < count ? scan.hash(page, pages.readFrame(frame, buffer)) : 0
       const change = added - (page < countBefore ? scan.hash(page, pages.read(page, buffer)) : 0)
       scan.adjust(page, change)
       sum = (sum + change) | 0
     }
+    scan.pages = Math.min(scan.pages, count)
     this.sum = sum
     this.db.exec(`BEGIN; ${headerWith(current, sum)}; COMMIT`)
   }
@@ -162,6 +168,17 @@ export class CheckedFile {
     for (const connection of this.failure === undefined ? [reader, db] : [db, reader]) connection.close()
     this.files.close()
   }
+}
+
+/** Stores the checksum in a file that SQLite does not have open. */
+export function stampHeader(file: number, sum: number): void {
+  const write = (offset: number, value: number): void => {
+    const field = Buffer.alloc(4)
+    field.writeInt32BE(value)
+    writeSync(file, field, 0, field.length, offset)
+  }
+  write(userVersionOffset, sum)
+  write(applicationIdOffset, current)
 }
 
 function headerWith(state: number, sum: number): string {

@@ -36,6 +36,8 @@ export class Checkpointer {
   /** How many frames the previous checkpoint had to copy. */
   private lastBacklog = Infinity
   private isFinal = false
+  /** How many final checkpoints have not made the WAL with this salt start over. */
+  private attempts = { salt: 0, count: 0 }
   private readonly waiting: (() => void)[] = []
 
   constructor(files: OpenFiles) {
@@ -49,6 +51,11 @@ export class Checkpointer {
   /** Whether the next transaction should wait, so that the WAL can start over. */
   get isDraining(): boolean {
     return this.isFinal && this.isBusy
+  }
+
+  /** Whether a reader other than a snapshot keeps the WAL from starting over. */
+  get isObstructed(): boolean {
+    return this.attempts.count > 3
   }
 
   /** Calls `wake` when the checkpoint in progress has ended, failed or been cancelled, and possibly earlier. */
@@ -65,12 +72,14 @@ export class Checkpointer {
   advance(): void {
     if (this.failure !== undefined) throw this.failure
     if (this.isBusy) return
-    const { frames, copied } = this.files.walState()
+    const { frames, copied, salt } = this.files.walState()
+    if (salt !== this.attempts.salt) this.attempts = { salt, count: 0 }
     const backlog = frames - copied
     // The WAL starts over only if a transaction begins while it is completely copied, which never happens under load.
     // Commands therefore wait while the worker copies the last few frames, or all of them if it cannot keep up.
     this.isFinal = frames >= restartFrames && (backlog < checkpointFrames || backlog >= this.lastBacklog)
     if (!this.isFinal && backlog < checkpointFrames) return
+    if (this.isFinal) this.attempts.count++
     this.lastBacklog = this.isFinal ? Infinity : backlog
     this.request()
   }
@@ -87,6 +96,7 @@ export class Checkpointer {
   /** A snapshot keeps checkpoints from progressing, so its backlog says nothing about the worker's speed. */
   pause(): void {
     this.lastBacklog = Infinity
+    this.attempts.count = 0
   }
 
   private startWorker(): Worker {

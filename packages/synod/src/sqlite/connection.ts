@@ -4,7 +4,7 @@ import type { StorageFailure } from '../machine/index.ts'
 import { ChangeChecksum, type RowSums } from './change-checksum.ts'
 import { statementErrorOf, type Disk } from './error-causes.ts'
 import { checkForeignKeys, MigrationForeignKeys } from './foreign-keys.ts'
-import { replaceFunctions, type Inputs } from './functions.ts'
+import { replaceDateFunctions, replaceRandomFunctions, type Inputs } from './functions.ts'
 import { MigrationChecksum } from './migration-checksum.ts'
 import { failureOf, isCorruption, nodeSqlite } from './node-sqlite.ts'
 import { redoBytesMax, RedoLog } from './redo-log.ts'
@@ -23,9 +23,12 @@ export class Connection {
   readonly checksum: ChangeChecksum
   /** The names of the columns with REAL affinity, in any table. */
   floatColumns: ReadonlySet<string> = new Set()
+  /** The migrations that have run here, and that earlier releases refuse. */
+  readonly newScripts: Set<string> = new Set()
   private readonly virtual: VirtualChecksum
   private readonly migrated: MigrationChecksum
   private readonly disk: Disk
+  private readonly isFinalized: () => boolean
   private readonly redo = new RedoLog()
   private readonly cached: Record<Role | 'own', Map<string, StatementSync>> = {
     read: new Map(),
@@ -45,19 +48,22 @@ export class Connection {
   private isTransactionLost = false
   private sumsBefore: RowSums = { sum: 0, wholeSum: 0, correction: 0 }
   private hasMigrated = false
+  private hoistsDates: boolean | undefined
   /** Set while a migration runs. */
   private foreignKeys: MigrationForeignKeys | undefined
 
-  constructor(db: DatabaseSync, disk: Disk = {}) {
+  constructor(db: DatabaseSync, disk: Disk = {}, isFinalized = (): boolean => false) {
     const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = nodeSqlite().constants
     const { SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = nodeSqlite().constants
     const writes = new Set([SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE])
     this.db = db
     this.disk = disk
+    this.isFinalized = isFinalized
     this.checksum = new ChangeChecksum(db)
     this.virtual = new VirtualChecksum(db)
     this.migrated = new MigrationChecksum(db)
-    replaceFunctions(db, () => this.inputs)
+    replaceRandomFunctions(db, () => this.inputs)
+    this.hoistDates(true)
     db.setAuthorizer((action, ...names) => {
       if (this.role === undefined) return SQLITE_OK
       const [first = '', second = '', database = '', inside = ''] = names.map((name) => name?.toLowerCase())
@@ -81,6 +87,12 @@ export class Connection {
   extraSum(): number | null {
     const virtual = this.orFail(() => this.virtual.read())
     return virtual === null ? null : (this.checksum.wholeSum + virtual) >>> 0
+  }
+
+  /** Lets SQLite move date functions out of loops, or not. A change makes it prepare all statements again. */
+  private hoistDates(isAllowed: boolean): void {
+    if (isAllowed !== this.hoistsDates) this.orFail(() => replaceDateFunctions(this.db, () => this.inputs, isAllowed))
+    this.hoistsDates = isAllowed
   }
 
   private orFail<Result>(work: () => Result): Result {
@@ -175,6 +187,7 @@ export class Connection {
 
   /** Runs a read, or only prepares a statement. */
   query<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
+    if (this.isFinalized()) this.hoistDates(true)
     try {
       return this.run(role, inputs, sql, use)
     } catch (error) {
@@ -185,7 +198,12 @@ export class Connection {
 
   /** Runs a statement of a command. `use` may be called again, and holds on to `bytes` of parameters. */
   write<Result>(inputs: Inputs, sql: string, use: (statement: StatementSync) => Result, bytes: number): Result {
-    return this.repeatable(inputs, bytes, (given) => this.run('apply', given, sql, use))
+    // Earlier releases do not hoist, which can change the plan, and whether a call that fails is reached.
+    const isFinalized = this.isFinalized()
+    return this.repeatable(inputs, bytes, (given) => {
+      this.hoistDates(isFinalized)
+      return this.run('apply', given, sql, use)
+    })
   }
 
   /** Runs `work`, and adds it to the redo log. It is added even if `work` throws, because OR FAIL keeps earlier changes. */
@@ -266,10 +284,12 @@ export class Connection {
       this.virtual.unwatch()
       this.migrated.begin()
     })
+    this.hoistDates(false)
     const keys = (this.foreignKeys = new MigrationForeignKeys(this.db))
     try {
       for (let rest = withoutByteOrderMark(sql); firstWordOf(rest) !== undefined;)
         rest = rest.slice(this.orFail(() => keys.runPragma(rest)) || this.runFirst(rest, inputs, keys))
+      if (keys.isSuspended || sql !== withoutByteOrderMark(sql)) this.newScripts.add(sql)
       if (keys.isSuspended) this.as(undefined, inputs, () => checkForeignKeys(this.db))
     } finally {
       this.foreignKeys = undefined

@@ -1,19 +1,23 @@
 import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
-import { Malformed, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
+import { Malformed, type Logger, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { CheckedFile } from './checked-file.ts'
 import { Checkpointer, durability } from './checkpointer.ts'
+import { hasExcessPages, releaseExcessPages } from './free-pages.ts'
 import { IncomingFile } from './incoming-file.ts'
-import type { Medium } from './medium.ts'
+import type { Edit, Medium } from './medium.ts'
 import { damaged, failureOf, openDatabase, orFail } from './node-sqlite.ts'
 import { release } from './open-files.ts'
 import type { PageSource } from './page-source.ts'
 
 const databaseName = 'state.sqlite'
 
+/** A WAL that has grown beyond this size is cut when it starts over. */
+const walBytesMax = 64 * 2 ** 20
+
 /** Commits are not synced, since the journal has the commands. A power loss can only undo the last transactions. */
-const settings = `${durability}; PRAGMA journal_size_limit = ${64 * 2 ** 20}; PRAGMA cache_size = -${32 * 1024}`
+const settings = `${durability}; PRAGMA journal_size_limit = ${walBytesMax}; PRAGMA cache_size = -${32 * 1024}`
 
 /** A database up to this size is verified before it serves anything. */
 const verifiedAtStart = 256 * 2 ** 20
@@ -38,8 +42,11 @@ export class FileMedium implements Medium {
   private isUnused: boolean
   private scanSteps = 0
   private pauseLeft = 0
+  private readonly log: Logger | undefined
+  private warnAtBytes = walBytesMax
 
-  constructor(directory: string) {
+  constructor(directory: string, log?: Logger) {
+    this.log = log
     this.path = resolve(directory, databaseName)
     this.isUnused = !existsSync(this.path)
     // SQLite would delete the WAL, which has the newest commits.
@@ -72,18 +79,56 @@ export class FileMedium implements Medium {
   }
 
   commit(): void {
+    if (this.mayShrink) releaseExcessPages(this.db)
     this.opened.file.commit()
     this.isUnused = false
     this.checkNames()
     this.sources = this.sources.filter((source) => source.isOpen)
     if (this.sources.length === 0) this.opened.checkpointer.advance()
     else this.opened.checkpointer.pause()
+    this.reportObstruction()
   }
 
-  /** Runs one step of the background scan. It may replace `db`, unless a transaction is open. */
+  /** Warns each time the WAL has doubled. */
+  private reportObstruction(): void {
+    const { file, checkpointer } = this.opened
+    const walBytes = checkpointer.isObstructed ? file.files.walState().frames * file.files.pageBytes : 0
+    if (walBytes === 0) this.warnAtBytes = walBytesMax
+    if (walBytes < this.warnAtBytes) return
+    this.warnAtBytes = 2 * walBytes
+    this.log?.warn(
+      `${this.path}-wal has grown to ${Math.round(walBytes / 2 ** 20)} MiB, because an outside reader keeps a transaction ` +
+        'open: end that transaction before the disk fills up',
+      { walBytes },
+    )
+  }
+
+  /** Moving pages while checkpoints cannot proceed would only fill the WAL. */
+  private get mayShrink(): boolean {
+    return !this.isBusy && !this.opened.checkpointer.isObstructed && !this.sources.some((source) => source.isOpen)
+  }
+
+  /** Continues to return free pages when no commands arrive. No transaction may be open. */
+  private shrink(): void {
+    if (!this.mayShrink) return
+    const { db } = this
+    if (hasExcessPages(db)) {
+      db.exec('BEGIN')
+      return this.commit()
+    }
+    const { file, checkpointer } = this.opened
+    const pages = Number(db.prepare('PRAGMA page_count').get()?.['page_count'])
+    // Only a complete checkpoint cuts the file.
+    if (sizeOf(this.path) > pages * file.files.pageBytes) checkpointer.request()
+  }
+
+  /** Runs one step of the background scan, and of shrinking. It may replace `db`, unless a transaction is open. */
   verify(): void {
     this.opened.file.check()
-    if (!this.db.isTransaction) this.checkNames()
+    if (!this.db.isTransaction) {
+      this.checkNames()
+      this.shrink()
+    }
     if (this.pauseLeft-- > 0) return
     this.scanSteps++
     if (!this.opened.file.verify(verifiedPerStep)) return
@@ -123,7 +168,7 @@ export class FileMedium implements Medium {
     return source
   }
 
-  install(adjust: (db: DatabaseSync) => void): SnapshotSink {
+  install(adjust: Edit): SnapshotSink {
     this.incoming?.close()
     // A member deletes files with this suffix when it starts.
     const incoming = new IncomingFile(`${this.path}-aside`)

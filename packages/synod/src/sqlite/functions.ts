@@ -24,15 +24,19 @@ const keywords = { current_date: 'date', current_time: 'time', current_timestamp
 const randomBytesMax = 2 ** 20
 
 /**
- * Replaces the SQL functions that read the clock or a random source, also where a column default or a trigger calls
- * them. SQLite does not accept the replacements in an index or a generated column, where 'now' would corrupt the data.
+ * Replaces the SQL functions that read the clock, also where a column default or a trigger calls them. If they are declared
+ * `deterministic`, SQLite evaluates a call with constant arguments once per statement, but also accepts them in an index or
+ * a generated column, where 'now' would corrupt the data.
  */
-export function replaceFunctions(db: DatabaseSync, inputs: () => Inputs): void {
-  const options = { varargs: true, useBigIntArguments: true }
+export function replaceDateFunctions(db: DatabaseSync, inputs: () => Inputs, deterministic: boolean): void {
+  const options = { varargs: true, useBigIntArguments: true, deterministic }
   for (const [name, positions] of Object.entries(timeArguments))
     db.function(name, options, (...values) => builtIn(name, withoutClock(values, positions, inputs())))
   for (const [keyword, name] of Object.entries(keywords))
-    db.function(keyword, () => builtIn(name, [new Date(inputs().now).toISOString()]))
+    db.function(keyword, { deterministic }, () => builtIn(name, [new Date(inputs().now).toISOString()]))
+}
+
+export function replaceRandomFunctions(db: DatabaseSync, inputs: () => Inputs): void {
   db.function('random', () => {
     const half = (): bigint => BigInt(Math.floor(inputs().random() * 2 ** 32))
     return BigInt.asIntN(64, (half() << 32n) | half())

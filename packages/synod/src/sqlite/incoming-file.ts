@@ -1,6 +1,6 @@
 import { closeSync, fdatasync, fdatasyncSync, openSync, rmSync, writeFileSync } from 'node:fs'
-import type { DatabaseSync } from 'node:sqlite'
 import { CheckedFile } from './checked-file.ts'
+import type { Edit } from './medium.ts'
 
 /** The file is synced in steps, because one large sync would delay the journal's. */
 const syncBytes = 16 * 2 ** 20
@@ -11,6 +11,7 @@ export class IncomingFile {
   readonly path: string
   private readonly file: number
   private database: CheckedFile | undefined
+  private editing: Iterator<void> | undefined
   private unsynced = 0
   private isSyncing = false
   private isClosed = false
@@ -30,17 +31,19 @@ export class IncomingFile {
   }
 
   /**
-   * Verifies a part of the complete database. After the last part it makes the change, which is as durable as a `write`,
-   * and returns true.
+   * Verifies a part of the complete database, or after that makes a part of the change, which is as durable as a
+   * `write`. Returns true when both are done.
    */
-  verifyAndEdit(change: (db: DatabaseSync) => void): boolean {
+  verifyAndEdit(change: Edit): boolean {
     this.checkOpen()
     const database = (this.database ??= new CheckedFile(this.path, 'PRAGMA synchronous = OFF'))
-    if (!database.verify(verifiedPerStep)) return false
+    if (this.editing === undefined && !database.verify(verifiedPerStep)) return false
+    this.editing ??= change(database.db)
     database.db.exec('BEGIN')
-    change(database.db)
+    const isDone = this.editing.next().done === true
     database.commit()
     database.checkpoint()
+    if (!isDone) return false
     database.close()
     this.unsynced++
     return true

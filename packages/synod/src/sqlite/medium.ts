@@ -1,6 +1,9 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { SnapshotSink, SnapshotSource } from '../core/index.ts'
 
+/** Changes a database in short steps. */
+export type Edit = (db: DatabaseSync) => Iterator<void>
+
 /** Where a database is kept: in a file, or in memory for a simulation. */
 export interface Medium {
   /** The connection. Installing a snapshot replaces it, and so may `commit`. */
@@ -10,7 +13,7 @@ export interface Medium {
   /** Returns the pages of the database as of the last commit. No transaction may be open. */
   snapshot(): SnapshotSource
   /** `adjust` checks and edits the received database, in a transaction, before it replaces the current one. */
-  install(adjust: (db: DatabaseSync) => void): SnapshotSink
+  install(adjust: Edit): SnapshotSink
   /** Reads the whole database, and throws if it is damaged. */
   verifyAll?(): void
   /** Whether a statement that rewrites the whole database could run out of space. */

@@ -1,6 +1,6 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { SnapshotSink, SnapshotSource } from '../core/index.ts'
-import { chunkBytes, type Medium } from './medium.ts'
+import { chunkBytes, type Edit, type Medium } from './medium.ts'
 import { openDatabase } from './node-sqlite.ts'
 
 /** Keeps the database in memory. A simulated member restores it from its snapshot and log, like any other state. */
@@ -28,7 +28,7 @@ export class MemoryMedium implements Medium {
     }
   }
 
-  install(adjust: (db: DatabaseSync) => void): SnapshotSink {
+  install(adjust: Edit): SnapshotSink {
     const chunks: Uint8Array[] = []
     return {
       write: (bytes) => void chunks.push(Uint8Array.from(bytes)),
@@ -36,7 +36,7 @@ export class MemoryMedium implements Medium {
         const db = openDatabase(':memory:')
         db.deserialize(Buffer.concat(chunks))
         db.exec('BEGIN')
-        adjust(db)
+        for (const steps = adjust(db); steps.next().done !== true;);
         db.exec('COMMIT')
         this.db.close()
         this.db = db

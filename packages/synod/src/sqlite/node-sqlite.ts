@@ -14,6 +14,19 @@ export function openDatabase(path: string, options: { readonly readOnly?: boolea
   return db
 }
 
+export function withDatabase<Result>(
+  path: string,
+  use: (db: NodeSqlite.DatabaseSync) => Result,
+  options: { readonly readOnly?: boolean } = {},
+): Result {
+  const db = openDatabase(path, options)
+  try {
+    return use(db)
+  } finally {
+    db.close()
+  }
+}
+
 /** SQLite's primary result codes that depend on the machine, and not on the statement. */
 const localCodes = new Set(
   Object.values({

@@ -1,11 +1,12 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { crc32 } from 'node:zlib'
-import { assert, present, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
+import { assert, present, type Logger, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { checkSynchronous, checkValue, isAmongDialects, StorageFailure } from '../machine/index.ts'
 import type { ApplyContext, DigestSource, Storage, StorageFiles, StorageProgress } from '../machine/index.ts'
-import type { ExtraSums, ExtraSumsKeeper } from '../machine/index.ts'
+import type { DatabaseStorage, ExtraSums, ExtraSumsKeeper, StorageOptions } from '../machine/index.ts'
 import { emptyBookmark, readBookmark, readRecords, replaceRecords, writeBookmark, writeRecords } from './bookmark.ts'
 import type { Bookmark } from './bookmark.ts'
+import { compactedSnapshot } from './compacted-copy.ts'
 import { Connection } from './connection.ts'
 import { databaseOn, type Database, type ReadonlyDatabase } from './database.ts'
 import { refusalAmongDialects } from './dialect.ts'
@@ -32,13 +33,14 @@ export function fingerprintOf(migration: string): number {
 
 /** One member's database. */
 export class SqliteStorage<Command, Result, Effect>
-  implements Storage<ReadonlyDatabase, Command, Result, Effect>, ExtraSumsKeeper
+  implements Storage<ReadonlyDatabase, Command, Result, Effect>, ExtraSumsKeeper, DatabaseStorage
 {
   readonly state: ReadonlyDatabase
   readonly files: StorageFiles | undefined
   private readonly migrations: readonly string[]
   private readonly fingerprints: readonly number[]
   private readonly definitions: readonly Definition[]
+  private readonly isFinalized: StorageOptions['isFinalized']
   private readonly medium: Medium
   private readonly writer: Database
   /** Serves reads until the cluster has chosen its first version. The database itself stays empty until then. */
@@ -59,13 +61,18 @@ export class SqliteStorage<Command, Result, Effect>
   private lastTime = 0
   private isClosed = false
 
-  constructor(migrations: readonly string[], definitions: readonly Definition[], directory: string | undefined) {
+  constructor(
+    migrations: readonly string[],
+    definitions: readonly Definition[],
+    { directory, isFinalized, log }: StorageOptions,
+  ) {
+    this.isFinalized = isFinalized
     this.migrations = migrations
     this.fingerprints = migrations.map(fingerprintOf)
     this.definitions = definitions
     const pending = pendingByVersion(migrations, definitions)
     this.preview = previewOf(migrations, this.oldest)
-    const file = directory === undefined ? undefined : openFile(directory)
+    const file = directory === undefined ? undefined : openFile(directory, log)
     this.medium = file ?? new MemoryMedium()
     try {
       this.connection = this.connect()
@@ -128,7 +135,7 @@ export class SqliteStorage<Command, Result, Effect>
     const { db } = this.medium
     const bookmark = orFail(() => readBookmark(db)) ?? emptyBookmark
     this.checkMigrations(bookmark)
-    const connection = orFail(() => new Connection(db, this.medium))
+    const connection = orFail(() => new Connection(db, this.medium, this.isFinalized))
     connection.checksum.sum = bookmark.sum
     connection.checksum.correction = bookmark.correction
     this.migrationSum = bookmark.migrationSum
@@ -282,6 +289,14 @@ export class SqliteStorage<Command, Result, Effect>
     return orFail(() => this.medium.snapshot())
   }
 
+  compactedSnapshot(scratch: string): SnapshotSource {
+    return compactedSnapshot(this.snapshot(), scratch)
+  }
+
+  needsFinalization(version: number): boolean {
+    return this.migrations.slice(this.version, version).some((sql) => this.preview.newScripts.has(sql))
+  }
+
   install(_version: number, progress: StorageProgress): SnapshotSink {
     const sink = orFail(() => this.medium.install((db) => this.adopt(db, progress)))
     return {
@@ -294,13 +309,13 @@ export class SqliteStorage<Command, Result, Effect>
   }
 
   /** The log index inside a received database may be that of another cluster, if it comes from a backup. */
-  private adopt(db: DatabaseSync, { index, records }: StorageProgress): void {
+  private *adopt(db: DatabaseSync, { index, records }: StorageProgress): Generator<void> {
     orFail(() => {
       const bookmark = readBookmark(db)
       this.checkMigrations(bookmark)
       writeBookmark(db, { ...emptyBookmark, ...bookmark, index })
-      replaceRecords(db, records)
     })
+    yield* replaceRecords(db, records)
   }
 
   close(): void {
@@ -311,9 +326,9 @@ export class SqliteStorage<Command, Result, Effect>
   }
 }
 
-function openFile(directory: string): FileMedium {
+function openFile(directory: string, log: Logger | undefined): FileMedium {
   try {
-    return new FileMedium(directory)
+    return new FileMedium(directory, log)
   } catch (error) {
     const { message, code } = failureOf(error)
     const remedy = code === 'corrupt' ? '. Repair this member with `repairFromPeers`, or restore a backup' : ''
@@ -338,7 +353,7 @@ function runMigrations(connection: Connection, migrations: readonly string[], do
 }
 
 /** Returns an empty database of one version. It tries the later migrations too, so that a mistake fails the start. */
-function previewOf(migrations: readonly string[], version: number): Connection {
+export function previewOf(migrations: readonly string[], version: number): Connection {
   const connection = new Connection(openDatabase(':memory:'))
   // A migration must not take the names of these tables.
   writeBookmark(connection.db, emptyBookmark)

@@ -98,13 +98,14 @@ export function sqlite(
     migrationOf: (version) => migrations.slice(0, version).map(fingerprintOf).join(),
     kindOf: () => 'sqlite',
     library: libraryName(),
-    open({ directory, isByzantine }) {
-      if (isByzantine)
+    keepsAllMigrations: true,
+    open(storageOptions) {
+      if (storageOptions.isByzantine)
         throw new TypeError(
           'sqlite() does not work with the pbft engine, which needs snapshots that are identical byte for byte on all ' +
             'members: use collections(), or another engine',
         )
-      return new SqliteStorage(migrations, definitions, directory)
+      return new SqliteStorage(migrations, definitions, storageOptions)
     },
   }
   definitionsOf.set(machine, definitions)

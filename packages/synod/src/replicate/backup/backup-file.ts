@@ -1,6 +1,7 @@
-import { existsSync } from 'node:fs'
+import { createReadStream, existsSync } from 'node:fs'
 import { mkdtemp, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { setImmediate as nextTick, setTimeout as sleep } from 'node:timers/promises'
 import { Malformed, simpleMembership } from '../../core/index.ts'
 import type { Digest, SnapshotId, SnapshotSink, SnapshotSource } from '../../core/index.ts'
@@ -89,11 +90,18 @@ export async function readBackup(file: string, chunk: (bytes: Uint8Array) => voi
   const read = await new Promise<SnapshotId | Error>((done) =>
     readSnapshot(disk, basename(file), nativeChecksum, add, done),
   )
-  if (read instanceof Malformed) throw new Error(`${file} is damaged, or is not a backup: ${read.message}`)
+  if (read instanceof Malformed)
+    throw new Error(`${file} is damaged, or is not a backup: ${(await hintFor(file)) ?? read.message}`)
   if (read instanceof Error) throw new Error(`cannot read the backup: ${read.message}`, { cause: read })
   if (read.index !== noPosition.index)
     throw new Error(`${file} is a member's snapshot, not a backup: call \`backupFromDirectory\` for its directory`)
   return digest.finish()
+}
+
+async function hintFor(file: string): Promise<string | undefined> {
+  const magic = 'SQLite format 3'
+  const start = await text(createReadStream(file, { end: magic.length - 1 }))
+  return start === magic ? 'it is a SQLite database, which `backupFromDatabase` converts to a backup' : undefined
 }
 
 /** A sink runs in callbacks of the file system, where an error from the user's `restore` would end the process. */

@@ -64,7 +64,8 @@ export async function recover<State, Command, Result, Piece, Effect>(
       try {
         recovery = new Recovery(options.data, copy, disk, member, code)
         result = await recovery.rebuild(options.skipDamaged ?? false)
-        const source = recovery.machine.backup()
+        // SQLite may be unable to compact a damaged database.
+        const source = recovery.machine.backup(options.skipDamaged === true ? undefined : scratch)
         return { next: (isBorrowed) => source.next(isBorrowed), close: () => recovery?.machine.close() }
       } catch (error) {
         recovery?.machine.close()

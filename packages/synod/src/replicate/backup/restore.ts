@@ -49,16 +49,20 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
   const halt = ({ cause }: Halt): never => {
     throw cause
   }
+  const explain = (error: unknown): string =>
+    `${file} cannot be restored with this machine: ${error instanceof Error ? error.message : String(error)}`
   let machine: ReplicatedMachine | undefined
   await mkdir(directory)
   try {
     machine = new ReplicatedMachine({ code, options, halt, enter: (call) => call() })
-    const sink = reportingErrors(machine.install(), (error) => {
-      return `${file} cannot be restored with this machine: ${error instanceof Error ? error.message : String(error)}`
-    })
+    const sink = reportingErrors(machine.install(), explain)
     await readBackup(file, (bytes) => sink.write(bytes))
     while (sink.prepare?.() === true) await sleep(0)
     sink.finish()
+    // A cluster that cannot run the backup's version would be unable to serve if the migration failed.
+    const { state } = machine
+    const failure = state.commands > 0 && !state.isSupported ? state.tryMigration(Date.now()) : undefined
+    if (failure !== undefined) throw new Error(explain(failure.message))
   } finally {
     machine?.close()
     await rm(directory, { recursive: true })

@@ -1,0 +1,13 @@
+import type { SnapshotSource } from '../core/index.ts'
+
+/** What the storage of `sqlite` offers beyond the public `Storage`. */
+export interface DatabaseStorage {
+  /** Like `snapshot`, but without deleted data. It leaves files in the directory `scratch`, and needs the event loop. */
+  compactedSnapshot(scratch: string): SnapshotSource
+  /** Whether an earlier release could not start with the migrations to this version. */
+  needsFinalization(version: number): boolean
+}
+
+export function databaseStorageOf(storage: object): DatabaseStorage | undefined {
+  return 'compactedSnapshot' in storage ? (storage as DatabaseStorage) : undefined
+}

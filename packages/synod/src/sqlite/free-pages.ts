@@ -1,0 +1,22 @@
+import type { DatabaseSync } from 'node:sqlite'
+
+/** This many pages, or this share of a larger file, may stay free for later inserts. */
+const spare = { pages: 1024, share: 0.25 }
+const incremental = 2
+const stepMs = 5
+
+/** Whether the file should shrink. That of an earlier release cannot, because it lacks the map of its pages. */
+export function hasExcessPages(db: DatabaseSync): boolean {
+  const pragma = (name: string): number => Number(db.prepare(`PRAGMA ${name}`).get()?.[name])
+  const free = pragma('freelist_count')
+  return free > spare.pages && free > spare.share * pragma('page_count') && pragma('auto_vacuum') === incremental
+}
+
+/** Frees the end of the file for a few milliseconds. This changes no row or rowid, so each member does it on its own. */
+export function releaseExcessPages(db: DatabaseSync): void {
+  const until = performance.now() + stepMs
+  while (hasExcessPages(db)) {
+    db.exec('PRAGMA incremental_vacuum(32)')
+    if (performance.now() >= until) return
+  }
+}

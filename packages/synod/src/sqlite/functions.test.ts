@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest'
+import { context, first, open, run, tentatively } from '../../test/fixtures/sqlite-store.ts'
+import { Connection } from './connection.ts'
+import { openDatabase } from './node-sqlite.ts'
+
+test.each([`datetime('now', '-1 day')`, 'CURRENT_TIMESTAMP'])(
+  'a scan evaluates %s once, also after a migration',
+  (time) => {
+    using db = openDatabase(':memory:')
+    const connection = new Connection(db, {}, () => true)
+    connection.begin()
+    connection.migrate('CREATE TABLE t (at); INSERT INTO t VALUES (1), (2), (3)', context)
+    let readings = 0
+    const inputs = {
+      random: context.random,
+      get now() {
+        return readings++
+      },
+    }
+    connection.query('read', inputs, `SELECT * FROM t WHERE at < ${time}`, (query) => query.all())
+    expect(readings).toBe(1)
+  },
+)
+
+test('a cached statement gets the time of each command', () => {
+  const store = open()
+  const at = (now: number): unknown =>
+    tentatively(store, () => store.apply((db) => db.prepare('SELECT unixepoch() AS at').get(), { ...context, now }))
+  expect([at(1000), at(2000)]).toEqual([{ at: 1 }, { at: 2 }])
+})
+
+test('until the upgrade is finalized, a command calls date functions only where earlier releases do', () => {
+  const sql = `SELECT * FROM t WHERE date('now', 'localtime') > '2000'`
+  expect(run(open(undefined, first, { isFinalized: () => false }), sql)).toEqual([])
+  expect(() => run(open(), sql)).toThrow('time zones')
+})

@@ -1,0 +1,58 @@
+import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { MachineSink } from '../../machine/index.ts'
+import { readBackup, reportingErrors } from '../../replicate/backup/backup-file.ts'
+import { syncDirectory } from '../../runtime/index.ts'
+import { withDatabase } from '../node-sqlite.ts'
+
+/**
+ * Writes the tables of a backup to `database`, as a plain SQLite file without Synod's own data. It blocks the event loop,
+ * so do not call it in a member's process. Throws if `database` exists.
+ */
+export async function exportDatabase(backup: string, database: string): Promise<void> {
+  // SQLite would apply another database's journal to the new file.
+  const found = ['', '-wal', '-journal'].map((suffix) => database + suffix).find((path) => existsSync(path))
+  if (found !== undefined)
+    throw new Error(`cannot export ${backup}: ${found} exists. Remove it, or choose another path`)
+  const scratch = await mkdtemp(`${database}.partial-`)
+  try {
+    const [copy, plain] = [join(scratch, 'copy'), join(scratch, 'plain')]
+    await extract(backup, copy)
+    writePlain(copy, plain)
+    renameSync(plain, database)
+  } finally {
+    await rm(scratch, { recursive: true })
+  }
+  syncDirectory(dirname(database))
+}
+
+async function extract(backup: string, path: string): Promise<void> {
+  const pages = new MachineSink(
+    ({ kind }) => {
+      if (kind !== 'sqlite') throw new Error('it is not the backup of a sqlite() machine')
+      return { write: (bytes) => writeFileSync(path, bytes, { flag: 'a' }), finish() {} }
+    },
+    () => undefined,
+  )
+  const sink = reportingErrors(
+    pages,
+    (error) => `cannot export ${backup}: ${error instanceof Error ? error.message : String(error)}`,
+  )
+  await readBackup(backup, (bytes) => sink.write(bytes))
+  sink.finish()
+}
+
+function writePlain(from: string, to: string): void {
+  const file = openSync(to, 'wx', 0o600)
+  try {
+    withDatabase(from, (db) => {
+      db.exec(`PRAGMA synchronous = OFF; DROP TABLE synod_state; DROP TABLE synod_records;
+               PRAGMA application_id = 0; PRAGMA user_version = 0; PRAGMA auto_vacuum = NONE`)
+      db.prepare('VACUUM INTO ?').run(to)
+    })
+    fsyncSync(file)
+  } finally {
+    closeSync(file)
+  }
+}

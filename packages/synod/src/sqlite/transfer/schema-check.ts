@@ -1,0 +1,67 @@
+import type { DatabaseSync } from 'node:sqlite'
+import { previewOf } from '../sqlite-storage.ts'
+
+const objects = `
+  SELECT rowid, * FROM sqlite_master
+  WHERE name NOT GLOB 'sqlite_*' AND name NOT IN ('synod_state', 'synod_records')
+    AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')`
+
+/** Tools write one schema in different ways, so the SQL text is not compared. */
+const parts = `
+  WITH objects AS (${objects}), tables AS (SELECT name AS owner FROM objects WHERE type = 'table')
+  SELECT tbl_name AS owner, type || ' ' || name AS part FROM objects
+  UNION ALL SELECT owner, 'column ' || owner || '.' || name || rtrim(' ' || type) || iif(pk, ' primary key', iif("notnull", ' not null', ''))
+    FROM tables, pragma_table_xinfo(owner)
+  UNION ALL SELECT owner, 'unique key ' || owner || ' (' || (SELECT group_concat(ifnull(name, 'expression'), ', ') FROM pragma_index_info(list.name)) || ')'
+    FROM tables, pragma_index_list(owner) AS list WHERE "unique" AND origin <> 'pk'
+  UNION ALL SELECT owner, 'foreign key ' || owner || '.' || "from" || ' to ' || "table" || ' on delete ' || on_delete
+    FROM tables, pragma_foreign_key_list(owner)`
+
+/** The tables in which other tools record their migrations. */
+const bookkeeping = /migration/i
+const listedMax = 5
+
+/** Throws unless the migrations create this database's schema, and Synod can replicate it. */
+export function checkSchema(db: DatabaseSync, migrations: readonly string[]): void {
+  const preview = previewOf(migrations, migrations.length).db
+  const [expected, found] = [partsOf(preview), partsOf(db)]
+  preview.close()
+  const missing = [...expected.keys()].filter((part) => !found.has(part))
+  const extra = [...found].flatMap(([part, owner]) => (expected.has(part) || bookkeeping.test(owner) ? [] : part))
+  if (missing.length + extra.length > 0)
+    throw new Error(
+      `its schema is not the one after migration ${migrations.length}. ${listed('It lacks', missing)}` +
+        `${listed('The migrations lack', extra)}Set \`applied\` to the number of migrations that it has had, or correct them`,
+    )
+  checkRules(db)
+}
+
+/** Returns each part of the schema, with its table. */
+function partsOf(db: DatabaseSync): Map<string, string> {
+  return new Map(
+    db
+      .prepare(parts)
+      .all()
+      .map(({ part, owner }) => [String(part).toLowerCase(), String(owner)]),
+  )
+}
+
+function listed(label: string, items: readonly string[]): string {
+  const more = items.length > listedMax ? `, and ${items.length - listedMax} more` : ''
+  return items.length === 0 ? '' : `${label}: ${items.slice(0, listedMax).join(', ')}${more}. `
+}
+
+/** Runs the file's own definitions under the rules for migrations. */
+function checkRules(db: DatabaseSync): void {
+  const script = db
+    .prepare(`${objects} ORDER BY rowid`)
+    .all()
+    .map(({ sql }) => String(sql))
+    .join('\n;')
+  try {
+    previewOf([script], 1).db.close()
+  } catch (error) {
+    if (!(error instanceof Error && error.cause instanceof Error)) throw error
+    throw new Error(`its schema cannot be replicated: ${error.cause.message}`, { cause: error })
+  }
+}
