@@ -1,7 +1,7 @@
 import { createPrivateKey, createPublicKey, createSecretKey, X509Certificate } from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
-import { readFileSync } from 'node:fs'
-import { messageOf, UsageError } from './exit.ts'
+import { UsageError } from './exit.ts'
+import { readBytes } from './input.ts'
 
 interface JwtKeys {
   readonly verifyKey: KeyObject
@@ -113,9 +113,5 @@ function describe(key: KeyObject): string {
 }
 
 function read(option: string, file: string): Buffer {
-  try {
-    return readFileSync(file)
-  } catch (error) {
-    throw new UsageError(`${option} ${file} cannot be read: ${messageOf(error)}`)
-  }
+  return readBytes(file, `${option} ${file}`, { bytes: 1_000_000 })
 }

@@ -4,6 +4,7 @@ import type { Logger } from 'synod/internal/core'
 import { startInterval, startTimeout } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../config/exit.ts'
 import { finishesWithin } from '../output/finishes-within.ts'
+import { jsonLine } from '../output/json-line.ts'
 import { openStream, standardDescriptorOf, type Output } from '../output/output.ts'
 import { PathSink } from '../output/sinks.ts'
 
@@ -85,7 +86,7 @@ export class AuditFile {
   }
 
   private add(record: object): void {
-    const line = `${JSON.stringify(record)}\n`
+    const line = jsonLine(JSON.stringify(record))
     this.lines.push(line)
     this.length += line.length
   }

@@ -1,9 +1,9 @@
 import type { X509Certificate } from 'node:crypto'
-import { readFileSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { subjectText } from '../../certificates/certificate.ts'
-import { certificatesIn, pemOf, daysLeft, soonDays } from '../../certificates/reading.ts'
+import { certificatesIn, pemOf, daysLeft, readTlsFile, soonDays } from '../../certificates/reading.ts'
 import { hasFileModes, isOpenToAll } from '../../config/file-modes.ts'
-import { messageOf } from '../../config/exit.ts'
+import { CommandError, messageOf } from '../../config/exit.ts'
 import { quoted } from '../../cli/shell.ts'
 import { ok, problem, unknown, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
@@ -13,9 +13,10 @@ export function checkCertificates(flag: string, file: string, now: number): Find
   const check = `certificate ${flag}`
   let certificates: X509Certificate[]
   try {
-    certificates = certificatesIn(pemOf(readFileSync(file)))
+    certificates = certificatesIn(pemOf(readTlsFile(file, file)))
   } catch (error) {
-    return [problem(check, `${file} cannot be read: ${messageOf(error)}`, 'specify a PEM file that this user can read')]
+    const found = error instanceof CommandError ? error.message : `${file} cannot be read: ${messageOf(error)}`
+    return [problem(check, found, 'specify a PEM file that this user can read')]
   }
   if (certificates.length === 0) {
     return [problem(check, `${file} contains no certificate`, 'specify a file with -----BEGIN CERTIFICATE-----')]

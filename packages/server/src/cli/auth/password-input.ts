@@ -31,15 +31,21 @@ async function askHidden(question: string): Promise<string | undefined> {
   return line
 }
 
+const lineBytesMax = 1_000_000
+
 /** Throws `UsageError` if the line is not UTF-8: a password with replaced bytes is not the one that was meant. */
-async function readLine(): Promise<string> {
-  const pieces: Buffer[] = []
-  for await (const piece of process.stdin as AsyncIterable<Buffer>) {
-    const end = piece.indexOf('\n')
-    pieces.push(end < 0 ? piece : piece.subarray(0, end))
-    if (end >= 0) break
+export async function readPasswordLine(input: AsyncIterable<Buffer>): Promise<string> {
+  let bytes = Buffer.alloc(0)
+  for await (const piece of input) {
+    bytes = Buffer.concat([bytes, piece])
+    if (piece.includes('\n')) break
+    if (bytes.length > lineBytesMax) throw new UsageError('the password on standard input is longer than 1 MB')
   }
-  const line = asText(Buffer.concat(pieces))
+  const end = bytes.includes('\n') ? bytes.indexOf('\n') : bytes.length
+  // UTF-16 without a byte-order mark can be valid UTF-8. Its only zero byte may be the one that follows the newline.
+  if (bytes.subarray(0, end + 2).includes(0))
+    throw new UsageError('the password on standard input is not UTF-8: it has a zero byte, as UTF-16 does')
+  const line = asText(bytes.subarray(0, end))
   if (line === undefined) throw new UsageError('the password on standard input is not UTF-8')
   return line.replaceAll(/^\uFEFF|\r$/g, '')
 }
@@ -49,7 +55,7 @@ async function readLine(): Promise<string> {
  */
 export async function readNewPassword(user: string): Promise<string> {
   const isTyped = process.stdin.isTTY
-  const password = isTyped ? await askHidden(`New password for ${user}: `) : await readLine()
+  const password = isTyped ? await askHidden(`New password for ${user}: `) : await readPasswordLine(process.stdin)
   if (password === undefined || password === '')
     throw new UsageError('no password given: provide it as a line on standard input')
   if (isTyped && (await askHidden('Repeat the password: ')) !== password)

@@ -1,4 +1,3 @@
-import { buffer } from 'node:stream/consumers'
 import {
   writeCompaction,
   writeDeleteRange,
@@ -18,7 +17,7 @@ import { withClient } from '../client.ts'
 import type { ClientOptions } from '../client.ts'
 import { exitCodes, UsageError } from '../../config/exit.ts'
 import { parseTime } from '../../config/options.ts'
-import { readStandardInput } from '../../config/input.ts'
+import { readStandardBytes, readStandardInput } from '../../config/input.ts'
 import { delRequest, getRequest, putRequest } from './kv-requests.ts'
 import type { DelFlags, GetFlags, IntervalFlags, PutFlags } from './kv-requests.ts'
 import { withLocalClient } from '../local-client.ts'
@@ -47,7 +46,7 @@ export interface DelOptions extends RangeOptions, DelFlags {}
 async function valueFromInput(): Promise<Uint8Array> {
   if (process.stdin.isTTY)
     throw new UsageError('the value is missing: give it as the second argument or on standard input')
-  return buffer(process.stdin)
+  return readStandardBytes()
 }
 
 export async function put(key: string, value: string | undefined, options: PutOptions): Promise<number> {

@@ -3,6 +3,7 @@ import { pino, stdSerializers } from 'pino'
 import { printable } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
 import { finishesWithin } from '../../output/finishes-within.ts'
+import { jsonLine } from '../../output/json-line.ts'
 import { openLogOutputs } from './log-outputs.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
@@ -48,8 +49,9 @@ export function createLogger(
 ): ServerLogger {
   const opened = openLogOutputs(outputs, (message, fields): void => log.error(fields ?? {}, message))
   const readable = format === 'text' || (format === 'auto' && opened.every(({ isTerminal }) => isTerminal))
-  const write = (json: string): void => {
-    const line = readable ? `${readableLine(json) ?? printable(json.trimEnd())}\n` : json
+  const write = (record: string): void => {
+    const json = jsonLine(record.trimEnd())
+    const line = readable ? `${readableLine(json) ?? json.trimEnd()}\n` : json
     for (const output of opened) output.write(readable && !output.isTerminal ? stripVTControlCharacters(line) : line)
   }
   const shape = asEtcd && !readable ? etcdShape : {}

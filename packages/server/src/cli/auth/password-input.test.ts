@@ -1,0 +1,14 @@
+import { createReadStream } from 'node:fs'
+import { Readable } from 'node:stream'
+import { expect, test } from 'vitest'
+import { readPasswordLine } from './password-input.ts'
+
+test.each(['secret', 'secret\r\n', 'пароль\n'])('%j is a password in UTF-8, but not in UTF-16', async (text) => {
+  expect(await readPasswordLine(Readable.from([Buffer.from(text)]))).toBe(text.trimEnd())
+  for (const bytes of [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
+    await expect(readPasswordLine(Readable.from([bytes]))).rejects.toThrow('is not UTF-8')
+})
+
+test('endless input is refused', async () => {
+  await expect(readPasswordLine(createReadStream('/dev/zero'))).rejects.toThrow('longer than 1 MB')
+})
