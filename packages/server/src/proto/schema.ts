@@ -459,6 +459,16 @@ export const unlistedMessages = {
   // Rows of etcd's database and records of its write-ahead log, as far as Synod uses them
   'walpb.Record': { type: [1, 'int64'], crc: [2, 'uint32'], data: [3, 'bytes'] },
   'raftpb.Entry': { type: [1, 'int32'], term: [2, 'uint64'], index: [3, 'uint64'], data: [4, 'bytes'] },
+  'snappb.Snapshot': { data: [2, 'bytes'] },
+  'raftpb.Snapshot': { data: [1, 'bytes'] },
+  V2Request: {
+    method: [2, 'string'],
+    path: [3, 'string'],
+    dir: [5, 'bool'],
+    prev_value: [6, 'bytes'],
+    prev_index: [7, 'uint64'],
+    recursive: [12, 'bool'],
+  },
   'raftpb.HardState': { commit: [3, 'uint64'] },
   RequestHeader: { username: [2, 'string'], auth_revision: [3, 'uint64'] },
   'leasepb.Lease': { ID: [1, 'leaseId'], TTL: [2, 'int64'] },

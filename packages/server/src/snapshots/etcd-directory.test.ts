@@ -1,4 +1,4 @@
-import { readdirSync, renameSync } from 'node:fs'
+import { readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { rangeOf, Store } from 'synod/internal/store'
 import { describe, expect, test } from 'vitest'
@@ -32,6 +32,11 @@ const zeros = Buffer.alloc(8192)
 
 async function restore(directory: string, ...flags: readonly string[]): ReturnType<typeof runHere> {
   return runHere(['snapshot', 'restore', directory, '--data-dir', join(folderWith({}), 'new'), ...flags])
+}
+
+/** A transaction of less than 16 KiB as a request in the WAL, without a user. */
+function inLog(txn: Uint8Array): Uint8Array {
+  return Uint8Array.of(0x32, 0x80 | (txn.length & 0x7f), txn.length >> 7, ...txn)
 }
 
 function contents(store: Store): unknown {
@@ -69,13 +74,44 @@ test.each([
   ['a changed byte in its last write', wal.with(wal.indexOf('last'), 0), 'is damaged at byte'],
   ['a length that exceeds the file', wal.with(frameOf('revoked') + 3, 1), 'is damaged at byte'],
   ['zeros in the middle', Buffer.from(wal).fill(0, frameOf('revoked'), frameOf('last')), 'is damaged at byte'],
-  ['a write that Synod would deny', wholeWal.subarray(0, frameOf('newcomer')), 'permission denied'],
+  ['a change to roles', wholeWal, 'a change to users or roles'],
 ])('nothing is imported if the WAL has %s', async (_, file, message) => {
   const directory = etcdDirectory(database, Buffer.concat([file, zeros]))
   const target = folderWith({})
   const { code, stderr } = await runHere(['snapshot', 'restore', directory, '--data-dir', target])
   expect([code, stderr]).toEqual([1, expect.stringMatching(new RegExp(`${message}.*\nStart etcd`))])
   expect(readdirSync(target)).toEqual([])
+})
+
+test('a denied write is left out, unless some release of etcd would have applied it', async () => {
+  const member = join(etcdDirectory(database, wholeWal.subarray(0, frameOf('newcomer'))), 'member')
+  const { store } = (await readEtcdFiles({ database: join(member, 'snap/db'), wal: join(member, 'wal') })).machine
+  expect(store.revision).toBe(12)
+  const txn = { success: [{ requestPut: { key: Buffer.from('forbidden') } }] }
+  expect(replay(store, [inLog(encode('TxnRequest', txn))], false)).toBe(0)
+  const nested = encode('TxnRequest', { success: [{ requestTxn: txn }] })
+  expect(() => replay(store, [inLog(nested)], false)).toThrow(NotReplayable)
+})
+
+test('a transaction is replayed whatever its number of operations', () => {
+  const store = new Store()
+  const success = Array.from({ length: 200 }, (_, i) => ({ requestPut: { key: Buffer.from(String(i)) } }))
+  replay(store, [inLog(encode('TxnRequest', { success }))], false)
+  expect(store.tree.count).toBe(200)
+})
+
+// etcd 3.4.23 saved /old/kept and /old/deleted in its .snap file. Then it deleted the latter, wrote /new, appended to
+// /queue, and wrote and deleted /gone. It refused to delete /new under a false condition, and to delete the root.
+test('keys of the v2 API are named, and damage to them does not prevent the import', async () => {
+  const directory = etcdDirectory(recorded('3.4-v2.db'), recorded('3.4-v2.wal'))
+  const warned = (text: string): object => ({ code: 0, stderr: expect.stringContaining(text) })
+  const named = warned('v2 API: /new, /old/kept, /queue/*. ')
+  expect(await restore(directory)).toMatchObject(named)
+  const snap = join(directory, 'member/snap/0000000000000002-000000000000000d.snap')
+  writeFileSync(snap, recorded('3.4-v2.snap'))
+  expect(await restore(directory)).toMatchObject(named)
+  writeFileSync(snap, 'damaged')
+  expect(await restore(directory)).toMatchObject(warned('cannot tell whether'))
 })
 
 test('a WAL in another directory is required, and can be named', async () => {

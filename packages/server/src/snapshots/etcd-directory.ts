@@ -77,7 +77,8 @@ export async function readEtcdFiles({ database, wal }: EtcdFiles): Promise<EtcdD
     const why = error instanceof WireError ? error.message : `only etcd can apply ${error.message}`
     throw new SnapshotUnusable(
       `${wal} cannot be replayed: ${why}. Nothing was imported, because acknowledged writes could be lost.\n` +
-        'Start etcd, wait until it is healthy, stop it with SIGTERM, and import again. If it does not start, use ' +
+        'Start etcd, write any key, stop it with SIGTERM, and import again, or import the file that ' +
+        '`etcdctl snapshot save` writes. If etcd does not start, use ' +
         `another member's directory. To accept the loss, copy ${database} elsewhere and restore it with --skip-hash-check`,
     )
   }

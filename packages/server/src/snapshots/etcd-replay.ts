@@ -1,5 +1,13 @@
 import { ProtoReader, readCompaction, readDeleteRange, readPut, readTxn } from 'synod/internal/wire'
-import { checkDeleteRange, checkLeaseGrant, checkPut, checkTxn, errors } from 'synod/internal/store'
+import {
+  checkDeleteRange,
+  checkLeaseGrant,
+  checkPut,
+  checkTxn,
+  errors,
+  refuseReading,
+  refuseRequest,
+} from 'synod/internal/store'
 import type { Caller, Operation, Store, StoreError } from 'synod/internal/store'
 import { decode } from '../proto/codec.ts'
 
@@ -50,7 +58,7 @@ export function replay(store: Store, requests: readonly Uint8Array[], hasAlarm: 
   for (const request of requests) {
     const { write, caller, changesAlarm } = readRequest(request, store)
     mayHaveAlarm ||= changesAlarm
-    if (write === undefined) continue
+    if (write === undefined || wasDenied(write, caller, store)) continue
     if (mayHaveAlarm) throw new NotReplayable('a write that an alarm may have blocked')
     const invalid = invalidity(write, store)
     const result =
@@ -60,6 +68,22 @@ export function replay(store: Store, requests: readonly Uint8Array[], hasAlarm: 
       throw new NotReplayable(`a write that Synod rejects (${result.message})`)
   }
   return applied
+}
+
+/**
+ * Whether every release of etcd denies this write. etcd 3.4 leaves such a write in the WAL even after a clean stop.
+ * Unlike Synod, it checks neither nested transactions, nor the lease and previous value of a put in a transaction.
+ */
+function wasDenied(write: Write, caller: Caller | undefined, store: Store): boolean {
+  const denies = (error: StoreError | undefined): boolean =>
+    error === errors.permissionDenied || error === errors.noUser
+  if (write.type === 'put' || write.type === 'deleteRange') return denies(refuseRequest(store, caller, write))
+  if (write.type !== 'txn') return false
+  if (write.compare.some((compare) => denies(refuseReading(store, caller, compare)))) return true
+  return [...write.success, ...write.failure].some((op) => {
+    if (op === undefined || op.type === 'txn') return false
+    return denies(refuseRequest(store, caller, op.type === 'put' ? { ...op, lease: 0n, prevKv: false } : op))
+  })
 }
 
 interface Request {
@@ -113,5 +137,6 @@ function invalidity(write: Write, { compacted }: Store): StoreError | undefined 
   if (write.type === 'put') return checkPut(write)
   if (write.type === 'deleteRange') return checkDeleteRange(write)
   if (write.type === 'leaseGrant') return checkLeaseGrant(write.ttlSeconds)
-  return write.type === 'txn' ? checkTxn(write, compacted) : undefined
+  // etcd has checked its own --max-txn-ops.
+  return write.type === 'txn' ? checkTxn(write, compacted, Infinity) : undefined
 }

@@ -35,8 +35,15 @@ export function walFiles(directory: string): string[] {
     .toSorted()
 }
 
-/** Reads the log after the index `applied`. Throws `WireError` if any of it is damaged or missing. */
-export function readWal(directory: string, applied: number): WalTail {
+/**
+ * Reads the log after the index `applied`. Throws `WireError` if any of it is damaged or missing. `keep` returns the
+ * part of a request to keep in memory.
+ */
+export function readWal(
+  directory: string,
+  applied: number,
+  keep = (request: Uint8Array): Uint8Array => request,
+): WalTail {
   const names = walFiles(directory)
   const first = names.findLastIndex((name) => Number.parseInt(name.slice(17), 16) <= applied)
   const entries: Decoded<'raftpb.Entry'>[] = []
@@ -49,7 +56,7 @@ export function readWal(directory: string, applied: number): WalTail {
     last = { term: entry.term, index: entry.index }
     // A new leader's entry replaces the one with the same index, and all after it.
     while ((entries.at(-1)?.index ?? -1) >= entry.index) entries.pop()
-    if (entry.index > applied) entries.push(entry)
+    if (entry.index > applied) entries.push({ ...entry, data: keep(entry.data) })
   }
   // A member that crashed while it installed a snapshot has a database from before the log's beginning.
   const gap = entries.findIndex(({ index }, i) => index !== applied + 1 + i)

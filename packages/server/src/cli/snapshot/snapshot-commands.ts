@@ -11,6 +11,7 @@ import { size } from '../../config/size.ts'
 import { publicKeysIn } from '../../config/signers.ts'
 import { initialMemberIdentity } from '../../member-identity.ts'
 import { findEtcdFiles, readEtcdFiles, type EtcdData } from '../../snapshots/etcd-directory.ts'
+import { v2KeysWarning } from '../../snapshots/etcd-v2-keys.ts'
 import { readSnapshot, type ReadOptions, type ReadSnapshot } from '../../snapshots/read-snapshot.ts'
 import { digestOf, restoreDirectory } from '../../snapshots/restore-directory.ts'
 import { describeSalvaged, memberOnDisk, salvageDirectory } from '../../snapshots/salvage-directory.ts'
@@ -221,6 +222,8 @@ async function readSource(path: string, options: ReadOptions, etcdWalDir: string
     return { ...read, bytes: statSync(path).size }
   }
   const etcd = await readEtcdFiles(files)
+  const leftOut = v2KeysWarning(files)
+  if (leftOut !== undefined) printWarning(leftOut)
   const bytes = statSync(files.database).size
   // If the database file was named and is complete, other members may be restored from copies of it.
   if (files.database === path && etcd.replayed === 0) return { ...(await readSnapshot(path, options)), bytes }

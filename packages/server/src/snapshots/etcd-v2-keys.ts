@@ -1,0 +1,86 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { printable } from 'synod/internal/core'
+import { ProtoReader, WireError } from 'synod/internal/wire'
+import { messageOf } from '../config/exit.ts'
+import { decode } from '../proto/codec.ts'
+import { BboltFile } from './bbolt-reader.ts'
+import type { EtcdFiles } from './etcd-directory.ts'
+import { readWal } from './etcd-wal.ts'
+
+// Before 3.6, etcd had a second store for its v2 API. It is not in the database, but in the newest TERM-INDEX.snap file
+// beside it, as JSON, and in the WAL after that index.
+
+/** The users' keys are below this path. etcd keeps its members below /0. */
+const keysPath = '/1'
+const namedMax = 10
+const nothing = new Uint8Array(0)
+
+/** Returns a warning if etcd has v2 keys, or if that cannot be determined. etcd may be running. */
+export function v2KeysWarning(files: EtcdFiles): string | undefined {
+  try {
+    const keys = mayHaveV2Store(files.database) ? readV2Keys(files) : []
+    if (keys.length === 0) return undefined
+    const more = keys.length > namedMax ? ` and ${keys.length - namedMax} more` : ''
+    return (
+      `the import leaves out these keys of etcd's v2 API: ${printable(keys.slice(0, namedMax).join(', '))}${more}. ` +
+      'Synod has only the v3 API: move their applications to it before you retire etcd'
+    )
+  } catch (error) {
+    // The v3 data does not depend on these files.
+    if (!(error instanceof WireError || error instanceof SyntaxError || 'syscall' in Object(error))) throw error
+    return `cannot tell whether etcd has keys of the v2 API, which the import leaves out: ${messageOf(error)}`
+  }
+}
+
+function mayHaveV2Store(database: string): boolean {
+  const file = new BboltFile(database)
+  try {
+    const row = [...file.rows('cluster')].find(({ key }) => Buffer.from(key).toString() === 'clusterVersion')
+    return row === undefined || /^3\.[0-5]\./.test(Buffer.from(row.value).toString())
+  } finally {
+    file.close()
+  }
+}
+
+/** Conditions and TTLs are not evaluated, so the result may include keys that no longer exist. */
+function readV2Keys({ database, wal }: EtcdFiles): string[] {
+  const folder = dirname(database)
+  const newest = readdirSync(folder)
+    .filter((name) => /^[\da-f]{16}-[\da-f]{16}\.snap$/.test(name))
+    .toSorted()
+    .at(-1)
+  const paths = new Set(newest === undefined ? [] : pathsInSnapshot(join(folder, newest)))
+  const index = newest === undefined ? 0 : Number.parseInt(newest.slice(17), 16)
+  for (const request of readWal(wal, index, (bytes) => (isV2(bytes) ? Uint8Array.from(bytes) : nothing)).requests) {
+    const { method, path, dir, prevValue, prevIndex, recursive } = decode('V2Request', request)
+    if (method === 'PUT' && !dir) paths.add(path)
+    // etcd chooses the name of such a key.
+    if (method === 'POST') paths.add(`${path}/*`)
+    // etcd refuses to delete the root.
+    if (method !== 'DELETE' || path === keysPath || prevValue.length > 0 || prevIndex > 0) continue
+    paths.delete(path)
+    if (recursive) for (const one of paths) if (one.startsWith(`${path}/`)) paths.delete(one)
+  }
+  return [...paths].flatMap((path) => (path.startsWith(`${keysPath}/`) ? path.slice(keysPath.length) : [])).toSorted()
+}
+
+/** A v2 request starts with its ID and its method, as fields 1 and 2. */
+function isV2(request: Uint8Array): boolean {
+  if (request[0] !== 0x08) return false
+  const input = new ProtoReader(request)
+  input.next()
+  input.skip()
+  return input.next() === 2
+}
+
+function pathsInSnapshot(file: string): string[] {
+  const { data } = decode('raftpb.Snapshot', decode('snappb.Snapshot', readFileSync(file)).data)
+  const paths: string[] = []
+  JSON.parse(Buffer.from(data).toString(), (_, node: unknown) => {
+    const { Path, Children }: Record<string, unknown> = Object(node)
+    if (typeof Path === 'string' && Children === null) paths.push(Path)
+    return node
+  })
+  return paths
+}
