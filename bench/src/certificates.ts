@@ -40,6 +40,12 @@ export class Certificates {
     return [...client, ...peer, '--peer-client-cert-auth']
   }
 
+  /** The `tls` option of `replicate` and `connect`. */
+  contentsOf(name: string): { cert: string; key: string; ca: string } {
+    const { certificate, key } = this.filesOf(name)
+    return { cert: readFileSync(certificate, 'utf8'), key: readFileSync(key, 'utf8'), ca: this.authority.toString() }
+  }
+
   private filesOf(name: string): { certificate: string; key: string } {
     return { certificate: join(this.folder, `${name}.pem`), key: join(this.folder, `${name}-key.pem`) }
   }

@@ -54,6 +54,10 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'inserts per second of sqlite() against an unreplicated database, and its memory with a 2 GB database',
     run: async (options) => (await import('./replicate/sqlite.ts')).main(options),
   },
+  connect: {
+    about: 'inserts per second and latency of connect(), against callers inside the leader',
+    run: async (options) => (await import('./replicate/connect.ts')).main(options),
+  },
   'raft-vs-pbft': {
     about: 'the cost of Byzantine fault tolerance: four PBFT members against three Raft members',
     run: async (options) => (await import('./engines/raft-vs-pbft.ts')).main(options),

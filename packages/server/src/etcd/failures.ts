@@ -77,6 +77,8 @@ const rejections: Readonly<Record<RejectedDetail['code'], Status>> = {
   'version-pending': { code: 12, message: 'etcdserver: unknown command' },
   invalid: { code: 3, message: 'etcdserver: invalid input' },
   thrown: { code: 9, message: 'etcdserver: refused by the state machine' },
+  unreachable: { code: 14, message: 'etcdserver: no member is reachable' },
+  denied: { code: 7, message: 'etcdserver: permission denied' },
   aborted: { code: 1, message: 'context canceled' },
   'fixed-members': { code: 9, message: 'etcdserver: the members of this cluster stay the same' },
 }

@@ -52,6 +52,10 @@ export type RejectedDetail =
   | { readonly code: 'position-expired' | 'position-unknown' }
   /** The caller's `AbortSignal` was aborted before the operation was sent. */
   | { readonly code: 'aborted' }
+  /** A client of `connect` could not reach any member. The message has the reason for each address. */
+  | { readonly code: 'unreachable' }
+  /** A client of `connect` has wrong addresses or credentials, or may not make this call. Retrying does not help. */
+  | { readonly code: 'denied' }
   /** The engine does not support this membership change. */
   | { readonly code: 'fixed-members' }
   /** An RPC of `@synod/client` failed. The error's own `code` is the gRPC status code. */
@@ -81,6 +85,8 @@ export type UnknownDetail =
   | { readonly code: 'stopping' }
   /** The caller's `AbortSignal` was aborted while the operation was in flight. */
   | { readonly code: 'aborted' }
+  /** A client of `connect` lost its connection, and could not learn the outcome through another one. */
+  | { readonly code: 'disconnected' }
   /** The cluster no longer remembers the operation's result. */
   | { readonly code: 'forgotten' }
   /** An RPC of `@synod/client` failed after the request may have been sent. */

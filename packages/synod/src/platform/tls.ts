@@ -1,13 +1,15 @@
-import { constants, X509Certificate } from 'node:crypto'
+import type { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { checkServerIdentity, createSecureContext } from 'node:tls'
 import type { PeerCertificate, SecureContext, SecureContextOptions, Server, TLSSocket } from 'node:tls'
 
 // Where Node.js and Go verify certificates differently, these functions follow Go, as etcd's users expect.
+// They load Node.js's modules on first use, so that importing `synod` does not.
 
 /** Creates a context that trusts every certificate in `ca`. By default, OpenSSL trusts only self-signed ones. */
 export function secureContextOf(options: SecureContextOptions): SecureContext {
-  return createSecureContext({ ...options, allowPartialTrustChain: options.ca !== undefined })
+  return process
+    .getBuiltinModule('node:tls')
+    .createSecureContext({ ...options, allowPartialTrustChain: options.ca !== undefined })
 }
 
 /**
@@ -15,6 +17,7 @@ export function secureContextOf(options: SecureContextOptions): SecureContext {
  * clients resumes no sessions: a session omits the client's intermediates, and can outlive its certificate.
  */
 export function setServerCertificates(server: Server, options: SecureContextOptions, verifiesClients: boolean): void {
+  const { constants } = process.getBuiltinModule('node:crypto')
   const secureOptions = (options.secureOptions ?? 0) | (verifiesClients ? constants.SSL_OP_NO_TICKET : 0)
   server.setSecureContext({ ...options, secureOptions })
   // A server ignores `allowPartialTrustChain`. On a runtime without this field, `ca` must include the root.
@@ -56,8 +59,9 @@ export function hasDnsName(certificate: X509Certificate, host: string): boolean 
 
 /** A `checkServerIdentity` that also accepts the names that `hasDnsName` does. */
 export function checkServerName(host: string, certificate: PeerCertificate): Error | undefined {
-  const error = checkServerIdentity(host, certificate)
-  return error !== undefined && isIP(host) === 0 && hasDnsName(new X509Certificate(certificate.raw), host)
+  const crypto = process.getBuiltinModule('node:crypto')
+  const error = process.getBuiltinModule('node:tls').checkServerIdentity(host, certificate)
+  return error !== undefined && isIP(host) === 0 && hasDnsName(new crypto.X509Certificate(certificate.raw), host)
     ? undefined
     : error
 }

@@ -85,6 +85,14 @@ export class Events {
     return this.condition?.type === 'ready'
   }
 
+  /** Why this member is not ready. Undefined if it is. */
+  get problem(): string | undefined {
+    const { condition } = this
+    if (condition === undefined) return this.hasEnded ? 'it is stopping' : 'it waits for a quorum, or is catching up'
+    if (condition.type === 'ready') return undefined
+    return condition.type === 'unhealthy' ? condition.reason : 'it reaches no quorum'
+  }
+
   /** Called periodically, outside the member. */
   advance(): void {
     if (this.hasEnded) return

@@ -2,6 +2,7 @@ import { defaultEngine, engineNames, faultModels, isEngineName, type EngineName 
 import type { Logger } from '../core/index.ts'
 import type { EffectOf, Machine, StorageMachine } from '../machine/index.ts'
 import { checkAddresses, type Addresses, type AddressOptions } from '../runtime/member-addresses.ts'
+import type { ClientsOptions } from './clients/options.ts'
 import { type Perform } from './effects.ts'
 import { checkName } from './names.ts'
 
@@ -36,6 +37,8 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
   readonly effectTimeout?: number
   /** How long the idempotency keys that this member accepts are remembered, in milliseconds. Default: 24 hours. */
   readonly keyRetention?: number
+  /** Serves the clients of `connect`, and the `synod` command, on a second port. By default there is none. */
+  readonly clients?: ClientsOptions
   /** The consensus engine. Default: `raft`. It cannot be changed for an existing data directory. */
   readonly engine?: EngineName
   /** The signing keys. Required with `pbft`, and not allowed with other engines. */

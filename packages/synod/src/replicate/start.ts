@@ -7,11 +7,15 @@ import { MachineCode } from '../machine/index.ts'
 import { defaultMemberOptions, type MemberOptions } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { HaltedAtStart, launchMember, StartFailed, startInterval } from '../runtime/index.ts'
-import type { LaunchedMember } from '../runtime/index.ts'
+import type { LaunchedMember, PeerTls } from '../runtime/index.ts'
 import { fixedTls } from '../runtime/fixed-tls.ts'
 import { guardedLogger } from '../runtime/guarded-logger.ts'
+import type { Addresses } from '../runtime/member-addresses.ts'
 import { wrapPlatform } from './ambient/platform-wrappers.ts'
 import { writeBackup } from './backup/backup-file.ts'
+import { ClientListener } from './clients/listener.ts'
+import { checkClients } from './clients/options.ts'
+import { createService } from './clients/service.ts'
 import { keepState } from './divergence/kept-state.ts'
 import { identify } from './identity.ts'
 import { checkKind, markKind } from './kind-marker.ts'
@@ -37,16 +41,72 @@ const platform: Omit<MemberHost, 'enter'> = {
 export async function startReplicated<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<Replicated<State, Command, Result>> {
-  const { urls, listen } = checkOptions(options)
-  const { node, data, engine = defaultEngine, electionTimeout = 1000, timeout = 30_000 } = options
-  const log = guardedLogger(options.log ?? silent)
-  const keys = options.signing === undefined ? undefined : readKeys(options.signing, node)
-  const initialKeys = Object.keys(urls).flatMap((name) => keys?.publicKeys[name] ?? [])
-  const code = new MachineCode(options.machine)
-  const tls = options.tls === undefined ? undefined : fixedTls(options.tls, Object.keys(urls))
+  const checked = check(options)
+  const { urls, clients, log, keys, tls } = checked
   const halted = withResolvers<Halt>()
+  const running = await launch(options, checked, halted.resolve).catch(throwWithCode)
+  const { assembled: replica, identity } = running
+  const initialKeys = Object.keys(urls).flatMap((name) => keys?.publicKeys[name] ?? [])
+  let listener: ClientListener | undefined
+  const close = async (): Promise<void> => {
+    try {
+      await running.close()
+    } finally {
+      await listener?.close()
+    }
+  }
+  const replicated = new Replicated<State, Command, Result>(replica, {
+    writeBackup,
+    scheme: tls === undefined ? 'http' : 'https',
+    withKey:
+      keys && ((...given) => joiningMemberWithKey(...given, replica.member.status.membership.contacts, initialKeys)),
+    counters: () => countersOf(running),
+    stop: async () => {
+      listener?.announce()
+      await running.handOver(graceMs)
+      await close()
+    },
+  })
+  if (clients !== undefined) {
+    const { cluster } = identity
+    listener = new ClientListener(createService({ cluster, replica, calls: replicated.calls, admin: {} }), tls, log)
+    await listener.listen(clients.listen).catch(async (error: unknown) => close().then(() => throwWithCode(error)))
+    log.info('serving clients', { url: clients.url, cluster })
+  }
+  void supervise(replica, halted.promise, options.data, close)
+  await closeOnAbort(replicated, options.signal)
+  return replicated
+}
+
+interface Checked extends Addresses {
+  readonly clients: ReturnType<typeof checkClients> | undefined
+  readonly log: Logger
+  readonly keys: ReturnType<typeof readKeys> | undefined
+  readonly tls: PeerTls | undefined
+}
+
+/** Throws a `TypeError` that says what to change. */
+function check<State, Command, Result, Piece, Effect>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+): Checked {
+  return {
+    ...checkOptions(options),
+    clients: options.clients === undefined ? undefined : checkClients(options.clients, options),
+    log: guardedLogger(options.log ?? silent),
+    keys: options.signing === undefined ? undefined : readKeys(options.signing, options.node),
+    tls: options.tls === undefined ? undefined : fixedTls(options.tls, Object.keys(options.members)),
+  }
+}
+
+async function launch<State, Command, Result, Piece, Effect>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+  { urls, listen, clients, log, keys, tls }: Checked,
+  halted: (reason: Halt) => void,
+): Promise<LaunchedMember<Replica>> {
+  const { node, data, engine = defaultEngine, electionTimeout = 1000, timeout = 30_000 } = options
+  const code = new MachineCode(options.machine)
   let replica: Replica | undefined
-  const running = await launchMember({
+  return launchMember({
     directory: data,
     listen,
     given: Object.fromEntries(Object.entries(urls).map(([name, url]) => [name, [url]])),
@@ -54,7 +114,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     log,
     onHalt: (reason) => {
       replica?.halted(reason)
-      halted.resolve(reason)
+      halted(reason)
     },
     electionTimeout,
     identify: async (ports) => {
@@ -84,22 +144,15 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
           changes: { patience: timeout, learners: 16 },
           snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
         },
-        description: { name: node, clientUrls: [], peerUrls: [urls[node] ?? ''] },
+        description: {
+          name: node,
+          clientUrls: clients === undefined ? [] : [clients.url],
+          peerUrls: [urls[node] ?? ''],
+        },
       })
       return replica
     },
-  }).catch(throwWithCode)
-  const { member } = running.assembled
-  const replicated = new Replicated<State, Command, Result>(running.assembled, {
-    writeBackup,
-    scheme: tls === undefined ? 'http' : 'https',
-    withKey: keys && ((...given) => joiningMemberWithKey(...given, member.status.membership.contacts, initialKeys)),
-    counters: () => countersOf(running),
-    stop: async () => running.handOver(graceMs).then(async () => running.close()),
   })
-  void supervise(running, halted.promise, data)
-  await closeOnAbort(replicated, options.signal)
-  return replicated
 }
 
 /** The options that a replica takes as they are. */
@@ -114,14 +167,18 @@ function passedOn(options: PassedOn): PassedOn {
 }
 
 /** Runs the periodic work until the member is closed or halts, and closes one that has halted. */
-async function supervise(running: LaunchedMember<Replica>, halted: Promise<Halt>, data: string): Promise<void> {
-  const replica = running.assembled
+async function supervise(
+  replica: Replica,
+  halted: Promise<Halt>,
+  data: string,
+  close: () => Promise<void>,
+): Promise<void> {
   const ticks = startInterval(() => replica.advance(), advanceEveryMs)
   const reason = await Promise.race([halted, replica.closed])
   clearInterval(ticks)
   if (reason === undefined) return
   await keepDiverged(replica, data, replica.parts.log)
-  await running.close()
+  await close()
   replica.stopped(reason)
 }
 

@@ -1,4 +1,4 @@
-import { addressIn, type Address } from '../member/index.ts'
+import { addressIn, type Address } from '../member/membership/contact.ts'
 
 /**
  * A member's certificate, private key and CA certificate for mTLS, in PEM format. `synod certificates create` generates
@@ -62,6 +62,6 @@ function addressOf(option: string, url: string): Address {
 }
 
 /** Only processes of this machine can reach it. */
-function isLoopback(host: string): boolean {
+export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127\.\d{1,3}\.\d{1,3}\.\d{1,3}$/.test(host)
 }

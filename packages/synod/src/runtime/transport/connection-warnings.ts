@@ -4,15 +4,17 @@ import type { Logger, NodeId } from '../../core/index.ts'
 const warningsMax = 10
 
 /**
- * Rate-limits warnings about refused peer connections. A refused peer retries forever, and any process can connect, so
+ * Rate-limits warnings about refused connections. A refused peer retries forever, and any process can connect, so
  * each warning is logged once per period and the total is limited.
  */
 export class ConnectionWarnings {
   private readonly log: Logger
+  private readonly role: string
   private readonly logged = new Set<string>()
   private suppressed = 0
 
-  constructor(log: Logger) {
+  constructor(log: Logger, role: 'peer' | 'client' = 'peer') {
+    this.role = role
     this.log = log
   }
 
@@ -29,7 +31,7 @@ export class ConnectionWarnings {
   /** Begins a new period. */
   beginPeriod(): void {
     if (this.suppressed > 0)
-      this.log.warn(`suppressed ${this.suppressed} more warnings about connections to the peer address`)
+      this.log.warn(`suppressed ${this.suppressed} more warnings about connections to the ${this.role} address`)
     this.logged.clear()
     this.suppressed = 0
   }

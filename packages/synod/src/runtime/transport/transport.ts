@@ -4,11 +4,11 @@ import { createServer as createTlsServer, type TLSSocket } from 'node:tls'
 import { type Channel, type Links, type Logger, type NodeId, handshakeFailure } from '../../core/index.ts'
 import { clientAddressOf, keepAlive, longestDelay, startInterval, setServerCertificates } from '../../platform/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
-import { StartFailed } from '../start-failed.ts'
 import { systemFailure } from '../system-error.ts'
 import { Authentication, membershipProblem, type PeerTls } from './authentication.ts'
 import { ConnectionWarnings } from './connection-warnings.ts'
 import { IncomingConnection, type IncomingEvents } from './incoming-connection.ts'
+import { listen } from './listen.ts'
 import { MemberHosts } from './member-hosts.ts'
 import { OutgoingConnection } from './outgoing-connection.ts'
 import {
@@ -109,7 +109,7 @@ export class Transport implements Links {
   private async open(at: TransportOptions['listen'], context: TransportContext): Promise<number> {
     const server = this.createServer(context)
     this.servers.push(server)
-    const port = await listen(server, at)
+    const port = await listen(server, at, 'peer')
     if (this.closed) server.close()
     // such as too many open files: the connection is lost, and the peer tries again
     server.on('error', (error) =>
@@ -342,27 +342,4 @@ function socketKey({ remoteAddress, remotePort }: Socket): string {
 
 function connectionKey(incoming: IncomingConnection): string {
   return `${incoming.channel} ${incoming.from}`
-}
-
-const advice: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'the address is in use; stop the other process, or give this member another peer address',
-  EADDRNOTAVAIL: 'this machine has no such address; listen on one of its own addresses',
-  EACCES: 'permission denied; use a port above 1023',
-  ENOTFOUND: 'the host name does not resolve; listen on an IP address of this machine',
-}
-
-function listen(server: Server, at: { readonly host: string; readonly port: number }): Promise<number> {
-  return new Promise((done, fail) => {
-    const failed = (error: NodeJS.ErrnoException): void => {
-      const why = advice[error.code ?? ''] ?? systemFailure(error).message
-      const message = `cannot listen for peers on ${at.host}:${at.port}: ${why}`
-      fail(new StartFailed(message, { code: 'address', ...at }, error))
-    }
-    server.once('error', failed)
-    server.listen({ host: at.host, port: at.port }, () => {
-      server.off('error', failed)
-      const address = server.address()
-      done(typeof address === 'object' && address !== null ? address.port : at.port)
-    })
-  })
 }

@@ -1,0 +1,71 @@
+import { Rejected, Unknown, type Failure } from '../../core/index.ts'
+import type { Link } from './link.ts'
+import { sequenceWindow, type CommandRequest, type Request } from './messages.ts'
+
+/** A request without the fields that are filled in when it is sent. */
+export type Intent = Extract<Request, { type: 'position' | 'query' }> | Pick<CommandRequest, 'type' | 'name' | 'key'>
+
+/** Numbers a client's commands. The members remember the outcome of each command from `lowest` on. */
+export class Sequences {
+  lowest = 1
+  private next = 1
+  private readonly finished = new Set<number>()
+
+  get isFull(): boolean {
+    return this.next - this.lowest >= sequenceWindow
+  }
+
+  begin(): number {
+    return this.next++
+  }
+
+  /** The command will never be sent again. */
+  finish(sequence: number): void {
+    if (sequence !== this.lowest) return void this.finished.add(sequence)
+    do this.lowest++
+    while (this.finished.delete(this.lowest))
+  }
+}
+
+/** One call of a client, through all of its attempts. */
+export interface Call {
+  readonly intent: Intent
+  /** The encoded input. */
+  readonly input: string
+  readonly until: number
+  readonly resolve: (result: unknown) => void
+  readonly reject: (failure: Failure) => void
+  /** A command gets its number when it is first sent, and keeps it for all attempts. Until then, it is 0. */
+  sequence: number
+  since: number
+  /** The connection and the ID of the attempt in flight. */
+  link: Link | undefined
+  id: number
+  /** Whether an earlier attempt may have been applied, or may still be. */
+  isInDoubt: boolean
+  lastFailure: Failure | undefined
+  stopListening: (() => void) | undefined
+}
+
+/** Rejections that the members remember. They hold for every attempt, while others hold only for the last one. */
+const recordedCodes = new Set(['thrown', 'key-reused', 'too-many-keys'])
+
+/** Returns the error for the caller of a call that ends with this failure. */
+export function finalFailure(call: Call, failure: Failure): Failure {
+  const { message, detail, cause } = failure
+  if (call.intent.type !== 'command')
+    return failure instanceof Rejected ? failure : new Rejected(message, { code: 'unreachable' })
+  const mayBeApplied = call.isInDoubt || call.link !== undefined
+  if (!mayBeApplied || detail.code === 'forgotten' || recordedCodes.has(detail.code)) return failure
+  const code = unknownCodes[detail.code] ?? 'disconnected'
+  return new Unknown(`the command may have been applied, or may still be: ${message}`, { code }, cause)
+}
+
+const unknownCodes: Readonly<Record<string, Unknown['detail']['code']>> = {
+  aborted: 'aborted',
+  stopping: 'stopping',
+  expired: 'forgotten',
+  'no-leader': 'timeout',
+  overloaded: 'timeout',
+  timeout: 'timeout',
+}

@@ -1,0 +1,93 @@
+import type { Socket } from 'node:net'
+import { Malformed } from '../../core/index.ts'
+import { headLengthMax, valueLengthMax } from './messages.ts'
+
+export interface Receiver {
+  /** May throw `Malformed`. */
+  message(head: string, value: string): void
+  /** Nothing is delivered afterwards. */
+  malformed(error: Malformed): void
+}
+
+/**
+ * Both sides begin with this. No HTTP request, WebSocket or TLS handshake does, so a web page cannot smuggle messages
+ * to a member on its visitor's host in the body of a request.
+ */
+const firstCharacter = '{'
+
+/** Sends and receives messages on a socket. The messages of one tick cost one write. */
+export class Channel<Outgoing> {
+  /** Set whenever bytes arrive, even a part of a message. The owner resets it. */
+  hasReceived = false
+  private readonly socket: Socket
+  private readonly receiver: Receiver
+  private input = ''
+  private output = ''
+  private isFirstLine = true
+  private hasEnded = false
+
+  constructor(socket: Socket, receiver: Receiver) {
+    this.socket = socket
+    this.receiver = receiver
+    socket.setEncoding('utf8').on('data', (chunk: string) => {
+      try {
+        if (this.isOpen) this.receive(chunk)
+      } catch (error) {
+        if (!(error instanceof Malformed)) throw error
+        receiver.malformed(error)
+      }
+    })
+  }
+
+  get isOpen(): boolean {
+    return !this.hasEnded && !this.socket.destroyed
+  }
+
+  /** The length of the output that the operating system has not accepted yet. */
+  get unsent(): number {
+    return this.output.length + this.socket.writableLength
+  }
+
+  /** The length of the unsent output and of an incomplete message. */
+  get buffered(): number {
+    return this.unsent + this.input.length
+  }
+
+  private receive(chunk: string): void {
+    this.hasReceived = true
+    if (this.isFirstLine && this.input === '' && !chunk.startsWith(firstCharacter))
+      throw new Malformed('it does not speak the protocol of `connect`')
+    for (let start = 0; start < chunk.length && this.isOpen;) {
+      const end = chunk.indexOf('\n', start)
+      const line = this.input + chunk.slice(start, end < 0 ? chunk.length : end)
+      if (line.length > headLengthMax + (this.isFirstLine ? 0 : valueLengthMax))
+        throw new Malformed('a message is too long')
+      this.input = end < 0 ? line : ''
+      if (end < 0) return
+      start = end + 1
+      this.isFirstLine = false
+      const tab = line.indexOf('\t')
+      if ((tab < 0 ? line.length : tab) > headLengthMax) throw new Malformed('the head of a message is too long')
+      if (tab < 0) this.receiver.message(line, '')
+      else this.receiver.message(line.slice(0, tab), line.slice(tab + 1))
+    }
+  }
+
+  send(head: Outgoing, value = ''): void {
+    if (this.output === '') process.nextTick(this.flush)
+    this.output += value === '' ? `${JSON.stringify(head)}\n` : `${JSON.stringify(head)}\t${value}\n`
+  }
+
+  private readonly flush = (): void => {
+    if (this.output !== '' && this.socket.writable) this.socket.write(this.output)
+    this.output = ''
+  }
+
+  /** Sends the remaining output, and ignores further input. */
+  end(): void {
+    this.flush()
+    this.hasEnded = true
+    this.input = ''
+    this.socket.end()
+  }
+}

@@ -1,0 +1,123 @@
+import { anObject, anyValue, aPositiveNumber, aString, checkOptions, oneOf, Rejected } from '../../core/index.ts'
+import type { Rule, Rules } from '../../core/index.ts'
+import type { ClientApi, Declares } from '../../machine/index.ts'
+import type { MemberTls } from '../../runtime/member-addresses.ts'
+import type { CommandOptions, Commands, Queries, ReadOptions } from '../calls.ts'
+import type { Emitted, SubscribeOptions } from '../subscriptions.ts'
+import type { Intent } from './call.ts'
+import { checkAddress, clientContext } from './dial.ts'
+import { Dispatcher } from './dispatcher.ts'
+import { valueLengthMax, writeValue } from './messages.ts'
+import { RemoteSubscriptions } from './subscription.ts'
+
+/** Options for `connect`. */
+export interface ConnectOptions {
+  /** This client's certificate and private key, and the cluster's CA. Required if the members have `tls`. */
+  readonly tls?: MemberTls | undefined
+  /**
+   * How long a call waits for its outcome, including all retries, in milliseconds. By default it waits 30,000, but
+   * only 3,000 if the client has never reached a member.
+   */
+  readonly timeout?: number | undefined
+  /** The ID of the cluster. Members of other clusters are refused. Default: that of the first members that respond. */
+  readonly cluster?: string | undefined
+}
+
+/** A client of a replicated machine. `connect` returns it. */
+export interface MachineClient<Machine extends Declares> extends AsyncDisposable {
+  /**
+   * The machine's commands, except the internal ones. A call is retried through failovers, and applied at most once.
+   * It throws `Rejected` if it was not applied and never will be, and `Unknown` if it may have been or may still be.
+   */
+  readonly commands: Commands<ClientApi<Machine>>
+  /** The machine's queries, except the internal ones. A call is retried through failovers, and throws `Rejected`. */
+  readonly queries: Queries<ClientApi<Machine>>
+  /**
+   * Yields the events that commands emit, in order and each once. It resumes by itself after a lost connection, and
+   * ends when its signal is aborted or the client is closed. Throws `Rejected` if the next event is no longer kept.
+   */
+  subscribe(options?: SubscribeOptions): AsyncIterableIterator<Emitted<ClientApi<Machine>['event']>>
+  /** Ends the subscriptions, fails the unfinished calls, and disconnects. A process can also exit without it. */
+  close(): Promise<void>
+}
+
+const aSignal: Rule = { expected: 'an AbortSignal', accepts: (value) => value instanceof AbortSignal }
+const connectRules: Rules<ConnectOptions> = { tls: anObject, timeout: aPositiveNumber, cluster: aString }
+const commandRules: Rules<CommandOptions> = { key: anyValue, signal: aSignal }
+const queryRules: Rules<ReadOptions> = { consistency: oneOf('linearizable', 'local'), signal: aSignal }
+const subscribeRules: Rules<SubscribeOptions> = { after: anyValue, signal: aSignal }
+
+/**
+ * Returns a client for a process that is not a member. Pass the machine's type: `connect<typeof machine>(addresses)`.
+ * Each address is `host:port`, and leads to a member's `clients.listen`, directly or through a TCP load balancer.
+ *
+ * The client connects at its first call. It keeps the process alive only while it has calls or subscriptions. Throws a
+ * `TypeError` if the arguments are invalid.
+ */
+export function connect<Machine extends Declares>(
+  addresses: readonly string[],
+  options: ConnectOptions = {},
+): MachineClient<Machine> {
+  const dispatcher = createDispatcher(addresses, options)
+  const subscriptions = new RemoteSubscriptions(dispatcher)
+  const close = async (): Promise<void> => {
+    subscriptions.close()
+    dispatcher.close()
+  }
+  const client = {
+    commands: methods(dispatcher, commandRules, commandIntent),
+    queries: methods(dispatcher, queryRules, (name, given) => ({
+      type: 'query',
+      name,
+      local: given?.consistency === 'local',
+    })),
+    subscribe: (given: SubscribeOptions = {}) => {
+      checkOptions('subscribe', given, subscribeRules)
+      return subscriptions.from(given)
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+  return client as MachineClient<Machine>
+}
+
+function createDispatcher(addresses: readonly string[], options: ConnectOptions): Dispatcher {
+  if (!Array.isArray(addresses) || addresses.length === 0)
+    throw new TypeError("connect needs an array of addresses, such as ['localhost:8001']")
+  for (const address of addresses) checkAddress('connect', address)
+  checkOptions('connect', options, connectRules)
+  const { tls, cluster, timeout } = options
+  const client = Buffer.from(crypto.getRandomValues(new Uint8Array(12))).toString('base64url')
+  return new Dispatcher(
+    { addresses: [...addresses], tls: tls && clientContext(tls), client, cluster, firstContactMs: timeout ?? 3000 },
+    timeout ?? 30_000,
+  )
+}
+
+function commandIntent(name: string, options: CommandOptions | undefined): Intent {
+  const key = options?.key
+  if (key !== undefined && (typeof key !== 'string' || key === '' || key.length > 256))
+    throw new Rejected('`key` must be a string of 1 to 256 characters', { code: 'malformed' })
+  return { type: 'command', name, key }
+}
+
+type Options = CommandOptions & ReadOptions
+
+/** A client has only the machine's type, so it has a method for every name. The member checks the name. */
+function methods(
+  dispatcher: Dispatcher,
+  rules: Readonly<Record<string, Rule>>,
+  intentOf: (name: string, options: Options | undefined) => Intent,
+): object {
+  const method = (name: string) => (input: unknown, options?: Options) =>
+    new Promise((resolve, reject) => {
+      if (options !== undefined) checkOptions(name, options, rules)
+      const text = writeValue(input, 'input')
+      if (text.length > valueLengthMax)
+        throw new Rejected(`the input of ${name} exceeds ${valueLengthMax / 2 ** 20} MiB`, { code: 'too-large' })
+      dispatcher.start(intentOf(name, options), text, resolve, reject, options?.signal)
+    })
+  // `await` and `JSON.stringify` look for these two, so no machine may declare them.
+  const isName = (name: string): boolean => name !== 'then' && name !== 'toJSON' && name.length <= 1024
+  return new Proxy({}, { get: (_, name) => (typeof name === 'string' && isName(name) ? method(name) : undefined) })
+}

@@ -1,0 +1,57 @@
+import { connect, isIP, type Socket } from 'node:net'
+import type { SecureContext, TLSSocket } from 'node:tls'
+import { addressIn, type Address } from '../../member/membership/contact.ts'
+import { lookupName } from '../../platform/name-lookup.ts'
+import { secureContextOf, verifiedCertificate } from '../../platform/tls.ts'
+import type { MemberTls } from '../../runtime/member-addresses.ts'
+import { memberNamesIn } from '../../runtime/transport/certificate-names.ts'
+
+/** Returns undefined unless the text is `host:port`. */
+export function parseAddress(text: unknown): Address | undefined {
+  const address = typeof text === 'string' ? addressIn(`http://${text}`) : undefined
+  return address?.port === 0 ? undefined : address
+}
+
+/** Throws a `TypeError` unless the text is `host:port`. */
+export function checkAddress(where: string, text: unknown): Address {
+  const address = parseAddress(text)
+  if (address === undefined) throw new TypeError(`${where}: ${JSON.stringify(text)} is not host:port`)
+  return address
+}
+
+/** Throws a `TypeError` if the certificates are unusable. Only a client with certificates loads `node:tls`. */
+export function clientContext({ cert, key, ca }: MemberTls): SecureContext {
+  const problem = 'tls: cert, key and ca must be the contents of PEM files'
+  // Without `ca`, Node.js would trust the public authorities.
+  if (![cert, key, ca].every((pem: unknown) => String(pem).includes('-----BEGIN'))) throw new TypeError(problem)
+  try {
+    return secureContextOf({ cert, key, ca, minVersion: 'TLSv1.3' })
+  } catch (error) {
+    throw new TypeError(`${problem}: ${(error as Error).message}`, { cause: error })
+  }
+}
+
+/** Whether the other side has a certificate that the CA issued to a member. */
+export function isMember(socket: TLSSocket): boolean {
+  const certificate = verifiedCertificate(socket)
+  return certificate !== undefined && memberNamesIn(certificate).length > 0
+}
+
+/**
+ * Connects to a member. Its certificate must name a member instead of the host that was dialed, which may be a load
+ * balancer or a forwarded port. `done` gets the reason if the other side must not be used.
+ */
+export function dial(address: string, tls: SecureContext | undefined, done: (problem?: string) => void): Socket {
+  const { host, port } = checkAddress('address', address)
+  const target = { host, port, lookup: lookupName }
+  if (tls === undefined) return connect({ ...target, noDelay: true }, () => done())
+  const socket = process.getBuiltinModule('node:tls').connect({
+    ...target,
+    servername: isIP(host) === 0 ? host : '',
+    secureContext: tls,
+    rejectUnauthorized: true,
+    checkServerIdentity: () => undefined,
+  })
+  socket.once('secureConnect', () => done(isMember(socket) ? undefined : 'its certificate was not issued to a member'))
+  return socket.setNoDelay(true)
+}

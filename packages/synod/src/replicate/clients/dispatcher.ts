@@ -1,0 +1,238 @@
+import { Rejected, Unknown, type Failure } from '../../core/index.ts'
+import { finalFailure, Sequences, type Call, type Intent } from './call.ts'
+import { isTransient } from './failures.ts'
+import type { Link } from './link.ts'
+import type { Request } from './messages.ts'
+import { Router, type RouterOptions } from './router.ts'
+
+const inFlightMax = 1024
+const lengthInFlightMax = 16 * 2 ** 20
+/** Further calls wait here instead of in the socket, where their outcome would be unknown after a timeout. */
+const unsentMax = 2 ** 20
+/** The resolution of timeouts, and the pause before a retry. */
+const tickMs = 50
+
+/** Sends a client's calls, and repeats them until they have an outcome or time out. */
+export class Dispatcher {
+  private readonly router: Router
+  private readonly timeout: number
+  /** All unfinished calls, in the order of their deadlines. */
+  private readonly calls = new Set<Call>()
+  /** Calls that wait to be sent. Each queue has its own obstacles, which must not hold up the others. */
+  private readonly queues = { urgent: new Set<Call>(), queries: new Set<Call>(), commands: new Set<Call>() }
+  /** Calls that are queued again at the next tick. */
+  private readonly retries = new Set<Call>()
+  private readonly linkWaiters = new Set<(link: Link | Rejected | undefined) => void>()
+  /** Calls for a subscription's first position. Later calls wait for them, so that it misses none of their events. */
+  private readonly barriers = new Set<Call>()
+  private readonly sequences = new Sequences()
+  private inFlight = 0
+  private lengthInFlight = 0
+  private timer: NodeJS.Timeout | undefined
+  private idleTicks = 0
+  private isScheduled = false
+  private isClosed = false
+
+  constructor(options: RouterOptions, timeout: number) {
+    this.timeout = timeout
+    this.router = new Router(options, { changed: () => this.schedule(), failed: (failure) => this.failAll(failure) })
+  }
+
+  /** Calls `resolve` with the result, or `reject` with `Rejected` or `Unknown`. */
+  start(intent: Intent, input: string, resolve: Call['resolve'], reject: Call['reject'], signal?: AbortSignal): void {
+    const call: Call = {
+      intent,
+      input,
+      until: performance.now() + this.timeout,
+      resolve,
+      reject,
+      sequence: 0,
+      since: 0,
+      link: undefined,
+      id: 0,
+      isInDoubt: false,
+      lastFailure: undefined,
+      stopListening: undefined,
+    }
+    this.calls.add(call)
+    if (intent.type === 'position') this.barriers.add(call)
+    this.queueOf(call).add(call)
+    if (this.isClosed) this.fail(call, closed())
+    else if (signal !== undefined) this.abortWith(call, signal)
+    this.schedule()
+  }
+
+  private abortWith(call: Call, signal: AbortSignal): void {
+    const abort = (): void =>
+      this.fail(call, new Rejected('the signal was aborted', { code: 'aborted' }, signal.reason))
+    if (signal.aborted) return abort()
+    signal.addEventListener('abort', abort)
+    call.stopListening = () => signal.removeEventListener('abort', abort)
+  }
+
+  /** Waits for a connection without a timeout. Returns undefined if the signal is aborted. */
+  async connected(signal: AbortSignal): Promise<Link | Rejected | undefined> {
+    return new Promise((resolve) => {
+      const abort = (): void => done(undefined)
+      const done = (link: Link | Rejected | undefined): void => {
+        this.linkWaiters.delete(done)
+        signal.removeEventListener('abort', abort)
+        resolve(link)
+        this.schedule()
+      }
+      this.linkWaiters.add(done)
+      signal.addEventListener('abort', abort)
+      this.schedule()
+    })
+  }
+
+  private queueOf({ intent, sequence }: Call): Set<Call> {
+    if (intent.type === 'query') return this.queues.queries
+    return intent.type === 'command' && sequence === 0 ? this.queues.commands : this.queues.urgent
+  }
+
+  private get isBusy(): boolean {
+    return this.calls.size > 0 || this.linkWaiters.size > 0 || this.router.link?.isIdle === false
+  }
+
+  private schedule(): void {
+    if (this.isScheduled) return
+    this.isScheduled = true
+    process.nextTick(this.advance)
+  }
+
+  private readonly advance = (): void => {
+    this.isScheduled = false
+    if (this.isClosed) return
+    const { router, queues } = this
+    router.advance(this.isBusy)
+    const { link } = router
+    if (link !== undefined) {
+      for (const done of this.linkWaiters) done(link)
+      // A command that is held back from a member without a quorum can still be rejected with certainty.
+      const isReady = link.status.problem === undefined
+      if (isReady) this.sendFrom(queues.urgent, link)
+      // The queue with the oldest call goes first, so that neither starves the other.
+      if (isReady && queues.queries.size > 0 && firstDeadline(queues.commands) < firstDeadline(queues.queries))
+        this.sendFrom(queues.commands, link)
+      this.sendFrom(queues.queries, link)
+      if (isReady) this.sendFrom(queues.commands, link)
+    }
+    if (!this.isBusy) return void this.timer?.unref()
+    this.idleTicks = 0
+    this.timer = this.timer?.ref() ?? setInterval(() => this.tick(), tickMs)
+  }
+
+  private tick(): void {
+    const now = performance.now()
+    for (const call of this.calls) {
+      if (call.until > now) break
+      this.fail(call, this.timedOut(call))
+    }
+    for (const call of this.retries) this.queueOf(call).add(call)
+    this.retries.clear()
+    this.advance()
+    // A connection to the leader gets some time to complete, even if the call that prompted it has finished.
+    if (this.isBusy || ++this.idleTicks * tickMs < 200 + (this.router.link?.handshakeMs ?? 0)) return
+    clearInterval(this.timer)
+    this.timer = undefined
+    this.router.rest()
+  }
+
+  private timedOut({ link, lastFailure }: Call): Rejected {
+    const prefix = `timed out after ${this.timeout} ms`
+    const known = this.router.obstacle ?? (lastFailure instanceof Rejected ? lastFailure : undefined)
+    if (known !== undefined) return new Rejected(`${prefix}: ${known.message}`, known.detail)
+    if (link === undefined && lastFailure === undefined)
+      return new Rejected(`${prefix} while earlier calls were in flight`, { code: 'overloaded' })
+    const reason = lastFailure?.message ?? `member ${link?.status.member} has not completed the call`
+    return new Rejected(`${prefix}: ${reason}`, { code: 'no-leader' })
+  }
+
+  private sendFrom(queue: Set<Call>, link: Link): void {
+    for (const call of queue) {
+      if (this.inFlight >= inFlightMax || this.lengthInFlight >= lengthInFlightMax) return
+      if (link.channel.unsent >= unsentMax) return
+      if (this.barriers.size > 0 && queue !== this.queues.urgent && call.until >= firstDeadline(this.barriers)) return
+      const request = this.requestFor(call, link)
+      if (request === undefined) return
+      queue.delete(call)
+      this.inFlight++
+      this.lengthInFlight += call.input.length
+      call.link = link
+      call.id = link.request(request, call.input, {
+        result: (result) => {
+          this.finish(call)
+          call.resolve(result)
+        },
+        failed: (failure) => this.attemptFailed(call, failure),
+      })
+    }
+  }
+
+  /** Returns undefined if a command must wait for a sequence number. */
+  private requestFor(call: Call, link: Link): Request | undefined {
+    const { intent } = call
+    if (intent.type !== 'command') return intent
+    if (call.sequence === 0) {
+      if (this.sequences.isFull) return undefined
+      call.sequence = this.sequences.begin()
+    }
+    // With a later count, members that have forgotten this client would apply the command a second time.
+    if (!call.isInDoubt) call.since = link.commands
+    const { sequence, since } = call
+    return { type: 'command', name: intent.name, key: intent.key, sequence, lowest: this.sequences.lowest, since }
+  }
+
+  private attemptFailed(call: Call, failure: Failure): void {
+    this.endAttempt(call)
+    call.lastFailure = failure
+    if (failure instanceof Unknown) call.isInDoubt = true
+    if (isTransient(failure) || (failure.detail.code === 'expired' && !call.isInDoubt)) this.retries.add(call)
+    else this.fail(call, failure)
+  }
+
+  private endAttempt(call: Call): void {
+    this.schedule()
+    if (call.link === undefined) return
+    call.link.cancel(call.id)
+    call.link = undefined
+    this.inFlight--
+    this.lengthInFlight -= call.input.length
+  }
+
+  private finish(call: Call): void {
+    if (call.link === undefined && !this.retries.delete(call)) this.queueOf(call).delete(call)
+    if (call.intent.type === 'position') this.barriers.delete(call)
+    this.endAttempt(call)
+    this.calls.delete(call)
+    if (call.sequence > 0) this.sequences.finish(call.sequence)
+    call.stopListening?.()
+  }
+
+  private fail(call: Call, failure: Failure): void {
+    const final = finalFailure(call, failure)
+    this.finish(call)
+    call.reject(final)
+  }
+
+  private failAll(failure: Rejected): void {
+    for (const call of this.calls) this.fail(call, failure)
+    for (const done of this.linkWaiters) done(failure)
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.failAll(closed())
+    clearInterval(this.timer)
+    this.router.close()
+  }
+}
+
+export function closed(): Rejected {
+  return new Rejected('the client was closed', { code: 'stopping' })
+}
+
+function firstDeadline([first]: Set<Call>): number {
+  return first?.until ?? Infinity
+}

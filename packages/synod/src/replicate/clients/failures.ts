@@ -1,0 +1,37 @@
+import { Malformed, Rejected, Unknown } from '../../core/index.ts'
+import type { Failure, RejectedDetail } from '../../core/index.ts'
+import { isEncodable } from '../../machine/values.ts'
+import { isRecord, readValue, writeValue } from './messages.ts'
+
+export function isFailure(error: unknown): error is Failure {
+  return error instanceof Rejected || error instanceof Unknown
+}
+
+const transientCodes = new Set(['no-leader', 'overloaded', 'repairing', 'stopping', 'timeout', 'disconnected'])
+
+/** Whether the same call may succeed later, or on another member. */
+export function isTransient({ detail }: Failure): boolean {
+  return transientCodes.has(detail.code)
+}
+
+/** Encodes a failure for a client. Stack traces stay on the member. */
+export function writeFailure({ name, message, detail, cause }: Failure): string {
+  const thrown = cause instanceof Error ? { ...fieldsOf(cause), name: cause.name, message: cause.message } : undefined
+  return writeValue({ name, message, detail: fieldsOf(detail), cause: thrown }, 'error')
+}
+
+function fieldsOf(object: object): object {
+  return Object.fromEntries(Object.entries(object).filter(([name, value]) => name !== 'stack' && isEncodable(value)))
+}
+
+/** Throws `Malformed`. */
+export function readFailure(text: string): Failure {
+  const failure = readValue(text)
+  const { name, message, detail, cause } = isRecord(failure) ? failure : {}
+  if (typeof message !== 'string' || !isRecord(detail) || typeof detail['code'] !== 'string')
+    throw new Malformed('an error has no message or no code')
+  const thrown = isRecord(cause) ? Object.assign(new Error(String(cause['message'])), cause) : undefined
+  return name === 'Rejected'
+    ? new Rejected(message, detail as RejectedDetail, thrown)
+    : new Unknown(message, detail as Unknown['detail'], thrown)
+}

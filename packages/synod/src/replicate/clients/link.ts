@@ -1,0 +1,200 @@
+import type { Socket } from 'node:net'
+import type { SecureContext } from 'node:tls'
+import { Malformed, tlsFailure, Unknown, type Failure } from '../../core/index.ts'
+import { Channel } from './channel.ts'
+import { dial } from './dial.ts'
+import { readFailure } from './failures.ts'
+import { protocolVersion, readMemberMessage, readValue } from './messages.ts'
+import type { ClientMessage, MemberStatus, Request } from './messages.ts'
+
+/** Receives the responses to one request. */
+export interface Responses {
+  /** Only streams have it. */
+  item?(text: string): void
+  result(value: unknown): void
+  failed(failure: Failure): void
+}
+
+/** Why a connection has ended. After `silent`, the next one waits longer. Retrying does not help after `denied`. */
+export interface LinkEnd {
+  readonly kind: 'closed' | 'silent' | 'denied'
+  readonly reason: string
+}
+
+interface LinkOptions {
+  readonly address: string
+  readonly tls: SecureContext | undefined
+  readonly client: string
+  /** How long the member may stay silent, in milliseconds. It is raised for slow links and long election timeouts. */
+  readonly silenceMs: number
+  welcomed(link: Link): void
+  /** The member's status has changed, or the link accepts more output. */
+  changed?(): void
+  ended(link: Link, end: LinkEnd): void
+}
+
+const tickMs = 250
+const busyPingTicks = 2
+/** Keeps an idle connection open through load balancers, so that the client hears of membership changes. */
+const idlePingTicks = 40
+
+/** A client's connection to one member. It keeps the process alive only while it connects or has calls in flight. */
+export class Link {
+  readonly address: string
+  readonly channel: Channel<ClientMessage>
+  /** These three are set when the member has welcomed the client. */
+  cluster = ''
+  status: MemberStatus = { member: '', addresses: {} }
+  handshakeMs = 0
+  /** A recent count of the commands that the member has applied. */
+  commands = 0
+  /** Whether a call has succeeded. */
+  hasServed = false
+  private readonly options: LinkOptions
+  private readonly socket: Socket
+  private readonly calls = new Map<number, Responses>()
+  private readonly timer: NodeJS.Timeout
+  private readonly startedAt = performance.now()
+  private end: LinkEnd | undefined
+  private lastId = 0
+  private silenceMs: number
+  /** Time is counted in ticks, so that a pause of this process is not blamed on the member. */
+  private silentTicks = 0
+  private ticksSincePing = 0
+  private awaitsResponse = true
+
+  constructor(options: LinkOptions) {
+    const { address, tls, client } = options
+    this.options = options
+    this.address = address
+    this.silenceMs = options.silenceMs
+    this.socket = dial(address, tls, (problem) => {
+      this.silentTicks = 0
+      if (problem === undefined) this.channel.send({ type: 'hello', version: protocolVersion, client })
+      else this.close(problem, 'denied')
+    })
+    this.channel = new Channel(this.socket, {
+      message: (head, value) => this.receive(head, value),
+      malformed: ({ message }) =>
+        this.isWelcomed ? this.close(message) : this.close(`${message}: ${addressAdvice}`, 'denied'),
+    })
+    this.socket.on('error', (error) => this.failed(error))
+    this.socket.on('end', () => this.close(`it closed the connection${this.isWelcomed ? '' : `: ${addressAdvice}`}`))
+    this.socket.on('drain', () => options.changed?.())
+    this.timer = setInterval(() => this.tick(), tickMs)
+  }
+
+  private get isWelcomed(): boolean {
+    return this.cluster !== ''
+  }
+
+  get isIdle(): boolean {
+    return this.calls.size === 0
+  }
+
+  /** Returns the call's ID. If the connection ends first, the call fails with `Unknown`. */
+  request(request: Request, value: string, responses: Responses): number {
+    const id = ++this.lastId
+    if (this.end !== undefined) {
+      responses.failed(this.disconnected(this.end.reason))
+      return id
+    }
+    if (this.isIdle) this.timer.ref()
+    this.calls.set(id, responses)
+    this.channel.send(Object.assign(request, { id }), value)
+    return id
+  }
+
+  /** Ignores further responses to a call. A command may still be applied. */
+  cancel(id: number): void {
+    if (this.take(id) !== undefined) this.channel.send({ type: 'cancel', id })
+  }
+
+  /** Ends the streams, so that they continue on another connection. */
+  interruptStreams(): void {
+    for (const [id, responses] of this.calls) {
+      if (responses.item === undefined) continue
+      this.cancel(id)
+      responses.failed(this.disconnected('the client has moved to another member'))
+    }
+  }
+
+  private take(id: number): Responses | undefined {
+    const responses = this.calls.get(id)
+    if (this.calls.delete(id) && this.isIdle) this.timer.unref()
+    return responses
+  }
+
+  private receive(head: string, value: string): void {
+    const message = readMemberMessage(head)
+    if (message.type === 'refused') return this.close(message.reason, message.permanent ? 'denied' : 'closed')
+    if (this.isWelcomed === (message.type === 'welcome')) throw new Malformed(`it sent an unexpected ${message.type}`)
+    switch (message.type) {
+      // Values are decoded first, so that a call with a malformed response fails with the connection.
+      case 'result': {
+        const result = readValue(value)
+        this.hasServed = true
+        return this.take(message.id)?.result(result)
+      }
+      case 'error': {
+        const failure = readFailure(value)
+        return this.take(message.id)?.failed(failure)
+      }
+      case 'item':
+        this.hasServed = true
+        return this.calls.get(message.id)?.item?.(value)
+      case 'welcome':
+        this.commands = message.commands
+        this.cluster = message.cluster
+        this.status = message
+        this.handshakeMs = performance.now() - this.startedAt
+        this.silenceMs = Math.max(this.silenceMs, 2 * message.electionTimeout) + Math.min(this.handshakeMs, 5000)
+        this.socket.unref()
+        this.timer.unref()
+        return this.options.welcomed(this)
+      case 'status':
+        this.status = message
+        return this.options.changed?.()
+      case 'alive':
+        this.commands = message.commands
+    }
+  }
+
+  private tick(): void {
+    const { channel } = this
+    if (channel.hasReceived && this.isWelcomed) {
+      channel.hasReceived = false
+      this.awaitsResponse = false
+      this.silentTicks = 0
+    } else if ((this.awaitsResponse || !this.isIdle) && ++this.silentTicks * tickMs >= this.silenceMs)
+      return this.close(`it has not responded for ${this.silentTicks * tickMs} ms`, 'silent')
+    if (!this.isWelcomed || ++this.ticksSincePing < (this.isIdle ? idlePingTicks : busyPingTicks)) return
+    this.ticksSincePing = 0
+    this.awaitsResponse = true
+    channel.send({ type: 'ping' })
+  }
+
+  private failed(error: NodeJS.ErrnoException): void {
+    const reason = this.isWelcomed ? undefined : tlsFailure(error)
+    // The error of a host with several addresses has no message.
+    if (reason === undefined) return this.close(error.message === '' ? String(error.code) : error.message)
+    const isPlaintext = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(reason)
+    this.close(isPlaintext ? 'it does not use TLS, but this client has the `tls` option' : reason, 'denied')
+  }
+
+  private disconnected(reason: string): Unknown {
+    return new Unknown(`lost the connection to ${this.address}: ${reason}`, { code: 'disconnected' })
+  }
+
+  close(reason: string, kind: LinkEnd['kind'] = 'closed'): void {
+    if (this.end !== undefined) return
+    this.end = { kind, reason }
+    clearInterval(this.timer)
+    this.socket.destroy()
+    this.options.ended(this, this.end)
+    const failure = this.disconnected(reason)
+    for (const id of this.calls.keys()) this.take(id)?.failed(failure)
+  }
+}
+
+const addressAdvice = "check that this is a member's `clients.listen` address"

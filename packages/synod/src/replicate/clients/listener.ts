@@ -1,0 +1,161 @@
+import { createServer, type Server, type Socket } from 'node:net'
+import { createServer as createTlsServer, type Server as TlsServer, type TLSSocket } from 'node:tls'
+import { tlsFailure, tlsReason, type Logger } from '../../core/index.ts'
+import type { Address } from '../../member/index.ts'
+import { clientAddressOf, setServerCertificates } from '../../platform/tls.ts'
+import type { PeerTls } from '../../runtime/index.ts'
+import { isLoopback } from '../../runtime/member-addresses.ts'
+import { ConnectionWarnings } from '../../runtime/transport/connection-warnings.ts'
+import { listen } from '../../runtime/transport/listen.ts'
+import { Connection, tickMs, type Load } from './connection.ts'
+import { isMember } from './dial.ts'
+import type { MemberStatus } from './messages.ts'
+import type { Service } from './service.ts'
+
+const connectionsMax = 4096
+/** Beyond this, the oldest handshake is dropped, so that sockets without credentials cannot keep clients out. */
+const handshakesMax = 1024
+const handshakeMs = 15_000
+/** The limit for incomplete input and unsent output on all connections together. */
+const bufferedMax = 256 * 2 ** 20
+const warningPeriodTicks = 60_000 / tickMs
+/** The first byte of a TLS handshake (RFC 8446 §5.1). */
+const tlsHandshake = 22
+
+/** Accepts and authenticates a member's clients. */
+export class ClientListener {
+  private readonly server: Server = createServer({ noDelay: true }, (socket) => this.accept(socket))
+  private readonly tlsServer: TlsServer | undefined
+  private readonly log: Logger
+  private readonly warnings: ConnectionWarnings
+  private readonly connections = new Set<Connection>()
+  /** Sockets that are not authenticated, oldest first, by `keyOf`. */
+  private readonly handshakes = new Map<string, { readonly socket: Socket; readonly tick: number }>()
+  private readonly load: Load = { calls: 0, length: 0 }
+  private readonly service: Service
+  private status: MemberStatus | undefined
+  private timer: NodeJS.Timeout | undefined
+  private closing: Promise<void> | undefined
+  private ticks = 0
+
+  constructor(service: Service, tls: PeerTls | undefined, log: Logger) {
+    this.service = service
+    this.log = log
+    this.warnings = new ConnectionWarnings(log, 'client')
+    this.tlsServer = tls && this.createTlsServer(tls)
+  }
+
+  private createTlsServer(tls: PeerTls): TlsServer {
+    // The certificate is checked after the handshake, so that the client can be told what is wrong with it.
+    const server = createTlsServer({ requestCert: true, rejectUnauthorized: false }, (socket) =>
+      this.authenticate(socket),
+    )
+    setServerCertificates(server, tls.options(), true)
+    return server.on('tlsClientError', (error, socket) => {
+      this.warn({ remoteAddress: clientAddressOf(socket) }, tlsFailure(error) ?? error.message)
+      socket.destroy()
+    })
+  }
+
+  /** Throws `StartFailed`. */
+  async listen({ host, port }: Address): Promise<void> {
+    await listen(this.server, { host, port }, 'client')
+    this.server.on('error', (error) => this.log.error('cannot accept a client connection', { error }))
+    this.timer = setInterval(() => this.tick(), tickMs)
+  }
+
+  private accept(socket: Socket): void {
+    const { tlsServer, handshakes } = this
+    socket.on('error', this.lost)
+    const key = keyOf(socket)
+    const [oldest] = handshakes.keys()
+    if (oldest !== undefined && handshakes.size >= handshakesMax) this.dropHandshake(oldest)
+    handshakes.set(key, { socket, tick: this.ticks })
+    socket.on('close', () => handshakes.get(key)?.socket === socket && handshakes.delete(key))
+    if (tlsServer === undefined)
+      return this.admit(socket, isLoopback(socket.remoteAddress?.replace(/^::ffff:/, '') ?? ''))
+    socket.once('data', (first: Buffer) => {
+      if (first[0] !== tlsHandshake)
+        return this.refuse(socket, 'the member requires TLS and a client certificate', true)
+      socket.pause().unshift(first)
+      tlsServer.emit('connection', socket)
+    })
+  }
+
+  private readonly lost = (error: Error): void => this.log.debug('lost a client connection', { error })
+
+  private authenticate(socket: TLSSocket): void {
+    socket.on('error', this.lost)
+    if (socket.authorized) return this.admit(socket, isMember(socket))
+    const code = String(socket.authorizationError)
+    const reason = socket.getPeerX509Certificate() === undefined ? 'it has no certificate' : (tlsReason(code) ?? code)
+    this.refuse(socket, `the member does not accept this client: ${reason}`, true)
+  }
+
+  private admit(socket: Socket, isAdmin: boolean): void {
+    const { service, load, connections } = this
+    if (this.closing !== undefined) return void socket.destroy()
+    if (connections.size >= connectionsMax)
+      return this.refuse(socket, `the member has reached its limit of ${connectionsMax} clients`, false)
+    this.handshakes.delete(keyOf(socket))
+    const connection = new Connection(socket, { service, load, isAdmin, warn: (reason) => this.warn(socket, reason) })
+    connections.add(connection)
+    socket.on('close', () => connections.delete(connection))
+  }
+
+  /** The socket's input is discarded. It counts as a handshake until it closes. */
+  private refuse(socket: Socket, reason: string, permanent: boolean): void {
+    this.warn(socket, reason)
+    socket.resume().end(`${JSON.stringify({ type: 'refused', reason, permanent })}\n`)
+  }
+
+  private warn(socket: Pick<Socket, 'remoteAddress'>, reason: string): void {
+    this.warnings.warn(`closed a client connection: ${reason}`, { from: socket.remoteAddress })
+  }
+
+  private dropHandshake(key: string): void {
+    this.handshakes.get(key)?.socket.destroy()
+    this.handshakes.delete(key)
+  }
+
+  private tick(): void {
+    if (++this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
+    for (const [key, { tick }] of this.handshakes)
+      if ((this.ticks - tick) * tickMs > handshakeMs) this.dropHandshake(key)
+    this.announce()
+    let buffered = 0
+    for (const connection of this.connections) {
+      connection.tick()
+      buffered += connection.channel.buffered
+    }
+    if (buffered <= bufferedMax) return
+    for (const largest of [...this.connections].toSorted((a, b) => b.channel.buffered - a.channel.buffered)) {
+      buffered -= largest.channel.buffered
+      largest.drop("the member's buffers for clients are full")
+      if (buffered <= bufferedMax) return
+    }
+  }
+
+  /** Tells the clients if the member's status has changed. */
+  announce(): void {
+    if (this.connections.size === 0) return
+    const status = this.service.status()
+    if (status === this.status) return
+    this.status = status
+    for (const connection of this.connections) connection.sendStatus()
+  }
+
+  async close(): Promise<void> {
+    this.closing ??= new Promise<void>((resolve) => {
+      this.server.close(() => resolve())
+      for (const key of this.handshakes.keys()) this.dropHandshake(key)
+      for (const connection of this.connections) connection.end()
+    }).then(() => clearInterval(this.timer))
+    return this.closing
+  }
+}
+
+/** The same for a TCP socket and the TLS socket around it. */
+function keyOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`
+}

@@ -1,0 +1,149 @@
+/**
+ * The messages between a client and a member. Each is one line: a JSON head, and optionally a tab and a value from
+ * `encodeValue`. Unknown fields are ignored. See "Client connections" in docs/reference/formats.md.
+ *
+ * @module
+ */
+import { Malformed } from '../../core/index.ts'
+import { decodeValue, encodeValue } from '../../machine/values.ts'
+
+export const protocolVersion = 1
+
+/** Lengths are in UTF-16 code units. The longest value leaves space for the largest command that a member accepts. */
+export const valueLengthMax: number = 20 * 2 ** 20
+export const headLengthMax: number = 64 * 1024
+/** A client's newest command is less than this far ahead of its oldest unfinished one. */
+export const sequenceWindow = 4096
+/** A stream pauses while the client has not consumed this much of it. */
+export const streamWindow: number = 2 ** 20
+
+/** What a member tells its clients about itself and its cluster. */
+export interface MemberStatus {
+  readonly member: string
+  readonly leader?: string | undefined
+  /** Why the member cannot serve commands now. */
+  readonly problem?: string | undefined
+  /** The members' client addresses, by name. */
+  readonly addresses: Readonly<Record<string, string>>
+}
+
+/** See `ClientCall` for the numbers. */
+export interface CommandRequest {
+  readonly type: 'command'
+  readonly name: string
+  readonly key: string | undefined
+  readonly sequence: number
+  readonly lowest: number
+  readonly since: number
+}
+
+/** Begins a call. The member responds with any number of items, and then a result or an error. */
+export type Request =
+  | CommandRequest
+  | { readonly type: 'position' }
+  | { readonly type: 'query'; readonly name: string; readonly local: boolean }
+  | { readonly type: 'subscribe'; readonly after: string }
+  | { readonly type: 'admin'; readonly name: string }
+
+export type ClientMessage =
+  | { readonly type: 'hello'; readonly version: number; readonly client: string }
+  | { readonly type: 'ping' }
+  | (Request & { readonly id: number })
+  | { readonly type: 'consumed'; readonly id: number; readonly length: number }
+  | { readonly type: 'cancel'; readonly id: number }
+
+interface Welcome extends MemberStatus {
+  readonly type: 'welcome'
+  readonly cluster: string
+  readonly electionTimeout: number
+  /** How many commands the member has applied. */
+  readonly commands: number
+}
+
+export type MemberMessage =
+  | Welcome
+  | { readonly type: 'refused'; readonly reason: string; readonly permanent: boolean }
+  | ({ readonly type: 'status' } & MemberStatus)
+  | { readonly type: 'alive'; readonly commands: number }
+  | { readonly type: 'item' | 'result' | 'error'; readonly id: number }
+
+type Head = Readonly<Record<string, unknown>>
+
+const isText = (value: unknown): boolean => typeof value === 'string'
+const isOptionalText = (value: unknown): boolean => value === undefined || isText(value)
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0
+export const isRecord = (value: unknown): value is Head => typeof value === 'object' && value !== null
+
+/** Throws `Malformed`. */
+export function readClientMessage(text: string): ClientMessage {
+  return readHead(text, isClientMessage) as ClientMessage
+}
+
+/** Throws `Malformed`. */
+export function readMemberMessage(text: string): MemberMessage {
+  return readHead(text, isMemberMessage) as MemberMessage
+}
+
+function readHead(text: string, isValid: (head: Head) => boolean): unknown {
+  const head = decodeValue(text)
+  if (isRecord(head) && isValid(head)) return head
+  throw new Malformed('a message has an unknown type or invalid fields')
+}
+
+function isClientMessage(head: Head): boolean {
+  const { type, id, name } = head
+  switch (type) {
+    case 'command': {
+      const { key, sequence, lowest, since } = head
+      if (!isCount(sequence) || !isCount(lowest) || sequence < lowest) return false
+      return sequence - lowest < sequenceWindow && isCount(id) && isText(name) && isOptionalText(key) && isCount(since)
+    }
+    case 'query':
+      return isCount(id) && isText(name) && typeof head['local'] === 'boolean'
+    case 'subscribe':
+      return isCount(id) && isText(head['after'])
+    case 'admin':
+      return isCount(id) && isText(name)
+    case 'consumed':
+      return isCount(id) && isCount(head['length'])
+    case 'position':
+    case 'cancel':
+      return isCount(id)
+    case 'hello':
+      return isCount(head['version']) && typeof head['client'] === 'string' && /^[\w-]{1,64}$/.test(head['client'])
+    default:
+      return type === 'ping'
+  }
+}
+
+function isMemberMessage(head: Head): boolean {
+  switch (head['type']) {
+    case 'result':
+    case 'item':
+    case 'error':
+      return isCount(head['id'])
+    case 'welcome':
+      return isText(head['cluster']) && isCount(head['electionTimeout']) && isCount(head['commands']) && isStatus(head)
+    case 'status':
+      return isStatus(head)
+    case 'refused':
+      return isText(head['reason']) && typeof head['permanent'] === 'boolean'
+    default:
+      return head['type'] === 'alive' && isCount(head['commands'])
+  }
+}
+
+function isStatus({ member, leader, problem, addresses }: Head): boolean {
+  if (!isRecord(addresses) || !Object.values(addresses).every(isText)) return false
+  return isText(member) && isOptionalText(leader) && isOptionalText(problem)
+}
+
+/** Undefined is the empty text. Throws `NotPlain`. */
+export function writeValue(value: unknown, what: string): string {
+  return value === undefined ? '' : encodeValue(value, what)
+}
+
+/** Throws `Malformed`. */
+export function readValue(text: string): unknown {
+  return text === '' ? undefined : decodeValue(text)
+}

@@ -1,0 +1,230 @@
+import type { SecureContext } from 'node:tls'
+import { Rejected } from '../../core/index.ts'
+import { isLoopback } from '../../runtime/member-addresses.ts'
+import { parseAddress } from './dial.ts'
+import { Link, type LinkEnd } from './link.ts'
+
+export interface RouterOptions {
+  readonly addresses: readonly string[]
+  readonly tls: SecureContext | undefined
+  readonly client: string
+  readonly cluster: string | undefined
+  /** How long to try before the first member is reached, in milliseconds. */
+  readonly firstContactMs: number
+}
+
+interface RouterEvents {
+  /** `advance` should be called soon. */
+  changed(): void
+  /** It is useless to wait for a connection. */
+  failed(failure: Rejected): void
+}
+
+/** An address, and the recent attempts to use it. */
+class Target {
+  /** A connection that the router has not accepted yet. */
+  dialing: Link | undefined
+  end: LinkEnd | undefined
+  attempts = 0
+  triedAt = -Infinity
+  /** Each timeout doubles the next one, so that a slow link or a busy member is eventually given enough time. */
+  timeouts = 0
+}
+
+/** How useful a member is. */
+const ranks = { none: 0, unready: 1, leaderless: 2, follower: 3, leader: 4 }
+
+function rankOf(link: Link | undefined): number {
+  if (link === undefined) return ranks.none
+  const { member, leader, problem } = link.status
+  if (problem !== undefined) return ranks.unready
+  if (leader === undefined) return ranks.leaderless
+  return leader === member ? ranks.leader : ranks.follower
+}
+
+/** How long an address that does not respond delays the use of another one. */
+const staggerMs = 200
+const silenceMs = 2000
+
+/**
+ * Keeps a connection to the most useful member that it can reach. Every member serves all calls, so the leader is only
+ * preferred: a connection is replaced once a better one is established.
+ */
+export class Router {
+  /** The connection for new calls. */
+  link: Link | undefined
+  private readonly options: RouterOptions
+  private readonly events: RouterEvents
+  private readonly targets = new Map<string, Target>()
+  /** Replaced connections, which stay open for their calls in flight. */
+  private readonly draining = new Set<Link>()
+  private readonly welcomed = new Set<Link>()
+  /** Spreads the attempts of many clients. */
+  private readonly jitter = 0.5 + Math.random() / 2
+  private cluster: string | undefined
+  private known: Link['status'] | undefined
+  private neededSince: number | undefined
+  private firstWelcomeAt = 0
+  private dialedAt = -Infinity
+
+  constructor(options: RouterOptions, events: RouterEvents) {
+    this.options = options
+    this.events = events
+    this.cluster = options.cluster
+    for (const address of options.addresses) this.targets.set(address, new Target())
+  }
+
+  /** Why a command cannot be sent now. */
+  get obstacle(): Rejected | undefined {
+    if (this.link === undefined) return this.unreachable('unreachable')
+    const { member, problem } = this.link.status
+    return problem === undefined ? undefined : new Rejected(`member ${member}: ${problem}`, { code: 'no-leader' })
+  }
+
+  private unreachable(code: 'unreachable' | 'denied'): Rejected {
+    const reasons = [...this.targets].map(([address, { end }]) => `${address}: ${end?.reason ?? 'no response yet'}`)
+    return new Rejected(`cannot connect to any member (${reasons.join('; ')})`, { code })
+  }
+
+  /** Called after `changed`, and periodically while a connection is needed. */
+  advance(isNeeded: boolean): void {
+    const now = performance.now()
+    if (this.welcomed.size > 0) this.choose(now)
+    if (this.link !== undefined && this.link.status !== this.known) this.learn(this.link)
+    for (const link of this.draining)
+      if (link.isIdle || rankOf(link) < ranks.follower) link.close(link.status.problem ?? 'it is not the leader')
+    if (!isNeeded || rankOf(this.link) === ranks.leader) return
+    this.neededSince ??= now
+    const failure = this.link === undefined ? this.finalFailure(now - this.neededSince) : undefined
+    if (failure === undefined) this.search(now)
+    else this.fail(failure)
+  }
+
+  private get isDialing(): boolean {
+    return [...this.targets.values()].some(({ dialing }) => dialing !== undefined && !this.welcomed.has(dialing))
+  }
+
+  private choose(now: number): void {
+    if (this.cluster === undefined) {
+      // Otherwise a list with a wrong address would send commands to whichever cluster responds first.
+      if (this.isDialing && now < this.firstWelcomeAt + staggerMs) return
+      const links = [...this.welcomed]
+      if (links.some(({ cluster }) => cluster !== links[0]?.cluster)) {
+        const found = links.map(({ address, cluster }) => `${address}: ${cluster}`).join('; ')
+        return this.fail(new Rejected(`the addresses belong to different clusters (${found})`, { code: 'denied' }))
+      }
+      this.cluster = links[0]?.cluster
+    }
+    for (const link of this.welcomed) {
+      if (link.cluster !== this.cluster)
+        link.close(`it belongs to cluster ${link.cluster}, not to ${this.cluster}`, 'denied')
+      else if (rankOf(link) > rankOf(this.link)) this.use(link)
+      else link.close(link.status.problem ?? 'it is not the leader')
+    }
+  }
+
+  private use(link: Link): void {
+    const replaced = this.link
+    this.link = link
+    this.welcomed.delete(link)
+    const target = this.targets.get(link.address)
+    if (target !== undefined) Object.assign(target, { dialing: undefined, end: undefined })
+    if (replaced === undefined) return
+    this.draining.add(replaced)
+    replaced.interruptStreams()
+  }
+
+  /** Follows the membership. The given addresses are always kept. */
+  private learn(link: Link): void {
+    const { status } = link
+    const addresses = new Set([...this.options.addresses, ...usableAddresses(link)])
+    for (const address of addresses) if (!this.targets.has(address)) this.targets.set(address, new Target())
+    for (const [address, target] of this.targets) {
+      if (status.leader !== this.known?.leader) target.attempts = 0
+      // A member that is not ready may have an outdated membership.
+      if (addresses.has(address) || status.problem !== undefined) continue
+      target.dialing?.close('it is no longer a member')
+      this.targets.delete(address)
+    }
+    this.known = status
+  }
+
+  /** A client that has never reached a member is probably misconfigured, so it gives up sooner. */
+  private finalFailure(waitedMs: number): Rejected | undefined {
+    const kinds = [...this.targets.values()].map(({ end }) => end?.kind)
+    if (this.welcomed.size > 0 || kinds.includes(undefined)) return undefined
+    if (kinds.every((kind) => kind === 'denied')) return this.unreachable('denied')
+    if (this.known !== undefined || waitedMs < this.options.firstContactMs) return undefined
+    return this.unreachable(kinds.includes('denied') ? 'denied' : 'unreachable')
+  }
+
+  private fail(failure: Rejected): void {
+    this.rest()
+    this.events.failed(failure)
+  }
+
+  private search(now: number): void {
+    const status = rankOf(this.link) === ranks.follower ? this.link?.status : undefined
+    const pauseMax = status === undefined ? 1000 : 30_000
+    const due = [...this.targets].filter(([address, { dialing, triedAt, attempts }]) => {
+      if (status !== undefined && address !== status.addresses[status.leader ?? '']) return false
+      return dialing === undefined && now >= triedAt + this.jitter * Math.min(pauseMax, 25 * 2 ** attempts)
+    })
+    for (const [address, target] of due.toSorted(([, a], [, b]) => a.triedAt - b.triedAt)) {
+      if (this.cluster !== undefined && this.isDialing && now < this.dialedAt + staggerMs) return
+      this.dialedAt = now
+      this.dial(address, target)
+    }
+  }
+
+  private dial(address: string, target: Target): void {
+    target.attempts++
+    target.dialing = new Link({
+      address,
+      tls: this.options.tls,
+      client: this.options.client,
+      silenceMs: silenceMs * 2 ** Math.min(target.timeouts, 3),
+      welcomed: (link) => {
+        if (this.welcomed.size === 0) this.firstWelcomeAt = performance.now()
+        this.welcomed.add(link)
+        this.events.changed()
+      },
+      changed: () => this.events.changed(),
+      ended: (link, end) => {
+        if (target.dialing === link) target.dialing = undefined
+        if (this.link === link) this.link = undefined
+        this.welcomed.delete(link)
+        this.draining.delete(link)
+        Object.assign(target, { end, triedAt: performance.now() })
+        if (link.hasServed) Object.assign(target, { attempts: 0, timeouts: 0 })
+        else if (end.kind === 'silent') target.timeouts++
+        this.events.changed()
+      },
+    })
+  }
+
+  /** Stops connecting, which would keep the process alive. The next call tries every address again. */
+  rest(): void {
+    this.neededSince = undefined
+    for (const target of this.targets.values()) {
+      target.dialing?.close('the connection is no longer needed')
+      target.end = undefined
+    }
+  }
+
+  close(): void {
+    this.rest()
+    for (const link of [this.link, ...this.draining]) link?.close('the client was closed')
+  }
+}
+
+/** The members' loopback addresses mean something else on another host, or at this end of a forwarded port. */
+function usableAddresses({ address, status: { member, addresses } }: Link): string[] {
+  const dialed = parseAddress(address)
+  const isLocal =
+    dialed !== undefined && isLoopback(dialed.host) && dialed.port === parseAddress(addresses[member])?.port
+  return Object.values(addresses).filter((text) => {
+    const host = parseAddress(text)?.host
+    return host !== undefined && (isLocal || !isLoopback(host))
+  })
+}

@@ -1,0 +1,78 @@
+import { membersOf, Rejected, type Membership } from '../../core/index.ts'
+import { readContact } from '../../member/index.ts'
+import type { Calls } from '../calls.ts'
+import { nameIn } from '../names.ts'
+import type { ProposalOptions } from '../proposer.ts'
+import type { Replica } from '../replica.ts'
+import type { CommandRequest, MemberStatus } from './messages.ts'
+
+/** The operations for administrators, by name. Each returns a value or an async iterable, or a promise of either. */
+export type AdminHandlers = Readonly<Record<string, (input: unknown, signal: AbortSignal) => unknown>>
+
+interface ServiceParts {
+  readonly cluster: string
+  readonly replica: Replica
+  readonly calls: Calls
+  readonly admin: AdminHandlers
+}
+
+/** Everything that a client can reach in a member. */
+export interface Service {
+  readonly cluster: string
+  readonly electionTimeout: number
+  /** How many commands the member has applied. */
+  readonly commands: number
+  /** Returns the same object until something changes. */
+  status(): MemberStatus
+  command(request: CommandRequest, client: string, input: unknown): Promise<unknown>
+  query(name: string, input: unknown, isLocal: boolean): Promise<unknown>
+  position(): Promise<string>
+  subscribe(after: string, signal: AbortSignal): AsyncIterable<unknown>
+  admin(name: string, input: unknown, signal: AbortSignal): unknown
+}
+
+export function createService({ cluster, replica, calls, admin }: ServiceParts): Service {
+  return {
+    cluster,
+    electionTimeout: Math.ceil(replica.local.electionTimeout),
+    get commands() {
+      return replica.machine.state.commands
+    },
+    status: statusReader(replica),
+    command: ({ name, key, sequence, lowest, since }, id, input) => {
+      const options = { key, client: { id, sequence, lowest, since } } satisfies ProposalOptions
+      return calls.command(name, input, options, 'client')
+    },
+    query: (name, input, isLocal) =>
+      calls.query(name, input, { consistency: isLocal ? 'local' : 'linearizable' }, 'client'),
+    position: () => replica.subscriptions.start(),
+    subscribe: (after, signal) => replica.subscriptions.from({ after, signal }),
+    admin: (name, input, signal) => {
+      if (Object.hasOwn(admin, name)) return admin[name]?.(input, signal)
+      throw new Rejected(`this member's release has no operation named ${name}`, { code: 'undeclared' })
+    },
+  }
+}
+
+function statusReader({ local, events }: Replica): () => MemberStatus {
+  let status: MemberStatus = { member: nameIn(local.self), addresses: {} }
+  let membership: Membership | undefined
+  return () => {
+    const { committedMembership, leader: id } = local.status
+    const leader = id === undefined ? undefined : nameIn(id)
+    const { problem } = events
+    if (leader !== status.leader || problem !== status.problem || committedMembership !== membership)
+      status = { member: status.member, leader, problem, addresses: addressesIn(committedMembership) }
+    membership = committedMembership
+    return status
+  }
+}
+
+function addressesIn(membership: Membership): MemberStatus['addresses'] {
+  const entries = membersOf(membership).flatMap((id) =>
+    readContact(membership.contacts[id]).clientUrls.map(
+      (url) => [nameIn(id), url.replace(/^https?:\/\//, '')] as const,
+    ),
+  )
+  return Object.fromEntries(entries)
+}

@@ -1,0 +1,31 @@
+import type { Server } from 'node:net'
+import { StartFailed } from '../start-failed.ts'
+import { systemFailure } from '../system-error.ts'
+
+const adviceFor = (role: string): Readonly<Record<string, string>> => ({
+  EADDRINUSE: `the address is in use; stop the other process, or give this member another ${role} address`,
+  EADDRNOTAVAIL: 'this machine has no such address; listen on one of its own addresses',
+  EACCES: 'permission denied; use a port above 1023',
+  ENOTFOUND: 'the host name does not resolve; listen on an IP address of this machine',
+})
+
+/** Returns the port. Throws `StartFailed`. */
+export function listen(
+  server: Server,
+  at: { readonly host: string; readonly port: number },
+  role: 'peer' | 'client',
+): Promise<number> {
+  return new Promise((done, fail) => {
+    const failed = (error: NodeJS.ErrnoException): void => {
+      const why = adviceFor(role)[error.code ?? ''] ?? systemFailure(error).message
+      const message = `cannot listen for ${role}s on ${at.host}:${at.port}: ${why}`
+      fail(new StartFailed(message, { code: 'address', ...at }, error))
+    }
+    server.once('error', failed)
+    server.listen({ host: at.host, port: at.port }, () => {
+      server.off('error', failed)
+      const address = server.address()
+      done(typeof address === 'object' && address !== null ? address.port : at.port)
+    })
+  })
+}
