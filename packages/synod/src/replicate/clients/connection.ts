@@ -31,7 +31,7 @@ export const tickMs = 100
 const callsMax = 2048
 const streamsMax = 256
 const loadMax: Load = { calls: 32_768, length: 64 * 2 ** 20 }
-/** Above this much unsent output, streams pause and large results must be requested again. */
+/** Above this much unsent output, streams pause and queries must be repeated. */
 const congestedLength = 16 * 2 ** 20
 const unsentMax = 64 * 2 ** 20
 /** How long a client may stay silent. It pings twice a second while it has calls, and otherwise every ten seconds. */
@@ -145,8 +145,8 @@ export class Connection {
     try {
       const result = await this.perform(request, client, input)
       const text = withinLimit(writeValue(result, 'result'))
-      if (text.length > 1024 && this.channel.unsent > congestedLength)
-        throw new Unknown('the client reads its results too slowly', { code: 'timeout' })
+      if (request.type === 'query' && this.channel.unsent > congestedLength)
+        throw new Rejected('the client reads its results too slowly', { code: 'overloaded' })
       this.respond('result', request.id, text)
     } catch (error) {
       const text = writeFailure(isFailure(error) ? error : failureOf(request, error))
