@@ -1,5 +1,6 @@
 import { etcdMetricGroups } from '../../packages/server/src/metrics/etcd-metrics.ts'
 import { synodMetricGroups } from '../../packages/server/src/metrics/synod-metrics.ts'
+import { replicateMetrics } from '../../packages/synod/src/replicate/monitoring/metrics.ts'
 import { blocks, fromHelp, list } from './markdown.ts'
 
 export function metricsPage(): string {
@@ -21,5 +22,8 @@ export function metricsPage(): string {
     '[Limits](limits.md) lists the labels of `synod_limit_hits_total`. `unsent_answers` and `http_waited` count back-pressure, which is normal under load. `connections_per_address`, `http_connections` and `http_connections_per_address` are always 0.',
     '## Process',
     'The `process_*` and `nodejs_*` metrics come from [prom-client](https://github.com/siimon/prom-client), and are collected from the first request for `/metrics` onward. A member runs in one thread, so event loop lag (`nodejs_eventloop_lag_p99_seconds`) delays every call.',
+    '## `replicate()`',
+    'A member of `replicate()` has only the following metrics, which [`prometheusMetrics()`](../build/replicate-operations.md#export-metrics) returns.',
+    list(replicateMetrics.map(({ name, type, help }) => `\`${name}\` (${type}): ${fromHelp(help)}`)),
   )
 }

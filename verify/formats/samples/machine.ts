@@ -27,6 +27,7 @@ const operations = valuesOf<Operation>({
   performed: [{ effect: 6 }],
   digest: [{ digest }],
   upgrade: [{ version: 2, time: 1_893_456_000_000, kind: 'sqlite' }],
+  finalize: [{}],
 }).map(([name, value]): Sample => ({
   name,
   value,

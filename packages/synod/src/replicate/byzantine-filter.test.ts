@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
 import { simpleMembership, Writer, type Membership } from '../core/index.ts'
 import {
+  MachineCode,
   reply,
   type ReplicatedMachine,
   writeOperation,
@@ -12,7 +13,7 @@ import {
 import { versioned } from '../machine/versioned.ts'
 import { writeContact } from '../member/index.ts'
 import { ByzantineFilter } from './byzantine-filter.ts'
-import { kindFeatures, versionsFeature } from './features.ts'
+import { featuresOf, kindFeatures, versionsFeature } from './features.ts'
 
 // Goal: a Byzantine member can propose only its own commands. It cannot use another member's session or name, or send
 // bytes that halt the others. Method: call the machine directly, and tell it who proposed each command.
@@ -168,4 +169,23 @@ test('a Byzantine member cannot split two releases with a strict command', () =>
   log.membership = withFeatures('strict')
   log.decide('b', add(1, 4, '~5'), add(1, 5, ' -0'))
   expect(log.counter.state.storage.state).toBe(5)
+})
+
+test('a Byzantine member cannot finalize an upgrade that is held, or that a voter has left', () => {
+  const code = new MachineCode(adder)
+  const [upgraded, holding, old] = [
+    featuresOf(code, [0]),
+    featuresOf(code, [0], true),
+    ['strict', versionsFeature([0])],
+  ]
+  const finalizes = (...all: string[][]): boolean => {
+    const log = new Log()
+    const contacts = Object.fromEntries(all.map((features, i) => [`m${i}`, writeContact({ disk: 'd', features })]))
+    log.membership = simpleMembership(Object.keys(contacts), contacts)
+    log.decide('m0', bytesOf({ type: 'finalize' }))
+    return log.counter.state.isFinalized
+  }
+  expect(finalizes(upgraded, upgraded, holding, holding)).toBe(false)
+  expect(finalizes(upgraded, upgraded, upgraded, old)).toBe(false)
+  expect(finalizes(upgraded, upgraded, upgraded, holding)).toBe(true)
 })

@@ -40,6 +40,9 @@ const replayRemedy =
  */
 export class Comparison {
   readonly contents: ContentSums = new ContentSums()
+  /** The number of commands in the newest state that a majority is known to share, and when that became known. */
+  sharedCommands = 0
+  sharedAt: number | undefined
   private readonly parts: ComparisonParts
   /** The newest digest that this process has made. */
   private own: CountedDigest | undefined
@@ -49,8 +52,6 @@ export class Comparison {
   private split: { readonly index: Index; readonly since: number } | undefined
   /** The number of commands in the newest state that needs no further comparison. */
   private settledCommands: number | undefined
-  /** The number of commands in the newest state that a majority is known to share. */
-  private sharedCommands = 0
   /** When this member last had no reason to ask for a comparison. */
   private waitingSince: number
   private isAsking = false
@@ -119,6 +120,7 @@ export class Comparison {
     const faultyMax = faultModel.witnesses(voters) - 1
     if (2 * same.length > voters) {
       this.sharedCommands = commands
+      this.sharedAt = this.parts.member.now()
       // The repair of the others must get this state, and not the commands that they could not reproduce.
       if (different.length > 0) machine.requestSnapshot(index)
       if (quarantine.doubt !== undefined && index > this.doubtedThrough) this.confirm()

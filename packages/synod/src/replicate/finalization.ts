@@ -14,6 +14,8 @@ interface FinalizationParts {
   readonly isByzantine: boolean
   /** Returns the members that are down or unhealthy. */
   readonly unhealthy: () => readonly NodeId[]
+  /** Whether a connected peer runs an earlier release. Its handshake shows that before its metadata does. */
+  readonly greetedAsOutdated: (peer: NodeId) => boolean
   /** Publishes this member's features, after `isHolding` has changed. */
   readonly advertise: () => void
   readonly log: Logger
@@ -31,6 +33,7 @@ export class Finalization {
   private nextAttempt = -Infinity
   /** Since when a majority has been ready, and no member has been known to object. */
   private possibleSince: number | undefined
+  private hasWarned = false
   private loggedObstacle: string | undefined
 
   constructor(parts: FinalizationParts) {
@@ -41,7 +44,7 @@ export class Finalization {
     return this.parts.holdUpgrade && this.requests === 0
   }
 
-  /** Whether the upgrade is about to be finalized. A new cluster's first command and any migration wait for that. */
+  /** Whether the upgrade is about to be finalized. Commands and migrations wait for that. */
   get isImminent(): boolean {
     return !this.parts.state.isFinalized && this.obstacle === undefined
   }
@@ -61,7 +64,12 @@ export class Finalization {
   }
 
   private get outdated(): string | undefined {
-    const members = this.membersAt('outdated').filter((id) => id !== this.parts.member.self)
+    const { member, greetedAsOutdated } = this.parts
+    const found = new Set([
+      ...this.membersAt('outdated'),
+      ...membersOf(member.status.membership).filter(greetedAsOutdated),
+    ])
+    const members = [...found].filter((id) => id !== member.self)
     return members.length === 0 ? undefined : `an earlier release still runs on ${names(members)}: upgrade Synod there`
   }
 
@@ -71,6 +79,16 @@ export class Finalization {
       membersOf(one).filter((id) => upgradeStagesOf(one).get(id) === stage),
     )
     return [...new Set(found)]
+  }
+
+  /** Programs of the previous release may read the clock for their logs, so this cannot reject the command. */
+  inputsUsed(): void {
+    if (this.hasWarned || this.parts.state.isFinalized) return
+    this.hasWarned = true
+    this.parts.log.warn(
+      'a command has used `Date` or a random function, which the previous Synod release does not replicate. If it stores ' +
+        'the result, members cannot go back despite `holdUpgrade`: use `context.now` and `context.random()`',
+    )
   }
 
   /** Called periodically, outside the member. */

@@ -4,6 +4,7 @@ import type { ClientCall, MachineContext, Outcome, Thrown } from '../machine/ind
 import { abortedBefore, abortedMeanwhile } from './abort.ts'
 import type { ClusterClock } from './cluster-clock.ts'
 import { asRejected, deferred, type LocalMember } from './local-member.ts'
+import { CallStats } from './monitoring/call-stats.ts'
 import type { Rejections } from './rejections.ts'
 import type { Upgrades } from './upgrades.ts'
 
@@ -84,6 +85,7 @@ class Numbered implements MachineContext {
 export class Proposer {
   /** Calls `advance` soon. It may be called inside the member. */
   readonly schedule: () => void = deferred(() => this.advance())
+  readonly stats: CallStats
   private readonly parts: ProposerParts
   private readonly member: ProposerParts['member']
   private readonly unsent = new Queue<Proposal>()
@@ -100,6 +102,7 @@ export class Proposer {
   constructor(parts: ProposerParts) {
     this.parts = parts
     this.member = parts.member
+    this.stats = new CallStats(parts.member.now)
   }
 
   /** Number of commands that are in flight or wait to be sent. */
@@ -117,8 +120,9 @@ export class Proposer {
       if (client !== undefined && !isClientCall(client))
         throw new Rejected('the client has sent an invalid ID or sequence number', { code: 'malformed' })
       this.hasKeys ||= key !== undefined
-      const until = this.member.now() + this.parts.timeout
-      const proposal = new Proposal(encodeValue(command, 'command'), until, resolve, reject)
+      const began = this.member.now()
+      const text = encodeValue(command, 'command')
+      const proposal = new Proposal(text, began, began + this.parts.timeout, this.stats, resolve, reject)
       proposal.key = key
       proposal.client = client
       if (signal !== undefined) proposal.abortWith(signal)
@@ -320,13 +324,24 @@ class Proposal {
   isSent = false
   /** Whether the caller has its response. */
   isSettled = false
+  private readonly began: number
+  private readonly stats: CallStats
   private readonly onAnswer: (answer: unknown) => void
   private readonly onFailure: (failure: Failure) => void
   private signal: AbortSignal | undefined
 
-  constructor(text: string, until: number, resolve: (answer: unknown) => void, reject: (failure: Failure) => void) {
+  constructor(
+    text: string,
+    began: number,
+    until: number,
+    stats: CallStats,
+    resolve: (answer: unknown) => void,
+    reject: (failure: Failure) => void,
+  ) {
     this.text = text
+    this.began = began
     this.until = until
+    this.stats = stats
     this.onAnswer = resolve
     this.onFailure = reject
   }
@@ -343,11 +358,13 @@ class Proposal {
   }
 
   resolve(answer: unknown): void {
+    if (!this.isSettled) this.stats.succeeded(this.began)
     this.settle()
     this.onAnswer(answer)
   }
 
   reject(failure: Failure): void {
+    if (!this.isSettled) this.stats.failed(failure)
     this.settle()
     this.onFailure(failure)
   }

@@ -6,7 +6,7 @@ import { rejectionOf } from '../machine/index.ts'
 import type { MachineCode, MachineContext, Thrown } from '../machine/index.ts'
 import { isHealthy, Member, type MemberDescription } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
-import { withInputs } from './ambient/command-scope.ts'
+import { watchingInputs, withInputs } from './ambient/command-scope.ts'
 import { ByzantineFilter } from './byzantine-filter.ts'
 import { Changes } from './changes.ts'
 import { ClusterClock } from './cluster-clock.ts'
@@ -18,6 +18,7 @@ import { Events } from './events.ts'
 import { featuresOf, libraryHint, markCommand } from './features.ts'
 import { Finalization } from './finalization.ts'
 import { deferred, inputsNote, LocalMember, type MachineMember, type MemberHost } from './local-member.ts'
+import { CallStats } from './monitoring/call-stats.ts'
 import { nameIn } from './names.ts'
 import { Proposer } from './proposer.ts'
 import { Rejections } from './rejections.ts'
@@ -57,6 +58,7 @@ export class Replica {
   readonly upgrades: Upgrades
   readonly comparison: Comparison
   readonly proposer: Proposer
+  readonly readStats: CallStats = new CallStats(() => this.local.now())
   readonly changes: Changes
   readonly events: Events
   readonly subscriptions: Subscriptions
@@ -136,6 +138,7 @@ export class Replica {
       isByzantine,
       unhealthy: () =>
         this.member.health.view().members.flatMap(({ id, condition }) => (isHealthy(condition) ? [] : id)),
+      greetedAsOutdated: (id) => this.member.core.links.releaseOf(id) === 'earlier',
       advertise: () => this.local.enter(() => this.advertise(this.advertised)),
       log: this.parts.log,
     })
@@ -158,6 +161,8 @@ export class Replica {
     }
     const obstacle = (hasKeys: boolean): string | undefined => {
       if (comparison.problem !== undefined) return comparison.problem
+      // A command may need what the finalization is about to allow, as after the restore of an old backup.
+      if (this.finalization.isImminent) return 'no quorum of the members has finalized the Synod upgrade'
       if ((state.version > 0 || hasKeys) && !clock.read()) return 'no quorum of the members has confirmed the time'
       return this.subscriptions.isStarting ? 'this member reaches no quorum, or has not caught up' : undefined
     }
@@ -199,7 +204,7 @@ export class Replica {
       options: { directory, isByzantine, log, checksum: ports.checksum },
       guard: this.guard,
       filter: this.filter,
-      withInputs,
+      withInputs: this.parts.holdUpgrade === true ? watchingInputs(() => this.finalization.inputsUsed()) : withInputs,
       indexSeed: hashOf(0, host.seed()),
       halt: (reason) => this.quarantine.halt(reason),
       // A storage may also call back at once, while the member is still inside another call.
@@ -211,7 +216,11 @@ export class Replica {
         thrown: (error) => log.debug('`apply` threw an error', { error }),
         migrated: (version, failure) => this.upgrades.migrated(version, failure),
         reachedKind: (kind) => this.parts.markKind?.(kind),
-        finalized: () => log.info('the Synod upgrade is finalized: members can no longer return to an earlier release'),
+        finalized: () => {
+          log.info('the Synod upgrade is finalized: members can no longer return to an earlier release')
+          this.local.checkWaits()
+          this.proposer.schedule()
+        },
       },
     })
   }

@@ -6,6 +6,7 @@ import { abortable, abortedBefore } from './abort.ts'
 import type { ClusterEvent, ReplicatedEvent } from './events.ts'
 import { Calls, type CallOptions, type CommandOptions, type Commands, type Queries, type ReadOptions } from './calls.ts'
 import { asRejected } from './local-member.ts'
+import { metricsText, type DiskFigures } from './monitoring/metrics.ts'
 import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
 import type { Replica } from './replica.ts'
 import { Selections } from './selections.ts'
@@ -68,6 +69,8 @@ export type HostCounters = Pick<ReplicatedMetrics, 'leaderChanges' | `journal${'
 /** What the handle needs from the process or the simulation that has started its member. */
 interface ReplicatedParts {
   readonly counters: () => HostCounters
+  /** Undefined in a simulation. */
+  readonly disk?: DiskFigures
   /** Transfers leadership, waits briefly for requests in flight, and stops the member. */
   readonly stop: () => Promise<void>
   /** `https` if the members use TLS. */
@@ -179,7 +182,12 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 
   private async linearizableState(): Promise<{ readonly state: State } | Failure> {
-    return this.linearizable(() => this.state)
+    const { local, readStats } = this.replica
+    const began = local.now()
+    const read = await this.linearizable(() => this.state)
+    if (read instanceof Error) readStats.failed(read)
+    else readStats.succeeded(began)
+    return read
   }
 
   /** Calls `take` inside the member, when the state is recent enough. */
@@ -362,7 +370,12 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     parts.log.warn('the backup contains recent commands whose results the members have not compared yet')
   }
 
-  /** Returns this member's counters and gauges, for export to your monitoring system. */
+  /** Returns this member's metrics in Prometheus's text format. Serve them as `text/plain; version=0.0.4`. */
+  prometheusMetrics(): string {
+    return metricsText(this.replica, this.parts.disk)
+  }
+
+  /** Returns a few of this member's counters and gauges as numbers. `prometheusMetrics` has more. */
   metrics(): ReplicatedMetrics {
     const { local, machine, proposer } = this.replica
     const { term, leading, decided } = local.status

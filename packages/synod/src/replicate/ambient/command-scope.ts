@@ -49,6 +49,15 @@ export function withInputs(inputs: CommandInputs, change: () => unknown): unknow
   }
 }
 
+/** Returns a `withInputs` that calls `used` after each command that has read the clock or drawn a random value. */
+export function watchingInputs(used: () => void): typeof withInputs {
+  return (inputs, change) => {
+    const [result, isUsed] = withInputs(inputs, () => [change(), current?.isUsed]) as unknown[]
+    if (isUsed === true) used()
+    return result
+  }
+}
+
 interface StandIns {
   readonly realDate: DateConstructor
   readonly realRandom: () => number

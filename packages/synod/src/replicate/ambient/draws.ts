@@ -19,6 +19,10 @@ export class Draws {
     this.inputs = inputs
   }
 
+  get isUsed(): boolean {
+    return this.readings > 0 || this.blocks !== undefined
+  }
+
   now(): number | undefined {
     const { time } = this.inputs
     return time === undefined ? undefined : time + Math.floor(this.readings++ / readingsPerMs)

@@ -37,6 +37,8 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly members?: readonly string[]
   /** Set this to false to disable random crashes and partitions. Default: true. */
   readonly disturbances?: boolean
+  /** @internal The members that have the option `holdUpgrade` at their next start. */
+  readonly holding?: ReadonlySet<string>
 }
 
 type Deployed = Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
@@ -135,6 +137,7 @@ export class SimulatedReplicas<
       description: { name: self, clientUrls: [] },
       host: this.hostOf(self, ports),
       perform,
+      holdUpgrade: this.options.holding?.has(self),
       log: { debug: nothing, info: nothing, warn: nothing, error },
       timeout: 30_000,
     })

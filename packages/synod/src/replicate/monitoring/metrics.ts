@@ -1,0 +1,148 @@
+import type { Histogram } from '../../core/index.ts'
+import { systemLimits } from '../../machine/system/limits.ts'
+import { isHealthy, type ClusterHealth } from '../../member/index.ts'
+import { nameIn } from '../names.ts'
+import type { Replica } from '../replica.ts'
+import { exposition, type Metric } from './prometheus.ts'
+
+/** The figures that only a real process has. */
+export interface DiskFigures {
+  readonly journalSync: Histogram
+  readonly journalBytes: number
+  /** Returns the size of a file in the data directory, or undefined if it does not exist. */
+  sizeOf(file: string): number | undefined
+}
+
+interface Sources {
+  readonly replica: Replica
+  readonly state: Replica['machine']['state']
+  readonly health: ClusterHealth
+  readonly disk: DiskFigures | undefined
+}
+
+type Define = (name: string, help: string, read: Metric<Sources>['read'], label?: string) => Metric<Sources>
+
+function ofType(type: Metric<Sources>['type']): Define {
+  return (name, help, read, label) => ({ name: `synod_replicate_${name}`, type, help, read, label })
+}
+
+const [gauge, counter, histogram] = [ofType('gauge'), ofType('counter'), ofType('histogram')]
+
+/** The help texts also appear in docs/reference/metrics.md. */
+export const replicateMetrics: readonly Metric<Sources>[] = [
+  gauge('ready', '1 if this member has caught up and reaches a quorum.', ({ replica }) => replica.events.isReady),
+  gauge(
+    'is_leader',
+    '1 if this member is the leader.',
+    ({ replica: { local } }) => local.refusal === undefined && local.status.leading,
+  ),
+  counter(
+    'leader_changes_total',
+    'How often this member learned of a new leader.',
+    ({ replica }) => replica.member.counters.leaderChanges,
+  ),
+  gauge(
+    'failures_tolerated',
+    'How many more voters can fail before commands stop. Negative without a quorum.',
+    ({ health }) => health.tolerance,
+  ),
+  gauge(
+    'member_healthy',
+    '1 for each `member` that this member considers healthy.',
+    ({ health }) => new Map(health.members.map(({ id, condition }) => [nameIn(id), Number(isHealthy(condition))])),
+    'member',
+  ),
+  gauge('applied_index', 'The last log entry that this member has applied.', ({ replica }) => replica.local.applied),
+  gauge(
+    'lag_entries',
+    'Log entries that this member knows to be committed, but has not applied.',
+    ({ health, replica }) => health.members.find(({ id }) => id === replica.local.self)?.lag,
+  ),
+  gauge('machine_version', "The version of this member's state.", ({ state }) => state.version),
+  gauge(
+    'upgrade_finalized',
+    '0 while members can still return to the previous Synod release.',
+    ({ state }) => state.isFinalized,
+  ),
+
+  histogram(
+    'command_duration_seconds',
+    'Latency of the successful commands that this member proposed.',
+    ({ replica }) => replica.proposer.stats.durations,
+  ),
+  counter(
+    'commands_rejected_total',
+    'Proposals of this member that were rejected, by `code`, which is `thrown` if the machine did so. Invalid inputs are never proposed.',
+    ({ replica }) => replica.proposer.stats.rejected,
+    'code',
+  ),
+  counter(
+    'commands_unknown_total',
+    'Commands whose outcome this member could not report.',
+    ({ replica }) => replica.proposer.stats.unknown,
+  ),
+  gauge(
+    'commands_pending',
+    'Commands that are in flight or queued on this member.',
+    ({ replica }) => replica.proposer.count,
+  ),
+  histogram(
+    'read_wait_seconds',
+    'How long linearizable reads and queries waited for a current state.',
+    ({ replica }) => replica.readStats.durations,
+  ),
+  counter(
+    'reads_rejected_total',
+    'Linearizable reads and queries that got no current state, by `code`.',
+    ({ replica }) => replica.readStats.rejected,
+    'code',
+  ),
+
+  gauge(
+    'last_comparison_timestamp_seconds',
+    "When a majority last confirmed this member's state, or 0 if none has since it started. An idle cluster does not compare.",
+    ({ replica: { comparison, local, parts } }) =>
+      comparison.sharedAt === undefined
+        ? 0
+        : Math.round((parts.host.wallClock() - local.now() + comparison.sharedAt) / 1000),
+  ),
+  gauge(
+    'uncompared_commands',
+    'Commands that were applied after the last confirmed state.',
+    ({ replica, state }) => state.commands - replica.comparison.sharedCommands,
+  ),
+
+  gauge('effects_pending', 'Effects that are not yet recorded as performed.', ({ state }) => state.effects.size),
+  gauge('timers_pending', 'Timers that have not fired yet.', ({ state }) => state.system.timers.size),
+  gauge(
+    'timer_delay_seconds',
+    "How overdue the earliest timer is, by this member's clock.",
+    ({ replica, state }) => Math.max(0, replica.parts.host.wallClock() - state.system.timers.firstTime) / 1000,
+  ),
+  gauge(
+    'timers_usage_ratio',
+    'The space that timers use, as a share of their limit.',
+    ({ state }) => state.system.timers.pages.length / systemLimits.timersLength,
+  ),
+  gauge('idempotency_keys', 'Idempotency keys that are retained.', ({ state }) => state.system.keys.table.size),
+  gauge(
+    'idempotency_keys_usage_ratio',
+    'The space that keys and their results use, as a share of their limit.',
+    ({ state }) => state.system.keys.table.pages.length / systemLimits.keysLength,
+  ),
+
+  histogram('journal_sync_duration_seconds', 'Duration of journal syncs.', ({ disk }) => disk?.journalSync),
+  counter('journal_written_bytes_total', 'Bytes written to the journal.', ({ disk }) => disk?.journalBytes),
+  gauge('database_size_bytes', 'Size of the database file. Only with `sqlite()`.', ({ disk }) =>
+    disk?.sizeOf('state.sqlite'),
+  ),
+  gauge('wal_size_bytes', "Size of the database's WAL file. Only with `sqlite()`.", ({ disk }) =>
+    disk?.sizeOf('state.sqlite-wal'),
+  ),
+]
+
+/** Returns a member's metrics in Prometheus's text format. */
+export function metricsText(replica: Replica, disk: DiskFigures | undefined): string {
+  const sources = { replica, state: replica.machine.state, health: replica.member.health.view(), disk }
+  return exposition(replicateMetrics, sources)
+}

@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest'
+import { versioned } from '../../src/api/index.ts'
+import type { ApplyContext } from '../../src/machine/index.ts'
+import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
+import { counter } from '../fixtures/replicate/local-cluster.ts'
+
+function samplesOf(member: { prometheusMetrics(): string }): Record<string, number> {
+  const samples = member.prometheusMetrics().matchAll(/^synod_replicate_(\S+) (.*)$/gm)
+  return Object.fromEntries([...samples].map(([, name = '', value]) => [name, Number(value)]))
+}
+
+test('the metrics count each call once, and follow the state and the peers', async () => {
+  const machine = versioned({
+    version: 1,
+    initial: counter.initial,
+    apply: (total: number, add: number, { schedule, now }: ApplyContext) => {
+      schedule('later', now + 3_600_000, 1)
+      return counter.apply(total, add)
+    },
+  })
+  await simulateReplicas({ machine, seed: 1, disturbances: false }, async (replicas) => {
+    const a = replicas.replica('a')
+    expect(samplesOf(a)).toMatchObject({ ready: 0, last_comparison_timestamp_seconds: 0 })
+    await a.propose(1, { key: 'k' })
+    await expect(a.propose(-1)).rejects.toThrow('only grows')
+    const controller = new AbortController()
+    const aborted = a.propose(1, { signal: controller.signal })
+    await replicas.sleep(1)
+    controller.abort()
+    await expect(aborted).rejects.toMatchObject({ name: 'Unknown' })
+    await a.read()
+    replicas.crash('c')
+    await replicas.sleep(3000)
+    const samples = samplesOf(a)
+    expect(samples).toMatchObject({
+      ready: 1,
+      failures_tolerated: 0,
+      'member_healthy{member="b"}': 1,
+      'member_healthy{member="c"}': 0,
+      lag_entries: 0,
+      'command_duration_seconds_bucket{le="0.000125"}': 0,
+      'command_duration_seconds_bucket{le="+Inf"}': 1,
+      'commands_rejected_total{code="thrown"}': 1,
+      commands_unknown_total: 1,
+      read_wait_seconds_count: 1,
+      uncompared_commands: 0,
+      timers_pending: 1,
+      timer_delay_seconds: 0,
+      idempotency_keys: 1,
+    })
+    expect(samples['last_comparison_timestamp_seconds']).toBeCloseTo(Date.UTC(2030) / 1000, -2)
+    expect(Object.values(samples).every(Number.isFinite)).toBe(true)
+  })
+})
