@@ -8,6 +8,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { collections, replicate, table, type ReadonlyTables, type Replicated } from 'synod'
+import { watch } from './stalls.ts'
 
 const schema = { accounts: table<string, { readonly balance: number; readonly owner: string }>() }
 type Command = { readonly first: number; readonly count: number }
@@ -47,27 +48,6 @@ async function update(bank: Bank, size: number, commands: number): Promise<numbe
   await Promise.all(Array.from({ length: callers }, caller))
   const { user, system } = process.cpuUsage(before)
   return (user + system) / commands
-}
-
-/** Prints the longest interval between two ticks of the event loop while `work` runs. */
-async function watch<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
-  const began = performance.now()
-  let [cpu, time, cpuMax, timeMax] = [process.threadCpuUsage(), began, 0, 0]
-  const sample = (): void => {
-    const { user, system } = process.threadCpuUsage(cpu)
-    cpuMax = Math.max(cpuMax, (user + system) / 1000)
-    timeMax = Math.max(timeMax, performance.now() - time)
-    ;[cpu, time] = [process.threadCpuUsage(), performance.now()]
-  }
-  const timer = setInterval(sample, 1)
-  const result = await work()
-  sample()
-  clearInterval(timer)
-  const seconds = ((time - began) / 1000).toFixed(1)
-  console.log(
-    `${name}: ${seconds} s, longest stall ${cpuMax.toFixed(0)} ms of CPU time (${timeMax.toFixed(0)} ms elapsed)`,
-  )
-  return result
 }
 
 async function restarted(snapshotEntries: number): Promise<Bank> {

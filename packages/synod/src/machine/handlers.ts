@@ -63,13 +63,17 @@ export class Handlers {
         throw new TypeError(`${field}: there is no command or query named ${name}`)
   }
 
-  /** Applies `[name, input]`. Its errors become outcomes of commands, which are stored. Do not reword them. */
-  readonly apply = (state: unknown, command: unknown, context: ApplyContext): unknown => {
+  /** Applies `[name, input]`. */
+  readonly apply = (state: unknown, command: unknown, context: ApplyContext): unknown =>
+    this.handlerOf(command).run(state, (command as readonly unknown[])[1], context)
+
+  /** Its errors become outcomes of commands, which are stored. Do not reword them. */
+  handlerOf(command: unknown): Handler {
     if (!Array.isArray(command) || typeof command[0] !== 'string' || command.length > 2)
       throw new TypeError('this machine declares `commands`, so a command must be [name, input]')
     const handler = this.commands.get(command[0])
     if (handler === undefined) throw new TypeError(`the machine has no command named ${command[0].slice(0, 100)}`)
-    return handler.run(state, command[1], context)
+    return handler
   }
 
   /** The text of the commands, whatever their order. Queries and schemas do not affect a replay of the log. */

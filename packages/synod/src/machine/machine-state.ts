@@ -2,6 +2,7 @@ import { random, seeded, type Index, type RandomState } from '../core/index.ts'
 import { asLenient, isStrict, withDialectsMark, withDialectsOf } from './command-marks.ts'
 import { addReport, type DigestSchedule } from './digests.ts'
 import { extraSumsKeeperOf } from './extra-sums.ts'
+import { handlersOf } from './handlers.ts'
 import type { MachineCode } from './machine-code.ts'
 import { parseNote, type InputsNote } from './notes.ts'
 import type { CommandOperation, Operation } from './operations.ts'
@@ -74,6 +75,8 @@ interface Outputs {
   readonly effects: unknown[]
   /** Most commands have none. */
   requests: Requests | undefined
+  readonly version: number
+  isClosed: boolean
 }
 
 /** The replicated state, which is the user's storage with sessions, effects and a version, and its operations. */
@@ -272,7 +275,7 @@ export class MachineState {
     const { guard, observer, withInputs } = this.parts
     this.commands++
     const now = Math.max(this.clock, Math.min(time ?? 0, clockMax))
-    const outputs: Outputs = { effects: [], requests }
+    const outputs: Outputs = { effects: [], requests, version, isClosed: false }
     let answer: unknown
     let isAttempted = false
     const attempt = (): Thrown | undefined => {
@@ -289,6 +292,7 @@ export class MachineState {
     }
     const place = { index: entry.index, version }
     const thrown = guard === undefined ? attempt() : guard.outcomeOf(this.commands, attempt, place)
+    outputs.isClosed = true
     if (thrown !== undefined) {
       if (isAttempted) this.storage.rollback()
       if (guard?.isWaiting !== true) return thrown
@@ -304,6 +308,7 @@ export class MachineState {
   }
 
   private requestsIn(outputs: Outputs): Requests {
+    if (outputs.isClosed) throw new TypeError('a context can be used only while its command runs')
     return (outputs.requests ??= new Requests(this.system, this.isFinalized))
   }
 
@@ -320,7 +325,11 @@ export class MachineState {
         // A copy, because it may be part of a state that changes in place.
         outputs.effects.push(decodeValue(encodeValue(effect, 'effect')))
       },
-      schedule: (name, at, command) => this.requestsIn(outputs).schedule(name, at, command),
+      schedule: (name, at, command) => {
+        // Otherwise a misspelled name would show only when the timer fires.
+        handlersOf(this.parts.code.machine)?.at(outputs.version)?.handlerOf(command)
+        this.requestsIn(outputs).schedule(name, at, command)
+      },
       cancel: (name) => this.requestsIn(outputs).cancel(name),
       emit: (event) => this.requestsIn(outputs).emit(event),
     }

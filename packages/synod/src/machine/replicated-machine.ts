@@ -39,6 +39,8 @@ export interface MachineParts extends StateParts {
   readonly halt: (reason: Halt) => void
   /** Runs a callback of the storage inside the member, or drops it if the member has stopped. */
   readonly enter: (call: () => void) => void
+  /** Set this if you call `loadMore` until it returns false, before anything else. */
+  readonly loadsInSteps?: boolean | undefined
   /** Checks each entry before it is applied. By default, all are accepted. */
   readonly filter?: { admit(index: Index, operations: Uint8Array, state: MachineState): Admission } | undefined
 }
@@ -67,6 +69,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private readonly saved = { index: 0, records: new HeadRecords() }
   private readonly backups = new OpenBackups()
   private stage: Stage = { type: 'idle' }
+  private loading: Iterator<void> | undefined
   private appliedIndex: Index = 0
   private snapshotRequest: Index = 0
 
@@ -94,6 +97,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       const head = this.readSaved(progress)
       parts.code.checkUsable(head)
       state.replace(head, state.system)
+      this.loading = state.system.loadRecords(progress.records)
+      if (parts.loadsInSteps !== true) while (this.loadMore());
     }
     return {
       get index() {
@@ -111,13 +116,14 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   }
 
   private readSaved({ index, records }: StorageProgress): Head {
-    try {
-      this.saved.index = index
-      this.state.system.loadRecords(records)
-      return this.saved.records.read(records)
-    } catch (error) {
-      throw error instanceof Malformed ? new StorageFailure(error.message, { code: 'corrupt', cause: error }) : error
-    }
+    this.saved.index = index
+    return unlessCorrupt(() => this.saved.records.read(records))
+  }
+
+  /** Indexes some of the saved timers and keys. Returns true if more are left. */
+  loadMore(): boolean {
+    if (unlessCorrupt(() => this.loading?.next().done) === true) this.loading = undefined
+    return this.loading !== undefined
   }
 
   /** The state may then lack commands that it has counted, so it must never be saved. */
@@ -334,6 +340,14 @@ const refused = (): Failure =>
   new Rejected('this member has too many sessions, or another member does not support its operation', {
     code: 'overloaded',
   })
+
+function unlessCorrupt<Value>(read: () => Value): Value {
+  try {
+    return read()
+  } catch (error) {
+    throw error instanceof Malformed ? new StorageFailure(error.message, { code: 'corrupt', cause: error }) : error
+  }
+}
 
 /** Ends an entry without performing these operations. */
 function failAll(contexts: InEntry['contexts'], failure: () => Failure): false {

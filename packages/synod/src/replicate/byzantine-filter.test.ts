@@ -189,3 +189,18 @@ test('a Byzantine member cannot finalize an upgrade that is held, or that a vote
   expect(finalizes(upgraded, upgraded, upgraded, old)).toBe(false)
   expect(finalizes(upgraded, upgraded, upgraded, holding)).toBe(true)
 })
+
+test('keys and clients are refused before the upgrade is finalized, and if they are malformed', () => {
+  const log = new Log()
+  const accepts = (fields: object): boolean =>
+    log.decide('a', bytesOf({ type: 'command', session: 1, sequence: 1, lowest: 1, text: '1', ...fields }))
+  const withName = (name: string): boolean[] => [
+    accepts({ key: { name, time: 0, retention: 1 } }),
+    accepts({ client: { id: name, sequence: 1, lowest: 1, since: 0 } }),
+  ]
+  log.decide('a', open('a'))
+  expect(withName('x')).toEqual([false, false])
+  log.counter.state.isFinalized = true
+  expect([...withName('x'), ...withName('\t'.repeat(300))]).toEqual([true, true, false, false])
+  expect(log.decide('a', bytesOf({ type: 'fire', time: 1, isAmongDialects: false }))).toBe(false)
+})

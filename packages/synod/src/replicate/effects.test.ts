@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { Rejected, type Logger } from '../core/index.ts'
-import { Effects } from './effects.ts'
+import { Effects, type Perform } from './effects.ts'
+import type { ClusterEvent } from './events.ts'
 import type { LocalMember } from './local-member.ts'
 
 const log = { warn() {} } as unknown as Logger
@@ -80,4 +81,72 @@ test('`perform` cannot change the effect that snapshots store', async () => {
   }
   expect(perform).toHaveReturnedWith(2)
   expect(state.effects.get(1)).toEqual({ to: ['a'] })
+})
+
+/** Runs a leader with two effects, one call at a time and a timeout of 20 s. Returns when each call began, in seconds. */
+async function runFor(seconds: number, perform: Perform<string>) {
+  let now = 0
+  const state = {
+    effects: new Map([
+      [1, 'first'],
+      [2, 'second'],
+    ]),
+  }
+  const submit = async ({ effect }: { effect: number }) => state.effects.delete(effect)
+  const member = {
+    now: () => now,
+    status: { leading: true, term: 1 },
+    submit,
+    read: async () => ({}),
+  } as unknown as LocalMember
+  const [calls, events] = [[] as string[], [] as ClusterEvent[]]
+  const noted: Perform<string> = (effect, details) => {
+    calls.push(`${effect} ${now / 1000}`)
+    return effect === 'first' && perform(effect, details)
+  }
+  const effects = new Effects({
+    member,
+    state,
+    perform: noted,
+    concurrency: 1,
+    timeout: 20_000,
+    report: (event) => events.push(event),
+    log,
+  })
+  for (; now < seconds * 1000; now += 1000) {
+    effects.advance()
+    await new Promise(setImmediate)
+  }
+  return { calls, events, pending: [...state.effects.values()] }
+}
+
+test('an effect that keeps failing is retried with backoff, and reported', async () => {
+  const { calls, events, pending } = await runFor(200, () => JSON.parse('the service is down'))
+  expect(calls.filter((call) => call.startsWith('first'))).toEqual(
+    [1, 2, 4, 8, 16, 32, 64, 124, 184].map((at) => `first ${at}`),
+  )
+  expect(events[0]).toMatchObject({
+    type: 'effect-failing',
+    id: 1,
+    effect: 'first',
+    attempts: 3,
+    error: { name: 'SyntaxError' },
+  })
+  expect(pending).toEqual(['first'])
+})
+
+test('an effect that hangs is reported, and lets the others run after its timeout', async () => {
+  const signals: AbortSignal[] = []
+  const { events, pending } = await runFor(30, async (_, { signal }) => new Promise(() => void signals.push(signal)))
+  expect(events).toEqual([{ type: 'effects-blocked', ids: [1], waiting: 1 }])
+  expect(signals.map(({ reason }) => reason?.name)).toEqual(['TimeoutError', undefined])
+  expect(pending).toEqual(['first'])
+})
+
+test('an effect that succeeds after its timeout is not repeated', async () => {
+  const { calls, pending } = await runFor(
+    30,
+    async (_, { signal }) => new Promise((done) => signal.addEventListener('abort', done)),
+  )
+  expect([calls.length, pending]).toEqual([2, []])
 })

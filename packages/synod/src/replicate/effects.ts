@@ -199,7 +199,8 @@ export class Effects<Effect> {
         this.call(id, effect, abort).then(resolve, fail)
       })
     } catch (error) {
-      this.failures++
+      // After a timeout, a waiting effect takes the place at once. Otherwise the retry could take it again.
+      if (!abort.signal.aborted) this.failures++
       throw error
     } finally {
       this.calls.delete(id)

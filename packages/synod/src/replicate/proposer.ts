@@ -273,7 +273,8 @@ export class Proposer {
 }
 
 const refusals = {
-  'key-reused': 'this idempotency key was already used for a different command or input: give each request its own key',
+  'key-reused':
+    'this idempotency key was already used for a different command or input: give each request its own key, and do not generate values in its schema',
   'too-many-keys':
     'the idempotency keys have reached their limit of 256 MiB, and none has expired yet: lower `keyRetention`, or return smaller results',
   expired: 'the cluster no longer remembers this client’s earlier calls',

@@ -36,6 +36,8 @@ interface ReplicaParts extends Omit<AssemblyParts<unknown, unknown, MachineConte
   readonly host: MemberHost
   readonly perform?: Perform<never> | undefined
   readonly concurrentEffects?: number | undefined
+  /** See `MachineParts`. */
+  readonly loadsInSteps?: boolean
   readonly effectTimeout?: number | undefined
   readonly keyRetention?: number | undefined
   readonly holdUpgrade?: boolean | undefined
@@ -205,6 +207,7 @@ export class Replica {
       guard: this.guard,
       filter: this.filter,
       withInputs: this.parts.holdUpgrade === true ? watchingInputs(() => this.finalization.inputsUsed()) : withInputs,
+      loadsInSteps: this.parts.loadsInSteps,
       indexSeed: hashOf(0, host.seed()),
       halt: (reason) => this.quarantine.halt(reason),
       // A storage may also call back at once, while the member is still inside another call.

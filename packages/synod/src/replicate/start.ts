@@ -1,5 +1,6 @@
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
+import { setImmediate as nextTick } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import { defaultEngine } from '../assembly/names/index.ts'
 import type { DiskError, Halt, Logger } from '../core/index.ts'
@@ -133,6 +134,7 @@ async function launch<State, Command, Result, Piece, Effect>(
         engine,
         code,
         directory: data,
+        loadsInSteps: true,
         markKind: (kind) => markKind(parts.ports, kind),
         host: { ...platform, enter },
         ...passedOn(options),
@@ -150,6 +152,7 @@ async function launch<State, Command, Result, Piece, Effect>(
           peerUrls: [urls[node] ?? ''],
         },
       })
+      while (replica.machine.loadMore()) await nextTick()
       return replica
     },
   })

@@ -84,7 +84,8 @@ export function readRecords(db: DatabaseSync): Map<string, string> {
 
 /** An undefined value deletes its record. The database must have a bookmark. */
 export function writeRecords(db: DatabaseSync, changes: ReadonlyMap<string, string | undefined>): void {
-  const put = db.prepare('REPLACE INTO synod_records VALUES (?, ?)')
+  // REPLACE would move the row, and change the index too.
+  const put = db.prepare('INSERT INTO synod_records VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value')
   const remove = db.prepare('DELETE FROM synod_records WHERE key = ?')
   for (const [key, value] of changes) {
     if (value === undefined) remove.run(key)

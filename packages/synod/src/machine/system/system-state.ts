@@ -15,6 +15,7 @@ export interface SystemOptions {
   readonly seed: number
 }
 
+const pagesPerStep = 256
 const pageName = /^(keys|timers|events|clients):(\d+)$/
 
 export function isPageName(name: string): boolean {
@@ -80,10 +81,13 @@ export class SystemState {
     }
   }
 
-  /** Adds the pages among a storage's records, which may be in any order. Throws `Malformed`. */
-  loadRecords(records: ReadonlyMap<string, string>): void {
+  /** Adds the pages among a storage's records, which may be in any order, in short steps. Throws `Malformed`. */
+  *loadRecords(records: ReadonlyMap<string, string>): Generator<void> {
     const pages = [...records].filter(([name]) => isPageName(name))
     pages.sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1))
-    for (const [name, text] of pages) this.load(name, text)
+    for (const [at, [name, text]] of pages.entries()) {
+      if (at % pagesPerStep === 0) yield
+      this.load(name, text)
+    }
   }
 }

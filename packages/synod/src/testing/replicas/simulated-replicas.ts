@@ -31,6 +31,10 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly upgradeFrom?: Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
   /** Performs the state machine's effects, as in `replicate`. */
   readonly perform?: Perform<EffectOf<Result> | NoInfer<Effect>>
+  /** As in `replicate`, in simulated milliseconds. */
+  readonly effectTimeout?: number
+  /** As in `replicate`, in simulated milliseconds. */
+  readonly keyRetention?: number
   /** The consensus engine. Default: `raft`. */
   readonly engine?: EngineName
   /** The members' names. Default: a, b and c. PBFT needs at least four. */
@@ -109,7 +113,7 @@ export class SimulatedReplicas<
   }
 
   private makeMember(self: NodeId, ports: Ports, diskId: string): MachineMember {
-    const { engine = defaultEngine, perform } = this.options
+    const { engine = defaultEngine, perform, effectTimeout, keyRetention } = this.options
     const machine = this.deployed.get(self) ?? this.options.upgradeFrom ?? this.options.machine
     const fault: Fault = (message, cause) => {
       if (this.fault !== undefined) return
@@ -138,6 +142,8 @@ export class SimulatedReplicas<
       host: this.hostOf(self, ports),
       perform,
       holdUpgrade: this.options.holding?.has(self),
+      effectTimeout,
+      keyRetention,
       log: { debug: nothing, info: nothing, warn: nothing, error },
       timeout: 30_000,
     })

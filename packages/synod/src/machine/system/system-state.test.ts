@@ -1,0 +1,232 @@
+import { expect, test } from 'vitest'
+import { entryOf, standaloneMachine } from '../../../test/fixtures/replicate/standalone-machine.ts'
+import { crc32, joinBytes, Malformed } from '../../core/index.ts'
+import type { CommandOperation, Operation } from '../operations.ts'
+import type { MachineParts, ReplicatedMachine } from '../replicated-machine.ts'
+import type { Outcome } from '../sessions.ts'
+import type { ApplyContext } from '../storage.ts'
+import { versioned } from '../versioned.ts'
+import { systemLimits } from './limits.ts'
+import { SystemState } from './system-state.ts'
+
+// Goal: the rules for keys, clients, timers and events at their boundaries. Method: operations on a machine without a member.
+
+interface Command {
+  readonly add?: string
+  readonly schedule?: readonly [string, number, Command]
+  readonly cancel?: string
+  readonly emit?: string
+  readonly fails?: true
+}
+
+let lastContext: ApplyContext | undefined
+const definition = versioned({
+  version: 1,
+  initial: () => '',
+  apply(text: string, { add = '', schedule, cancel, emit, fails }: Command, context) {
+    lastContext = context
+    if (schedule) context.schedule(...schedule)
+    if (cancel !== undefined) context.cancel(cancel)
+    if (emit !== undefined) context.emit(emit)
+    if (fails) throw new Error(`failed after "${text}"`)
+    return text + add
+  },
+})
+
+class Subject {
+  readonly machine: ReplicatedMachine
+  private index = 0
+
+  constructor(parts: Partial<MachineParts> = {}, isFinalized = true) {
+    this.machine = standaloneMachine(definition, parts)
+    if (isFinalized) this.perform({ type: 'finalize' })
+    this.perform({ type: 'upgrade', version: 1, time: 0, kind: 'plain' })
+    this.perform({ type: 'open', member: 'a', opening: 1 })
+  }
+
+  perform(operation: Operation): Outcome | undefined {
+    let outcome: Outcome | undefined
+    this.machine.apply(++this.index, entryOf(operation), [
+      { applied: (one) => void (outcome = one), readable() {}, failed() {} },
+    ])
+    return outcome
+  }
+
+  /** Returns the result, the error's message, or the code of any other outcome. */
+  run(command: Command, fields: Partial<CommandOperation> = {}): unknown {
+    const numbers = { session: 1, sequence: this.index, lowest: this.index, time: 0 }
+    const outcome = this.perform({ type: 'command', text: JSON.stringify(command), ...numbers, ...fields })
+    if (outcome?.type === 'answer') return outcome.answer
+    return outcome?.type === 'thrown' ? outcome.message : outcome?.type === 'refused' ? outcome.code : outcome?.type
+  }
+
+  fire(time: number): unknown {
+    this.perform({ type: 'fire', time, isAmongDialects: false })
+    return this.machine.state.storage.state
+  }
+
+  get sum(): number | undefined {
+    this.machine.digests.begin(0)
+    return this.machine.digests.step()?.sum
+  }
+}
+
+const key = (name: string, time = 0) => ({ key: { name, time, retention: 100 } })
+const call = (id: string, sequence: number, since: number, lowest = 1) => ({ client: { id, sequence, lowest, since } })
+const limited = (limits: object) => new Subject({ limits: { ...systemLimits, ...limits } })
+const byzantine = { options: { directory: undefined, isByzantine: true, checksum: crc32 } }
+
+test.each([{}, byzantine])(
+  'a key keeps its first outcome for its retention, and refuses another command: %#',
+  (parts) => {
+    const subject = new Subject(parts)
+    expect(subject.run({ fails: true }, key('bad'))).toBe('failed after ""')
+    expect(subject.run({ add: 'a' }, key('k'))).toBe('a')
+    expect(subject.run({ add: 'b' }, key('other', 99))).toBe('ab')
+    expect(subject.run({}, { ...key('k', 99), text: ' {"add":"a"}\t' })).toBe('a')
+    expect(subject.run({ add: 'b' }, key('k', 99))).toBe('key-reused')
+    expect(subject.run({ fails: true }, key('bad', 99))).toBe('failed after ""')
+    expect(subject.run({ add: 'a' }, key('k', 100))).toBe('aba')
+    expect(subject.machine.state.system.keys.table.size).toBe(2)
+  },
+)
+
+test('a full table of keys refuses new ones, and a large result is not applied twice', () => {
+  const subject = limited({ keysLength: 1 })
+  const large = { add: 'x'.repeat(20_000) }
+  expect(subject.run(large, key('k'))).toHaveLength(20_000)
+  expect(subject.run({ add: 'b' }, key('new', 99))).toBe('too-many-keys')
+  expect(subject.run(large, key('k', 99))).toBe('forgotten')
+  expect(subject.run({ add: 'b' }, key('new', 100))).toHaveLength(20_001)
+})
+
+test('a call of a client is applied once, even after its outcome was dropped or its client evicted', () => {
+  const subject = limited({ clients: 1 })
+  const add = (...given: Parameters<typeof call>) => subject.run({ add: given[0] }, call(...given))
+  expect([add('a', 1, 0), add('a', 1, 0), add('a', 2, 2, 2), add('a', 1, 0)]).toEqual(['a', 'a', 'aa', 'expired'])
+  expect([add('b', 1, 0), add('a', 2, 2)]).toEqual(['aab', 'expired'])
+  expect([add('a', 3, 3), add('a', 2, 2), add('a', 4, 99)]).toEqual(['aaba', 'expired', 'expired'])
+})
+
+test('timers fire once, in order and never early, unless they are replaced or cancelled', () => {
+  const subject = new Subject()
+  for (const [name, at] of [
+    ['c', 1],
+    ['a', 9.5],
+    ['x', 2],
+    ['b', 10],
+    ['c', 20],
+  ] as const)
+    subject.run({ schedule: [name, at, { add: name }] })
+  subject.run({ cancel: 'x', schedule: ['again', 30, { schedule: ['again', 40, { add: 'd' }] }] })
+  subject.run({ schedule: ['bad', 15, { fails: true }] })
+  const states = [9, 10, 10, 10, 20, 20, 30, 39, 99, 99].map((time) => subject.fire(time))
+  expect(states).toEqual(['', 'a', 'ab', 'ab', 'ab', 'abc', 'abc', 'abc', 'abcd', 'abcd'])
+})
+
+test('a rejected command changes no timer and emits nothing', () => {
+  const subject = new Subject()
+  subject.run({ schedule: ['kept', 1, {}] })
+  const { sum } = subject
+  subject.run({ schedule: ['new', 1, {}], cancel: 'kept', emit: 'e', fails: true })
+  expect(subject.sum).toBe(sum)
+})
+
+test('requests that cannot be honored reject their command', () => {
+  const timer = { schedule: ['t', 1, {}] } as const
+  expect(new Subject(byzantine).run(timer)).toContain('timers do not work with pbft')
+  expect(new Subject({}, false).run({ emit: 'e' })).toContain('need a finalized upgrade')
+  const subject = limited({ timersLength: 1, commandLength: 100 })
+  expect([subject.run(timer), subject.run(timer)]).toEqual(['', ''])
+  expect(subject.run({ schedule: ['u', 1, {}] })).toContain('too many timers')
+  expect(subject.run({ schedule: ['t', NaN, {}] })).toContain('must be a valid Date')
+  expect(subject.run({ cancel: '' })).toContain('1 to 256 characters')
+  expect(subject.run({ emit: 'e'.repeat(100) })).toContain('split the command')
+  expect(() => lastContext?.emit('late')).toThrow('only while its command runs')
+})
+
+test('a position is refused once its events are dropped, and in another history', () => {
+  const [one, other] = [limited({ eventsLength: 3000 }), new Subject()]
+  const positions = Array.from({ length: 12 }, (_, i) => {
+    one.run({ emit: 'e'.repeat(500) }, { time: i })
+    if (i < 11) other.run({ emit: 'e'.repeat(500) }, { time: i < 8 ? i : i + 1 })
+    return one.machine.state.position
+  })
+  const next = ({ machine }: Subject) =>
+    positions
+      .map((position) => machine.state.system.events.after(position))
+      .map((events) => (typeof events === 'string' ? events : events[0]?.position))
+  expect(next(one)).toEqual([...positions.slice(0, 5).fill('expired'), ...positions.slice(6), undefined])
+  expect(next(other).slice(0, 7)).toEqual(positions.slice(1, 8))
+  expect(next(other).slice(8)).toEqual(['foreign', 'foreign', 'foreign', 'ahead'])
+})
+
+test('the digest covers keys, clients, timers and events', () => {
+  const runs: Parameters<Subject['run']>[] = [
+    [{}],
+    [{}, key('k')],
+    [{}, call('c', 1, 0)],
+    [{ emit: 'e' }],
+    [{ emit: 'f' }],
+    [{ schedule: ['t', 1, {}] }],
+    [{ schedule: ['t', 2, {}] }],
+    [{ schedule: ['t', 1, { add: '' }] }],
+  ]
+  const sums = runs.map((run) => {
+    const subject = new Subject()
+    subject.run(...run)
+    return subject.sum
+  })
+  expect(new Set(sums).size).toBe(runs.length)
+})
+
+function bytesOf({ machine }: Subject): Uint8Array {
+  const [source, chunks] = [machine.snapshot(), [] as Uint8Array[]]
+  for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) chunks.push(chunk)
+  return joinBytes(chunks)
+}
+
+function install({ machine }: Subject, bytes: Uint8Array): void {
+  const sink = machine.install()
+  for (let at = 0; at < bytes.length; at += 97) sink.write(bytes.subarray(at, at + 97))
+  sink.finish()
+}
+
+test('a state that is reloaded from snapshots or records stays identical to one that is not', () => {
+  const limits = { clients: 3, eventsLength: 2000 }
+  const subjects = [limited(limits), limited(limits), limited(limits)] as const
+  const [
+    steady,
+    installed,
+    {
+      machine: { state },
+    },
+  ] = subjects
+  const records = new Map<string, string | undefined>()
+  const options = { ...state.system.options, isSaved: true }
+  state.system = new SystemState(options)
+  for (let i = 1; i <= 100; i++) {
+    const command = { schedule: [`t${i % 13}`, i + 5, { emit: 'é'.repeat(400) }] } as const
+    for (const subject of subjects) {
+      subject.run(command, {
+        ...key(`k${i}`, 3 * i),
+        ...call(`c${(i * i) % 7}`, i, subject.machine.state.commands, i >> 1),
+      })
+      subject.fire(i)
+    }
+    if (i % 9 !== 0) continue
+    install(installed, bytesOf(installed))
+    state.system.takeUnsaved(records)
+    state.system = new SystemState(options)
+    const steps = state.system.loadRecords(
+      new Map([...records].toReversed().flatMap(([name, text]) => (text === undefined ? [] : [[name, text]]))),
+    )
+    while (steps.next().done !== true);
+  }
+  expect(() => install(installed, bytesOf(steady).subarray(0, 3000))).toThrow(Malformed)
+  expect(new Set(subjects.map((subject) => `${subject.sum} ${crc32(bytesOf(subject))}`)).size).toBe(1)
+})
+
+test.each(['keys:0', 'timers:0', 'events:0', 'clients:1', 'other:0'])('a damaged page %s is refused', (name) => {
+  expect(() => new Subject().machine.state.system.load(name, 'x\n')).toThrow(`cannot read the page ${name}`)
+})

@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest'
+import { choose, seeded } from '../../core/index.ts'
+import { PageIndex } from './page-index.ts'
+import { hashOf } from './pages.ts'
+import { TimedTable, type TimedRow } from './timed-table.ts'
+
+test('a table behaves like a sorted list, also when it is reloaded from its saved pages', () => {
+  const dice = seeded(1)
+  const saved = new Map<number, string | undefined>()
+  let table = new TimedTable(true, 0)
+  let rows: TimedRow[] = []
+  for (let step = 1; step <= 3000; step++) {
+    const [name, time, action] = [`"\t\n${choose(dice, 400)}`, choose(dice, 50), choose(dice, 5)]
+    const row = { name, time, value: 'x'.repeat(choose(dice, 14) ** 3), unchecked: JSON.stringify(name) }
+    if (action === 0) table.deleteFirst()
+    else if (action === 1) table.delete(name)
+    else table.put(row)
+    rows = action === 0 ? rows.slice(1) : rows.filter((other) => other.name !== name)
+    if (action > 1) rows = [...rows, row].toSorted((a, b) => a.time - b.time)
+    if (step % 250 !== 0) continue
+    expect(rows.map((one) => table.get(one.name))).toEqual(rows)
+    expect(table.countThrough(time, 100)).toBe(Math.min(100, rows.filter((one) => one.time <= time).length))
+    for (const [page, text] of table.pages.takeUnsaved()) saved.set(page, text)
+    const loaded = new TimedTable(true, step)
+    for (const [page, text] of saved) if (text !== undefined) loaded.load(String(page), text)
+    expect([loaded.size, loaded.sum, loaded.pages.all()]).toEqual([rows.length, table.sum, table.pages.all()])
+    table = loaded
+  }
+  for (const _ of rows) table.deleteFirst()
+  expect([table.sum, table.pages.length, table.firstTime]).toEqual([0, 0, Infinity])
+})
+
+test('the index finds rows with the same hash after others are deleted', () => {
+  const index = new PageIndex()
+  const pages = Array.from({ length: 90 }, (_, page) => page)
+  for (const page of pages) index.add(-1 - (page % 7), page)
+  for (const page of pages.slice(0, 45)) index.delete(-1 - (page % 7), page)
+  const found = pages.filter((page) => index.find(-1 - (page % 7), (other) => other === page || undefined))
+  expect(found).toEqual(pages.slice(45))
+})
+
+test('the hash in stored positions and keys does not change', () => {
+  expect(hashOf(1, 'synod')).toMatchInlineSnapshot(`-944037128`)
+})
