@@ -91,7 +91,8 @@ try {
   await restored.propose({ timer: next, delay: 0, count: backlog })
   let slowest = 0
   await watch(`${backlog} due timers`, async () => {
-    for (let end = restored.metrics().commands + backlog; restored.metrics().commands < end; end++) {
+    const end = restored.metrics().commands + backlog
+    for (let own = 0; restored.metrics().commands - own < end; own++) {
       const began = performance.now()
       await restored.propose('fired')
       slowest = Math.max(slowest, performance.now() - began)

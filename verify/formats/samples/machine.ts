@@ -12,18 +12,24 @@ import type { Note } from '../../../packages/synod/src/machine/notes.ts'
 import { OutcomeFile } from '../../../packages/synod/src/machine/outcome-file.ts'
 import { PieceSink, PieceSource } from '../../../packages/synod/src/machine/pieces.ts'
 import { MachineSink, MachineSnapshot, type Head } from '../../../packages/synod/src/machine/snapshot.ts'
+import { systemLimits } from '../../../packages/synod/src/machine/system/limits.ts'
+import { SystemState } from '../../../packages/synod/src/machine/system/system-state.ts'
 import { fileFormat } from '../file-format.ts'
 import { snapshotBytes, valuesOf, written, type Format, type Sample } from '../format.ts'
 
 const digest = { member: 'a', index: 41, sum: 0x1234_5678, length: 99 }
 const thrown = { type: 'thrown', name: 'RangeError', message: 'too large' } as const
+const key = { name: 'k', time: 7, retention: 1000 }
+const client = { id: 'c', sequence: 2, lowest: 1, since: 8 }
 
 const operations = valuesOf<Operation>({
   open: [{ member: 'a', opening: 2 }],
   command: [
     { session: 3, sequence: 5, lowest: 4, text: '{"add":1}' },
     { session: 3, sequence: 5, lowest: 4, text: '{"add":1}', time: 1_893_456_000_000 },
+    { session: 3, sequence: 5, lowest: 4, text: '{"add":1}', time: 7, key, client },
   ],
+  fire: [{ time: 1_893_456_000_000, isAmongDialects: true }],
   performed: [{ effect: 6 }],
   digest: [{ digest }],
   upgrade: [{ version: 2, time: 1_893_456_000_000, kind: 'sqlite' }],
@@ -79,10 +85,36 @@ function snapshotFormat(name: string, first: Head): Format {
   }
 }
 
-function readSnapshot(bytes: Uint8Array): unknown {
+function emptySystem(): SystemState {
+  return new SystemState({ isSaved: false, isByzantine: false, limits: systemLimits, seed: 0 })
+}
+
+/** Version 3, with one page of each kind. */
+function finalizedFormat(): Format {
+  const system = emptySystem()
+  system.keys.once(key, '{"add":1}', 0, { apply: () => ({ type: 'answer', answer: 5n }), conclude: (known) => known })
+  system.clients.once(client, 8, { apply: () => thrown, conclude: (known) => known })
+  system.timers.put({ name: 't', time: 9, value: '["run"]', unchecked: '' })
+  system.events.add('"added"', 7)
+  const first = { ...head, finalized: true } as const
+  const bytes = snapshotBytes(new MachineSnapshot(first, new PieceSource(['1'].values()), system.snapshot()))
+  const decode = (stored: Uint8Array): unknown => {
+    const loaded = emptySystem()
+    return [readSnapshot(stored, loaded), loaded.sum]
+  }
+  const value = [{ head: first, pieces: [1] }, system.sum]
+  return {
+    name: 'finalized-machine-snapshot',
+    version: 3,
+    samples: [{ name: 'snapshot', value, encode: () => bytes, decode }],
+  }
+}
+
+function readSnapshot(bytes: Uint8Array, system = emptySystem()): unknown {
   let found: unknown
   const sink = new MachineSink(
     (first) => new PieceSink((pieces) => (found = { head: { ...first, v: undefined }, pieces })),
+    (name, text) => system.load(name, text),
   )
   sink.write(bytes)
   sink.finish()
@@ -124,6 +156,7 @@ export const formats: readonly Format[] = [
   { name: 'machine-operations', version: 1, isExtensible: true, samples: [...operations, ...notes] },
   snapshotFormat('machine-snapshot', head),
   snapshotFormat('versioned-machine-snapshot', { ...head, version: 3, clock: 1_893_456_000_000, kind: 'plain' }),
+  finalizedFormat(),
   {
     name: 'tables-snapshot',
     version: 1,

@@ -223,7 +223,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   }
 
   snapshot(): SnapshotSource {
-    const source = this.snapshotWith({})
+    const source = this.snapshotWith()
     return {
       next: (isBorrowed) => {
         const chunk = this.guarded(() => source.next(isBorrowed))
@@ -256,14 +256,14 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     )
   }
 
-  private snapshotWith(replaced: Partial<Head>, scratch?: string): SnapshotSource {
+  private snapshotWith(ofBackup?: Partial<Head>, scratch?: string): SnapshotSource {
     const { state } = this
     this.stored?.save(Math.max(this.appliedIndex, this.stored.index))
     assert(!this.hasHalted, 'a machine that has halted takes no snapshot')
     this.parts.guard?.snapshotAt(state.commands)
     this.hasSaved = true
-    const head = { ...state.headWith(state.sessions.write(), [...state.effects]), ...replaced }
-    return new MachineSnapshot(head, this.storageSnapshot(scratch), state.system.snapshot())
+    const head = { ...state.headWith(state.sessions.write(), [...state.effects]), ...ofBackup }
+    return new MachineSnapshot(head, this.storageSnapshot(scratch), state.system.snapshot(ofBackup !== undefined))
   }
 
   private storageSnapshot(scratch: string | undefined): SnapshotSource | undefined {

@@ -7,11 +7,13 @@ import type { LocalMember } from './local-member.ts'
 import { silent } from './options.ts'
 import { Timers } from './timers.ts'
 
-test('a leader checks its clock once, and writes nothing more until a timer is due', async () => {
+/** Returns what a leader writes in each hour, with a timer for hour 5. Its code supports only version 0. */
+async function writtenAt(version: number): Promise<string[]> {
   const hour = 3_600_000
   let now = 0
   const written: string[] = []
   const { state } = standaloneMachine({ initial: () => 0, apply: () => 0 })
+  state.version = version
   const membership = simpleMembership(['a', 'b'])
   const member = {
     self: 'a',
@@ -36,5 +38,13 @@ test('a leader checks its clock once, and writes nothing more until a timer is d
     timers.advance()
     await new Promise(setImmediate)
   }
-  expect(written).toEqual(['clock 0', 'clock 5', 'fire 5'])
+  return written
+}
+
+test('a leader checks its clock once, and writes nothing more until a timer is due', async () => {
+  expect(await writtenAt(0)).toEqual(['clock 0', 'clock 5', 'fire 5'])
+})
+
+test('timers wait while the code cannot run the version of a restored state', async () => {
+  expect(await writtenAt(1)).toEqual([])
 })

@@ -140,6 +140,12 @@ export class Clients implements Paged {
     return this.horizon === 0 ? { ids, texts } : { ids: [0, ...ids], texts: [String(this.horizon), ...texts] }
   }
 
+  /** Returns the pages that would remain if all clients were evicted. */
+  allEvicted(): ReturnType<Paged['all']> {
+    const horizon = this.newest?.latest ?? this.horizon
+    return horizon === 0 ? { ids: [], texts: [] } : { ids: [0], texts: [String(horizon)] }
+  }
+
   takeUnsaved(): ReturnType<Paged['takeUnsaved']> {
     const changes: [number, string | undefined][] = []
     for (const [client, saved] of this.unsaved ?? []) {

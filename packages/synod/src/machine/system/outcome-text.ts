@@ -9,17 +9,31 @@ export interface Attempt {
   conclude(outcome: Outcome): Outcome
 }
 
+const forgotten = '!{"type":"forgotten"}'
+
 /** A result is its encoded value, or empty if it is undefined. Any other outcome follows an exclamation mark. */
 export function outcomeText(outcome: Outcome): string {
   if (outcome.type !== 'answer') return `!${encodeValue(shortened(outcome), 'outcome')}`
   const { answer } = outcome
   if (answer === undefined) return ''
-  if (isShortPlain(answer, writtenAnswerMax)) return JSON.stringify(answer)
-  return isShortValue(answer, writtenAnswerMax) ? encodeValue(answer, 'result') : outcomeText({ type: 'forgotten' })
+  try {
+    if (isShortPlain(answer, writtenAnswerMax)) return JSON.stringify(answer)
+    return isShortValue(answer, writtenAnswerMax) ? encodeValue(answer, 'result') : forgotten
+  } catch {
+    // A getter has thrown. The command is already applied, and must not stop every member.
+    return forgotten
+  }
 }
 
 function shortened(outcome: Outcome): Outcome {
-  return outcome.type === 'thrown' ? { ...outcome, message: outcome.message.slice(0, writtenAnswerMax) } : outcome
+  return outcome.type === 'thrown'
+    ? { ...outcome, name: shortText(outcome.name), message: shortText(outcome.message) }
+    : outcome
+}
+
+/** A program can assign anything to the fields of an error. */
+function shortText(value: unknown): string {
+  return typeof value === 'string' ? value.slice(0, writtenAnswerMax) : ''
 }
 
 export function parseOutcome(text: string): Outcome {

@@ -7,6 +7,7 @@ import type { Outcome } from '../sessions.ts'
 import type { ApplyContext } from '../storage.ts'
 import { versioned } from '../versioned.ts'
 import { systemLimits } from './limits.ts'
+import { outcomeText, parseOutcome } from './outcome-text.ts'
 import { SystemState } from './system-state.ts'
 
 // Goal: the rules for keys, clients, timers and events at their boundaries. Method: operations on a machine without a member.
@@ -180,8 +181,8 @@ test('the digest covers keys, clients, timers and events', () => {
   expect(new Set(sums).size).toBe(runs.length)
 })
 
-function bytesOf({ machine }: Subject): Uint8Array {
-  const [source, chunks] = [machine.snapshot(), [] as Uint8Array[]]
+function bytesOf({ machine }: Subject, source = machine.snapshot()): Uint8Array {
+  const chunks: Uint8Array[] = []
   for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) chunks.push(chunk)
   return joinBytes(chunks)
 }
@@ -225,6 +226,23 @@ test('a state that is reloaded from snapshots or records stays identical to one 
   }
   expect(() => install(installed, bytesOf(steady).subarray(0, 3000))).toThrow(Malformed)
   expect(new Set(subjects.map((subject) => `${subject.sum} ${crc32(bytesOf(subject))}`)).size).toBe(1)
+})
+
+test('a backup omits the results of clients, and refuses their retries', () => {
+  const subject = new Subject()
+  subject.run({ add: 'a' }, call('c', 1, 0))
+  install(subject, bytesOf(subject, subject.machine.backup()))
+  subject.perform({ type: 'open', member: 'a', opening: 1 })
+  expect(subject.run({ add: 'a' }, { ...call('c', 1, 0), session: 2 })).toBe('expired')
+})
+
+test('an outcome that cannot be encoded is stored without an error', () => {
+  const answer = Object.defineProperty({}, 'x', { enumerable: true, get: () => JSON.parse('') })
+  const outcomes = [
+    { type: 'answer', answer },
+    { type: 'thrown', name: 'Error' },
+  ] as Outcome[]
+  expect(outcomes.map((outcome) => parseOutcome(outcomeText(outcome)).type)).toEqual(['forgotten', 'thrown'])
 })
 
 test.each(['keys:0', 'timers:0', 'events:0', 'clients:1', 'other:0'])('a damaged page %s is refused', (name) => {

@@ -52,8 +52,11 @@ export class SystemState {
   }
 
   /** Returns each page as its name, a line break and its text, or undefined if there are none. Commands may continue. */
-  snapshot(): Iterator<string> | undefined {
-    const parts = this.paged.map(([kind, part]) => ({ kind, ...part.all() }))
+  snapshot(isBackup = false): Iterator<string> | undefined {
+    // The last results of a client that has left could keep deleted data readable in every later backup.
+    const pagesOf = (part: Paged): ReturnType<Paged['all']> =>
+      isBackup && part === this.clients ? this.clients.allEvicted() : part.all()
+    const parts = this.paged.map(([kind, part]) => ({ kind, ...pagesOf(part) }))
     function* pages(): Generator<string> {
       for (const { kind, ids, texts } of parts)
         for (const [at, id] of ids.entries()) yield `${kind}:${id}\n${texts[at]}`
