@@ -1,6 +1,8 @@
 import crypto from 'node:crypto'
+import { statSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { setImmediate as nextTick } from 'node:timers/promises'
+import { join as joinPath } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import { defaultEngine } from '../assembly/names/index.ts'
 import type { DiskError, Halt, Logger } from '../core/index.ts'
@@ -12,6 +14,7 @@ import type { LaunchedMember, PeerTls } from '../runtime/index.ts'
 import { fixedTls } from '../runtime/fixed-tls.ts'
 import { guardedLogger } from '../runtime/guarded-logger.ts'
 import type { Addresses } from '../runtime/member-addresses.ts'
+import { adminHandlers } from './admin/handlers.ts'
 import { wrapPlatform } from './ambient/platform-wrappers.ts'
 import { writeBackup } from './backup/backup-file.ts'
 import { ClientListener } from './clients/listener.ts'
@@ -62,6 +65,10 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     withKey:
       keys && ((...given) => joiningMemberWithKey(...given, replica.member.status.membership.contacts, initialKeys)),
     counters: () => countersOf(running),
+    disk: {
+      counters: running.disk,
+      sizeOf: (file) => statSync(joinPath(options.data, file), { throwIfNoEntry: false })?.size,
+    },
     stop: async () => {
       listener?.announce()
       await running.handOver(graceMs)
@@ -70,7 +77,8 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   })
   if (clients !== undefined) {
     const { cluster } = identity
-    listener = new ClientListener(createService({ cluster, replica, calls: replicated.calls, admin: {} }), tls, log)
+    const admin = adminHandlers(replicated, replica, options.data)
+    listener = new ClientListener(createService({ cluster, replica, calls: replicated.calls, admin }), tls, log)
     await listener.listen(clients.listen).catch(async (error: unknown) => close().then(() => throwWithCode(error)))
     log.info('serving clients', { url: clients.url, cluster })
   }

@@ -9,6 +9,7 @@ import type { HashKvOptions } from './endpoint-commands.ts'
 import type { MemberAddOptions, MemberListOptions, MemberUpdateOptions } from './member-commands.ts'
 import type { DestinationOptions } from '../kv/destination.ts'
 import type { MirrorOptions } from '../kv/mirror-command.ts'
+import { addReplicateCommands } from '../replicate/replicate-program.ts'
 import { addSnapshotCommands } from '../snapshot/snapshot-program.ts'
 import type { TargetOptions } from './targets.ts'
 import { addTop } from '../top/top-program.ts'
@@ -18,6 +19,7 @@ export function addClusterCommands(program: Command, done: Done): void {
   addMemberCommands(program, done)
   addAlarmCommands(program, done)
   addSnapshotCommands(program, done)
+  addReplicateCommands(program, done)
 
   addCommand(program, 'move-leader', 'Transfer leadership to another voter.', clientSettings)
     .argument('<member>', 'Member ID or name')

@@ -1,5 +1,5 @@
-import { createReadStream, existsSync } from 'node:fs'
-import { mkdtemp, rename, rm } from 'node:fs/promises'
+import { createReadStream, existsSync, lstatSync } from 'node:fs'
+import { mkdtemp, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setImmediate as nextTick, setTimeout as sleep } from 'node:timers/promises'
@@ -27,13 +27,7 @@ export async function writeBackup(
   signal?: AbortSignal,
   approve?: () => Promise<void>,
 ): Promise<void> {
-  if (memberFile.test(basename(file)) && existsSync(join(dirname(file), 'identity')))
-    throw new Error(`cannot write the backup ${file}: it would replace a member's own file. Choose another path`)
-  const scratch = await mkdtemp(`${file}.partial-`).catch((error: NodeJS.ErrnoException) => {
-    const why = error.code === 'ENOENT' ? `the directory ${dirname(file)} does not exist` : error.message
-    throw new Error(`cannot write the backup ${file}: ${why}`, { cause: error })
-  })
-  try {
+  await replaceFile(file, async (scratch) => {
     const source = await open(scratch)
     try {
       await writeSource(source, scratch, signal)
@@ -41,6 +35,31 @@ export async function writeBackup(
       source.close()
     }
     await approve?.()
+  })
+}
+
+/** Like `writeBackup`, for the bytes of a backup file from another machine. It verifies them, and returns their number. */
+export async function saveBackup(file: string, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<number> {
+  const existing = lstatSync(file, { throwIfNoEntry: false })
+  if (existing?.isFile() === false)
+    throw new Error(`${file} is ${existing.isDirectory() ? 'a directory' : 'not a regular file'}: choose another path`)
+  await replaceFile(file, async (scratch) => {
+    await writeFile(join(scratch, partialName), bytes, { mode: 0o600, flush: true })
+    await readBackup(join(scratch, partialName), () => undefined)
+    signal.throwIfAborted()
+  })
+  return (await stat(file)).size
+}
+
+async function replaceFile(file: string, write: (scratch: string) => Promise<void>): Promise<void> {
+  if (memberFile.test(basename(file)) && existsSync(join(dirname(file), 'identity')))
+    throw new Error(`cannot write the backup ${file}: it would replace a member's own file. Choose another path`)
+  const scratch = await mkdtemp(`${file}.partial-`).catch((error: NodeJS.ErrnoException) => {
+    const why = error.code === 'ENOENT' ? `the directory ${dirname(file)} does not exist` : error.message
+    throw new Error(`cannot write the backup ${file}: ${why}`, { cause: error })
+  })
+  try {
+    await write(scratch)
     await rename(join(scratch, partialName), file)
   } finally {
     await rm(scratch, { recursive: true, force: true })

@@ -7,8 +7,7 @@ import { exposition, type Metric } from './prometheus.ts'
 
 /** The figures that only a real process has. */
 export interface DiskFigures {
-  readonly journalSync: Histogram
-  readonly journalBytes: number
+  readonly counters: { readonly journalSync: Histogram; readonly journalBytes: number }
   /** Returns the size of a file in the data directory, or undefined if it does not exist. */
   sizeOf(file: string): number | undefined
 }
@@ -131,8 +130,8 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
     ({ state }) => state.system.keys.table.pages.length / systemLimits.keysLength,
   ),
 
-  histogram('journal_sync_duration_seconds', 'Duration of journal syncs.', ({ disk }) => disk?.journalSync),
-  counter('journal_written_bytes_total', 'Bytes written to the journal.', ({ disk }) => disk?.journalBytes),
+  histogram('journal_sync_duration_seconds', 'Duration of journal syncs.', ({ disk }) => disk?.counters.journalSync),
+  counter('journal_written_bytes_total', 'Bytes written to the journal.', ({ disk }) => disk?.counters.journalBytes),
   gauge('database_size_bytes', 'Size of the database file. Only with `sqlite()`.', ({ disk }) =>
     disk?.sizeOf('state.sqlite'),
   ),

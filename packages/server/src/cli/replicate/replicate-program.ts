@@ -1,0 +1,81 @@
+import type { Command } from 'commander'
+import type { Setting } from '../../config/options.ts'
+import { addCommand, type Done } from '../add-command.ts'
+import type { AdminOptions } from './admin-session.ts'
+import type * as Commands from './replicate-commands.ts'
+
+const commands = async (): Promise<typeof Commands> => import('./replicate-commands.ts')
+
+const settings: readonly Setting[] = [
+  {
+    flag: '--endpoints',
+    argument: 'addresses',
+    required: true,
+    description: 'Comma-separated client addresses of members, from the option `clients` of replicate()',
+  },
+  {
+    flag: '--dial-timeout',
+    argument: 'time',
+    fallback: '5s',
+    description: 'How long a member may stay silent, such as 500ms or 10s',
+  },
+  { flag: '--cacert', argument: 'file', description: 'CA certificate (PEM), if the members use TLS' },
+  { flag: '--cert', argument: 'file', description: "A member's certificate. A client's certificate is refused" },
+  { flag: '--key', argument: 'file', description: 'Private key for --cert' },
+  { flag: '--json', description: 'Print JSON' },
+]
+
+const addSettings: readonly Setting[] = [
+  { flag: '--non-voting', description: 'Add a member that does not vote until it is promoted', environment: false },
+  {
+    flag: '--public-key',
+    argument: 'file',
+    description: "With PBFT: the new member's Ed25519 public key (PEM)",
+    environment: false,
+  },
+]
+
+const consent = 'With PBFT, the request goes to every endpoint, and a quorum of the members\nmust receive it.'
+
+/** Adds the commands for the cluster of a program that calls `replicate()`. */
+export function addReplicateCommands(program: Command, done: Done): void {
+  const group = program
+    .command('replicate')
+    .description('Operate the cluster of a program that uses replicate().')
+    .exitOverride()
+  const add = (example: string, description: string, help: string, more: readonly Setting[] = []): Command =>
+    addCommand(group, example.replace(/ .*/, ''), description, [...more, ...settings]).addHelpText(
+      'after',
+      `\n${help}\n\nExample:\n  synod replicate ${example} --endpoints 127.0.0.1:7101`,
+    )
+
+  add(
+    'status',
+    'Show the members, their health and the state of an upgrade.',
+    'The first endpoint that is ready reports on all members. The exit code is 1 if\nnone is ready.',
+  ).action(async (options: AdminOptions) => done(await (await commands()).status(options)))
+  add('add d 127.0.0.1:7004', 'Add a member. Then start it with `join: true`.', consent, addSettings)
+    .argument('<name>')
+    .argument('<address>', 'Its address in the option `members`, as host:port')
+    .action(async (name: string, address: string, options: Commands.AddOptions) =>
+      done(await (await commands()).add(name, address, options)),
+    )
+  add('promote d', 'Make a non-voting member a voter.', consent)
+    .argument('<name>')
+    .action(async (name: string, options: AdminOptions) => done(await (await commands()).promote(name, options)))
+  add('remove d', 'Remove a member. It stops, and cannot rejoin with its data.', consent)
+    .argument('<name>')
+    .action(async (name: string, options: AdminOptions) => done(await (await commands()).remove(name, options)))
+  add(
+    'backup bank.backup',
+    'Save a backup on this machine.',
+    'The backup has every command that was acknowledged before it began. The file is\nreplaced only once the backup is verified. Restore it with restoreFromBackup().',
+  )
+    .argument('<file>')
+    .action(async (file: string, options: AdminOptions) => done(await (await commands()).backup(file, options)))
+  add(
+    'finalize',
+    'Finalize a Synod upgrade that `holdUpgrade` has kept reversible. This cannot be undone.',
+    consent,
+  ).action(async (options: AdminOptions) => done(await (await commands()).finalize(options)))
+}

@@ -1,0 +1,58 @@
+import type { EngineName } from '../../assembly/names/index.ts'
+import { readContact, type Condition } from '../../member/index.ts'
+import { upgradeStagesOf, type UpgradeStage } from '../features.ts'
+import { nameIn } from '../names.ts'
+import type { Replica } from '../replica.ts'
+
+/** A cluster as one member sees it. `synod replicate status --json` prints this, so fields may only be added. */
+export interface ClusterStatus {
+  readonly cluster: string
+  readonly engine: EngineName
+  readonly reportedBy: string
+  /** Why that member is not ready. */
+  readonly problem: string | null
+  readonly leader: string | null
+  readonly tolerance: number
+  readonly machineVersion: number
+  readonly upgrade: { readonly finalized: boolean; readonly obstacle: string | null }
+  readonly members: readonly {
+    readonly name: string
+    readonly address: string | null
+    readonly clientAddress: string | null
+    readonly votes: boolean
+    readonly condition: Condition
+    readonly lag: number | null
+    readonly upgrade: UpgradeStage
+  }[]
+}
+
+export function clusterStatus({ member, machine, events, finalization, parts }: Replica): ClusterStatus {
+  const { membership, leader } = member.status
+  const { tolerance, members } = member.health.view()
+  return {
+    cluster: member.options.cluster,
+    engine: parts.engine,
+    reportedBy: nameIn(member.options.self),
+    problem: events.problem ?? null,
+    leader: leader === undefined ? null : nameIn(leader),
+    tolerance,
+    machineVersion: machine.state.version,
+    upgrade: { finalized: machine.state.isFinalized, obstacle: finalization.obstacle ?? null },
+    members: members.map(({ id, condition, lag }) => {
+      const { peerUrls, clientUrls } = readContact(membership.contacts[id])
+      return {
+        name: nameIn(id),
+        address: firstAddress(peerUrls),
+        clientAddress: firstAddress(clientUrls),
+        votes: membership.voters.includes(id),
+        condition,
+        lag: lag ?? null,
+        upgrade: upgradeStagesOf(membership).get(id) ?? 'unknown',
+      }
+    }),
+  }
+}
+
+function firstAddress([url]: readonly string[]): string | null {
+  return url?.replace(/^https?:\/\//, '') ?? null
+}

@@ -1,0 +1,8 @@
+/**
+ * What the `synod` command needs to operate a cluster of `replicate()`.
+ *
+ * @module
+ */
+export { saveBackup } from '../backup/backup-file.ts'
+export { connectAdmin, type AdminConnection } from '../clients/admin.ts'
+export type { ClusterStatus } from './cluster-status.ts'
