@@ -63,20 +63,6 @@ test('counter: hits from all processes are counted, and survive a crash', async 
   await expect.poll(() => c?.output).toContain('5 hits')
 })
 
-thorough('job-queue: no job runs twice, though a worker is killed and jobs are typed again', async () => {
-  const [a, b, c] = three('job-queue.ts')
-  const jobs = Array.from({ length: 20 }, (_, i) => `job${i}`)
-  a?.type(...jobs)
-  b?.type(...jobs)
-  await expect.poll(() => c?.output).toContain('c runs')
-  await c?.kill()
-  const runs = (): string[] =>
-    running.flatMap(({ output }) => [...output.matchAll(/runs (\w+)/g)].map(([, job = '']) => job))
-  // The killed worker may have had a job that it did not begin.
-  await expect.poll(() => runs().length).toBeGreaterThanOrEqual(jobs.length - 1)
-  expect(new Set(runs()).size).toBe(runs().length)
-})
-
 thorough('configuration: settings can be read at any member, and are restored from a snapshot', async () => {
   let members = three('configuration.ts')
   const ready = async (): Promise<unknown> =>

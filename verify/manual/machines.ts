@@ -51,6 +51,8 @@ export class Machines {
     symlinkSync(root, join(modules, 'synod'))
     symlinkSync(join(root, 'packages/client'), join(modules, '@synod/client'))
     symlinkSync(join(root, 'packages/server/bin/synod.js'), join(modules, '.bin/synod'))
+    for (const name of ['drizzle-orm', 'zod', '.bin/drizzle-kit'])
+      symlinkSync(join(root, 'node_modules', name), join(modules, name))
     for (const host of [workstation, 'a', 'b', 'c', 'd']) {
       for (const path of ['home', 'etc/systemd/system', 'var/lib', 'var/backups', 'run'])
         mkdirSync(join(this.folder, host, path), { recursive: true })

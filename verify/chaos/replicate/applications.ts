@@ -1,23 +1,10 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Rejected, replicate, Unknown, type Halt, type ReplicateOptions } from 'synod'
-import { choose, type RandomState } from 'synod/internal/core'
+import { Rejected, replicate, Unknown } from 'synod'
+import { choose } from 'synod/internal/core'
 import { machine as bankMachine, openedPerCommandMax } from '../../../examples/bank-machine.ts'
 import { version1, version2, type Order } from '../../../examples/orders-machine.ts'
-
-export type MemberOptions = Omit<ReplicateOptions<unknown, unknown, unknown, unknown>, 'machine' | 'perform'>
-
-/** One member of an application, seen as a list of unique items. */
-export interface Application {
-  readonly closed: Promise<Halt | undefined>
-  /** Returns the item's position from 1, if the application keeps its items in order. */
-  add(item: string, rng: RandomState): Promise<number | undefined>
-  /** Throws if the application's own invariants do not hold. */
-  items(): Promise<readonly string[]>
-}
-
-/** `isUpgraded` selects the newer code of an application that has two versions. */
-type Start = (options: MemberOptions, isUpgraded: boolean) => Promise<Application>
+import type { Application, MemberOptions, Start } from './application.ts'
 
 async function list(options: MemberOptions): Promise<Application> {
   const machine = {
@@ -90,7 +77,10 @@ async function orders(options: MemberOptions, isUpgraded: boolean): Promise<Appl
   }
 }
 
-export const applications: Readonly<Record<'list' | 'bank' | 'orders', Start>> = { list, bank, orders }
+/** The other applications start faster without Drizzle and Zod. */
+const jobs: Start = async (...setup) => (await import('./jobs.ts')).startJobs(...setup)
+
+export const applications: Readonly<Record<'list' | 'bank' | 'orders' | 'jobs', Start>> = { list, bank, orders, jobs }
 
 export type ApplicationName = keyof typeof applications
 

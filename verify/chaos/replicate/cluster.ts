@@ -39,6 +39,7 @@ export class Cluster {
   private readonly running = new Map<string, Running>()
   private readonly listen: Record<string, string> = {}
   private readonly members: Record<string, string> = {}
+  private readonly clientAddresses: Record<string, string> = {}
   private starts = 0
 
   constructor(options: ClusterOptions) {
@@ -47,7 +48,8 @@ export class Cluster {
 
   async startAll(): Promise<void> {
     for (const name of names) {
-      const [port = 0] = await freePorts(1)
+      const [port = 0, clientPort = 0] = await freePorts(2)
+      this.clientAddresses[name] = `127.0.0.1:${clientPort}`
       this.listen[name] = `127.0.0.1:${port}`
       this.members[name] = `127.0.0.1:${await this.network.listen(name, { host: '127.0.0.1', port })}`
     }
@@ -57,11 +59,19 @@ export class Cluster {
 
   start(node: string): void {
     const { folder, program, seed, engine, application } = this.options
-    const { members, startsUpgraded: isUpgraded } = this
+    const { members, clientAddresses, startsUpgraded: isUpgraded } = this
     const place = { node, data: join(folder, node), members, listen: this.listen[node] ?? '' }
     const options = { ...place, engine, electionTimeout: 300, snapshotEntries: 300 }
     const start = ++this.starts
-    const setup: Setup = { application, options, isUpgraded, prefix: `${node}${start}`, seed: seed * 1009 + start }
+    const setup: Setup = {
+      application,
+      options,
+      isUpgraded,
+      clientAddresses,
+      unfinished: this.unfinished(),
+      prefix: `${node}${start}`,
+      seed: seed * 1009 + start,
+    }
     const child = fork(program, [JSON.stringify(setup)])
     const reported = new Set<Report['type']>()
     child.on('message', (report: Report) => {
@@ -74,6 +84,13 @@ export class Cluster {
     this.running.set(node, { child, isUpgraded, reported })
   }
 
+  /** The items that were begun but not acknowledged. Those of running processes are then added twice at once. */
+  unfinished(): string[] {
+    const items = new Set(this.of('begun').map(({ item }) => item))
+    for (const { item } of this.of('acknowledged')) items.delete(item)
+    return [...items]
+  }
+
   signal(name: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.running.get(name)?.child.kill(signal)
   }
@@ -82,7 +99,8 @@ export class Cluster {
   async kill(name: string): Promise<void> {
     const child = this.running.get(name)?.child
     this.running.delete(name)
-    if (child?.kill('SIGKILL') === true) await once(child, 'exit')
+    // Unlike `exit`, `close` follows the process's last report.
+    if (child?.kill('SIGKILL') === true) await once(child, 'close')
   }
 
   /** Restarts the processes that still run the older code, one at a time. */

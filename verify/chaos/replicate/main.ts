@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { choose, random, seeded } from 'synod/internal/core'
 import { exitOnSignals } from '../../../bench/src/cluster.ts'
@@ -17,6 +17,7 @@ Afterward, every acknowledged command must have been applied exactly once, and n
   --application A   list (default): an immutable array
                     bank: the example with a million accounts in collections
                     orders: the example on SQLite, whose schema is migrated during the faults
+                    jobs: the job queue, with clients, timers and a migration; a killed process's jobs are added again
   --minutes N       how long the faults continue (default 1)
   --seed S          selects the faults and commands (default: the time)
   --engine E        raft (default) or multi-paxos
@@ -36,7 +37,7 @@ function read(args: string[]): Options {
     engine: { type: 'string', default: 'raft' },
   })
   if (!isApplicationName(application))
-    throw new WrongOption(`--application is ${application}: expected list, bank or orders`)
+    throw new WrongOption(`--application is ${application}: expected list, bank, orders or jobs`)
   if (engine !== 'raft' && engine !== 'multi-paxos')
     throw new WrongOption(`--engine is ${engine}: expected raft or multi-paxos`)
   return { application, minutes: positive('--minutes', minutes), seed: positiveInteger('--seed', seed), engine }
@@ -100,7 +101,7 @@ async function injectFaults(cluster: Cluster, { application, minutes, seed }: Op
     await cluster.reported('ready')
     await cluster.progress(commandsBetweenRounds)
   }
-  if (application === 'orders') await cluster.finishUpgrade()
+  if (application === 'orders' || application === 'jobs') await cluster.finishUpgrade()
   return `${rounds} times each: ${faults.map(([name]) => name).join(', ')}`
 }
 
@@ -118,12 +119,17 @@ function violations(cluster: Cluster, lists: readonly (readonly string[])[]): st
   }
   for (const { item, reason } of cluster.of('rejected'))
     if (positions.has(item)) found.push(`${item} was rejected (${reason}), but was applied`)
+  for (const item of cluster.unfinished()) found.push(`${item} was never acknowledged`)
   return found
 }
 
 async function run(options: Options): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), 'synod-chaos-'))
   const program = await programIn(await currentBuild(), join(import.meta.dirname, 'member.ts'), folder)
+  // The job queue reads its migrations from the folder of its code.
+  cpSync(join(import.meta.dirname, '../../../examples/job-queue/drizzle'), join(dirname(program), 'drizzle'), {
+    recursive: true,
+  })
   const cluster = new Cluster({ ...options, folder, program })
   const killAll = async (): Promise<unknown> => Promise.all(names.map(async (name) => cluster.kill(name)))
   exitOnSignals()

@@ -1,13 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Rejected, Unknown } from 'synod'
-import { random, seeded } from 'synod/internal/core'
-import { applications, type ApplicationName, type MemberOptions } from './applications.ts'
+import { random, seeded, type RandomState } from 'synod/internal/core'
+import type { MemberOptions } from './application.ts'
+import { applications, type ApplicationName } from './applications.ts'
 
 /** The process's only argument, as JSON. */
 export interface Setup {
   readonly application: ApplicationName
   readonly options: MemberOptions
   readonly isUpgraded: boolean
+  readonly clientAddresses: Readonly<Record<string, string>>
+  /** The items that earlier processes have begun to add, and that this one adds again. */
+  readonly unfinished: readonly string[]
   /** Makes the items of this process unique. */
   readonly prefix: string
   /** Selects the commands of this process, and the pauses between them. */
@@ -17,6 +21,8 @@ export interface Setup {
 /** A message from the process to its parent. */
 export type Report =
   | { readonly type: 'ready' }
+  /** Only an idempotent application reports this. The item must be in the final state. */
+  | { readonly type: 'begun'; readonly item: string }
   | { readonly type: 'acknowledged'; readonly item: string; readonly position: number | undefined }
   | { readonly type: 'rejected'; readonly item: string; readonly reason: string }
   | { readonly type: 'unknown'; readonly item: string; readonly reason: string }
@@ -38,8 +44,10 @@ process.on('message', (order: Order) => {
 })
 process.on('disconnect', () => process.exit())
 
-const { application, options, isUpgraded, prefix, seed } = JSON.parse(process.argv[2] ?? '') as Setup
-const member = await applications[application](options, isUpgraded)
+const { application, options, isUpgraded, clientAddresses, unfinished, prefix, seed } = JSON.parse(
+  process.argv[2] ?? '',
+) as Setup
+const member = await applications[application](options, isUpgraded, clientAddresses)
 const report = (message: Report): void => void process.send?.(message)
 void member.closed.then((reason) => {
   console.error(`${options.node} has stopped: ${reason?.message}`)
@@ -47,20 +55,28 @@ void member.closed.then((reason) => {
 })
 report({ type: 'ready' })
 
+async function add(item: string, rng: RandomState): Promise<void> {
+  const { isIdempotent = false } = member
+  if (isIdempotent) report({ type: 'begun', item })
+  try {
+    report({ type: 'acknowledged', item, position: await member.add(item, rng) })
+  } catch (error) {
+    if (!(error instanceof Rejected || error instanceof Unknown)) throw error
+    // A rejection says nothing about the other attempts to add the same item.
+    report({ type: error instanceof Rejected && !isIdempotent ? 'rejected' : 'unknown', item, reason: error.message })
+    if (isIdempotent) await sleep(100).then(async () => add(item, rng))
+  }
+}
+
 async function work(worker: number): Promise<void> {
   const rng = seeded(seed * workers + worker)
   for (let i = 0; isWorking; i++) {
-    const item = `${prefix}.${worker}.${i}`
-    try {
-      report({ type: 'acknowledged', item, position: await member.add(item, rng) })
-    } catch (error) {
-      if (!(error instanceof Rejected || error instanceof Unknown)) throw error
-      report({ type: error instanceof Rejected ? 'rejected' : 'unknown', item, reason: error.message })
-    }
+    await add(`${prefix}.${worker}.${i}`, rng)
     await sleep(5 * random(rng))
   }
 }
 
+await Promise.all(unfinished.map(async (item) => add(item, seeded(seed))))
 await Promise.all(Array.from({ length: workers }, async (_, worker) => work(worker)))
 report({ type: 'idle' })
 await listWanted.promise
