@@ -11,3 +11,4 @@ process.once('SIGTERM', () => void member.close())
 
 // The loop ends after `close`, and throws if the member stops by itself.
 for await (const event of member.events({ all: true })) console.log(JSON.stringify(event))
+console.log('stopped')
