@@ -20,6 +20,8 @@ export interface Thrown {
   /** The error's code, and its data as a result of `encodeValue`. Both are kept only once the upgrade is finalized. */
   readonly code?: string | number
   readonly data?: string
+  /** Set if the code or the data could not be kept. */
+  readonly isIncomplete?: true
 }
 
 interface Session {

@@ -37,11 +37,10 @@ test('the outermost code wins, and a circular cause ends', () => {
 test('data that cannot be kept is omitted, and the message says so', () => {
   const message = "no (the error's code or data is omitted, because it is too long or cannot be encoded)"
   for (const data of ['x'.repeat(20_000), { at: /x/ }])
-    expect(thrownOf(withFields({ code: 'full', data }))).toEqual({
-      type: 'thrown',
-      name: 'Error',
+    expect(rejectionOf(thrownOf(withFields({ code: 'full', data })))).toMatchObject({
       message,
-      code: 'full',
+      detail: { errorCode: 'full' },
     })
-  expect(thrownOf(Object.defineProperty(new Error('no'), 'data', { get: () => JSON.parse('') })).message).toBe(message)
+  const unreadable = Object.defineProperty(new Error('no'), 'data', { get: () => JSON.parse('') })
+  expect(rejectionOf(thrownOf(unreadable)).message).toBe(message)
 })

@@ -1,4 +1,4 @@
-// The results of this file become outcomes of commands, which are stored in snapshots. Do not change them.
+// The results of `thrownOf` become outcomes of commands, which are stored in snapshots. Do not change them.
 import { Rejected } from '../core/index.ts'
 import type { Thrown } from './sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from './values.ts'
@@ -29,7 +29,7 @@ export function bareThrown(error: unknown): Thrown {
 /** Also keeps the error's `code` and `data`. If it has neither, like an ORM's wrapper, they come from its causes. */
 export function thrownOf(error: unknown): Thrown {
   const bare = bareThrown(error)
-  const dropped = { message: bare.message + droppedNote }
+  const dropped = { isIncomplete: true } as const
   try {
     const { code, data } = detailsIn(error)
     return {
@@ -44,7 +44,9 @@ export function thrownOf(error: unknown): Thrown {
 }
 
 /** Creates the caller's error. Without the original error as its cause, it gets a copy. */
-export function rejectionOf({ name, message, code, data }: Thrown, original?: unknown): Rejected {
+export function rejectionOf(thrown: Thrown, original?: unknown): Rejected {
+  const { name, code, data } = thrown
+  const message = thrown.message + (thrown.isIncomplete ? droppedNote : '')
   const withData = data === undefined ? {} : { data: decodeValue(data) }
   const cause = original ?? Object.assign(new Error(message), { name, ...(code !== undefined && { code }) }, withData)
   return new Rejected(message, { code: 'thrown', ...(code !== undefined && { errorCode: code }), ...withData }, cause)

@@ -192,3 +192,15 @@ thorough('a command carries 14 MiB of binary data once the upgrade is finalized'
   await a.finalizeUpgrade()
   expect(await a.commands.measure(blob)).toBe(blob.length)
 })
+
+test('a rejection has no code until the upgrade is finalized, because earlier releases store none', async () => {
+  const cluster = await LocalCluster.create()
+  const fail = (): never => {
+    throw Object.assign(new Error('no'), { code: 7 })
+  }
+  const machine = collections(schema, { commands: { fail } })
+  const member = await cluster.start({ ...cluster.options('a', 'a'), machine, holdUpgrade: true })
+  await expect(member.commands.fail()).rejects.toHaveProperty('detail', { code: 'thrown' })
+  await member.finalizeUpgrade()
+  await expect(member.commands.fail()).rejects.toHaveProperty('detail', { code: 'thrown', errorCode: 7 })
+})
