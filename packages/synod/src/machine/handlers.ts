@@ -98,9 +98,19 @@ export class Handlers {
   }
 }
 
-/** Returns the handlers of a definition, or undefined if it has an `apply`. */
-export function declaredIn(given: GivenDeclarations, version: number): Handlers | undefined {
-  if (given.commands !== undefined) return new Handlers(given, version)
+/** Returns the handlers of a definition, or undefined if it has an `apply`. `otherFields` are those of its kind of state. */
+export function declaredIn(
+  given: GivenDeclarations,
+  version: number,
+  otherFields: readonly string[],
+): Handlers | undefined {
+  if (given.commands !== undefined) {
+    // With a misspelled `inputs` or `internal`, the machine would run without that protection.
+    const fields = [...declarationFields, ...otherFields]
+    const unknown = Object.keys(given).find((name) => name !== 'apply' && !fields.includes(name))
+    if (unknown !== undefined) throw new TypeError(`unknown option ${unknown}: use one of ${fields.join(', ')}`)
+    return new Handlers(given, version)
+  }
   const stray = declarationFields.find((field) => given[field] !== undefined)
   if (stray !== undefined) throw new TypeError(`\`${stray}\` requires \`commands\` instead of \`apply\``)
   return undefined

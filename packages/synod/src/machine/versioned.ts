@@ -27,6 +27,24 @@ export interface VersionedDefinition<State, Command, Result, Piece, OldState, Ol
 }
 
 /**
+ * Defines a version of a machine with an immutable state, for a rolling upgrade. The type of its state and results
+ * includes those of `previous`, because new code runs the previous version until the switch.
+ *
+ * Throws a `TypeError` if the definition is invalid.
+ */
+export function versioned<
+  State,
+  Command,
+  Result,
+  Piece = unknown,
+  OldState = never,
+  OldResult = never,
+  OldEffect = never,
+>(
+  definition: VersionedDefinition<State, Command, Result, Piece, OldState, OldResult, OldEffect>,
+): StorageMachine<State | OldState, Command, AnswerOf<Result | OldResult>, EffectOf<Result | OldResult> | OldEffect>
+// This overload is last, because TypeScript explains a mistake only in terms of the last one.
+/**
  * Defines a machine with an immutable state, and with declared commands and queries. Each command returns the next
  * state, or a `reply`. `version` defaults to 1.
  *
@@ -59,30 +77,13 @@ export function versioned<
   EffectIn<Commands> | EffectOf<OldResult> | OldEffect
 > &
   Declares<ApiOf<Commands, Queries, Inputs, Internal, OldApi>>
-/**
- * Defines a version of a machine with an immutable state, for a rolling upgrade. The type of its state and results
- * includes those of `previous`, because new code runs the previous version until the switch.
- *
- * Throws a `TypeError` if the definition is invalid.
- */
-export function versioned<
-  State,
-  Command,
-  Result,
-  Piece = unknown,
-  OldState = never,
-  OldResult = never,
-  OldEffect = never,
->(
-  definition: VersionedDefinition<State, Command, Result, Piece, OldState, OldResult, OldEffect>,
-): StorageMachine<State | OldState, Command, AnswerOf<Result | OldResult>, EffectOf<Result | OldResult> | OldEffect>
 export function versioned(
   given: GivenDeclarations & Partial<AnyDefinition>,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
   // A definition with `apply` may be an instance of a class, with any other fields.
   const handlers =
     Object.getPrototypeOf(given) === Object.prototype || given.apply === undefined
-      ? declaredIn(given, given.version ?? 1)
+      ? declaredIn(given, given.version ?? 1, ['initial', 'snapshot', 'restore', 'version', 'previous', 'migrate'])
       : undefined
   const definition = (
     handlers ? { ...given, version: handlers.version, apply: handlers.apply } : given

@@ -48,6 +48,11 @@ const definitionsOf = new WeakMap<object, readonly Version[]>()
  * In `apply` and in migrations, `random()`, `randomblob()`, `'now'` and `CURRENT_TIMESTAMP` give the same result on
  * every member. SQL that cannot be made deterministic throws an error that says why.
  */
+export function sqlite<Command, Result, Effect = never, OldResult = never, OldEffect = never>(
+  options: SqliteOptions<Command, Result, Effect, OldResult, OldEffect>,
+): SqliteMachine<Command, Result | OldResult, Effect | OldEffect>
+// This overload is last, because TypeScript explains a mistake only in terms of the last one.
+/** Creates a machine with declared commands and queries, instead of one `apply` function. */
 export function sqlite<
   Commands extends HandlersFor<'command', Database, Inputs>,
   Queries extends HandlersFor<'query', ReadonlyDatabase, Inputs>,
@@ -64,10 +69,6 @@ export function sqlite<
     },
 ): SqliteMachine<CommandIn<Commands> | OldCommand, AnswerIn<Commands> | OldResult, EffectIn<Commands> | OldEffect> &
   Declares<ApiOf<Commands, Queries, Inputs, Internal, OldApi>>
-/** Creates a machine with one `apply` function for all commands, which you send with `propose`. */
-export function sqlite<Command, Result, Effect = never, OldResult = never, OldEffect = never>(
-  options: SqliteOptions<Command, Result, Effect, OldResult, OldEffect>,
-): SqliteMachine<Command, Result | OldResult, Effect | OldEffect>
 export function sqlite(
   options: GivenDeclarations & Omit<SqliteOptions<never, unknown, unknown, unknown, unknown>, 'apply'>,
 ): SqliteMachine<unknown, unknown, unknown> {
@@ -78,7 +79,7 @@ export function sqlite(
   const migrations: readonly string[] = [...options.migrations]
   const invalid = migrations.findIndex((sql) => typeof sql !== 'string')
   if (invalid >= 0) throw new TypeError(`migrations: migration ${invalid + 1} is not a string`)
-  const handlers = declaredIn(options, migrations.length)
+  const handlers = declaredIn(options, migrations.length, ['migrations', 'previous'])
   const apply = handlers?.apply ?? options.apply
   if (typeof apply !== 'function') throw new TypeError('apply: expected a function, unless you define `commands`')
   const own = {

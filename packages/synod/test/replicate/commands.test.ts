@@ -175,6 +175,7 @@ test.each<[string, object]>([
   ['inputs: there is no command or query named ad', { commands: { add }, inputs: { ad: z.string() } }],
   ['inputs.add must be a Standard Schema', { commands: { add }, inputs: { add } }],
   ['internal: there is no command or query named ad', { commands: { add }, internal: ['ad'] }],
+  ['unknown option intenal', { commands: { add }, intenal: ['add'] }],
   ['either `commands` or `apply`', { commands: { add }, apply: add }],
   ['`queries` requires `commands`', { queries: { add }, apply: add }],
 ])('an invalid definition is refused: %s', (message, definition) => {

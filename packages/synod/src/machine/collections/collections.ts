@@ -67,6 +67,40 @@ class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown
 }
 
 /**
+ * Defines a state machine whose state is a set of ordered in-memory tables. `apply` changes them in place, so the cost
+ * of a command does not depend on the size of the state. Snapshots are written while commands continue.
+ *
+ *     const machine = collections({ hits: table<string, number>() }, ({ hits }, page: string) => {
+ *       hits.set(page, (hits.get(page) ?? 0) + 1)
+ *       return hits.get(page)
+ *     })
+ *
+ * `apply` must be deterministic and synchronous, and gets the time and random numbers from its context. `propose`
+ * resolves with its result, which must be undefined or a value that a table could store. If it throws, its changes are
+ * rolled back and the command is rejected. To request effects, declare the context as `ApplyContext<YourEffect>`.
+ *
+ * Throws a `TypeError` if the definition is invalid.
+ */
+export function collections<
+  Schema extends TableSchema,
+  Command,
+  Result,
+  Effect = never,
+  OldState = never,
+  OldResult = never,
+  OldEffect = never,
+>(
+  schema: Schema,
+  apply: (state: Tables<Schema>, command: Command, context: ApplyContext<Effect>) => Synchronous<Result>,
+  options?: CollectionsOptions<Schema, OldState, OldResult, OldEffect>,
+): StorageMachine<
+  ReadonlyTables<Schema> | OldState,
+  Command,
+  Result | AnswerOf<OldResult>,
+  Effect | OldEffect | EffectOf<OldResult>
+>
+// This overload is last, because TypeScript explains a mistake only in terms of the last one.
+/**
  * Defines a state machine whose state is a set of ordered in-memory tables, with declared commands and queries. Commands
  * change the tables in place.
  *
@@ -103,39 +137,6 @@ export function collections<
   EffectIn<Commands> | EffectOf<OldResult> | OldEffect
 > &
   Declares<ApiOf<Commands, Queries, Inputs, Internal, OldApi>>
-/**
- * Defines a state machine whose state is a set of ordered in-memory tables. `apply` changes them in place, so the cost
- * of a command does not depend on the size of the state. Snapshots are written while commands continue.
- *
- *     const machine = collections({ hits: table<string, number>() }, ({ hits }, page: string) => {
- *       hits.set(page, (hits.get(page) ?? 0) + 1)
- *       return hits.get(page)
- *     })
- *
- * `apply` must be deterministic and synchronous, and gets the time and random numbers from its context. `propose`
- * resolves with its result, which must be undefined or a value that a table could store. If it throws, its changes are
- * rolled back and the command is rejected. To request effects, declare the context as `ApplyContext<YourEffect>`.
- *
- * Throws a `TypeError` if the definition is invalid.
- */
-export function collections<
-  Schema extends TableSchema,
-  Command,
-  Result,
-  Effect = never,
-  OldState = never,
-  OldResult = never,
-  OldEffect = never,
->(
-  schema: Schema,
-  apply: (state: Tables<Schema>, command: Command, context: ApplyContext<Effect>) => Synchronous<Result>,
-  options?: CollectionsOptions<Schema, OldState, OldResult, OldEffect>,
-): StorageMachine<
-  ReadonlyTables<Schema> | OldState,
-  Command,
-  Result | AnswerOf<OldResult>,
-  Effect | OldEffect | EffectOf<OldResult>
->
 export function collections(
   schema: TableSchema,
   second: TablesDefinition['apply'] | (GivenDeclarations & AnyOptions),
