@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { createServer, type ConnectionOptions } from 'node:tls'
 import { connect } from '@synod/client'
 import { replicate } from 'synod'
+import { connectAdmin } from 'synod/internal/replicate'
 import { askForIntroduction, namesHost, secureContextOf, type PeerTls } from 'synod/internal/runtime'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { thorough } from '../../../../scripts/thorough.ts'
@@ -224,8 +225,9 @@ thorough('the client library judges the certificates of members', async () => {
   expect(await surprises(trusts, { hasList: false })).toEqual([])
 })
 
-thorough('replicate() judges the certificates of peers', async () => {
-  const port = await freePorts(1)
+thorough('replicate() judges the certificates of peers and clients', async () => {
+  const port = await freePorts(2)
+  const address = `${host}:${port + 1}`
   const uris = ['synod:member:a']
   const member = await replicate({
     node: 'a',
@@ -233,10 +235,14 @@ thorough('replicate() judges the certificates of peers', async () => {
     members: { a: `${host}:${port}` },
     machine: { initial: () => 0, apply: (state: number) => state },
     tls: { ...issued(ownHierarchy, {}, uris), ca: trustedPem },
+    clients: { listen: address },
     log: silent,
   })
   onTestFinished(async () => member.close())
   expect(await surprises(async (pair) => getsMembers(port, pair), { hasList: false, uris })).toEqual([])
+  const connects = async (pair: Pair): Promise<boolean> =>
+    succeeds(connectAdmin(address, { tls: { ...pair, ca: ownCa }, timeout: timeoutMs }).then((admin) => admin.close()))
+  expect(await surprises(connects, { hasList: false, uris })).toEqual([])
 })
 
 test('a certificate for *.etcd serves the hosts one level below it', async () => {

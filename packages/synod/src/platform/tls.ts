@@ -39,7 +39,9 @@ export function verifiedCertificate(socket: TLSSocket): X509Certificate | undefi
 
 /** The address of a client, also after a failed handshake has closed its socket. The TCP socket remembers it. */
 export function clientAddressOf(socket: TLSSocket): string | undefined {
-  return socket.remoteAddress ?? (Reflect.get(socket, '_parent') as TLSSocket | null | undefined)?.remoteAddress
+  const address =
+    socket.remoteAddress ?? (Reflect.get(socket, '_parent') as TLSSocket | null | undefined)?.remoteAddress
+  return address?.replace(/^::ffff:/, '')
 }
 
 /** Of several common names, the last is the most specific, as in `CN=Users, CN=alice`. */
