@@ -44,7 +44,7 @@ const notEnough: Status = {
   message: 'etcdserver: re-configuration failed due to not enough started members',
 }
 
-const rejections: Readonly<Record<RejectedDetail['code'], Status>> = {
+const rejections: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
   overloaded: tooManyRequests,
   'too-large': requestTooLarge,
   'no-space': errors.noSpace,
@@ -67,20 +67,13 @@ const rejections: Readonly<Record<RejectedDetail['code'], Status>> = {
   'too-many-learners': { code: 9, message: 'etcdserver: too many learner members in cluster' },
   'lost-disk': { code: 9, message: 'etcdserver: another disk of this member takes part' },
   malformed: invalidUrls,
-  // Only `replicate()` produces these.
-  undeclared: { code: 12, message: 'etcdserver: unknown command' },
-  'key-reused': { code: 9, message: 'etcdserver: idempotency key was used for another command' },
-  'too-many-keys': { code: 8, message: 'etcdserver: too many idempotency keys' },
-  expired: { code: 9, message: 'etcdserver: client session has expired' },
-  'position-expired': { code: 11, message: 'etcdserver: position is no longer kept' },
-  'position-unknown': { code: 11, message: 'etcdserver: unknown position' },
-  'version-pending': { code: 12, message: 'etcdserver: unknown command' },
-  invalid: { code: 3, message: 'etcdserver: invalid input' },
-  thrown: { code: 9, message: 'etcdserver: refused by the state machine' },
-  unreachable: { code: 14, message: 'etcdserver: no member is reachable' },
-  denied: { code: 7, message: 'etcdserver: permission denied' },
   aborted: { code: 1, message: 'context canceled' },
   'fixed-members': { code: 9, message: 'etcdserver: the members of this cluster stay the same' },
+}
+
+/** A rejection that has no counterpart in etcd keeps its own status and message. */
+function statusOf(rejection: Rejected): Status {
+  return rejections[rejection.detail.code] ?? rejection
 }
 
 /** Codes whose message includes the reason, because etcd's text alone would not name the missing members. */
@@ -141,7 +134,7 @@ export function answerNow(call: Failing, answer: () => void, asked: 'read' | 'wr
 /** Describes a failed read, for responses that have no gRPC status. */
 export function readFailure(failure: Failure): string {
   const known = failure instanceof Rejected && failure.detail.code !== 'no-leader'
-  return (known ? rejections[failure.detail.code] : timedOut).message
+  return (known ? statusOf(failure) : timedOut).message
 }
 
 /** Ends a call with the status that corresponds to the member's failure. */
@@ -151,7 +144,7 @@ export function failCall(call: Failing, failure: Failure, asked: 'read' | 'write
     // Here, a write without a leader was certainly not applied.
     const waited = failure.detail.code === 'no-leader' && asked === 'read'
     const { code } = failure.detail
-    const { code: status, message } = waited ? timedOut : rejections[code]
+    const { code: status, message } = waited ? timedOut : statusOf(failure)
     const text = explained.has(code) ? `${message}: ${failure.message}` : message
     return refuse(call, { code: status, message: text }, failure.message)
   }
