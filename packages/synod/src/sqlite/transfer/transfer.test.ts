@@ -96,7 +96,15 @@ thorough('a backup has neither the space nor the text of deleted rows, nor recen
 })
 
 thorough('an old backup restores into newer code, unless a migration fails on its data', async () => {
-  const [options, backup] = [await alone(first), path()]
+  // A timer is overdue after the restore, and must wait for the migration.
+  const ticking = sqlite({
+    migrations: [schema],
+    apply(db, sql: string, { schedule, now }) {
+      schedule('tick', now + 100, 'SELECT 1')
+      return apply(db, sql)
+    },
+  })
+  const [options, backup] = [await alone(ticking), path()]
   const old = await start(options)
   await old.propose('INSERT INTO t (v) VALUES (1), (1)')
   await old.backup(backup)
