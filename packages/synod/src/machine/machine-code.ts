@@ -33,10 +33,10 @@ export class MachineCode {
     }
   }
 
-  checkUsable({ version = 0, commands, kind, clock }: Head): void {
+  checkUsable({ version = 0, commands, kind, sessions }: Head): void {
     this.checkKind('the snapshot', version, version === 0 && commands > 0 ? plainKind : kind)
-    // Only a backup has no clock. No commands of its version follow it in the log.
-    if (clock === 0 && this.machine.keepsAllMigrations === true && !this.isOlderThan(version)) return
+    // A backup has no sessions, and no member opens one until it can run the cluster's version.
+    if (sessions.length === 0 && this.machine.keepsAllMigrations === true && !this.isOlderThan(version)) return
     if (commands > 0 ? !this.versions.includes(version) : this.isOlderThan(version)) throw this.unsupported(version)
   }
 

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { thorough } from '../../../../../scripts/thorough.ts'
 import { despiteSpawns, freePorts } from '../../../../../verify/free-ports.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
+import { MachineCode } from '../../machine/index.ts'
 import { restoreFromBackup } from '../../replicate/backup/offline.ts'
 import { replicate, type Replicated, type ReplicateOptions } from '../../replicate/index.ts'
 import { sqlite, type Database, type ReadonlyDatabase } from '../index.ts'
@@ -122,6 +123,13 @@ thorough('an old backup restores into newer code, unless a migration fails on it
   }
   for (const member of await Promise.all(all.map(start)))
     expect(await member.read((db) => db.prepare('SELECT count(at) AS n FROM t').get())).toEqual({ n: 2 })
+})
+
+test('newer code accepts a backup of version 0.1.0, which kept its clock, but older code does not', () => {
+  const empty = { sessions: [], lastEffect: 0, effects: [], digests: { next: 4, reports: [] } }
+  const head = { ...empty, commands: 3, lastSession: 1, clock: 1e12, kind: 'sqlite' }
+  expect(() => new MachineCode(second).checkUsable({ ...head, version: 1 })).not.toThrow()
+  expect(() => new MachineCode(first).checkUsable({ ...head, version: 2 })).toThrow('cannot be downgraded')
 })
 
 thorough('a migration that the previous release refuses waits until the upgrade is finalized', async () => {
