@@ -1,5 +1,4 @@
 import type { DatabaseSync } from 'node:sqlite'
-import { crc32 } from 'node:zlib'
 import { assert, present, type Logger, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { checkSynchronous, checkValue, isAmongDialects, StorageFailure } from '../machine/index.ts'
 import type { ApplyContext, DigestSource, Storage, StorageFiles, StorageProgress } from '../machine/index.ts'
@@ -14,9 +13,9 @@ import { FileMedium } from './file-medium.ts'
 import type { Inputs } from './functions.ts'
 import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
-import { failureOf, openDatabase, orFail } from './node-sqlite.ts'
+import { fingerprintOf, initialInputs, previewOf, runMigrations } from './migrations.ts'
+import { failureOf, orFail } from './node-sqlite.ts'
 import { columnsOf, pendingColumns, pendingColumnsOf, type Column, type PendingColumns } from './pending-columns.ts'
-import { tokensOf, withoutByteOrderMark } from './sql-rules.ts'
 
 /** One version of a machine. */
 export interface Definition {
@@ -24,11 +23,6 @@ export interface Definition {
   /** Set if `apply` is that of a later version. */
   readonly writtenFor?: number
   readonly apply: (db: Database, command: unknown, context: ApplyContext<unknown>) => unknown
-}
-
-/** Identifies a migration, whatever its comments and white space. */
-export function fingerprintOf(migration: string): number {
-  return crc32(tokensOf(withoutByteOrderMark(migration)).join(' '))
 }
 
 /** One member's database. */
@@ -336,38 +330,6 @@ function openFile(directory: string, log: Logger | undefined): FileMedium {
   }
 }
 
-/** Runs the migrations after the first `done`, and returns a checksum of their rows. */
-function runMigrations(connection: Connection, migrations: readonly string[], done: number, inputs: Inputs): number {
-  let sum = 0
-  for (const [at, sql] of migrations.entries()) {
-    if (at < done) continue
-    try {
-      sum += connection.migrate(sql, inputs)
-    } catch (error) {
-      if (error instanceof StorageFailure || !(error instanceof Error)) throw error
-      throw new Error(`migration ${at + 1} failed: ${error.message}`, { cause: error })
-    }
-    connection.checksum.add(fingerprintOf(sql))
-  }
-  return sum
-}
-
-/** Returns an empty database of one version. It tries the later migrations too, so that a mistake fails the start. */
-export function previewOf(migrations: readonly string[], version: number): Connection {
-  const connection = new Connection(openDatabase(':memory:'))
-  // A migration must not take the names of these tables.
-  writeBookmark(connection.db, emptyBookmark)
-  const run = (from: number, to: number): void => {
-    connection.begin()
-    for (let at = from; at < to; at++) runMigrations(connection, migrations.slice(0, at + 1), at, initialInputs(at))
-  }
-  run(0, version)
-  connection.keep()
-  run(version, migrations.length)
-  connection.undo()
-  return connection
-}
-
 function pendingByVersion(
   migrations: readonly string[],
   definitions: readonly Definition[],
@@ -382,12 +344,6 @@ function pendingByVersion(
   for (const { version, writtenFor } of definitions)
     if (writtenFor !== undefined) pending.set(version, pendingColumns(columnsAt(version), columnsAt(writtenFor)))
   return pending
-}
-
-/** A new cluster's migrations run before its first command, which would bring a time and a seed. */
-function initialInputs(seed: number): Inputs {
-  let draws = 0
-  return { now: 0, random: () => crc32(`${seed} ${draws++}`) / 2 ** 32, isInitial: true }
 }
 
 function realInputs(): Inputs {

@@ -4,8 +4,9 @@ import type { HandlersFor, InputSchemas, MachineApi, None } from '../machine/ind
 import type { ApplyContext, StorageMachine, Synchronous } from '../machine/index.ts'
 import type { Database, ReadonlyDatabase } from './database.ts'
 import { libraryName } from './dialect.ts'
+import { fingerprintOf } from './migrations.ts'
 import { nodeSqlite } from './node-sqlite.ts'
-import { fingerprintOf, SqliteStorage, type Definition } from './sqlite-storage.ts'
+import { SqliteStorage, type Definition } from './sqlite-storage.ts'
 
 /** The argument of `sqlite`. */
 export interface SqliteOptions<Command, Result, Effect = never, OldResult = never, OldEffect = never> {

@@ -1,5 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite'
-import { previewOf } from '../sqlite-storage.ts'
+import { previewOf } from '../migrations.ts'
 
 const objects = `
   SELECT rowid, * FROM sqlite_master

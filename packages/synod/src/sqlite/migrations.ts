@@ -1,0 +1,55 @@
+import { crc32 } from 'node:zlib'
+import { StorageFailure } from '../machine/index.ts'
+import { emptyBookmark, writeBookmark } from './bookmark.ts'
+import { Connection } from './connection.ts'
+import type { Inputs } from './functions.ts'
+import { openDatabase } from './node-sqlite.ts'
+import { tokensOf, withoutByteOrderMark } from './sql-rules.ts'
+
+/** Identifies a migration, whatever its comments and white space. */
+export function fingerprintOf(migration: string): number {
+  return crc32(tokensOf(withoutByteOrderMark(migration)).join(' '))
+}
+
+/** Runs the migrations after the first `done`, and returns a checksum of their rows. */
+export function runMigrations(
+  connection: Connection,
+  migrations: readonly string[],
+  done: number,
+  inputs: Inputs,
+): number {
+  let sum = 0
+  for (const [at, sql] of migrations.entries()) {
+    if (at < done) continue
+    try {
+      sum += connection.migrate(sql, inputs)
+    } catch (error) {
+      if (error instanceof StorageFailure || !(error instanceof Error)) throw error
+      throw new Error(`migration ${at + 1} failed: ${error.message}`, { cause: error })
+    }
+    connection.checksum.add(fingerprintOf(sql))
+  }
+  return sum
+}
+
+/** Returns an empty database of one version. It tries the later migrations too, so that a mistake fails the start. */
+export function previewOf(migrations: readonly string[], version: number): Connection {
+  const connection = new Connection(openDatabase(':memory:'))
+  // A migration must not take the names of these tables.
+  writeBookmark(connection.db, emptyBookmark)
+  const run = (from: number, to: number): void => {
+    connection.begin()
+    for (let at = from; at < to; at++) runMigrations(connection, migrations.slice(0, at + 1), at, initialInputs(at))
+  }
+  run(0, version)
+  connection.keep()
+  run(version, migrations.length)
+  connection.undo()
+  return connection
+}
+
+/** A new cluster's migrations run before its first command, which would bring a time and a seed. */
+export function initialInputs(seed: number): Inputs {
+  let draws = 0
+  return { now: 0, random: () => crc32(`${seed} ${draws++}`) / 2 ** 32, isInitial: true }
+}
