@@ -22,14 +22,17 @@ export class ChangeChecksum {
 
   constructor(db: DatabaseSync) {
     this.db = db
+    const seesNul = passesWholeText(db)
+    // Returns whether a text may contain a NUL. Searching every row in SQL would be much slower.
     db.function('synod_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
       const hash = Number(sign) * values.reduce(hashed, 0)
       this.add(hash)
-      if (!values.some(isEmptyBlob)) return null
+      const mayHaveNul = !seesNul || values.some(isTextWithNul) ? 1 : null
+      if (!values.some(isEmptyBlob)) return mayHaveNul
       const whole = Number(sign) * values.reduce(hashedWhole, 0)
       this.wholeSum = (this.wholeSum + whole) >>> 0
       this.correction = (this.correction + whole - hash) >>> 0
-      return null
+      return mayHaveNul
     })
     db.function('synod_whole_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
       this.wholeSum = (this.wholeSum + Number(sign) * values.reduce(hashedWhole, 0)) >>> 0
@@ -71,9 +74,9 @@ export class ChangeChecksum {
       const fields = columns.map((column) => `${row}.${column}`)
       let sql = ''
       for (const { seed, values } of groupsOf(table, fields))
-        sql += `SELECT synod_row(${sign}, ${seed}, ${values.join()});
-                SELECT synod_whole_row(${sign}, ${seed}, ${values.map(wholeValue).join()})
-                WHERE ${values.map(hasNul).join(' OR ')};`
+        sql += `SELECT CASE WHEN synod_row(${sign}, ${seed}, ${values.join()}) IS NULL THEN NULL
+                WHEN ${values.map(hasNul).join(' OR ')}
+                THEN synod_whole_row(${sign}, ${seed}, ${values.map(wholeValue).join()}) END;`
       return sql
     }
     // After the largest rowid, SQLite picks rowids at random.
@@ -91,6 +94,16 @@ export class ChangeChecksum {
     for (const { name } of this.db.prepare(`SELECT name FROM temp.sqlite_master WHERE type = 'trigger'`).all())
       this.db.exec(`DROP TRIGGER temp.${identifier(String(name))}`)
   }
+}
+
+function isTextWithNul(value: unknown): boolean {
+  return typeof value === 'string' && value.includes('\0')
+}
+
+/** Some versions of Node.js cut a function's argument at the first NUL. The caller replaces the function afterwards. */
+function passesWholeText(db: DatabaseSync): boolean {
+  db.function('synod_row', { varargs: true }, (text) => Number(isTextWithNul(text)))
+  return db.prepare('SELECT synod_row(char(97, 0, 98)) AS found').get()?.['found'] === 1
 }
 
 function totalOf({ sum, wholeSum, correction }: RowSums): number {
