@@ -117,16 +117,21 @@ export class Writer {
   /** Writes a string as UTF-8, prefixed with its length in bytes. */
   text(value: string): void {
     const at = this.reserve(4 + value.length)
-    // Ids and digests are almost always ASCII, so they are written without a buffer of their own.
-    for (let i = 0; i < value.length; i++) {
+    if (this.ascii(value, at + 4)) return this.view.setUint32(at, value.length, true)
+    this.length = at
+    this.bytes(encoder.encode(value))
+  }
+
+  /** Ids, digests and commands are mostly ASCII, so they need no buffer of their own. Returns false for other text. */
+  private ascii(value: string, at: number): boolean {
+    const { length } = value
+    if (length > 2 * shortText) return encoder.encodeInto(value, this.control.subarray(at, at + length)).read === length
+    for (let i = 0; i < length; i++) {
       const code = value.charCodeAt(i)
-      if (i === 2 * shortText || code >= 0x80) {
-        this.length = at
-        return this.bytes(encoder.encode(value))
-      }
-      this.control[at + 4 + i] = code
+      if (code >= 0x80) return false
+      this.control[at + i] = code
     }
-    this.view.setUint32(at, value.length, true)
+    return true
   }
 
   flag(value: boolean): void {
@@ -282,6 +287,7 @@ export class Reader {
 
 declare class TextEncoder {
   encode(text: string): Uint8Array
+  encodeInto(text: string, bytes: Uint8Array): { read: number }
 }
 declare class TextDecoder {
   constructor(label?: string, options?: { fatal?: boolean; ignoreBOM?: boolean })
