@@ -1,6 +1,7 @@
 import { connect as connectSocket, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, Rejected, Unknown } from 'synod'
+import { connect, Rejected, replicate, Unknown } from 'synod'
+import { sqlite } from 'synod/sqlite'
 import { expect, test } from 'vitest'
 import { isThorough, thorough } from '../../../../scripts/thorough.ts'
 import { faultTypes } from '../../src/simulation/faults.ts'
@@ -61,6 +62,23 @@ test('a command whose response is lost is applied once, and returns its result',
     expect(await Promise.all([commands.add('two'), commands.add('three')])).toEqual([1, 2])
     expect(await bad).toMatchObject({ ...rejected('thrown'), cause: { name: 'RangeError', message: 'a bad entry' } })
     expect(await queries.all()).toEqual(['one', 'two', 'three'])
+  })
+})
+
+test('a simulated member keeps its SQLite database off the real disk, and through a power failure', async () => {
+  const database = sqlite({
+    migrations: ['CREATE TABLE jobs (id INTEGER PRIMARY KEY)'],
+    commands: { add: (db) => db.prepare('INSERT INTO jobs DEFAULT VALUES').run().lastInsertRowid },
+  })
+  await withLedger('', async (world) => {
+    const options = { node: 'a', members: { a: 'a:7000' }, data: 'no/such/folder', insecure: true, snapshotEntries: 5 }
+    const clients = { listen: 'a:8000', insecure: true }
+    await world.process('a', async () => replicate({ ...options, clients, machine: database }))
+    const { commands } = connect<typeof database>(['a:8000'])
+    for (let id = 1; id <= 20; id++) {
+      if (id === 15) world.inject('power-failure', 'a', { duration: 100 })
+      expect(await commands.add()).toBe(id)
+    }
   })
 })
 

@@ -30,7 +30,7 @@ interface ReplicaParts extends Omit<AssemblyParts<unknown, unknown, MachineConte
   readonly engine: EngineName
   readonly code: MachineCode
   /** The data directory, and a function that records in it which kind of machine it holds. A simulation has neither. */
-  readonly directory?: string
+  readonly directory?: string | undefined
   readonly markKind?: (kind: string) => void
   readonly description: Omit<MemberDescription, 'features'>
   readonly host: MemberHost

@@ -9,7 +9,7 @@ import type { DiskError, Halt, Logger } from '../core/index.ts'
 import { MachineCode } from '../machine/index.ts'
 import { defaultMemberOptions, type MemberOptions } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
-import { HaltedAtStart, launchMember, StartFailed, startInterval } from '../runtime/index.ts'
+import { dataDirectories, HaltedAtStart, launchMember, StartFailed, startInterval } from '../runtime/index.ts'
 import type { LaunchedMember, PeerTls } from '../runtime/index.ts'
 import { fixedTls } from '../runtime/fixed-tls.ts'
 import { guardedLogger } from '../runtime/guarded-logger.ts'
@@ -141,8 +141,8 @@ async function launch<State, Command, Result, Piece, Effect>(
         ...parts,
         engine,
         code,
-        directory: data,
         loadsInSteps: true,
+        directory: dataDirectories.nativePath(data),
         markKind: (kind) => markKind(parts.ports, kind),
         host: { ...platform, enter },
         ...passedOn(options),

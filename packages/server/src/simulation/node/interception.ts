@@ -133,6 +133,7 @@ function redirectIo(): void {
   redirect(net, 'createConnection', connectIn)
   redirect(net, 'createServer', (process, ...values) => new Server(process, values))
   redirect(dataDirectories, 'lock', async (process, path: string) => machineOf(process).storage.lock(path, process))
+  redirect(dataDirectories, 'nativePath', () => undefined)
   // The client then renews its leases on the event loop, as it does in a bundled application.
   redirect(renewalProgram, 'find', () => undefined)
   const workers: ProxyHandler<Original> = {

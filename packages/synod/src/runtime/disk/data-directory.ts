@@ -11,8 +11,15 @@ export interface DataDirectory {
   release(): void
 }
 
-/** Members reach the file system only through this object, so that a simulation can replace its method. */
-export const dataDirectories: { lock(directory: string, log: Logger): Promise<DataDirectory> } = {
+interface DataDirectories {
+  lock(directory: string, log: Logger): Promise<DataDirectory>
+  /** The path for a storage that opens files itself, as SQLite does. Undefined if the directory is simulated. */
+  nativePath(directory: string): string | undefined
+}
+
+/** Members reach the file system only through this object, so that a simulation can replace its methods. */
+export const dataDirectories: DataDirectories = {
+  nativePath: (directory) => directory,
   async lock(directory, log) {
     refuseForeignData(directory, log)
     createDirectory(directory)
