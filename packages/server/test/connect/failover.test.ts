@@ -167,10 +167,13 @@ thorough('large values cross a slow link', async () => {
 })
 
 test('addresses of different clusters are refused', async () => {
-  await withLedger('a', async (_, ledger) => {
+  await withLedger('a', async (world, ledger) => {
     ledger.start('b', 'b')
     await sleep(500)
-    await expect(connect<typeof machine>(['a:8000', 'b:8000']).commands.add('')).rejects.toThrow('different clusters')
+    const mixed = connect<typeof machine>(['a:8000', 'b:8000'])
+    await expect(mixed.commands.add('')).rejects.toThrow('different clusters')
+    world.inject('crash', 'b')
+    await expect(mixed.commands.add('')).rejects.toThrow('different clusters')
     const pinned = connect<typeof machine>(['a:8000'], { cluster: 'other' })
     await expect(pinned.commands.add('')).rejects.toThrow(/a:8000: it belongs to cluster \w+, not to other/)
     const lost = connect<typeof machine>(['a:7000', 'a:9'])

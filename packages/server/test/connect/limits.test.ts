@@ -26,6 +26,10 @@ test('a client can call only what the machine declares for clients', async () =>
     // @ts-expect-error -- a misspelled key would not protect the command
     await expect(commands.add('', { idempotencyKey: 'k' })).rejects.toThrow(TypeError)
     await expect((await connectAdmin('a:8000')).call('status')).rejects.toMatchObject(rejected('denied'))
+    await expect(commands.visit('no URL')).rejects.toMatchObject({
+      detail: { code: 'invalid', issues: [{ path: [] }] },
+    })
+    await expect(commands.visit('http://a')).rejects.toMatchObject(rejected('malformed'))
     const value = new Map([['\t\n🙂\uD800', [new Uint8Array([10]), 1n]]])
     expect(await Promise.all([queries.echo(value), queries.echo(), queries.echo(null)])).toEqual([
       value,

@@ -62,6 +62,8 @@ export class Router {
   /** Spreads the attempts of many clients. */
   private readonly jitter = 0.5 + Math.random() / 2
   private cluster: string | undefined
+  /** Set for good, so that a later call cannot pick one of the clusters while the other is down. */
+  private mixedClusters: Rejected | undefined
   private known: Link['status'] | undefined
   private neededSince: number | undefined
   private firstWelcomeAt = 0
@@ -111,7 +113,8 @@ export class Router {
       const links = [...this.welcomed]
       if (links.some(({ cluster }) => cluster !== links[0]?.cluster)) {
         const found = links.map(({ address, cluster }) => `${address}: ${cluster}`).join('; ')
-        return this.fail(new Rejected(`the addresses belong to different clusters (${found})`, { code: 'denied' }))
+        this.mixedClusters = new Rejected(`the addresses belong to different clusters (${found})`, { code: 'denied' })
+        return this.fail(this.mixedClusters)
       }
       this.cluster = links[0]?.cluster
     }
@@ -151,6 +154,7 @@ export class Router {
 
   /** A client that has never reached a member is probably misconfigured, so it gives up sooner. */
   private finalFailure(waitedMs: number): Rejected | undefined {
+    if (this.mixedClusters !== undefined) return this.mixedClusters
     const kinds = [...this.targets.values()].map(({ end }) => end?.kind)
     if (this.welcomed.size > 0 || kinds.includes(undefined)) return undefined
     if (kinds.every((kind) => kind === 'denied')) return this.unreachable('denied')

@@ -1,4 +1,5 @@
 import { membersOf, Rejected, type Membership } from '../../core/index.ts'
+import { NotPlain } from '../../machine/plain-value.ts'
 import { readContact } from '../../member/index.ts'
 import type { Calls } from '../calls.ts'
 import { nameIn } from '../names.ts'
@@ -41,7 +42,7 @@ export function createService({ cluster, replica, calls, admin }: ServiceParts):
     status: statusReader(replica),
     command: ({ name, key, sequence, lowest, since }, id, input) => {
       const options = { key, client: { id, sequence, lowest, since } } satisfies ProposalOptions
-      return calls.command(name, input, options, 'client')
+      return calls.command(name, input, options, 'client').catch(rejectUnencodable)
     },
     query: (name, input, isLocal) =>
       calls.query(name, input, { consistency: isLocal ? 'local' : 'linearizable' }, 'client'),
@@ -52,6 +53,11 @@ export function createService({ cluster, replica, calls, admin }: ServiceParts):
       throw new Rejected(`this member's release has no operation named ${name}`, { code: 'undeclared' })
     },
   }
+}
+
+/** A schema may turn an input into a value that cannot be proposed. */
+function rejectUnencodable(error: unknown): never {
+  throw error instanceof NotPlain ? new Rejected(error.message, { code: 'malformed' }, error) : error
 }
 
 function statusReader({ local, events }: Replica): () => MemberStatus {
