@@ -10,6 +10,7 @@ const missing = /error TS(2304|2305|2307|2339|2353|2551|2591|2724):/
 const guarded = [
   /src\/sqlite\//,
   /file-locks\.ts.*'node:sqlite'/,
+  /unix-datagram\.ts.*'node:ffi'/,
   /force-exit\.ts.*'execve'/,
   /package-files\.ts.*'getAssetKeys'/,
   /check-page\.ts.*'stripTypeScriptTypes'/,

@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, statSync } from 'node:fs'
+import { mkdirSync, readdirSync, statSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
@@ -73,6 +73,8 @@ thorough("start and doctor report that etcd has run in a member's directory", as
   }
   const warning = /etcd has run in .* Synod does not include them/
   expect(await logOfOneRun()).not.toMatch(warning)
+  // The member has written this file, but 0.1.0 did not.
+  unlinkSync(join(directory, 'member'))
   mkdirSync(join(directory, 'member/wal'), { recursive: true })
   expect(await logOfOneRun()).toMatch(warning)
   expect((await runHere(['doctor', ...flags])).stdout).toMatch(warning)

@@ -2,7 +2,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { syncDirectory } from 'synod/internal/runtime'
 
-// The files that a restore writes beside the member's own, and what they say about a data directory.
+// The marker files beside the member's own, and what they say about a data directory.
 
 /** Exists from before a restore writes its first file until its last one is durable. */
 export const restoringFile = 'restoring'
@@ -20,10 +20,14 @@ export function markRestoring(directory: string): void {
   syncDirectory(directory)
 }
 
-/** Also keeps etcd out, which would ignore Synod's files, and serve an empty store without authentication. */
-export function markRestored(directory: string): void {
+/** etcd would ignore Synod's files, and serve an empty store without authentication. */
+export function keepEtcdOut(directory: string): void {
   const text = "This directory has Synod's data, which etcd cannot read. This file keeps etcd from starting here.\n"
-  writeFileSync(join(directory, etcdName), text, { mode: 0o600 })
+  if (!existsSync(join(directory, etcdName))) writeFileSync(join(directory, etcdName), text, { mode: 0o600 })
+}
+
+export function markRestored(directory: string): void {
+  keepEtcdOut(directory)
   rmSync(join(directory, restoringFile))
   syncDirectory(directory)
 }

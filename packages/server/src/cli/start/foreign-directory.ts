@@ -64,6 +64,9 @@ function importSteps(source: string, beside: string, settings: Settings): string
     : 'All members must import the same file.'
   return [
     `  synod snapshot restore ${[quoted(source), ...check, ...flags].join(' ')}`,
+    ...(isDirectory && statSync(source).uid !== process.getuid?.()
+      ? [`  chown -R --reference=${quoted(source)} ${quoted(target)}`]
+      : []),
     ...(initialCluster?.includes(',') === true ? [others] : []),
     `Then start the member with --data-dir=${quoted(target)} (docs/operate/migrate-from-etcd.md).`,
   ].join('\n')

@@ -1,13 +1,14 @@
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { canUse } from '../../../../../scripts/programs.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { runHere, Running, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { ServiceManager } from './service-manager.ts'
 
 // Goal: systemd gets READY=1 when clients are served, WATCHDOG=1 while the event loop runs, STOPPING=1 when the member
 // stops, in this order; without systemd no helper runs. Method: a systemd-notify of the test that records its
-// arguments.
+// arguments, and runs because the socket does not exist. `npm run deployment:check` uses the real systemd.
 
 function listening(exitCode = 0): { env: Record<string, string>; heard: () => string[]; path: string } {
   const folder = temporaryFolder()
@@ -27,18 +28,40 @@ function listening(exitCode = 0): { env: Record<string, string>; heard: () => st
   }
 }
 
-const silent = { warn: (): void => undefined }
+const silent = { info: (): void => undefined, warn: (): void => undefined }
 
-test('a member that runs as a service reports when it is ready and when it stops', async () => {
+test('a member that runs as a service reports when it is ready and when it stops, and outlives SIGHUP', async () => {
   const { env, heard, path } = listening()
   const port = await freePorts(2)
   const places = ['--data-dir', join(path, 'data'), '--listen-client-urls', `http://127.0.0.1:${port}`]
   const peers = ['--initial-advertise-peer-urls', `http://127.0.0.1:${port + 1}`]
   const member = synod(['start', ...places, ...peers], { env })
   await expect.poll(() => heard()[0]).toMatch(/^READY=1 STATUS=member default serves clients on /)
+  await member.said(/add the two lines \[Service\] and NotifyAccess=all to \/etc\/systemd/)
+  member.child.kill('SIGHUP')
+  expect(await runHere(['put', 'a', 'b', `--endpoints=127.0.0.1:${port}`])).toMatchObject({ code: 0 })
+  expect(heard()).toHaveLength(1)
   member.child.kill('SIGTERM')
   expect((await member.ended()).code).toBe(0)
   await expect.poll(() => heard().slice(1)).toEqual(['STOPPING=1'])
+})
+
+const receiver = `
+import socket, struct, sys
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
+s.bind(sys.argv[1].replace('@', chr(0)))
+print('bound', flush=True)
+text, [(_, _, sender)], _, _ = s.recvmsg(4096, 64)
+print(struct.unpack('3i', sender)[0], text.decode())`
+
+test.runIf(canUse('python3')).each(['', '@'])('the main process itself sends READY=1 to %s/path', async (prefix) => {
+  const socket = prefix + join(listening().path, 'socket')
+  const systemd = new Running('python3', ['-c', receiver, socket])
+  onTestFinished(async () => systemd.kill())
+  await systemd.said(/bound/)
+  new ServiceManager({ NOTIFY_SOCKET: socket, PATH: '/nowhere' }, silent).ready('serves')
+  expect((await systemd.ended()).stdout).toBe(`bound\n${process.pid} READY=1\nSTATUS=serves\n`)
 })
 
 test('the watchdog is notified twice per interval, until the process stops', async () => {
@@ -78,7 +101,7 @@ test('without a socket nothing is run', async () => {
 
 test('a failure to notify systemd is logged once, with advice', async () => {
   const warnings: string[] = []
-  const log = { warn: (message: string): void => void warnings.push(message) }
+  const log = { ...silent, warn: (message: string): void => void warnings.push(message) }
   const { env, heard } = listening(1)
   const manager = new ServiceManager(env, log)
   manager.ready('serves')

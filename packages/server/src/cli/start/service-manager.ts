@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
 import type { Logger } from 'synod/internal/core'
 import { startTimeout } from 'synod/internal/runtime'
 import { messageOf } from '../../config/exit.ts'
+import { sendDatagram } from './unix-datagram.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -12,13 +14,13 @@ const firstRetryMs = 100
 const longestRetryMs = 60_000
 
 /**
- * Reports the state of the service to systemd (`sd_notify`): ready, stopping, still alive. That needs a datagram
- * socket, which Node.js does not support on Unix; `systemd-notify`, which is installed with systemd, does. Without
+ * Reports the state of the service to systemd (`sd_notify`): ready, stopping, still alive. By default, systemd
+ * accepts that only from the main process. If this Node.js cannot send it, the helper `systemd-notify` does. Without
  * systemd, nothing happens.
  */
 export class ServiceManager {
   private readonly environment: Environment
-  private readonly log: Pick<Logger, 'warn'>
+  private readonly log: Pick<Logger, 'info' | 'warn'>
   private readonly watchdogMs: number | undefined
   /** Messages are sent in sequence, so that READY=1 cannot arrive after STOPPING=1. */
   private lastMessage: Promise<unknown> = Promise.resolve()
@@ -27,7 +29,7 @@ export class ServiceManager {
   private failures = 0
   private isStopping = false
 
-  constructor(environment: Environment, log: Pick<Logger, 'warn'>) {
+  constructor(environment: Environment, log: Pick<Logger, 'info' | 'warn'>) {
     this.environment = environment
     this.log = log
     this.watchdogMs = watchdogMs(environment)
@@ -42,6 +44,11 @@ export class ServiceManager {
     this.isStopping = true
     clearTimeout(this.timer)
     if (this.isAsked) void this.tell(['STOPPING=1'])
+  }
+
+  /** Whether systemd has started this process. It then has no terminal. */
+  get isService(): boolean {
+    return this.isAsked || this.environment['SYSTEMD_EXEC_PID'] === String(process.pid)
   }
 
   private get isAsked(): boolean {
@@ -62,7 +69,7 @@ export class ServiceManager {
 
   /** Returns whether the message was sent. Only the first of consecutive failures is logged. */
   private async tell(words: readonly string[]): Promise<boolean> {
-    const sending = this.lastMessage.then(async () => this.run(words)).catch(messageOf)
+    const sending = this.lastMessage.then(async () => this.send(words)).catch(messageOf)
     this.lastMessage = sending
     const failure = await sending
     this.failures = failure === undefined ? 0 : this.failures + 1
@@ -73,6 +80,21 @@ export class ServiceManager {
       )
     }
     return failure === undefined
+  }
+
+  private async send(words: readonly string[]): Promise<string | undefined> {
+    try {
+      sendDatagram(this.environment['NOTIFY_SOCKET'] ?? '', words.join('\n'))
+      return undefined
+    } catch (error) {
+      if (this.failures === 0 && words.includes('READY=1')) {
+        const advice = dropInAdvice(ownUnit(), 'NotifyAccess=all')
+        this.log.info(
+          `systemd-notify reports readiness, because ${messageOf(error)}. If the start times out, ${advice}`,
+        )
+      }
+      return this.run(words)
+    }
   }
 
   /** Resolves with the reason if the helper fails. `spawn` may also throw, as when memory is short. */
@@ -92,6 +114,17 @@ export class ServiceManager {
       )
     })
   }
+}
+
+/** Says how to add a setting to a unit without editing the unit's own file. */
+export function dropInAdvice(unit: string, setting: string): string {
+  const file = `/etc/systemd/system/${unit}.d/synod.conf`
+  return `add the two lines [Service] and ${setting} to ${file}, and run systemctl daemon-reload`
+}
+
+function ownUnit(): string {
+  const groups = existsSync('/proc/self/cgroup') ? readFileSync('/proc/self/cgroup', 'utf8') : ''
+  return /[^/\n]+\.service$/m.exec(groups)?.[0] ?? 'NAME.service'
 }
 
 /** The value of `WatchdogSec`, if it is meant for this process. */

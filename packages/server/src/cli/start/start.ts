@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs'
+import { statSync, writeFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Attack } from 'synod/internal/lab/pbft'
@@ -8,7 +8,7 @@ import { collectGarbage } from '../../config/garbage.ts'
 import { peerAddressesOf, resolveConfig } from '../../config/server-config.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
-import { exitCodes, UsageError } from '../../config/exit.ts'
+import { exitCodes, messageOf, UsageError } from '../../config/exit.ts'
 import { isOpenToOthers } from '../../config/file-modes.ts'
 import { memoryHere } from '../../config/memory.ts'
 import { exitAfter, exitNow } from './force-exit.ts'
@@ -19,7 +19,7 @@ import { ServiceManager } from './service-manager.ts'
 import { quoted } from '../shell.ts'
 import { onStopSignals, stopSignals } from '../stop-signals.ts'
 import { MemberHalted } from '../../open-member.ts'
-import { findEtcdRun } from '../../snapshots/directory-markers.ts'
+import { findEtcdRun, keepEtcdOut } from '../../snapshots/directory-markers.ts'
 import { startServer } from '../../server.ts'
 import type { RunningServer } from '../../server.ts'
 
@@ -28,6 +28,25 @@ function warnOfOpenDirectory(directory: string, log: ServerLogger): void {
   const found = statSync(directory, { throwIfNoEntry: false })
   if (found?.isDirectory() !== true || !isOpenToOthers(found)) return
   log.warn(`--data-dir ${directory} is accessible to other users on this machine. Run: chmod 700 ${quoted(directory)}`)
+}
+
+function guardDirectory(directory: string, log: ServerLogger): void {
+  const etcdRun = findEtcdRun(directory)
+  if (etcdRun !== undefined) log.warn(`${etcdRun.found}: ${etcdRun.advice}`)
+  try {
+    keepEtcdOut(directory)
+  } catch (error) {
+    log.warn(`cannot write the file that keeps etcd from starting in ${directory}: ${messageOf(error)}`)
+  }
+}
+
+/** Sets the name that top and pgrep show on Linux. `process.title` would also hide the arguments from ps. */
+function nameProcess(name: string, log: ServerLogger): void {
+  try {
+    writeFileSync('/proc/self/comm', name, { flag: 'r+' })
+  } catch (error) {
+    log.debug(`cannot name the process: ${messageOf(error)}`)
+  }
 }
 
 /** How long requests in progress may take after the stop signal. */
@@ -72,32 +91,32 @@ async function run(
   const config = attack === undefined ? resolveConfig(options) : lying(resolveConfig(options), attack)
   refuseForeignData(config.directory, options)
   const log = opened ?? createLogger(options.logLevel, options.logFormat, { outputs: options.logOutputs, asEtcd })
+  nameProcess(asEtcd ? 'etcd' : 'synod', log)
   process.on('SIGUSR1', () => log.reopen())
   if (attack !== undefined) log.warn(`UNSAFE: this member is Byzantine (${attack})`)
   for (const warning of config.warnings) log.warn(warning)
   log.info(capacityText(config, memoryHere()))
   warnOfOpenDirectory(config.directory, log)
-  const etcdRun = findEtcdRun(config.directory)
-  if (etcdRun !== undefined) log.warn(`${etcdRun.found}: ${etcdRun.advice}`)
   // Until the member serves clients, a signal exits at once: there is nothing to finish, and startup may hang.
   if (process.connected) {
     process.once('disconnect', leave)
     process.channel?.unref()
   }
-  const usesTls = config.tls.clients !== undefined || config.tls.peers !== undefined
+  // A member of `cluster dev` reports to its parent process instead.
+  const manager = new ServiceManager(process.connected ? {} : process.env, log)
+  const reloads = manager.isService || config.tls.clients !== undefined || config.tls.peers !== undefined
   let started: RunningServer | undefined
-  // Without certificates, SIGHUP means that the terminal is closed.
-  if (usesTls) process.on('SIGHUP', () => started?.reloadCertificates())
+  // Otherwise SIGHUP means that the terminal is closed.
+  if (reloads) process.on('SIGHUP', () => started?.reloadCertificates())
   collectLessOften(log)
   const server = await startServer(config, log)
   started = server
+  guardDirectory(config.directory, log)
   collectAfterStartup()
-  const stop = stopRequests(usesTls ? stopSignals.filter((signal) => signal !== 'SIGHUP') : stopSignals)
+  const stop = stopRequests(reloads ? stopSignals.filter((signal) => signal !== 'SIGHUP') : stopSignals)
   // The parent cannot tell by probing the port, because another process may be listening there.
   if (process.connected) process.send?.('serving')
   const serves = `member ${config.name} serves clients on ${server.clientUrls.join(', ')}`
-  // A member of `cluster dev` reports to its parent process instead.
-  const manager = new ServiceManager(process.connected ? {} : process.env, log)
   manager.ready(serves)
   log.info(serves, {
     member: server.identity.self,
