@@ -3,13 +3,19 @@ import { connect, createServer, type ListenOptions } from 'node:net'
 import type { GrpcServer, ServeOptions } from 'synod/internal/grpc'
 import { isSocketUrl, whyUnusable, type Address } from './config/addresses.ts'
 import { CommandError, messageOf } from './config/exit.ts'
+import { listenHost } from './config/listen-host.ts'
 import { peerAddressesOf, type ServerConfig } from './config/server-config.ts'
 
 /** Listens, and returns the URL for clients. Throws a `CommandError` that names the flag. */
-async function listen(server: Pick<GrpcServer, 'listen'>, address: Address, flag: string): Promise<string> {
+async function listen(
+  server: Pick<GrpcServer, 'listen'>,
+  address: Address,
+  flag: string,
+  config: ServerConfig,
+): Promise<string> {
   const { host } = address
   try {
-    const bound = await server.listen(host, address.port)
+    const bound = await server.listen(listenHost(address, config), address.port)
     return address.port === bound.port ? address.url : address.url.replace(/:\d+$/, `:${bound.port}`)
   } catch (error) {
     const code = error instanceof Error && 'code' in error ? String(error.code) : ''
@@ -27,9 +33,14 @@ async function listen(server: Pick<GrpcServer, 'listen'>, address: Address, flag
 type Listener = Pick<GrpcServer, 'listen' | 'listenOnSocket'>
 
 /** Like `listen`, for an address that may be a Unix domain socket. */
-async function listenOnClientAddress(server: Listener, address: Address, flag: string): Promise<string> {
+async function listenOnClientAddress(
+  server: Listener,
+  address: Address,
+  flag: string,
+  config: ServerConfig,
+): Promise<string> {
   const { path, url } = address
-  if (path === undefined) return listen(server, address, flag)
+  if (path === undefined) return listen(server, address, flag, config)
   try {
     await removeStaleSocket(path)
     await server.listenOnSocket(path)
@@ -59,18 +70,19 @@ export type ClientPort = Pick<ServeOptions, 'routes' | 'tls' | 'other' | 'pages'
 
 /** Opens the client ports, and returns the URLs that serve gRPC. They serve HTTP too, unless that has its own URLs. */
 export async function listenForClients(
-  { clientAddresses, httpAddresses }: ServerConfig,
+  config: ServerConfig,
   { routes, tls, ...http }: ClientPort,
   open: (port: ClientPort) => GrpcServer,
 ): Promise<string[]> {
+  const { clientAddresses, httpAddresses } = config
   const urls: string[] = []
   for (const address of clientAddresses) {
     const server = open({ routes, tls: address.secure ? tls : undefined, ...(httpAddresses.length === 0 ? http : {}) })
-    urls.push(await listenOnClientAddress(server, address, '--listen-client-urls'))
+    urls.push(await listenOnClientAddress(server, address, '--listen-client-urls', config))
   }
   for (const address of httpAddresses) {
     const server = open({ routes: new Map(), tls: address.secure ? tls : undefined, ...http })
-    await listenOnClientAddress(server, address, '--listen-client-http-urls')
+    await listenOnClientAddress(server, address, '--listen-client-http-urls', config)
   }
   return urls
 }
@@ -88,17 +100,19 @@ export async function listenForMetrics(
   const urls: string[] = []
   for (const address of config.metricsAddresses) {
     const port = { listen: async (...at: [string, number]) => web.listen(...at, address.secure ? tls : undefined) }
-    urls.push(await listen(port, address, '--listen-metrics-urls'))
+    urls.push(await listen(port, address, '--listen-metrics-urls', config))
   }
   return urls
 }
 
 /** Checks all listen addresses early, before the directory is formatted or recovered, which can take minutes. */
 export async function checkListenAddresses(config: ServerConfig): Promise<void> {
-  for (const address of config.clientAddresses) await listenOnClientAddress(briefly, address, '--listen-client-urls')
-  for (const address of config.httpAddresses) await listenOnClientAddress(briefly, address, '--listen-client-http-urls')
-  for (const address of config.metricsAddresses) await listen(briefly, address, '--listen-metrics-urls')
-  for (const address of peerAddressesOf(config)) await listen(briefly, address, '--listen-peer-urls')
+  for (const address of config.clientAddresses)
+    await listenOnClientAddress(briefly, address, '--listen-client-urls', config)
+  for (const address of config.httpAddresses)
+    await listenOnClientAddress(briefly, address, '--listen-client-http-urls', config)
+  for (const address of config.metricsAddresses) await listen(briefly, address, '--listen-metrics-urls', config)
+  for (const address of peerAddressesOf(config)) await listen(briefly, address, '--listen-peer-urls', config)
 }
 
 /** The client URLs that a member publishes. Only its own machine can use a socket, so other URLs come first. */

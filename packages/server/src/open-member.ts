@@ -11,6 +11,7 @@ import { Budget, budgetLimits, ReplicatedStore, type LeaseQueryLink, type StoreC
 import type { ServerConfig } from './config/server-config.ts'
 import { pendingLimits } from './client-limits.ts'
 import { CommandError, exitCodes } from './config/exit.ts'
+import { listenHost } from './config/listen-host.ts'
 import { failedCheckIn } from './etcd/maintenance/failed-check.ts'
 import { forcedWithoutQuorum, forceNewClusterIfAsked } from './force-new-cluster.ts'
 import { handOver } from './hand-over.ts'
@@ -85,8 +86,8 @@ export async function openMember(
     halt.code === 'removed' ? explainRemoval(config, tls, await self.promise, halt) : halt
   const running = await launchMember({
     directory: config.directory,
-    listen: config.peerAddress,
-    alsoListen: config.otherPeerAddresses,
+    listen: { ...config.peerAddress, host: listenHost(config.peerAddress, config) },
+    alsoListen: config.otherPeerAddresses.map((at) => ({ port: at.port, host: listenHost(at, config) })),
     given: addressBookOf(config),
     electionTimeout: config.electionTimeout,
     tls,

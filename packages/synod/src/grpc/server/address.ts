@@ -5,7 +5,9 @@ import { lastCommonName } from '../../platform/index.ts'
 /** The peer's address and port, formatted as in a URL. */
 export function addressOf(socket: Socket): string {
   const { remoteAddress = 'unknown', remotePort = 0 } = socket
-  return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`
+  // A listener for both families reports an IPv4 peer as ::ffff:10.0.0.1.
+  const host = remoteAddress.startsWith('::ffff:') ? remoteAddress.slice('::ffff:'.length) : remoteAddress
+  return host.includes(':') ? `[${host}]:${remotePort}` : `${host}:${remotePort}`
 }
 
 /** The common name in the peer's verified certificate, or undefined if there is none or the socket is closed. */
