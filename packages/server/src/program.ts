@@ -13,6 +13,7 @@ import { addKvCommands } from './cli/kv/kv-program.ts'
 import { addLeaseCommands } from './cli/lease/lease-program.ts'
 import { printableLines, printError, printLine, printWarning } from './cli/output.ts'
 import { addEtcd, withEtcdCommand } from './cli/start/etcd-program.ts'
+import { applyDefaultDataDir, checkAbandonedDataDir } from './config/default-data-dir.ts'
 import { addEtcdFlags, takeEtcdFlags } from './config/etcd-flags.ts'
 import { checkEtcdctlVariables, checkEtcdVariables } from './config/etcd-variables.ts'
 import { CommandError, exitCodes, UsageError } from './config/exit.ts'
@@ -120,6 +121,7 @@ function emptyProgram(environment: Environment): Command {
       subcommandDescription: (command) => command.description().replace(/\. .*/, '.'),
     })
     .addHelpText('after', examples)
+  program.hook('preAction', (_, command) => applyDefaultDataDir(command, environment))
   program.hook('preAction', (_, command) => checkForeignVariables(command, environment))
   return program
 }
@@ -182,6 +184,8 @@ function settingsCompleter(environment: Environment): (command: Command) => Prom
     if (configFile !== undefined) {
       const given = (await import('./config/config-file.ts')).applyConfigFile(command, configFile)
       if (given.lines.size === 0) warnings.push(`--config-file ${configFile} sets nothing`)
+      warnings.push(...given.overridden)
+      checkAbandonedDataDir(command, environment)
       command.setOptionValue('settingLines', given)
     }
     warnings.push(...takeEtcdFlags(command))

@@ -9,6 +9,7 @@ import { startSettings } from './start-settings.ts'
 import type { StartOptions } from './start-settings.ts'
 import { addEtcdFlags, etcdFlags, sharedEtcdFlags, takeEtcdFlags } from './etcd-flags.ts'
 import { UsageError } from './exit.ts'
+import { memoryHere, quotaMax } from './memory.ts'
 import { addSettings } from './options.ts'
 
 // Goal: flags, environment variables and the file use the same names, in that order of precedence, and no setting is
@@ -59,7 +60,20 @@ test('a user rate limit can be set in the file, and 0 means no limit', () => {
   expect(() => settings({ args: ['--user-rate-limit=0.5'] })).toThrow('--user-rate-limit')
 })
 
+test('a quota may have an exponent in a file, and -1 means all that fits in memory', () => {
+  const file = 'quota-backend-bytes: 8.5e+09\ninitial-cluster-token: 12e3\n'
+  expect(settings({ file })).toMatchObject({ quotaBackendBytes: 8_500_000_000, initialClusterToken: '12e3' })
+  expect(resolveConfig(settings({ file: 'quota-backend-bytes: -1' })).quotaBytes).toBe(quotaMax(memoryHere()))
+})
+
 describe('a configuration file', () => {
+  test("may have etcd's sections for sockets and discovery", () => {
+    const file = 'socket-options: { reuse-port: true }\ndiscovery-config: { token: "", client: { dial-timeout: 2 } }'
+    expect(resolveConfig(settings({ file })).warnings).toEqual([expect.stringContaining('--socket-reuse-port has no')])
+    expect(refusal({ file: 'socket-options: { name: a }' })).toContain('socket-options.name is unknown')
+    expect(refusal({ file: 'discovery-config: { client: { endpoints: [a] } }' })).toContain('discovery is not')
+  })
+
   test('uses the flag names, in YAML or JSON', () => {
     const expected = { name: 'a', heartbeatInterval: 50, strictAdd: true, listenClientUrls: 'http://h:1,http://h:2' }
     const yaml =

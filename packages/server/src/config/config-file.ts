@@ -12,7 +12,7 @@ import { errorInFile } from './setting-lines.ts'
 import type { SettingFault, SettingLines } from './setting-lines.ts'
 import { closest } from './suggestions.ts'
 
-/** Maps the keys in the sections of etcd's configuration files to flag names. */
+/** Maps the keys in the TLS sections of etcd's configuration files to flag names. */
 const sections: Readonly<Record<string, (name: string) => string>> = {
   'client-transport-security': (name) => (name.startsWith('allowed-') ? `client-cert-${name}` : name),
   'peer-transport-security': (name) => (name.startsWith('allowed-') ? `peer-cert-${name}` : `peer-${name}`),
@@ -33,7 +33,7 @@ const neverInFiles: ReadonlySet<string> = new Set(['config-file', 'help'])
  * `resolveConfig` can report them together with conflicts between settings. An unknown key is always an error: a member
  * that silently starts with a default is worse than one that does not start.
  */
-export function applyConfigFile(command: Command, file: string): SettingLines {
+export function applyConfigFile(command: Command, file: string): SettingLines & { readonly overridden: string[] } {
   const settings = new SettingsFile(command, readText(file, `--config-file ${file}`))
   settings.read()
   if (!settings.isReadable) throw errorInFile(file, settings.faults)
@@ -42,12 +42,15 @@ export function applyConfigFile(command: Command, file: string): SettingLines {
       `--config-file ${file} is empty, so the member would form a new single-member cluster with the defaults. If you want that, omit the flag`,
     )
   }
+  const overridden: string[] = []
   for (const [option, value] of settings.values) {
     const key = option.attributeName()
     const source = command.getOptionValueSource(key)
     if (source === undefined || source === 'default') command.setOptionValueWithSource(key, value, 'config')
+    else if (source === 'env' && command.getOptionValue(key) !== value)
+      overridden.push(`the environment variable ${option.envVar} overrides ${option.name()} in ${file}`)
   }
-  return { file, lines: settings.lines, faults: settings.faults }
+  return { file, lines: settings.lines, faults: settings.faults, overridden }
 }
 
 class SettingsFile {
@@ -96,6 +99,8 @@ class SettingsFile {
       const name = isScalar(key) ? String(key.value) : ''
       const node = isAlias(value) ? value.resolve(this.document) : (value as Node | null)
       if (within === '' && Object.hasOwn(sections, name)) this.readSection(name, node, at)
+      else if (within === '' && name === 'socket-options') this.readSocketOptions(node, at)
+      else if (within === '' && name === 'discovery-config') this.readDiscovery(node)
       else if (within !== '' && !ofTls.test(name) && !name.startsWith('allowed-'))
         this.fault(
           at,
@@ -108,6 +113,23 @@ class SettingsFile {
   private readSection(name: string, node: Node | null | undefined, at: number): void {
     if (isMap(node)) this.readMap(node, name)
     else if (!isNothing(node)) this.fault(at, `${name}: expected one setting per line, such as cert-file: server.crt`)
+  }
+
+  private readSocketOptions(node: Node | null | undefined, at: number): void {
+    if (isNothing(node)) return
+    if (!isMap<Node, Node | null>(node))
+      return this.fault(at, 'socket-options: expected one setting per line, such as reuse-port: true')
+    for (const { key, value } of node.items)
+      this.readSetting(`socket-${String(key)}`, `socket-options.${String(key)}`, value, placeOf(key))
+  }
+
+  /** A token or endpoints turn discovery on. Without them, the rest of this section has no effect in etcd either. */
+  private readDiscovery(node: Node | null | undefined): void {
+    for (const { key, value } of isMap<Node, Node | null>(node) ? node.items : []) {
+      const name = String(key)
+      if (name !== 'token' && name !== 'endpoints') this.readDiscovery(value)
+      else this.readSetting(`discovery-${name}`, `discovery-config.${name}`, value, placeOf(key))
+    }
   }
 
   private readSetting(name: string, written: string, node: Node | null | undefined, at: number): void {
@@ -186,6 +208,11 @@ function named(character: string): string {
   return /\p{P}/u.test(character) ? `the quotation mark ${character}` : `the invisible character U+${code}`
 }
 
+/** Helm and other Go programs write large integers as `8e+09`. */
+function withoutExponent(text: string): string {
+  return /^\d+(\.\d+)?e\+?\d+$/i.test(text) ? String(Number(text)) : text
+}
+
 function valueOf(option: Option, text: string): unknown {
   const refusal = refusalOfEtcdFlag(option.long ?? '', text)
   if (refusal !== undefined) throw new UsageError(`${JSON.stringify(text)}: ${refusal}`)
@@ -195,7 +222,7 @@ function valueOf(option: Option, text: string): unknown {
     return said
   }
   try {
-    return option.parseArg === undefined ? text : option.parseArg(text, undefined)
+    return option.parseArg === undefined ? text : option.parseArg(withoutExponent(text), undefined)
   } catch (error) {
     if (error instanceof InvalidArgumentError) throw new UsageError(`${JSON.stringify(text)}: ${error.message}`)
     throw error

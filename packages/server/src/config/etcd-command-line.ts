@@ -2,7 +2,7 @@ import { InvalidArgumentError } from 'commander'
 import type { Command, Option } from 'commander'
 import { isEtcdFlag } from './etcd-flags.ts'
 import { UsageError } from './exit.ts'
-import { environmentName, isServiceLink, takesValue, yesOrNo } from './options.ts'
+import { defaultDataDirVariable, environmentName, isServiceLink, takesValue, yesOrNo } from './options.ts'
 import { closest } from './suggestions.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
@@ -84,6 +84,7 @@ function readVariables(
   const warnings: string[] = []
   for (const [source, value = ''] of Object.entries(environment)) {
     if (!/^(ETCD|SYNOD)_/.test(source) || value === '' || isServiceLink(source, value)) continue
+    if (source === defaultDataDirVariable) continue
     const flag = flagsByVariable.get(source)
     if (flag === undefined) warnings.push(`ignoring ${source}: ${whyUnread(source, [...flagsByVariable.keys()])}`)
     else variables.push({ flag, value, source })

@@ -35,6 +35,7 @@ const noProxy = 'Synod has no proxy mode'
 const noTracing = 'requests are not traced: see --slow-request-threshold'
 const noCompactor = 'compaction frees memory in small steps between commands'
 const oneCheck = 'the periodic corruption check also covers compactions: see --corrupt-check-time'
+const keptEntries = '10,000 entries are kept behind a snapshot'
 const ownSockets = 'sockets use the Node.js defaults'
 
 /** Parses a Go duration to whole milliseconds. etcd's configuration files use nanoseconds without a unit. */
@@ -76,7 +77,7 @@ export const sharedEtcdFlags: readonly string[] = `
   .trim()
   .split(/\s+/)
 
-/** All other flags of etcd 3.5 to 3.7. */
+/** All other flags of etcd 3.5 to 3.7, and the logging flags of 3.4. */
 export const etcdFlags: Readonly<Record<string, Treatment>> = {
   '--experimental-max-learners': { alias: '--max-learners' },
   '--experimental-watch-progress-notify-interval': { alias: '--watch-progress-notify-interval' },
@@ -87,7 +88,7 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
     '--warning-apply-duration': {
       ignored: 'the log entry for a slow request includes its apply time: see --slow-request-threshold',
     },
-    '--snapshot-catchup-entries': { ignored: '10,000 entries are kept behind a snapshot' },
+    '--snapshot-catchup-entries': { ignored: keptEntries },
     '--compaction-batch-limit': { accepted: ['1000'], ignored: noCompactor },
     '--compaction-sleep-interval': { accepted: ['10ms', '10000000'], ignored: noCompactor },
     '--downgrade-check-time': {
@@ -120,6 +121,13 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
   },
   // Only in the section client-transport-security of a file.
   '--skip-client-san-verification': { accepted: ['false'], ignored: 'client certificates need no address in them' },
+  // Only in a file.
+  '--experimental-snapshot-catch-up-entries': { ignored: keptEntries },
+  '--grpc-additional-server-options': { why: 'it is only for Go programs that embed etcd' },
+  // Only in etcd 3.4.
+  '--debug': { accepted: ['false'], ignored: 'use --log-level debug' },
+  '--log-package-levels': { ignored: 'use --log-level' },
+  '--log-output': { alias: '--log-outputs' },
   '--feature-gates': { gates: true },
   '--strict-reconfig-check': {
     accepted: ['true'],
@@ -130,7 +138,7 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
     accepted: ['true', 'false'],
     why: 'the first election waits for a randomized election timeout',
   },
-  '--logger': { accepted: ['zap'], why: 'there is one logger: see --log-format' },
+  '--logger': { accepted: ['zap', 'capnslog'], why: 'there is one logger: see --log-format' },
   '--enable-log-rotation': { accepted: ['false'], why: 'log files are not rotated: use logrotate with copytruncate' },
   '--log-rotation-config-json': { ignored: 'log files are not rotated' },
   '--disable-log-sampling': { ignored: 'every line is logged' },

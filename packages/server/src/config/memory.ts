@@ -42,6 +42,11 @@ export function defaultQuota(memory: Memory): number {
   return Math.min(quotaMost, quotaMax(memory))
 }
 
+/** The quota for a value of `--quota-backend-bytes`. In etcd, -1 turns it off, but Synod's data must fit in memory. */
+export function quotaOf(setting: number, memory: Memory): number {
+  return setting < 0 ? quotaMax(memory) : setting || defaultQuota(memory)
+}
+
 /** Returns undefined if the machine has enough memory for the quota. */
 export function quotaWarning(quotaBytes: number, memory: Memory): string | undefined {
   if (quotaBytes <= quotaMax(memory)) return undefined

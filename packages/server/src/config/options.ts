@@ -29,6 +29,9 @@ export interface Setting {
 /** The prefix of Synod's variables in the environment. */
 const prefix = 'SYNOD_'
 
+/** The only variable without a flag. The container image sets it. */
+export const defaultDataDirVariable = 'SYNOD_DEFAULT_DATA_DIR'
+
 /** `--listen-client-urls` is `SYNOD_LISTEN_CLIENT_URLS`. */
 export function environmentName(flag: string): string {
   return `${prefix}${flag.replace(/^--/, '').replaceAll('-', '_').toUpperCase()}`
@@ -129,7 +132,7 @@ export function positive(text: string): number {
  */
 export function checkEnvironment(environment: Readonly<Record<string, string | undefined>>, root: Command): void {
   const options = optionsOf(root)
-  const known = new Set(options.flatMap(({ envVar }) => envVar ?? []))
+  const known = new Set(options.flatMap(({ envVar }) => envVar ?? [])).add(defaultDataDirVariable)
   for (const [name, value = ''] of Object.entries(environment)) {
     if (!name.startsWith(prefix) || known.has(name) || isServiceLink(name, value)) continue
     // Compare without the common prefix, which would make all short names look similar.
@@ -154,7 +157,8 @@ export function checkEnvironment(environment: Readonly<Record<string, string | u
 
 /** Whether each of Synod's variables in the environment belongs to one of the commands under `root`. */
 export function coversEnvironment(environment: Readonly<Record<string, string | undefined>>, root: Command): boolean {
-  const isKnown = (name: string): boolean => optionsOf(root).some(({ envVar }) => envVar === name)
+  const isKnown = (name: string): boolean =>
+    name === defaultDataDirVariable || optionsOf(root).some(({ envVar }) => envVar === name)
   return Object.keys(environment).every((name) => !name.startsWith(prefix) || isKnown(name))
 }
 

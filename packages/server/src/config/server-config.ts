@@ -28,7 +28,7 @@ import type { ConsoleMode, StartOptions } from './start-settings.ts'
 import { autoTlsOf, clientTls, peerTls } from './tls-settings.ts'
 import type { AutoTls, TlsSettings } from './tls-settings.ts'
 import { checkPeerTls, mustBeUsed } from './url-security.ts'
-import { defaultQuota, memoryHere, quotaWarning, storeHeapMax } from './memory.ts'
+import { memoryHere, quotaOf, quotaWarning, storeHeapMax } from './memory.ts'
 
 /** The validated settings that a member starts with. */
 export interface ServerConfig {
@@ -174,7 +174,7 @@ function resolved(
   checks.run(() => mustFitContact(self, advertisedClientUrls ?? clientAddresses.map(({ url }) => url)))
   checks.run(() => mustDiffer(clientAddresses, peerAddressesOf(peers)))
   const memory = memoryHere()
-  const quotaBytes = options.quotaBackendBytes === 0 ? defaultQuota(memory) : options.quotaBackendBytes
+  const quotaBytes = quotaOf(options.quotaBackendBytes, memory)
   checks.run(() => mustFitBudget(quotaBytes, options.engine))
   const tooLarge = quotaWarning(quotaBytes, memory)
   if (tooLarge !== undefined) warnings.push(tooLarge)

@@ -193,9 +193,9 @@ export const startSettingGroups: Readonly<Record<string, readonly Setting[]>> = 
       flag: '--quota-backend-bytes',
       argument: 'bytes',
       fallback: 0,
-      parse: whole(0, 1024 * gibibyte),
+      parse: whole(-1, 1024 * gibibyte),
       description:
-        "Maximum size of the store, including all revisions. Above it, writes are rejected until a compaction frees space. 0 means 2 GiB or a third of the machine's memory, whichever is less",
+        "Maximum size of the store, including all revisions. Above it, writes are rejected until a compaction frees space. 0 means 2 GiB or a third of the machine's memory, whichever is less. -1 means a third of the memory",
     },
     ...compactionSettings,
     {
