@@ -1,6 +1,7 @@
 import type { Logger } from 'synod/internal/core'
 import type { Route } from 'synod/internal/grpc'
 import { checkBackupDirectory } from './backups/backup-directory.ts'
+import { backupState } from './backups/backup-state.ts'
 import { ScheduledBackups } from './backups/scheduled-backups.ts'
 import type { ServerConfig } from './config/server-config.ts'
 import type { EtcdParts } from './etcd/parts.ts'
@@ -34,6 +35,7 @@ export class RecordKeeping {
     warnOfLargeDeletions(etcd, log)
     this.events = new EventLog(etcd, connections)
     this.backups = backups && new ScheduledBackups(etcd.member, etcd.config, backups, log)
+    if (backups !== undefined) etcd.backupState = () => backupState(this.backups)
     this.audit = auditLog && new AuditLog(etcd, auditLog, new AuditFile(auditLog.file, log), log)
   }
 

@@ -6,7 +6,7 @@ import { askHttp } from '../../test/fixtures/ask-http.ts'
 import type { HttpAnswer } from '../../test/fixtures/ask-http.ts'
 import type { OneNode } from '../../test/fixtures/one-node.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
-import { backupState } from './console.ts'
+import { backupState } from '../backups/backup-state.ts'
 
 // Goal: the console serves data only to its own page, with the caller's permissions. It writes only if the operator
 // allows it, and only over the version that its user has seen. Method: requests as the page sends them, and as others

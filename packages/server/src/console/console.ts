@@ -1,6 +1,7 @@
 import type { Logger } from 'synod/internal/core'
 import type { MethodCounters } from 'synod/internal/grpc'
 import type { Store } from 'synod/internal/store'
+import { backupState } from '../backups/backup-state.ts'
 import type { ScheduledBackups } from '../backups/scheduled-backups.ts'
 import type { BackupSettings } from '../config/backup-settings.ts'
 import { messageOf } from '../config/exit.ts'
@@ -145,19 +146,6 @@ class Console implements ConsolePages {
 
 function askingOf(exchange: Exchange): Asking {
   return { metadata: (name) => exchange.header(name), certificateName: exchange.certificateName }
-}
-
-/** A backup that has been due for this long, and has neither succeeded nor failed, is probably stuck. */
-const overdueMs = 15 * 60_000
-
-/** Every user may see this much, as the metrics show it too. */
-export function backupState(
-  backups: Pick<ScheduledBackups, 'lastError' | 'dueAt'> | undefined,
-  now: number = Date.now(),
-): 'off' | 'ok' | 'failing' | 'overdue' {
-  if (backups === undefined) return 'off'
-  if (backups.lastError !== undefined) return 'failing'
-  return now - (backups.dueAt ?? now) > overdueMs ? 'overdue' : 'ok'
 }
 
 /** This member's schedule and files. The backup command is left out, because it may contain credentials. */

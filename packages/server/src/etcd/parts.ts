@@ -38,6 +38,8 @@ export interface EtcdParts {
   /** Undefined if there are no peers. */
   readonly peers: OpenedMember['peers'] | undefined
   readonly traffic: OpenedMember['meters']['peers'] | undefined
+  /** Set if backups are scheduled. They need the other parts, so they are created later. */
+  backupState?: () => string
 }
 
 export type Needs<Name extends keyof EtcdParts> = Pick<EtcdParts, Name>

@@ -289,6 +289,8 @@ export const messages = {
     leaderPriority: [1007, 'uint64'],
     /** The latest round-trip time to each connected peer. */
     roundTrips: [1008, 'synod.PeerRoundTrip[]'],
+    /** Scheduled backups are `ok`, `failing` or `overdue`. Empty if this member has none. */
+    backups: [1009, 'string'],
   },
   DowngradeInfo: { enabled: [1, 'bool'], targetVersion: [2, 'string'] },
   DefragmentRequest: {},

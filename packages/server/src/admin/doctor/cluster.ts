@@ -152,6 +152,7 @@ export function clusterFindings(answers: readonly Answer[], members: readonly Me
       members,
     ),
     ...accounts.map(quota),
+    ...accounts.flatMap(backups),
     ...accounts.flatMap(complaints),
     ...accounts.flatMap((account) => silences(account, members)),
   ]
@@ -299,6 +300,14 @@ function quota({ url, said }: Account): Finding {
     'compact the history (synod compaction REVISION), delete unneeded keys, or raise --quota-backend-bytes on all members'
   if (share >= 1) return problem(check, `${found}: writes are rejected`, advice)
   return share >= 0.8 ? warning(check, found, advice) : ok(check, found)
+}
+
+function backups({ name, url, said }: Account): Finding[] {
+  if (said.backups === '') return []
+  const check = `backups ${url}`
+  if (said.backups === 'ok') return [ok(check, `${name} saves scheduled backups, and reports no failure`)]
+  const advice = "read the member's log, and check --backup-dir and --backup-command (docs/operate/backup.md)"
+  return [problem(check, `${name}'s scheduled backups are ${printable(said.backups)}`, advice)]
 }
 
 /** Alarms, and other problems that a member reports. */

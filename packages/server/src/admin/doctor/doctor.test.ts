@@ -294,6 +294,7 @@ describe("a cluster, based on its members' status", () => {
     phis: [],
     leaderPriority: 0,
     roundTrips: [],
+    backups: '',
     conditions: [] as { id: bigint; condition: string }[],
     tolerance: 0,
     engine: 'raft',
@@ -314,6 +315,11 @@ describe("a cluster, based on its members' status", () => {
     expect(clusterFindings(all, members).find(({ check }) => check === 'quorum')?.found).toContain(
       '1 more failure can be tolerated',
     )
+  })
+
+  test('scheduled backups that fail or are overdue are a problem', () => {
+    const answers = ['ok', 'failing', 'overdue'].map((backups, i) => account(BigInt(i + 1), { backups }))
+    expect(trouble(answers)).toEqual(['problem backups http://m2:1', 'problem backups http://m3:1'])
   })
 
   test('a running member that is unhealthy does not count, whatever one member claims', () => {

@@ -13,7 +13,9 @@ import { readLinearizable, readLocal } from '../reads.ts'
 import { propose } from '../writes.ts'
 import { afterMeasuring } from './size-in-use.ts'
 
-type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'leader' | 'peers' | 'traffic'>
+type Parts = Needs<
+  'config' | 'member' | 'responses' | 'access' | 'space' | 'leader' | 'peers' | 'traffic' | 'backupState'
+>
 
 const { VALIDATE, ENABLE, CANCEL } = enums['DowngradeRequest.DowngradeAction']
 const { GET, ACTIVATE, DEACTIVATE } = enums['AlarmRequest.AlarmAction']
@@ -66,6 +68,7 @@ function sendStatus(etcd: Parts, call: Unary): void {
     windowHigh: standing.window?.high ?? 0,
     conditions: members.map(({ id, condition }) => ({ id: BigInt(`0x${id}`), condition })),
     tolerance,
+    backups: etcd.backupState?.() ?? '',
     leaderPriority: etcd.config.leaderPriority,
     roundTrips: members.flatMap(({ id, condition }) => {
       const seconds = condition === 'unreachable' ? undefined : etcd.traffic?.get(id)?.shortestRoundTrip

@@ -1,0 +1,14 @@
+import type { ScheduledBackups } from './scheduled-backups.ts'
+
+/** A backup that has been due for this long, and has neither succeeded nor failed, is probably stuck. */
+const overdueMs = 15 * 60_000
+
+/** Every user may see this much, as the metrics show it too. */
+export function backupState(
+  backups: Pick<ScheduledBackups, 'lastError' | 'dueAt'> | undefined,
+  now: number = Date.now(),
+): 'off' | 'ok' | 'failing' | 'overdue' {
+  if (backups === undefined) return 'off'
+  if (backups.lastError !== undefined) return 'failing'
+  return now - (backups.dueAt ?? now) > overdueMs ? 'overdue' : 'ok'
+}
