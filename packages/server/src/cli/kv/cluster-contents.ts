@@ -1,8 +1,9 @@
 import { Rejected } from '@synod/client/internal/cluster'
 import { readRangeResponse, writeRange } from 'synod/internal/wire'
 import type { ResponseHeader } from 'synod/internal/wire'
-import { rangeOf, rootName } from 'synod/internal/store'
+import { errors, rangeOf, rootName } from 'synod/internal/store'
 import type { KeyValue, Permission } from 'synod/internal/store'
+import { messageOf } from '../../config/exit.ts'
 import { hexadecimal } from '../../config/identity.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Rpc } from '../../proto/codec.ts'
@@ -49,7 +50,23 @@ export class ClusterContents {
   }
 
   async isAuthEnabled(): Promise<boolean> {
-    return (await this.ask(rpc('/etcdserverpb.Auth/AuthStatus'))).enabled
+    try {
+      return (await this.ask(rpc('/etcdserverpb.Auth/AuthStatus'))).enabled
+    } catch (error) {
+      if (!messageOf(error).includes('unknown method')) throw error
+      return this.checksLogins()
+    }
+  }
+
+  /** etcd 3.4 has no `AuthStatus`, but its response to a login without a name tells the same. */
+  private async checksLogins(): Promise<boolean> {
+    try {
+      await this.ask(rpc('/etcdserverpb.Auth/Authenticate'))
+    } catch (error) {
+      if (messageOf(error).includes(errors.authOff.message)) return false
+      if (!messageOf(error).includes(errors.wrongPassword.message)) throw error
+    }
+    return true
   }
 
   async users(): Promise<Described> {
