@@ -78,18 +78,26 @@ export class BboltFile {
     return this.buckets.has(bucket)
   }
 
-  /** Yields a bucket's rows in key order, or nothing if it does not exist. The rows are views into a page's bytes. */
-  *rows(bucket: string): Generator<Row, void> {
+  /** Whether a writer has committed since the file was opened. It may then have reused the pages that were read. */
+  hasChanged(): boolean {
+    return this.newestMeta().transaction !== this.meta.transaction
+  }
+
+  /**
+   * Yields a bucket's rows in key order, or nothing if it does not exist. The rows are views into a page's bytes. With
+   * `from`, it begins with the page to which that key belongs.
+   */
+  *rows(bucket: string, from?: Uint8Array): Generator<Row, void> {
     const value = this.buckets.get(bucket)
     if (value === undefined) return
     if (value.length < bucketBytes) throw this.damaged(`the bucket ${bucket} has ${value.length} bytes`)
     const header = Buffer.from(value.buffer, value.byteOffset, value.length)
     const root = Number(header.readBigUInt64LE())
     if (root === 0) yield* this.leaf(this.page(header.subarray(bucketBytes), `the bucket ${bucket}`), bucket)
-    else yield* this.elements(root, 0)
+    else yield* this.elements(root, 0, from)
   }
 
-  private *elements(id: number, level: number): Generator<Element, void> {
+  private *elements(id: number, level: number, from?: Uint8Array): Generator<Element, void> {
     const page = this.read(id)
     const name = `page ${id}`
     if (level > levelsMax) throw this.damaged(`${name} is ${level} levels deep`)
@@ -98,7 +106,9 @@ export class BboltFile {
     for (let i = 0; i < page.count; i++) {
       const element = pageHeadBytes + i * elementBytes
       if (element + elementBytes > page.bytes.length) throw this.damaged(`${name} ends before its element ${i}`)
-      yield* this.elements(Number(page.bytes.readBigUInt64LE(element + 8)), level + 1)
+      if (from !== undefined && i + 1 < page.count && branchKey(page, element + elementBytes).compare(from) <= 0)
+        continue
+      yield* this.elements(Number(page.bytes.readBigUInt64LE(element + 8)), level + 1, from)
     }
   }
 
@@ -158,6 +168,13 @@ export class BboltFile {
   private damaged(what: string): SnapshotUnusable {
     return new SnapshotUnusable(`${this.path} is damaged: ${what}. Copy or save it again`)
   }
+}
+
+/** The lowest key below an element of a branch page. Empty if the page ends before the element. */
+function branchKey({ bytes }: Page, element: number): Buffer {
+  if (element + elementBytes > bytes.length) return Buffer.alloc(0)
+  const at = element + bytes.readUInt32LE(element)
+  return bytes.subarray(at, at + bytes.readUInt32LE(element + 4))
 }
 
 function readMeta(bytes: Buffer): Meta | undefined {

@@ -19,6 +19,7 @@ export {
 export { Budget } from './limits/budget.ts'
 export { budgetLimits } from './limits/budget-limits.ts'
 export { copiedBy } from './limits/work.ts'
+export { changeOverhead } from './mvcc/revisions.ts'
 export { countsOf, indexShare, keysMax, keysThatFit } from './limits/capacity.ts'
 export { alarmTypes, isAlarmType } from './limits/alarms.ts'
 export type { Alarm } from './limits/alarms.ts'

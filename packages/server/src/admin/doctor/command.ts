@@ -5,7 +5,8 @@ import { exitCodes } from '../../config/exit.ts'
 import { printJson, printLine } from '../../cli/output.ts'
 import { checkCertificates, checkKey } from './certificates.ts'
 import { checkCluster } from './cluster.ts'
-import { checkEtcdSettings } from './etcd-settings.ts'
+import { readEtcdDeployment } from './etcd/read-deployment.ts'
+import { checkEtcdSettings } from './etcd/settings.ts'
 import type { Finding } from './finding.ts'
 import { checkMachine } from './machine.ts'
 
@@ -31,11 +32,14 @@ export async function doctor(
   asked: Asked,
   complete: (command: Command) => Promise<void>,
 ): Promise<number> {
-  const { etcd, cacert, cert, key } = options
+  const { cacert, cert, key } = options
+  const etcd = options.etcd === undefined ? undefined : { ...readEtcdDeployment(options.etcd), file: options.etcd }
   const { findings, options: member } =
-    etcd === undefined ? { findings: new Array<Finding>(), options } : await checkEtcdSettings(etcd, complete)
+    etcd === undefined
+      ? { findings: new Array<Finding>(), options }
+      : await checkEtcdSettings(etcd.file, etcd, complete)
   if (member !== undefined && (asked.machine || etcd !== undefined))
-    findings.push(...(await checkMachine(member, etcd !== undefined)))
+    findings.push(...(await checkMachine(member, etcd)))
   const files = { ...member, cacert, cert, key }
   const named = (options.certificates?.split(',') ?? []).map((file) => ['--certificates', file.trim()] as const)
   for (const [flag, file] of [...filesOf(files, /^(?:cacert|cert|(?:peer)?(?:cert|trustedCa)File)$/i), ...named])
@@ -58,7 +62,7 @@ function report(findings: readonly Finding[], asJson: boolean): void {
   const count = (status: Finding['status']): number => findings.filter((finding) => finding.status === status).length
   const [problems, warnings] = [count('problem'), count('warning')]
   if (asJson) return printJson({ problems, warnings, checks: findings })
-  const width = Math.max(...findings.map(({ check }) => check.length))
+  const width = findings.reduce((most, { check }) => Math.max(most, check.length), 0)
   for (const { status, check, found, advice } of findings) {
     printLine(`${status.padEnd(7)}  ${check.padEnd(width)}  ${found}${advice === undefined ? '' : ` -> ${advice}`}`)
   }

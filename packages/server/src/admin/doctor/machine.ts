@@ -5,7 +5,8 @@ import { findForeignData } from 'synod/internal/runtime'
 import { foreignDataError } from '../../cli/start/foreign-directory.ts'
 import { capacityText } from '../../cli/cluster/capacity.ts'
 import { openCredentials } from '../../tls/open.ts'
-import { resolveConfig } from '../../config/server-config.ts'
+import { listenHost } from '../../config/listen-host.ts'
+import { peerAddressesOf, resolveConfig } from '../../config/server-config.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { CommandError, messageOf } from '../../config/exit.ts'
@@ -13,7 +14,9 @@ import { memoryHere } from '../../config/memory.ts'
 import { checkContents, checkPermissions, lookAt } from './directory.ts'
 import type { DataDirectory } from './directory.ts'
 import { checkSpace, checkSyncs } from './disk.ts'
-import { checkEtcdData } from './etcd-data.ts'
+import { checkEtcdData, checkV2Keys } from './etcd/data.ts'
+import type { EtcdDeployment } from './etcd/deployment.ts'
+import { estimateImport } from './etcd/import-estimate.ts'
 import { ok, problem, unknown, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { checkPort } from './ports.ts'
@@ -26,8 +29,9 @@ const stepMs = 100
 const nothing = (): void => undefined
 const silentLogger: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
 
-/** Checks this machine for a member with these settings. If it `replacesEtcd`, etcd may have its directory and ports. */
-export async function checkMachine(options: StartOptions, replacesEtcd: boolean): Promise<Finding[]> {
+/** Checks this machine for a member with these settings. If it replaces `etcd`, that may have its directory and ports. */
+export async function checkMachine(options: StartOptions, etcd: EtcdDeployment | undefined): Promise<Finding[]> {
+  const replacesEtcd = etcd !== undefined
   const clocks = { wall: Date.now(), monotonic: performance.now() }
   let config: ServerConfig
   try {
@@ -41,7 +45,12 @@ export async function checkMachine(options: StartOptions, replacesEtcd: boolean)
   const settings = [ok('settings', `member ${config.name}, one of ${config.cluster.members.length} initial members`)]
   const foreign = findForeignData(config.directory)
   const isImport = replacesEtcd && foreign?.kind === 'etcd'
-  if (isImport) settings.push(...checkEtcdData(foreign, config, options))
+  if (isImport)
+    settings.push(
+      ...estimateImport(foreign.path, options.quotaBackendBytes, etcd.memoryBytes),
+      ...checkV2Keys(foreign.path, options),
+      ...checkEtcdData(foreign, config, options),
+    )
   else if (foreign !== undefined) {
     const [found = '', ...steps] = foreignDataError(config.directory, foreign, options).message.split('\n')
     return [...settings, problem('directory', found, steps.join('\n'))]
@@ -68,15 +77,20 @@ export async function checkMachine(options: StartOptions, replacesEtcd: boolean)
     ok('memory', capacityText(config, memoryHere())),
     checkDescriptors(directory.owner),
   ]
-  for (const address of config.clientAddresses)
-    findings.push(await checkPort('--listen-client-urls', address, directory.owner, replacesEtcd))
-  for (const address of config.httpAddresses)
-    findings.push(await checkPort('--listen-client-http-urls', address, directory.owner, replacesEtcd))
-  for (const address of config.metricsAddresses)
-    findings.push(await checkPort('--listen-metrics-urls', address, directory.owner, replacesEtcd))
-  for (const address of [config.peerAddress, ...config.otherPeerAddresses])
-    findings.push(await checkPort('--listen-peer-urls', address, directory.owner, replacesEtcd))
-  findings.push(checkClock(clocks))
+  return [...findings, ...(await checkPorts(config, directory.owner, replacesEtcd)), checkClock(clocks)]
+}
+
+async function checkPorts(config: ServerConfig, member: number | undefined, replacesEtcd: boolean): Promise<Finding[]> {
+  const findings: Finding[] = []
+  const listeners = {
+    '--listen-client-urls': config.clientAddresses,
+    '--listen-client-http-urls': config.httpAddresses,
+    '--listen-metrics-urls': config.metricsAddresses,
+    '--listen-peer-urls': peerAddressesOf(config),
+  }
+  for (const [flag, addresses] of Object.entries(listeners))
+    for (const at of addresses)
+      findings.push(await checkPort(flag, { ...at, host: listenHost(at, config) }, member, replacesEtcd))
   return findings
 }
 

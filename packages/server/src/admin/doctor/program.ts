@@ -28,7 +28,7 @@ const etcd: Setting = {
   flag: '--etcd',
   argument: 'file',
   description:
-    'Check whether Synod can replace the etcd with this Pod manifest, configuration file or environment file',
+    'Check whether Synod can replace the etcd with this systemd unit, Pod manifest, configuration file or environment file',
   environment: false,
 }
 
@@ -38,13 +38,15 @@ synod start are accepted. With --endpoints, checks the cluster, and also this
 machine if --data-dir or --config-file is given. Changes nothing.
 
 With --etcd, the member's settings come only from that file, and are read as
-synod etcd reads them. Run it on etcd's host; etcd may keep running.
+synod etcd reads them. A unit includes its drop-ins and environment files. Run
+it on etcd's host; etcd may keep running.
 
 Each line begins with ok, warning, problem or unknown.
 Exit codes: 0 no problem was found, 1 at least one was found.
 
 Examples:
   synod doctor --data-dir /var/lib/synod
+  synod doctor --etcd etcd.service
   synod doctor --etcd /etc/kubernetes/manifests/etcd.yaml
   synod doctor --config-file /etc/synod/synod.yaml --endpoints 10.0.0.1:2379
   synod doctor --endpoints 127.0.0.1:2379,127.0.0.1:2381,127.0.0.1:2383 --json`

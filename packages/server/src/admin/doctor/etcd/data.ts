@@ -1,12 +1,13 @@
-import { foreignDataError } from '../../cli/start/foreign-directory.ts'
+import { foreignDataError } from '../../../cli/start/foreign-directory.ts'
 import type { ForeignData } from 'synod/internal/runtime'
-import type { ServerConfig } from '../../config/server-config.ts'
-import type { StartOptions } from '../../config/start-settings.ts'
-import { readEtcdMembers } from '../../snapshots/etcd-directory.ts'
-import type { EtcdMember } from '../../snapshots/etcd-directory.ts'
-import { SnapshotUnusable } from '../../snapshots/snapshot-unusable.ts'
-import { ok, warning } from './finding.ts'
-import type { Finding } from './finding.ts'
+import type { ServerConfig } from '../../../config/server-config.ts'
+import type { StartOptions } from '../../../config/start-settings.ts'
+import { findEtcdFiles, readEtcdMembers } from '../../../snapshots/etcd-directory.ts'
+import type { EtcdMember } from '../../../snapshots/etcd-directory.ts'
+import { v2KeysWarning } from '../../../snapshots/etcd-v2-keys.ts'
+import { SnapshotUnusable } from '../../../snapshots/snapshot-unusable.ts'
+import { ok, unknown, warning } from '../finding.ts'
+import type { Finding } from '../finding.ts'
 
 /**
  * Reports how to import etcd's data. etcd reads `--initial-cluster` only at its first start, so that list may be
@@ -36,6 +37,17 @@ export function checkEtcdData(data: ForeignData, config: ServerConfig, options: 
     ),
     steps({ ...options, initialCluster: pairs.toSorted().join(',') }),
   ]
+}
+
+export function checkV2Keys(directory: string, { walDir }: StartOptions): Finding[] {
+  try {
+    const files = findEtcdFiles(directory, typeof walDir === 'string' ? walDir : undefined)
+    const found = files && v2KeysWarning(files)
+    return found === undefined ? [] : [warning('v2 keys', found, 'see docs/operate/migrate-from-etcd.md')]
+  } catch (error) {
+    if (!(error instanceof SnapshotUnusable)) throw error
+    return [unknown('v2 keys', error.message)]
+  }
 }
 
 function namesOf(members: readonly { readonly name: string }[]): string {

@@ -1,13 +1,14 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { etcdDirectory, folderWith, recorded } from '../../../test/fixtures/etcd-files.ts'
-import { freePorts } from '../../../test/fixtures/ports.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
-import { readEtcdMembers } from '../../snapshots/etcd-directory.ts'
-import { readEtcdDeployment } from './etcd-deployment.ts'
-import type { Finding } from './finding.ts'
+import { etcdDirectory, folderWith, recorded } from '../../../../test/fixtures/etcd-files.ts'
+import { freePorts } from '../../../../test/fixtures/ports.ts'
+import { runHere } from '../../../../test/fixtures/processes.ts'
+import { readEtcdMembers } from '../../../snapshots/etcd-directory.ts'
+import { readSnapshot } from '../../../snapshots/read-snapshot.ts'
+import { estimateImport } from './import-estimate.ts'
+import type { Finding } from '../finding.ts'
 
-// Goal: before etcd is stopped, the operator learns of every setting that Synod would refuse. Method: the three kinds
+// Goal: before etcd is stopped, the operator learns of every setting that Synod would refuse. Method: the kinds
 // of files that configure etcd.
 
 function fileWith(text: string): string {
@@ -23,36 +24,34 @@ async function examined(text: string): Promise<{ code: number | null; checks: Fi
 const pod = (container: object, volumes: object[] = []): string =>
   JSON.stringify({ kind: 'Pod', spec: { containers: [{ name: 'sidecar' }, { name: 'etcd', ...container }], volumes } })
 
-test('a manifest gives flags and variables, with the paths of the host', () => {
-  const container = {
-    command: ['/usr/local/bin/etcd', '--name=$(NAME)', '--data-dir', '/data/a'],
-    args: ['--cert-file=/database/a.crt', '--listen-peer-urls=http://$(POD_IP):2380'],
-    env: [
-      { name: 'NAME', value: 'a' },
-      { name: 'POD_IP', valueFrom: { fieldRef: {} } },
-      { name: 'ETCD_KEY_FILE', value: '/data/a.key' },
-    ],
-    volumeMounts: [{ name: 'data', mountPath: '/data' }],
+test("a Pod's files are found on the host, and the default image's user is checked against them", async () => {
+  const path = folderWith({ 'etcd.yaml': 'data-dir: /mounted\nelection-timeout: 1' })
+  const container = { args: ['--config-file=/mounted/etcd.yaml'], volumeMounts: [{ name: 'a', mountPath: '/mounted' }] }
+  const imageChecks = async (more: object): Promise<Finding[]> => {
+    const { checks } = await examined(pod({ ...container, ...more }, [{ name: 'a', hostPath: { path } }]))
+    return checks.filter(({ check }) => check === 'image')
   }
-  expect(readEtcdDeployment(fileWith(pod(container, [{ name: 'data', hostPath: { path: '/mnt/etcd' } }])))).toEqual({
-    flags: [['--name=a'], ['--data-dir', '/mnt/etcd/a'], ['--cert-file=/database/a.crt']],
-    variables: { ETCD_KEY_FILE: '/mnt/etcd/a.key' },
-    unresolved: ['--listen-peer-urls'],
-  })
+  expect(await imageChecks({})).toMatchObject([
+    { found: expect.stringContaining(`65532, and would fail to open ${path}`) },
+  ])
+  expect(await imageChecks({ securityContext: { runAsUser: 0 } })).toEqual([])
 })
 
-test('an environment file may have comments, quotes and continued lines', () => {
-  const text = '# ETCD_NAME=x\nexport ETCD_NAME="a" # first\r\nETCD_INITIAL_CLUSTER=a=x,\\\nb=y\nETCD_DATA_DIR=$HOME\n'
-  expect(readEtcdDeployment(fileWith(text))).toEqual({
-    flags: [],
-    variables: { ETCD_NAME: 'a', ETCD_INITIAL_CLUSTER: 'a=x,b=y' },
-    unresolved: ['ETCD_DATA_DIR'],
-  })
+test('an import that would not fit the quota or the memory is a problem', async () => {
+  const directory = etcdDirectory(recorded('3.7-killed.db'), new Uint8Array(0))
+  const options = { skipHashCheck: true, bumpRevision: 0, markCompacted: false }
+  const { sizeBytes } = (await readSnapshot(join(directory, 'member/snap/db'), options)).machine.store
+  const statusWith = (quota: number, memory: number): string | undefined =>
+    estimateImport(directory, quota * sizeBytes, memory * sizeBytes)[0]?.status
+  expect([1, 1.1, 2].map((quota) => statusWith(quota, Infinity))).toEqual(['problem', 'warning', 'ok'])
+  expect(statusWith(2, 2)).toBe('problem')
 })
 
 test.each([
   ['a manifest', pod({ command: ['etcd', '--heartbeat-interval', 'soon', '--discovery-srv=example.test'] })],
   ['an environment file', 'ETCD_HEARTBEAT_INTERVAL=soon\nETCD_DISCOVERY_SRV=example.test\n'],
+  ['a variable with flags', 'DAEMON_ARGS="--heartbeat-interval soon\n  --discovery-srv=example.test"\n'],
+  ['a unit', '[Service]\nExecStart=etcd --heartbeat-interval soon \\\n  --discovery-srv=example.test\n'],
   ['a configuration file', 'heartbeat-interval: soon\ndiscovery-srv: example.test\n'],
 ])('every refused setting in %s is reported', async (_, text) => {
   const { code, checks } = await examined(text)
@@ -100,7 +99,9 @@ test("the import names the members in etcd's data if --initial-cluster is outdat
 test.each([
   ['kind: StatefulSet', 'is not a Pod'],
   [pod({ command: ['sh', '-c', 'etcd'] }), 'does not run etcd directly'],
-  ['[Service]\nExecStart=/usr/bin/etcd\n', 'is not a Pod manifest, a configuration file'],
+  ['[Service]\nExecStart=/bin/sh -c etcd\n', 'does not run etcd directly'],
+  ['some text', 'is not a systemd unit, a Pod manifest'],
+  ['kind: *missing', 'Unresolved alias'],
 ])('the file %j is rejected', async (text, message) => {
   expect(await runHere(['doctor', '--etcd', fileWith(text)])).toMatchObject({
     code: 2,

@@ -1,25 +1,49 @@
 import { CommanderError } from 'commander'
 import type { Command } from 'commander'
-import { etcdOptions } from '../../cli/start/etcd.ts'
-import { CommandError } from '../../config/exit.ts'
-import type { StartOptions } from '../../config/start-settings.ts'
-import { readEtcdDeployment } from './etcd-deployment.ts'
-import type { EtcdDeployment } from './etcd-deployment.ts'
-import { problem } from './finding.ts'
-import type { Finding } from './finding.ts'
+import { etcdOptions } from '../../../cli/start/etcd.ts'
+import { CommandError } from '../../../config/exit.ts'
+import type { StartOptions } from '../../../config/start-settings.ts'
+import { problem } from '../finding.ts'
+import type { Finding } from '../finding.ts'
+import { groupFlags, type EtcdDeployment } from './deployment.ts'
+import { checkImageUser } from './image-user.ts'
 
 type Complete = (command: Command) => Promise<void>
-type Settings = Pick<EtcdDeployment, 'flags' | 'variables'>
+
+interface Settings extends Pick<EtcdDeployment, 'variables'> {
+  readonly flags: readonly (readonly string[])[]
+}
+
+interface Checked {
+  readonly findings: Finding[]
+  readonly options?: StartOptions
+}
 
 /**
- * Resolves the settings in etcd's file as `synod etcd` would. It reports every setting that is refused, and returns
- * the options without those, if the rest can be resolved. `complete` reads a configuration file.
+ * Resolves etcd's settings as `synod etcd` would. It reports every setting that is refused, and returns the options
+ * without those, with this machine's paths, if the rest can be resolved. `complete` reads a configuration file.
  */
-export async function checkEtcdSettings(
+export async function checkEtcdSettings(file: string, etcd: EtcdDeployment, complete: Complete): Promise<Checked> {
+  const checked = await checkEach(file, etcd, async (command) => {
+    const { configFile } = command.opts<StartOptions>()
+    if (configFile !== undefined) command.setOptionValueWithSource('configFile', etcd.locate(configFile), 'cli')
+    await complete(command)
+  })
+  const findings = [...etcd.findings, ...checked.findings]
+  if (checked.options === undefined) return { findings }
+  const paths = Object.entries(checked.options).flatMap(([key, value]) =>
+    /(?<!config)File$|Dir$/.test(key) && typeof value === 'string' ? [[key, etcd.locate(value)] as const] : [],
+  )
+  const options = { ...checked.options, ...Object.fromEntries(paths) }
+  return { findings: [...findings, ...(etcd.runsAsImageUser ? checkImageUser(options) : [])], options }
+}
+
+async function checkEach(
   file: string,
+  { args, variables, unresolved }: EtcdDeployment,
   complete: Complete,
-): Promise<{ readonly findings: Finding[]; readonly options?: StartOptions }> {
-  const { flags, variables, unresolved } = readEtcdDeployment(file)
+): Promise<Checked> {
+  const flags = groupFlags(args)
   const findings = unresolved.map((name) =>
     problem('settings', `${name} gets its value from outside ${file}`, 'check a copy that has the value written out'),
   )

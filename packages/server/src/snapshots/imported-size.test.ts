@@ -1,0 +1,19 @@
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Store } from 'synod/internal/store'
+import { folderWith } from '../../test/fixtures/etcd-files.ts'
+import { BboltFile } from './bbolt-reader.ts'
+import { importedSize } from './imported-size.ts'
+import { writeSnapshot } from './write-snapshot.ts'
+
+test('every revision counts once, although the database is read in slices and etcd commits meanwhile', () => {
+  const store = new Store()
+  const put = { type: 'put', lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false } as const
+  for (let i = 0; i < 1500; i++) store.apply({ ...put, key: Buffer.from(String(i % 700)), value: new Uint8Array(i) })
+  const file = join(folderWith({}), 'db')
+  writeSnapshot(store, file)
+  const hasChanged = vi.spyOn(BboltFile.prototype, 'hasChanged').mockReturnValueOnce(false).mockReturnValueOnce(true)
+  onTestFinished(() => hasChanged.mockRestore())
+  expect(importedSize(file)).toBe(store.sizeBytes)
+  expect(hasChanged.mock.calls.length).toBeGreaterThan(3)
+})

@@ -1,0 +1,60 @@
+import { changeOverhead } from 'synod/internal/store'
+import { BboltFile } from './bbolt-reader.ts'
+import { bucketNames, readChange } from './etcd-rows.ts'
+import { SnapshotUnusable } from './snapshot-unusable.ts'
+
+interface Slice {
+  readonly bytes: number
+  /** The key of the slice's last row. Undefined at the end of the database. */
+  readonly last: Uint8Array | undefined
+}
+
+/** A slice takes a few milliseconds, so most fit between two of etcd's commits. */
+const sliceBytes = 256 * 1024
+const attemptsMax = 200
+
+/**
+ * Returns how much of Synod's quota the revisions in etcd's database would use, including those that a compaction in
+ * progress has not deleted yet. etcd may be running, so this keeps no data in memory. Throws `SnapshotUnusable`.
+ */
+export function importedSize(database: string): number {
+  let bytes = 0
+  for (let after: Slice['last'] = new Uint8Array(0); after !== undefined;) {
+    const slice = undisturbedSlice(database, after)
+    bytes += slice.bytes
+    after = slice.last
+  }
+  return bytes
+}
+
+function undisturbedSlice(database: string, after: Uint8Array): Slice {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return readSlice(database, after)
+    } catch (error) {
+      // A page that etcd has just reused looks damaged.
+      if (!(error instanceof SnapshotUnusable) || attempt === attemptsMax) throw error
+    }
+  }
+}
+
+function readSlice(database: string, after: Uint8Array): Slice {
+  const file = new BboltFile(database)
+  try {
+    let bytes = 0
+    let last: Slice['last']
+    for (const row of file.rows(bucketNames.keys, after)) {
+      if (Buffer.compare(row.key, after) <= 0) continue
+      const change = readChange(row)
+      if (change === undefined) throw new SnapshotUnusable(`${database} has a revision that cannot be read`)
+      bytes += changeOverhead + change.kv.key.length + change.kv.value.length
+      if (bytes < sliceBytes) continue
+      last = row.key
+      break
+    }
+    if (file.hasChanged()) throw new SnapshotUnusable(`${database} changes faster than it can be read`)
+    return { bytes, last }
+  } finally {
+    file.close()
+  }
+}
