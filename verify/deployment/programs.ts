@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { artifacts } from '../../scripts/release/artifacts.ts'
 
 export interface Outcome {
@@ -25,4 +26,15 @@ export function run(command: readonly string[]): string {
 export function releasedExecutable(): string {
   if (existsSync(artifacts.executable)) return artifacts.executable
   throw new Error(`${artifacts.executable} does not exist: run npm run release -- executable`)
+}
+
+/** Repeats `check` until it does not throw. */
+export async function eventually<Result>(check: () => Result | Promise<Result>): Promise<Result> {
+  for (const deadline = performance.now() + 90_000; ; await sleep(200)) {
+    try {
+      return await check()
+    } catch (error) {
+      if (performance.now() > deadline) throw error
+    }
+  }
 }

@@ -10,6 +10,7 @@ const debian = join(cache, 'debian')
 const paths = {
   helm: join(conda, 'bin/helm'),
   kubectl: join(conda, 'bin/kubectl'),
+  kubeadm: join(conda, 'bin/kubeadm'),
   'kube-apiserver': join(conda, 'bin/kube-apiserver'),
   promtool: join(debian, 'promtool'),
 }

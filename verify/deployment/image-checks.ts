@@ -1,0 +1,164 @@
+import assert from 'node:assert/strict'
+import { chownSync, existsSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parse } from 'yaml'
+import type { Checklist } from '../checklist.ts'
+import { installed } from '../kubernetes/programs.ts'
+import { debianHost } from './debian.ts'
+import { builtImage, containerCommand, type Container } from './image.ts'
+import { attempt, eventually, run } from './programs.ts'
+import { Supervised } from './supervised.ts'
+
+export async function checkImages(list: Checklist): Promise<void> {
+  await list.check('the default image keeps its data in its volume, and passes its health check', runDefaultImage)
+  await list.check('the default image obeys data-dir in a file, and 0.0.0.0 includes IPv6', runWithConfigFile)
+  await list.check('the etcd image takes over from etcd with a kubeadm manifest', runKubeadmManifest)
+}
+
+function volumeOf(user: number): ReturnType<typeof mkdtempDisposableSync> {
+  const folder = mkdtempDisposableSync(join(tmpdir(), 'synod-volume-'))
+  chownSync(folder.path, user, user)
+  return folder
+}
+
+async function runDefaultImage(): Promise<void> {
+  const image = builtImage()
+  using volume = volumeOf(65_532)
+  const mounts = [{ source: volume.path, target: '/var/lib/synod' }]
+  const health = containerCommand(image, { command: image.config.Healthcheck?.Test.slice(1) ?? [], mounts })
+  await using member = new Supervised(containerCommand(image, { mounts }))
+  await member.said(/serves clients/)
+  run(health)
+  assert.equal(await member.stop(), 0)
+  assert.ok(existsSync(join(volume.path, 'identity')))
+}
+
+async function runWithConfigFile(): Promise<void> {
+  using volume = volumeOf(65_532)
+  using configured = volumeOf(65_532)
+  const settings = {
+    'data-dir': '/data/a',
+    'listen-client-urls': 'http://0.0.0.0:2379',
+    'advertise-client-urls': 'http://127.0.0.1:2379',
+    'listen-peer-urls': 'http://0.0.0.0:2380',
+    'listen-metrics-urls': 'http://0.0.0.0:2381',
+    'insecure-peers': true,
+    'audit-log-file': '/data/audit.log',
+  }
+  writeFileSync(join(configured.path, 'synod.yaml'), JSON.stringify(settings))
+  const mounts = [
+    { source: volume.path, target: '/var/lib/synod' },
+    { source: configured.path, target: '/data' },
+  ]
+  const synod = (...args: string[]): string[] => containerCommand(builtImage(), { args, mounts })
+  await using member = new Supervised(synod('start', '--config-file=/data/synod.yaml'))
+  await member.said(/serves clients/)
+  for (const port of [2379, 2380, 2381]) {
+    const socket = connect(port, '::1')
+    await once(socket, 'connect')
+    socket.destroy()
+  }
+  run(synod('role', 'add', 'a'))
+  assert.equal(await member.stop(), 0)
+  assert.match(readFileSync(join(configured.path, 'audit.log'), 'utf8'), /"127\.0\.0\.1:\d+"/)
+  assert.deepEqual([readdirSync(volume.path), existsSync(join(configured.path, 'a/identity'))], [[], true])
+}
+
+type Probe = { readonly httpGet: { host: string; port: string; path: string } }
+
+interface PodSpec {
+  readonly volumes: { name: string; hostPath: { path: string } }[]
+  readonly containers: [
+    Record<'startupProbe' | 'livenessProbe' | 'readinessProbe', Probe> & {
+      image: string
+      command: string[]
+      ports: { name: string; containerPort: number }[]
+      volumeMounts: { name: string; mountPath: string }[]
+    },
+  ]
+}
+
+/** kubeadm refuses a loopback address. This one is reserved for documentation, and exists only in this namespace. */
+const nodeAddress = '192.0.2.1'
+const manifest = '/etc/kubernetes/manifests/etcd.yaml'
+
+/** Lets kubeadm write its certificates and manifest below `node`, which stands for a node's root directory. */
+function kubeadmPod(node: string): PodSpec {
+  const apiVersion = 'kubeadm.k8s.io/v1beta4'
+  const documents = [
+    {
+      apiVersion,
+      kind: 'InitConfiguration',
+      localAPIEndpoint: { advertiseAddress: nodeAddress },
+      nodeRegistration: { name: 'node1', criSocket: 'unix:///nonexistent' },
+    },
+    {
+      apiVersion,
+      kind: 'ClusterConfiguration',
+      kubernetesVersion: 'v1.34.3',
+      etcd: { local: { imageRepository: 'registry.example/synod', imageTag: '0.1.0' } },
+    },
+  ]
+  writeFileSync(join(node, 'kubeadm.yaml'), documents.map((one) => JSON.stringify(one)).join('\n---\n'))
+  for (const phase of [
+    'certs etcd-ca',
+    'certs etcd-server',
+    'certs etcd-peer',
+    'certs etcd-healthcheck-client',
+    'etcd local',
+  ])
+    run([installed('kubeadm'), 'init', 'phase', ...phase.split(' '), `--rootfs=${node}`, '--config=/kubeadm.yaml'])
+  return (parse(readFileSync(join(node, manifest), 'utf8')) as { spec: PodSpec }).spec
+}
+
+async function runKubeadmManifest(): Promise<void> {
+  run(['ip', 'address', 'add', nodeAddress, 'dev', 'lo'])
+  using node = volumeOf(0)
+  const {
+    containers: [container],
+    volumes,
+  } = kubeadmPod(node.path)
+  assert.equal(container.image, 'registry.example/synod/etcd:0.1.0')
+  const mounts = container.volumeMounts.map(({ name, mountPath }) => ({
+    source: join(node.path, volumes.find((volume) => volume.name === name)?.hostPath.path ?? ''),
+    target: mountPath,
+  }))
+  const image = builtImage('etcd')
+  const onNode: Container['mounts'] = ['/etc/kubernetes', '/var/lib'].map((at) => ({
+    source: node.path + at,
+    target: at,
+  }))
+  const shell = (script: string): string =>
+    run(containerCommand(image, { command: ['sh', '-ec', script], mounts: onNode }))
+  const etcdctl =
+    'cd /etc/kubernetes/pki/etcd; etcdctl --cacert ca.crt --cert healthcheck-client.crt --key healthcheck-client.key'
+
+  // Debian's etcd 3.4 lacks two of the flags.
+  const command = container.command.filter((word) => !/^--(feature-gates|watch-progress)/.test(word))
+  const program = { source: join(debianHost(), 'usr/bin/etcd'), target: '/usr/local/bin/synod', readOnly: true }
+  await using etcd = new Supervised(containerCommand(image, { command, mounts: [...mounts, program] }))
+  await etcd.said(/ready to serve client requests/)
+  shell(`${etcdctl} put /registry/a before`)
+  // A slow disk makes doctor exit with 1.
+  const report = shell(`synod doctor --etcd ${manifest} || true`)
+  assert.doesNotMatch(report, /^problem +(?! |disk)/m)
+  assert.match(report, /^warning +image .*--target etcd/m)
+  await etcd.stop()
+  shell(/synod snapshot restore .*/.exec(report)?.[0] ?? assert.fail(report))
+  shell('mv /var/lib/etcd /var/lib/etcd-old; mv /var/lib/etcd-synod /var/lib/etcd')
+
+  const pod = { command: container.command, mounts }
+  assert.match(attempt(containerCommand(builtImage(), pod)).stderr, /permission denied/i)
+  await using synod = new Supervised(containerCommand(image, pod))
+  assert.doesNotMatch(await synod.said(/ready to serve client requests/), /ignoring|has no effect|"error"/)
+  for (const { httpGet } of [container.startupProbe, container.livenessProbe, container.readinessProbe]) {
+    const port = container.ports.find(({ name }) => name === httpGet.port)?.containerPort
+    await eventually(async () => assert.ok((await fetch(`http://${httpGet.host}:${port}${httpGet.path}`)).ok))
+  }
+  assert.equal(shell(`${etcdctl} get /registry/a --print-value-only`), 'before')
+  assert.equal(shell(`${etcdctl} put /registry/b after --endpoints https://${nodeAddress}:2379`), 'OK')
+  assert.equal(await synod.stop(), 0)
+}
