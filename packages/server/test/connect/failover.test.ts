@@ -103,6 +103,22 @@ test.each(isThorough ? leaderFaults : leaderFaults.slice(0, 1))(
   },
 )
 
+thorough('calls do not wait for an election timeout when the leader is closed', async () => {
+  await withLedger('', async (_, ledger) => {
+    for (const name of 'abc')
+      ledger.start(name, 'abc', {
+        main: async (member) => {
+          await sleep(2500)
+          if (member.leads) await sleep(500).then(async () => member.close())
+        },
+      })
+    await sleep(2900)
+    const { commands } = connect<typeof machine>(addresses, { timeout: 400 })
+    for (let i = 0, until = Date.now() + 500; Date.now() < until; i++) expect(await commands.add('')).toBe(i)
+    expect([...ledger.members.values()].filter(({ ready }) => ready)).toHaveLength(2)
+  })
+})
+
 thorough('a command is rejected with certainty while the only reachable member has no quorum', async () => {
   await withLedger('abc', async (world) => {
     const { commands, queries } = connect<typeof machine>(addresses, { timeout: 5000 })
