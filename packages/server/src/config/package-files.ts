@@ -40,9 +40,34 @@ export function packageFilesIn(folder: string): string[] {
     .map(({ parentPath, name }) => join(parentPath, name))
 }
 
+/** Self-contained programs for threads, by the name of their file. */
+const retained = new Map<string, string>()
+
+/** Keeps a bundled program in memory with the files that it requires, so that a thread can start without them. */
+export function retainThreadProgram(file: URL): void {
+  const name = basename(file.pathname)
+  const paths = new Set([`./${name}`])
+  const modules: string[] = []
+  for (const path of paths) {
+    const source = readFileSync(new URL(path, file), 'utf8')
+    for (const [required] of source.matchAll(/(?<=require\(")\.\/[^"]+/g)) paths.add(required)
+    modules.push(`'${path}': { run(exports, require, module) {${source}\n} }`)
+  }
+  retained.set(
+    name,
+    `const modules = { ${modules.join(', ')} }
+    function load(path) {
+      const module = modules[path] ?? { exports: process.getBuiltinModule(path) }
+      if (module.exports === undefined) module.run((module.exports = {}), load, module)
+      return module.exports
+    }
+    load('./${name}')`,
+  )
+}
+
 /** Returns what `new Worker` needs to run one of this package's programs. The URL still ends with the file's name. */
 export function threadProgram(file: URL): URL {
   const name = basename(file.pathname)
-  const starter = assets()?.getAsset(`threads/${name}`, 'utf8')
+  const starter = retained.get(name) ?? assets()?.getAsset(`threads/${name}`, 'utf8')
   return starter === undefined ? file : new URL(`data:text/javascript,${encodeURIComponent(starter)}#/${name}`)
 }

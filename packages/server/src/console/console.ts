@@ -14,7 +14,7 @@ import { answerJson, answerNotFound, answerText, onlyGet } from '../http/exchang
 import type { Exchange } from '../http/exchange.ts'
 import type { Gateway } from '../http/gateway.ts'
 import type { ConsolePages } from '../http/pages.ts'
-import { builtSite, siteHeaders, type Site } from '../http/site.ts'
+import { builtSite, siteHeaders } from '../http/site.ts'
 import { statusOf } from '../http/status.ts'
 import { enums } from '../proto/schema.ts'
 import { ClusterReport, type ClusterSources } from './cluster-report.ts'
@@ -47,7 +47,6 @@ class Console implements ConsolePages {
   private readonly report: ClusterReport
   private readonly rates: RequestRates
   private readonly timer: NodeJS.Timeout
-  private site: Site | undefined
 
   constructor(sources: ConsoleSources) {
     this.sources = sources
@@ -86,9 +85,9 @@ class Console implements ConsolePages {
   private file(exchange: Exchange, path: string): void {
     // The page loads its assets by relative URLs, which need the trailing slash.
     if (path === '') return answerText(exchange, 308, '', { location: '/console/' })
-    this.site ??= builtSite('console-page')
-    if (this.site === undefined) return answerText(exchange, 503, 'the console is not built yet: npm run build:pages\n')
-    const file = this.site.get(path === '/' ? '/console.html' : path)
+    const site = builtSite('console-page')
+    if (site === undefined) return answerText(exchange, 503, 'the console is not built yet: npm run build:pages\n')
+    const file = site.get(path === '/' ? '/console.html' : path)
     if (file === undefined) return answerNotFound(exchange)
     const headers = { ...siteHeaders, 'cross-origin-resource-policy': 'same-origin', 'content-type': file.type }
     // An asset's name has a hash of its content. The icon for an outage must load from the cache when the member is down.

@@ -35,8 +35,11 @@ export function siteOf(folder: string): Site {
   )
 }
 
-/** Loads a page from where `npm run build:pages` puts it. Returns undefined if it is not built. */
+const builtSites = new Map<string, Site>()
+
+/** Loads a page, once, from where `npm run build:pages` puts it. Returns undefined if it is not built. */
 export function builtSite(name: string): Site | undefined {
-  const site = siteOf(packagePath(`dist/${name}/`))
-  return site.size === 0 ? undefined : site
+  const site = builtSites.get(name) ?? siteOf(packagePath(`dist/${name}/`))
+  if (site.size > 0) builtSites.set(name, site)
+  return builtSites.get(name)
 }

@@ -6,7 +6,7 @@ const contentType = 'text/plain; version=0.0.4; charset=utf-8; escaping=undersco
 
 /**
  * Renders the metrics in Prometheus's text format, reading plain numbers at each request. prom-client, which provides
- * `process_…` and `nodejs_…`, is loaded at the first request.
+ * `process_…` and `nodejs_…`, begins to collect at the first request.
  */
 export class Exposition {
   private readonly definitions: readonly BoundMetric[]

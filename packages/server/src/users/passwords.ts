@@ -161,8 +161,7 @@ export class Passwords {
   }
 
   private startThread(): Worker {
-    const program = new URL(`./password-worker${extname(import.meta.filename)}`, import.meta.url)
-    const thread = new Worker(threadProgram(program))
+    const thread = new Worker(threadProgram(passwordProgram()))
     const done = (result: PasswordAnswer | Error): void => {
       if (!this.threads.has(thread)) return
       this.finish(this.threads.get(thread), result)
@@ -187,6 +186,10 @@ export class Passwords {
     this.threads.clear()
     await Promise.all(threads.map(async (thread) => thread.terminate()))
   }
+}
+
+export function passwordProgram(): URL {
+  return new URL(`./password-worker${extname(import.meta.filename)}`, import.meta.url)
 }
 
 function asError(error: unknown): Error {

@@ -18,6 +18,7 @@ import { capacityText } from '../cluster/capacity.ts'
 import { ServiceManager } from './service-manager.ts'
 import { quoted } from '../shell.ts'
 import { onStopSignals, stopSignals } from '../stop-signals.ts'
+import { loadLateFiles } from '../../load-late-files.ts'
 import { MemberHalted } from '../../open-member.ts'
 import { findEtcdRun, keepEtcdOut } from '../../snapshots/directory-markers.ts'
 import { startServer } from '../../server.ts'
@@ -108,6 +109,7 @@ async function run(
   let started: RunningServer | undefined
   // Otherwise SIGHUP means that the terminal is closed.
   if (reloads) process.on('SIGHUP', () => started?.reloadCertificates())
+  loadLateFiles()
   collectLessOften(log)
   const server = await startServer(config, log)
   started = server
