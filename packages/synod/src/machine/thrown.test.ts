@@ -19,7 +19,11 @@ test.each([
     parent INT REFERENCES t) STRICT; INSERT INTO t VALUES (1, 1, 1, NULL)`)
   const insert = async (): Promise<void> => db.exec(`INSERT INTO t VALUES ${row}`)
   const error = (await insert().catch((thrown: unknown) => thrown)) as Error
-  const expected = { code: 'thrown', errorCode: `SQLITE_CONSTRAINT_${kind}`, data: constraint && { constraint } }
+  const expected = {
+    code: 'thrown',
+    errorCode: `SQLITE_CONSTRAINT_${kind}`,
+    data: constraint === undefined ? undefined : { constraint },
+  }
   expect(detailOf(error)).toEqual(expected)
   expect(detailOf(new DrizzleQueryError('', [], error))).toEqual(expected)
 })

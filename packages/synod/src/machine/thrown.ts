@@ -76,6 +76,6 @@ function constraintIn({
   const constraint = /^[ A-Z]+ constraint failed: (.+)/s.exec(String(message))?.[1]
   return {
     code: kind === undefined ? 'SQLITE_CONSTRAINT' : `SQLITE_CONSTRAINT_${kind}`,
-    data: constraint && { constraint },
+    data: constraint === undefined ? undefined : { constraint },
   }
 }
