@@ -19,7 +19,7 @@ import { snapshotBytes, valuesOf, written, type Format, type Sample } from '../f
 
 const digest = { member: 'a', index: 41, sum: 0x1234_5678, length: 99 }
 const thrown = { type: 'thrown', name: 'RangeError', message: 'too large' } as const
-const key = { name: 'k', time: 7, retention: 1000 }
+const key = { name: 'k', fingerprint: 99, time: 7, retention: 1000 }
 const client = { id: 'c', sequence: 2, lowest: 1, since: 8 }
 
 const operations = valuesOf<Operation>({
@@ -81,7 +81,7 @@ function snapshotFormat(name: string, first: Head): Format {
   return {
     name,
     version: Number(/"v":(\d+)/.exec(Buffer.from(bytes).toString())?.[1]),
-    samples: [{ name: 'snapshot', value, encode: () => bytes, decode: readSnapshot }],
+    samples: [{ name: 'snapshot', value, encode: () => bytes, decode: (stored) => readSnapshot(stored) }],
   }
 }
 

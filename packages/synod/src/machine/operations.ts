@@ -97,6 +97,7 @@ function writeCommand({ session, sequence, lowest, text, time, key, client }: Co
   if (time !== undefined) out.u53(time)
   if (key !== undefined) {
     out.text(key.name)
+    out.u53(key.fingerprint)
     out.u53(key.time)
     out.u53(key.retention)
   }
@@ -111,7 +112,10 @@ function readIdentified(input: Reader): CommandOperation {
   const [session, sequence, lowest, text, flags] = [input.u53(), input.u53(), input.u53(), input.text(), input.u8()]
   if (flags <= parts.time || flags >= 2 * parts.client) throw new Malformed(`a command has the invalid flags ${flags}`)
   const time = flags & parts.time ? input.u53() : undefined
-  const key = flags & parts.key ? { name: input.text(), time: input.u53(), retention: input.u53() } : undefined
+  const key =
+    flags & parts.key
+      ? { name: input.text(), fingerprint: input.u53(), time: input.u53(), retention: input.u53() }
+      : undefined
   const client =
     flags & parts.client
       ? { id: input.text(), sequence: input.u53(), lowest: input.u53(), since: input.u53() }

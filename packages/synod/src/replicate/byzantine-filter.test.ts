@@ -195,7 +195,7 @@ test('keys and clients are refused before the upgrade is finalized, and if they 
   const accepts = (fields: object): boolean =>
     log.decide('a', bytesOf({ type: 'command', session: 1, sequence: 1, lowest: 1, text: '1', ...fields }))
   const withName = (name: string): boolean[] => [
-    accepts({ key: { name, time: 0, retention: 1 } }),
+    accepts({ key: { name, fingerprint: 0, time: 0, retention: 1 } }),
     accepts({ client: { id: name, sequence: 1, lowest: 1, since: 0 } }),
   ]
   log.decide('a', open('a'))

@@ -1,8 +1,9 @@
 import { Rejected } from '../core/index.ts'
 import type { CallTypes, Handler, Handlers, MachineApi, ReadContext } from '../machine/index.ts'
-import { rejectionOf, thrownOf } from '../machine/index.ts'
+import { encodeValue, isEncodable, rejectionOf, thrownOf } from '../machine/index.ts'
 import { unlessAborted } from './abort.ts'
 import { refusePromise } from './selections.ts'
+import type { ProposalOptions } from './proposer.ts'
 import { isThenable, validated } from './validation.ts'
 
 /** Options for a call that can be cancelled. */
@@ -81,10 +82,11 @@ export class Calls {
 
   /** Validates and proposes a command. Commands keep their order, unless one waits for a schema or a version. */
   async command(name: string, input: unknown, options: CommandOptions | undefined, caller: Caller): Promise<unknown> {
+    const proposal = options?.key === undefined ? options : withRequest(options, name, input)
     const command = this.prepare(name, input, caller)
     return this.target.propose(
       command instanceof Promise ? await unlessAborted(command, options?.signal) : command,
-      options,
+      proposal,
     )
   }
 
@@ -137,6 +139,12 @@ export class Calls {
       { code: 'undeclared' },
     )
   }
+}
+
+/** A key identifies the input before validation, since a schema may add other defaults to a repeated call. */
+function withRequest(options: CommandOptions, name: string, input: unknown): CommandOptions & ProposalOptions {
+  const request = [name, input].slice(0, input === undefined ? 1 : 2)
+  return isEncodable(request) ? { ...options, request: encodeValue(request, 'command') } : options
 }
 
 function runQuery(name: string, { run }: Handler, state: unknown, input: unknown, context: ReadContext): unknown {

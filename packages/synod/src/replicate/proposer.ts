@@ -1,5 +1,5 @@
 import { Rejected, Unknown, type Failure } from '../core/index.ts'
-import { encodeValue, isClientCall, isName, rejectionOf } from '../machine/index.ts'
+import { encodeValue, fingerprintOf, isClientCall, isName, rejectionOf } from '../machine/index.ts'
 import type { ClientCall, MachineContext, Outcome, Thrown } from '../machine/index.ts'
 import { abortedBefore, abortedMeanwhile } from './abort.ts'
 import type { ClusterClock } from './cluster-clock.ts'
@@ -28,6 +28,8 @@ interface ProposerParts {
 export interface ProposalOptions {
   readonly signal?: AbortSignal | undefined
   readonly key?: string | undefined
+  /** The encoded request that a repeated `key` must match. Default: the command. */
+  readonly request?: string
   readonly client?: ClientCall | undefined
 }
 
@@ -113,7 +115,7 @@ export class Proposer {
   /**
    * Returns the state machine's response. Throws `Rejected`, `Unknown`, or `NotPlain` if the command cannot be encoded.
    */
-  propose(command: unknown, { signal, key, client }: ProposalOptions = {}): Promise<unknown> {
+  propose(command: unknown, { signal, key, request, client }: ProposalOptions = {}): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (key !== undefined && !isName(key))
         throw new Rejected('`key` must be a string of 1 to 256 characters', { code: 'malformed' })
@@ -123,7 +125,7 @@ export class Proposer {
       const began = this.member.now()
       const text = encodeValue(command, 'command')
       const proposal = new Proposal(text, began, began + this.parts.timeout, this.stats, resolve, reject)
-      proposal.key = key
+      if (key !== undefined) proposal.key = { name: key, fingerprint: fingerprintOf(request ?? proposal.text) }
       proposal.client = client
       if (signal !== undefined) proposal.abortWith(signal)
       this.unsent.push(proposal)
@@ -197,9 +199,13 @@ export class Proposer {
     // Commands of an expired session may still be ahead of this session's.
     const lowest = oldest?.session === session ? oldest.sequence : 1
     const time = this.parts.upgrades.timestamp()
-    const { key: name, client } = numbered.proposal
-    const key =
-      name === undefined ? undefined : { name, time: this.parts.clock.reading, retention: this.parts.keyRetention }
+    const { key: given, client } = numbered.proposal
+    const key = given && {
+      name: given.name,
+      fingerprint: given.fingerprint,
+      time: this.parts.clock.reading,
+      retention: this.parts.keyRetention,
+    }
     return this.member.send(
       { type: 'command', session: session.number, sequence, lowest, text, time, key, client },
       numbered,
@@ -273,8 +279,7 @@ export class Proposer {
 }
 
 const refusals = {
-  'key-reused':
-    'this idempotency key was already used for a different command or input: give each request its own key, and do not generate values in its schema',
+  'key-reused': 'this idempotency key was already used for a different command or input: give each request its own key',
   'too-many-keys':
     'the idempotency keys have reached their limit of 256 MiB, and none has expired yet: lower `keyRetention`, or return smaller results',
   expired: 'the cluster no longer remembers this client’s earlier calls',
@@ -319,7 +324,7 @@ class Proposal {
   readonly text: string
   /** The command is not sent, or sent again, after this time. */
   readonly until: number
-  key: string | undefined
+  key: { readonly name: string; readonly fingerprint: number } | undefined
   client: ClientCall | undefined
   /** Whether the command may be in the log. */
   isSent = false

@@ -5,7 +5,7 @@ import type { LocalMember } from './local-member.ts'
 
 interface TimersParts {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'submit'>
-  readonly state: Pick<MachineState, 'system' | 'clock' | 'isSupported' | 'isSupported'>
+  readonly state: Pick<MachineState, 'system' | 'clock' | 'isSupported'>
   readonly clock: Pick<ClusterClock, 'read' | 'reading' | 'estimate'>
   readonly isDoubted: () => boolean
 }
@@ -36,8 +36,6 @@ export class Timers {
     const { member, state, clock, isDoubted } = this.parts
     const { timers } = state.system
     if (timers.size === 0 || !state.isSupported || !member.status.leading || isDoubted()) return 0
-    // An old backup is migrated first. A command before that would halt every member.
-    if (!state.isSupported) return 0
     if (timers.firstTime > Math.max(state.clock, clock.estimate() ?? 0) || !clock.read()) return 0
     return timers.countThrough(Math.max(state.clock, clock.reading), limit)
   }

@@ -1,5 +1,7 @@
 import { encodeUtf8, sha256 } from '../../core/index.ts'
+import { canonicalText } from '../plain-value.ts'
 import type { Outcome } from '../sessions.ts'
+import { isRichText } from '../values.ts'
 import { clockMax } from './limits.ts'
 import { outcomeText, parseOutcome, type Attempt } from './outcome-text.ts'
 import { hashOf } from './pages.ts'
@@ -8,6 +10,8 @@ import type { TimedTable } from './timed-table.ts'
 /** A command's idempotency key. */
 export interface CommandKey {
   readonly name: string
+  /** See `fingerprintOf`. */
+  readonly fingerprint: number
   /** The proposer's clock. A command of version 0 has no other time. */
   readonly time: number
   /** In milliseconds. It is in the log, so members with different settings stay the same. */
@@ -35,13 +39,11 @@ export class Keys {
   }
 
   /** `clock` is the cluster's time. Nothing changes if `attempt` throws. */
-  once({ name, time, retention }: CommandKey, command: string, clock: number, attempt: Attempt): Outcome {
+  once({ name, fingerprint, time, retention }: CommandKey, command: string, clock: number, attempt: Attempt): Outcome {
     const { table } = this
-    // The marks of a command are white space, and may differ between its attempts.
-    const text = command.trim()
     const known = table.get(name)
     if (known !== undefined && known.time > time) {
-      const isSame = known.value === fingerprintOf(text, known.value.startsWith('#'))
+      const isSame = known.value === identityOf(fingerprint, command, known.value.startsWith('#'))
       return attempt.conclude(isSame ? parseOutcome(known.unchecked) : { type: 'refused', code: 'key-reused' })
     }
     if (this.isFull && table.firstTime > time) return attempt.conclude({ type: 'refused', code: 'too-many-keys' })
@@ -49,7 +51,12 @@ export class Keys {
     for (let count = 0; table.firstTime <= time && (count < expiredPerCommand || this.isFull); count++)
       table.deleteFirst()
     const expiry = Math.min(Math.max(time, clock) + retention, clockMax)
-    table.put({ name, time: expiry, value: fingerprintOf(text, this.isByzantine), unchecked: outcomeText(outcome) })
+    table.put({
+      name,
+      time: expiry,
+      value: identityOf(fingerprint, command, this.isByzantine),
+      unchecked: outcomeText(outcome),
+    })
     return outcome
   }
 
@@ -58,8 +65,14 @@ export class Keys {
   }
 }
 
-/** A Byzantine member could find another command with the same simple hash, and have its result returned to a caller. */
-function fingerprintOf(text: string, isCryptographic: boolean): string {
-  if (isCryptographic) return `#${sha256(encodeUtf8(text)).slice(0, 32)}`
-  return (hashOf(1, text) >>> 2).toString(32) + (hashOf(~text.length, text) >>> 2).toString(32)
+/** Hashes an encoded request, whatever the order of its fields. Keys store the result, so it must never change. */
+export function fingerprintOf(text: string): number {
+  const sorted = canonicalText(JSON.parse(isRichText(text) ? text.slice(1) : text), 'command')
+  return (hashOf(1, sorted) >>> 6) * 2 ** 26 + (hashOf(~sorted.length, sorted) >>> 6)
+}
+
+/** A Byzantine member could send another command with a caller's fingerprint, so members hash the command themselves. */
+function identityOf(fingerprint: number, command: string, isVerified: boolean): string {
+  // The marks of a command are white space, and may differ between its attempts.
+  return isVerified ? `#${sha256(encodeUtf8(command.trim())).slice(0, 32)}` : fingerprint.toString(32)
 }

@@ -72,7 +72,7 @@ class Subject {
   }
 }
 
-const key = (name: string, time = 0) => ({ key: { name, time, retention: 100 } })
+const key = (name: string, time = 0, fingerprint = 0) => ({ key: { name, fingerprint, time, retention: 100 } })
 const call = (id: string, sequence: number, since: number, lowest = 1) => ({ client: { id, sequence, lowest, since } })
 const limited = (limits: object) => new Subject({ limits: { ...systemLimits, ...limits } })
 const byzantine = { options: { directory: undefined, isByzantine: true, checksum: crc32 } }
@@ -85,7 +85,8 @@ test.each([{}, byzantine])(
     expect(subject.run({ add: 'a' }, key('k'))).toBe('a')
     expect(subject.run({ add: 'b' }, key('other', 99))).toBe('ab')
     expect(subject.run({}, { ...key('k', 99), text: ' {"add":"a"}\t' })).toBe('a')
-    expect(subject.run({ add: 'b' }, key('k', 99))).toBe('key-reused')
+    // A Byzantine member copies the fingerprint.
+    expect(subject.run({ add: 'b' }, key('k', 99, parts === byzantine ? 0 : 1))).toBe('key-reused')
     expect(subject.run({ fails: true }, key('bad', 99))).toBe('failed after ""')
     expect(subject.run({ add: 'a' }, key('k', 100))).toBe('aba')
     expect(subject.machine.state.system.keys.table.size).toBe(2)

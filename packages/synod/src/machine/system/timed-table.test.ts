@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { choose, seeded } from '../../core/index.ts'
+import { fingerprintOf } from './keys.ts'
 import { PageIndex } from './page-index.ts'
 import { hashOf } from './pages.ts'
 import { TimedTable, type TimedRow } from './timed-table.ts'
@@ -40,5 +41,6 @@ test('the index finds rows with the same hash after others are deleted', () => {
 })
 
 test('the hash in stored positions and keys does not change', () => {
+  expect(fingerprintOf('~{"b":["d",5],"a":1}')).toMatchInlineSnapshot(`1064996853747516`)
   expect(hashOf(1, 'synod')).toMatchInlineSnapshot(`-944037128`)
 })

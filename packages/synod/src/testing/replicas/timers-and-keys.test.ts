@@ -173,6 +173,22 @@ test('a machine without a version keeps a key for `keyRetention`', async () => {
   })
 })
 
+test('a repeated key ignores the order of fields, and values that the schema generates', async () => {
+  let generated = 0
+  const inputs = { set: { '~standard': { validate: () => ({ value: ++generated }) } } }
+  const register = versioned({
+    version: 1,
+    initial: () => 0,
+    inputs,
+    commands: { set: (_: number, value: unknown) => Number(value) },
+  })
+  await simulateReplicas({ ...calm, machine: register, members: ['a'] }, async (replicas) => {
+    const set = async (input: unknown) => replicas.replica().calls.command('set', input, { key: 'k' }, 'client')
+    expect([await set({ a: 1n, b: { c: 2, d: 3 } }), await set({ b: { d: 3, c: 2 }, a: 1n })]).toEqual([1, 1])
+    await expect(set({ a: 2n, b: { c: 2, d: 3 } })).rejects.toMatchObject({ detail: { code: 'key-reused' } })
+  })
+})
+
 let counted = 0
 test.each([
   ['is not deterministic', ({ emit }: ApplyContext) => emit(counted++)],
