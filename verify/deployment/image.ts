@@ -94,7 +94,7 @@ export interface Container {
 
 /**
  * Returns the command that runs a container: as process 1, without capabilities, and with a read-only root. It shares
- * the caller's network namespace.
+ * the caller's network namespace. Stop it through `containerPid`: unless it runs as root, it outlives bubblewrap.
  */
 export function containerCommand({ root: files, config }: Image, container: Container): string[] {
   const { command, args, env = {}, user = config.User, hostname = 'container', mounts = [] } = container
@@ -108,7 +108,7 @@ export function containerCommand({ root: files, config }: Image, container: Cont
     ['bwrap', '--die-with-parent', '--unshare-pid', '--as-pid-1', '--unshare-uts', '--hostname', hostname],
     ['--ro-bind', files, '/', '--proc', '/proc', '--dev', '/dev', '--chdir', config.WorkingDir || '/'],
     ...mounts.map(({ source, target, readOnly }) => [readOnly === true ? '--ro-bind' : '--bind', source, target]),
-    ['/usr/bin/setpriv', `--reuid=${uid}`, `--regid=${gid}`, '--clear-groups', '--pdeathsig=keep'],
+    ['/usr/bin/setpriv', `--reuid=${uid}`, `--regid=${gid}`, '--clear-groups'],
     ['--inh-caps=-all', '--bounding-set=-all', '/usr/bin/env', '--ignore-environment', `HOSTNAME=${hostname}`],
     [...config.Env, ...Object.entries(env).map((pair) => pair.join('='))],
     command ?? config.Entrypoint ?? [],
