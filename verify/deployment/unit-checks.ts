@@ -98,11 +98,11 @@ function compareSettings(host: SystemdHost): void {
 /** Follows the production setup for one member, and returns the command for its clients. */
 function setUp(host: SystemdHost): string {
   host.run(`
-    synod certificates create --directory /pki --members a=127.0.0.1 --client root
+    synod certificates create --directory /pki --members a=127.0.0.1 --client app
     cp -r /pki/members/a /opt/release/synod.service .
     NAME=a ADDRESS=127.0.0.1 CLUSTER=a=https://127.0.0.1:2380
     ${fromManual('production.md', 'useradd')}`)
-  const client = '/pki/clients/root/client'
+  const client = '/pki/clients/app/client'
   return `SYNOD_ENDPOINTS=https://127.0.0.1:2379 SYNOD_CACERT=/pki/ca.crt SYNOD_CERT=${client}.crt SYNOD_KEY=${client}.key synod`
 }
 
