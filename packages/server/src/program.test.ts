@@ -25,6 +25,7 @@ const groups = [
   'alarm',
   'endpoint',
   'snapshot',
+  'replicate',
   'certificates',
   'chain',
   'chain attack',

@@ -58,7 +58,7 @@ function tlsOf(options: AdminOptions): Record<'ca' | 'cert' | 'key', string> | u
   const { ca, cert, key } = tls
   if (ca === undefined || cert === undefined || key === undefined)
     throw new UsageError("TLS needs all of --cacert, --cert and --key, with a member's certificate")
-  return { ca: String(ca), cert: String(cert), key: String(key) }
+  return { ca, cert, key }
 }
 
 function addressesOf({ endpoints }: AdminOptions, hasTls: boolean): string[] {

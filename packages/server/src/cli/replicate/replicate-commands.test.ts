@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { replicate, restoreFromBackup, type Replicated, type ReplicateOptions } from 'synod'
 import { saveBackup } from 'synod/internal/replicate/admin'
 import { Readable } from 'node:stream'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { thorough } from '../../../../../scripts/thorough.ts'
 import { TestAuthority } from '../../../test/fixtures/certificates.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
@@ -49,7 +49,7 @@ class Cluster {
   async start(node: string, among: string, more: Partial<Options> = {}): Promise<Replicated<number, number, number>> {
     const member = await replicate({ ...this.options(node, among), ...more })
     this.running.push(member)
-    await expect.poll(() => member.ready, patiently).toBe(true)
+    await vi.waitUntil(() => member.ready, patiently)
     return member
   }
 
@@ -124,7 +124,7 @@ thorough('with PBFT, a request goes to all endpoints', async () => {
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
     publicKeyEncoding: { type: 'spki', format: 'pem' },
   } as const
-  const keys = ['a', 'b', 'c', 'd'].map((node) => ({ node, ...generateKeyPairSync('ed25519', pem) }))
+  const keys = ['a', 'b', 'c', 'd'].map((node) => Object.assign(generateKeyPairSync('ed25519', pem), { node }))
   const publicKeys = Object.fromEntries(keys.map(({ node, publicKey }) => [node, publicKey]))
   await Promise.all(
     keys.map(async ({ node, privateKey: key }) =>
