@@ -1,12 +1,12 @@
 import { and, eq } from 'drizzle-orm'
-import type { ApplyContext } from 'synod'
+import type { CommandContext } from 'synod'
 import { drizzle, readMigrations } from 'synod/drizzle'
 import { sqlite, type ReadonlyDatabase } from 'synod/sqlite'
 import { z } from 'zod'
 import { jobs } from './schema.ts'
 
 /** The queue has no effects. Its only event says that a job is ready. */
-type Context = ApplyContext<never, { ready: number }>
+type Context = CommandContext<never, { ready: number }>
 
 function nextJob(db: ReadonlyDatabase) {
   const ready = drizzle(db).select().from(jobs).where(eq(jobs.status, 'ready'))

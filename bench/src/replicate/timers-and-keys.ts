@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { collections, replicate, restoreFromBackup, table } from 'synod'
-import type { ApplyContext, Replicated, ReplicateOptions, StorageMachine } from 'synod'
+import type { CommandContext, Replicated, ReplicateOptions, StorageMachine } from 'synod'
 import { sqlite } from 'synod/sqlite'
 import { watch } from './stalls.ts'
 
@@ -21,7 +21,7 @@ const [kind = 'sqlite', port = '7001'] = process.argv.slice(2)
 const root = mkdtempSync(join(tmpdir(), 'synod-timers-'))
 
 /** It does not write to the storage, whose cost would hide that of the timers and keys. */
-function apply(_: unknown, command: Command, { now, schedule }: ApplyContext): number {
+function apply(_: unknown, command: Command, { now, schedule }: CommandContext): number {
   if (command === 'fired') return 0
   for (let i = 0; i < (command.count ?? 1); i++) schedule(`job-${command.timer + i}`, now + command.delay, 'fired')
   return command.timer

@@ -24,6 +24,7 @@ export { reply, type AnswerOf, type EffectOf, type Machine, type Reply } from '.
 export { StorageFailure } from '../machine/storage.ts'
 export type {
   ApplyContext,
+  CommandContext,
   DigestSource,
   StateDigest,
   Storage,

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import type { ApplyContext } from './storage.ts'
+import type { CommandContext } from './storage.ts'
 import { isRichText } from './values.ts'
 
 /** Marks a result of `encodeValue` as strict. A plain command gets a leading space, so it remains JSON. */
@@ -18,11 +18,11 @@ export function isStrict(text: string): boolean {
 }
 
 /** Marks the context of a command that is not strict. Only version 0 has such commands, and its `apply` gets no context. */
-export function asLenient(context: ApplyContext<unknown>): ApplyContext<unknown> {
+export function asLenient(context: CommandContext<unknown>): CommandContext<unknown> {
   return Object.assign(context, { isLenient: true })
 }
 
-export function isLenient(context: ApplyContext<unknown>): boolean {
+export function isLenient(context: CommandContext<unknown>): boolean {
   return 'isLenient' in context
 }
 
@@ -36,7 +36,7 @@ export function withDialectsMark(text: string): string {
 }
 
 /** Passes a command's mark on to its context. */
-export function withDialectsOf(text: string, context: ApplyContext<unknown>): ApplyContext<unknown> {
+export function withDialectsOf(text: string, context: CommandContext<unknown>): CommandContext<unknown> {
   return text.endsWith('\t') ? Object.assign(context, { isAmongDialects: true }) : context
 }
 

@@ -1,5 +1,5 @@
 import type { AnswerOf, EffectOf } from './machine.ts'
-import type { ApplyContext } from './storage.ts'
+import type { CommandContext } from './storage.ts'
 
 /** A validator that implements Standard Schema, such as a schema of Zod, Valibot or ArkType. */
 export interface InputSchema<Input = unknown, Output = unknown> {
@@ -30,13 +30,13 @@ export interface ReadContext {
 }
 
 /** `emit` is a method here, so that a context with a narrower type of events is compatible. */
-export interface CommandContext extends Omit<ApplyContext, 'emit'> {
+export interface DefaultContext extends Omit<CommandContext, 'emit'> {
   emit(this: void, event: unknown): void
 }
 
 /** These are methods, so that a handler may declare a narrower input, and a context with effects and events. */
 interface Signatures<State, Input, Result> {
-  command(state: State, input: Input, context: CommandContext): Result
+  command(state: State, input: Input, context: DefaultContext): Result
   query(state: State, input: Input, context: ReadContext): Result
 }
 
@@ -48,7 +48,7 @@ export type HandlersFor<Kind extends 'command' | 'query', State, Inputs, Result 
 /** The fields with which `sqlite`, `collections` and `versioned` declare commands and queries, instead of `apply`. */
 export interface Declarations<Commands, Queries, Inputs, Internal> {
   /**
-   * The functions that change the state, by name. Each gets the state, one input and an `ApplyContext`, and must be
+   * The functions that change the state, by name. Each gets the state, one input and a `CommandContext`, and must be
    * synchronous and deterministic. If it throws, its changes are rolled back, and the caller gets `Rejected`.
    */
   readonly commands: Commands

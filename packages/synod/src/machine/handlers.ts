@@ -1,6 +1,6 @@
 import type { Declarations, InputSchema, MachineApi } from './handler-types.ts'
 import { checkedRollout, runsEarly, type AnyRollout } from './rollout.ts'
-import type { ApplyContext } from './storage.ts'
+import type { CommandContext } from './storage.ts'
 
 /** A declared command or query. */
 export interface Handler {
@@ -64,7 +64,7 @@ export class Handlers {
   }
 
   /** Applies `[name, input]`. */
-  readonly apply = (state: unknown, command: unknown, context: ApplyContext): unknown =>
+  readonly apply = (state: unknown, command: unknown, context: CommandContext): unknown =>
     this.handlerOf(command).run(state, (command as readonly unknown[])[1], context)
 
   /** Its errors become outcomes of commands, which are stored. Do not reword them. */

@@ -10,7 +10,7 @@ import type { OutcomeGuard } from './outcome-guard.ts'
 import { plainText } from './plain-value.ts'
 import { Sessions, type Outcome, type Thrown } from './sessions.ts'
 import type { Head } from './snapshot.ts'
-import { StorageFailure, type ApplyContext, type Storage, type StorageOptions } from './storage.ts'
+import { StorageFailure, type CommandContext, type Storage, type StorageOptions } from './storage.ts'
 import { storedOutcomes } from './stored-outcomes.ts'
 import { clockMax, systemLimits, type SystemLimits } from './system/limits.ts'
 import type { Attempt } from './system/outcome-text.ts'
@@ -270,7 +270,7 @@ export class MachineState {
     entry: Entry,
     version: number,
     { time, strict, requests }: { time: number | undefined; strict: boolean; requests?: Requests | undefined },
-    change: (context: ApplyContext<unknown>) => unknown,
+    change: (context: CommandContext<unknown>) => unknown,
   ): Outcome {
     const { guard, observer, withInputs } = this.parts
     this.commands++
@@ -312,7 +312,7 @@ export class MachineState {
     return (outputs.requests ??= new Requests(this.system, this.isFinalized))
   }
 
-  private contextFor(now: number, strict: boolean, outputs: Outputs): ApplyContext<unknown> {
+  private contextFor(now: number, strict: boolean, outputs: Outputs): CommandContext<unknown> {
     return {
       now,
       random: randomOf(this.commands, now),

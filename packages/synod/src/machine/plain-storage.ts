@@ -9,7 +9,7 @@ import { PieceSink, PieceSource } from './pieces.ts'
 import { canonicalText, isPlainAfter, plainText } from './plain-value.ts'
 import { deferringErrors } from './snapshot.ts'
 import { checkResult, checkSynchronous, seal, shapeOf, type Shape } from './state-checks.ts'
-import type { ApplyContext, DigestSource, Storage, StorageMachine, StorageOptions } from './storage.ts'
+import type { CommandContext, DigestSource, Storage, StorageMachine, StorageOptions } from './storage.ts'
 
 /** The kind of a `Machine`, and of a result of `versioned`. */
 export const plainKind = 'plain'
@@ -21,9 +21,9 @@ export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'ap
   readonly source: string
   /** See `migrationText`. */
   readonly migration: string
-  apply(state: unknown, command: unknown, context: ApplyContext<unknown>): unknown
+  apply(state: unknown, command: unknown, context: CommandContext<unknown>): unknown
   /** Converts the state of the previous version. Without it, the state stays as it is. */
-  migrate?(state: unknown, context: ApplyContext<unknown>): unknown
+  migrate?(state: unknown, context: CommandContext<unknown>): unknown
 }
 
 /** The versions of a machine whose state is an immutable value, oldest first. */
@@ -120,7 +120,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     return this.definition.snapshot !== undefined
   }
 
-  apply(command: unknown, context: ApplyContext<unknown>): unknown {
+  apply(command: unknown, context: CommandContext<unknown>): unknown {
     const isStrict = !isLenient(context)
     this.setSealed(isStrict)
     const result = this.definition.apply(this.state, command, context)
@@ -157,7 +157,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     if (this.definition.snapshot === undefined && !isPlainAfter(state, this.state)) plainText(state, 'state')
   }
 
-  migrate(version: number, context: ApplyContext<unknown>): void {
+  migrate(version: number, context: CommandContext<unknown>): void {
     this.setSealed(true)
     for (const definition of this.definitions) {
       if (definition.version <= this.definition.version || definition.version > version) continue

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { entryOf, standaloneMachine } from '../../test/fixtures/replicate/standalone-machine.ts'
 import { crc32, type Halt } from '../core/index.ts'
 import { MachineCode, type ReplicatedMachine, StorageFailure } from './index.ts'
-import type { AnyMachine, ApplyContext, Operation, Storage, StorageFiles, StorageMachine } from './index.ts'
+import type { AnyMachine, CommandContext, Operation, Storage, StorageFiles, StorageMachine } from './index.ts'
 import type { MachineParts } from './replicated-machine.ts'
 import { versioned } from './versioned.ts'
 
@@ -153,7 +153,7 @@ function withRecords(records: Map<string, string>, saves: Record<string, unknown
     },
     sync: () => undefined,
   }
-  const apply = (command: unknown, { effect }: ApplyContext<unknown>): unknown => (effect(command), command)
+  const apply = (command: unknown, { effect }: CommandContext<unknown>): unknown => (effect(command), command)
   return new Log({ ...machine, open: (options) => ({ ...machine.open(options), files, apply }) })
 }
 
@@ -224,7 +224,7 @@ test('a storage with its own files is refused with PBFT, and closed again', () =
 const stamps = {
   version: 1,
   initial: (): readonly number[] => [],
-  apply: (_: readonly number[], __: null, { now, random }: ApplyContext) => [now, random()],
+  apply: (_: readonly number[], __: null, { now, random }: CommandContext) => [now, random()],
 }
 
 test('the time never goes backward, also after a snapshot, and the random numbers never change', () => {

@@ -1,7 +1,7 @@
 import type { Checksum, Logger, SnapshotSink, SnapshotSource } from '../core/index.ts'
 
-/** The inputs and outputs of `apply` besides its command and result. They are the same on every member. */
-export interface ApplyContext<Effect = never, Event = unknown> {
+/** The time, the random numbers and the effects of a command. They are the same on every member. */
+export interface ApplyContext<Effect = never> {
   /**
    * When the command was proposed, in milliseconds since 1970. It never goes backward. A proposer whose clock
    * differs from the majority's uses their time, but a Byzantine one can advance it for all later commands.
@@ -11,6 +11,10 @@ export interface ApplyContext<Effect = never, Event = unknown> {
   readonly random: () => number
   /** Requests an effect, which the leader passes to the `perform` option unless the command is rejected. */
   readonly effect: (effect: Effect) => void
+}
+
+/** The last argument of a command, of `apply` and of `migrate`. It adds timers and events to `ApplyContext`. */
+export interface CommandContext<Effect = never, Event = unknown> extends ApplyContext<Effect> {
   /**
    * Sets a timer that applies `command` once, when `now` has reached `at`. It replaces a pending timer with the same
    * name. For a machine with `commands`, the command is `[name, input]`. Not allowed with `pbft`.

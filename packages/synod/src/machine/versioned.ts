@@ -3,7 +3,7 @@ import type { HandlersFor, InputSchemas, MachineApi, None } from './handler-type
 import { declaredIn, type GivenDeclarations } from './handlers.ts'
 import type { AnswerOf, EffectOf, Machine, Reply } from './machine.ts'
 import { definitionOf, PlainMachine, sourceText, storageMachineOf } from './plain-storage.ts'
-import type { ApplyContext, StorageMachine } from './storage.ts'
+import type { CommandContext, StorageMachine } from './storage.ts'
 
 /** The argument of `versioned`: a `Machine` with a version, whose `apply` also gets the time and random numbers. */
 export interface VersionedDefinition<State, Command, Result, Piece, OldState, OldResult, OldEffect> extends Omit<
@@ -21,9 +21,9 @@ export interface VersionedDefinition<State, Command, Result, Piece, OldState, Ol
    * Converts the previous version's state, at the same log index on all members. If it throws, the cluster stays on
    * the previous version. Without it, the state stays as it is.
    */
-  migrate?(state: OldState, context: ApplyContext): NoInfer<State>
+  migrate?(state: OldState, context: CommandContext): NoInfer<State>
   /** As in `Machine`. It must accept the previous version's commands too, since some are in flight at the switch. */
-  apply(state: State, command: Command, context: ApplyContext): Result
+  apply(state: State, command: Command, context: CommandContext): Result
 }
 
 /**

@@ -33,7 +33,7 @@ interface Check {
  * Provides the time for this member's commands. The cluster's time never goes back, so a member proposes only a time that
  * a majority of the voters' clocks has reached. It asks them before its first command, and after its own clock jumps.
  *
- * The rule that turns these times into `ApplyContext.now` is part of the replicated state, and is not involved.
+ * The rule that turns these times into `CommandContext.now` is part of the replicated state, and is not involved.
  */
 export class ClusterClock {
   /** The time at the last successful call of `read`. */

@@ -1,9 +1,9 @@
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
-import type { ApplyContext } from '../machine/index.ts'
+import type { CommandContext } from '../machine/index.ts'
 import { openDatabase } from './node-sqlite.ts'
 
 /** Where the running statement gets the time and random numbers. */
-export interface Inputs extends Pick<ApplyContext, 'now' | 'random'> {
+export interface Inputs extends Pick<CommandContext, 'now' | 'random'> {
   /** Set for a read, which may use this machine's time zone. */
   readonly isLocal?: boolean
   /** Set for the migrations of a new cluster. */

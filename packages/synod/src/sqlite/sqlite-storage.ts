@@ -1,7 +1,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { assert, present, type Logger, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { checkSynchronous, checkValue, isAmongDialects, StorageFailure } from '../machine/index.ts'
-import type { ApplyContext, DigestSource, Storage, StorageFiles, StorageProgress } from '../machine/index.ts'
+import type { CommandContext, DigestSource, Storage, StorageFiles, StorageProgress } from '../machine/index.ts'
 import type { DatabaseStorage, ExtraSums, ExtraSumsKeeper, StorageOptions } from '../machine/index.ts'
 import { emptyBookmark, readBookmark, readRecords, replaceRecords, writeBookmark, writeRecords } from './bookmark.ts'
 import type { Bookmark } from './bookmark.ts'
@@ -22,7 +22,7 @@ export interface Definition {
   readonly version: number
   /** Set if `apply` is that of a later version. */
   readonly writtenFor?: number
-  readonly apply: (db: Database, command: unknown, context: ApplyContext<unknown>) => unknown
+  readonly apply: (db: Database, command: unknown, context: CommandContext<unknown>) => unknown
 }
 
 /** One member's database. */
@@ -48,7 +48,7 @@ export class SqliteStorage<Command, Result, Effect>
   /** The bookmark's `extraSum` is this plus the connection's. */
   private extraBase: number | null = 0
   /** Set while `apply` runs. */
-  private context: ApplyContext<Effect> | undefined
+  private context: CommandContext<Effect> | undefined
   /** Rejects the command even if `apply` catches it. An earlier release can replay a rejection, but no other outcome. */
   private refusal: string | undefined
   /** The time of the last command. A read in a simulation has no other clock. */
@@ -107,7 +107,7 @@ export class SqliteStorage<Command, Result, Effect>
     for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pending.get(version()))
   }
 
-  private runningContext(): ApplyContext<Effect> {
+  private runningContext(): CommandContext<Effect> {
     if (this.context === undefined) throw new Error('the database that `apply` receives works only until it returns')
     return this.context
   }
@@ -184,7 +184,7 @@ export class SqliteStorage<Command, Result, Effect>
     if (this.connection.db !== this.medium.db) this.connection = this.connect()
   }
 
-  apply(command: Command, context: ApplyContext<Effect>): Result {
+  apply(command: Command, context: CommandContext<Effect>): Result {
     this.begin()
     const { apply } = present(
       this.definitions.find(({ version }) => version === this.version),
@@ -193,7 +193,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.context = context
     this.lastTime = context.now
     try {
-      const result = apply(this.writer, command, context as ApplyContext<unknown>)
+      const result = apply(this.writer, command, context as CommandContext<unknown>)
       checkSynchronous(result, 'apply')
       if (this.refusal !== undefined) throw new Error(this.refusal)
       if (result !== undefined) checkValue(result, 'result')
@@ -206,7 +206,7 @@ export class SqliteStorage<Command, Result, Effect>
     }
   }
 
-  migrate(version: number, context: ApplyContext<Effect>): void {
+  migrate(version: number, context: CommandContext<Effect>): void {
     this.begin()
     this.migrationSum = 0
     this.migrateTo(version, context)

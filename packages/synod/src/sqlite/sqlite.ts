@@ -1,7 +1,7 @@
 import { declaredIn, type GivenDeclarations, type Handlers } from '../machine/index.ts'
 import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn } from '../machine/index.ts'
 import type { HandlersFor, InputSchemas, MachineApi, None } from '../machine/index.ts'
-import type { ApplyContext, StorageMachine, Synchronous } from '../machine/index.ts'
+import type { CommandContext, StorageMachine, Synchronous } from '../machine/index.ts'
 import type { Database, ReadonlyDatabase } from './database.ts'
 import { libraryName } from './dialect.ts'
 import { fingerprintOf } from './migrations.ts'
@@ -19,7 +19,7 @@ export interface SqliteOptions<Command, Result, Effect = never, OldResult = neve
    * Applies a command, and returns the result for `propose`. It must be synchronous, and depend only on its arguments.
    * If it throws, its changes are rolled back, and `propose` throws `Rejected`.
    */
-  readonly apply: (db: Database, command: Command, context: ApplyContext<Effect>) => Synchronous<Result>
+  readonly apply: (db: Database, command: Command, context: CommandContext<Effect>) => Synchronous<Result>
   /**
    * The machine that the cluster runs before this one, with fewer migrations. Its `apply` is used until all voters have
    * the new code, and for replaying the commands from before the switch.

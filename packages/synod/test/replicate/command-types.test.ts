@@ -1,9 +1,17 @@
 import * as v from 'valibot'
-import { expectTypeOf, test } from 'vitest'
+import { expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
-import { collections, replicate, reply, table, versioned, type ApplyContext } from '../../src/api/index.ts'
+import {
+  collections,
+  replicate,
+  reply,
+  table,
+  versioned,
+  type ApplyContext,
+  type CommandContext,
+} from '../../src/api/index.ts'
 import type { Replicated } from '../../src/api/index.ts'
-import { sqlite, type Database, type ReadonlyDatabase } from '../../src/api/sqlite.ts'
+import { sqlite, type Database, type ReadonlyDatabase, type SqliteMachine } from '../../src/api/sqlite.ts'
 import type { ClientApi } from '../../src/machine/index.ts'
 import type { Commands } from '../../src/replicate/calls.ts'
 
@@ -23,7 +31,7 @@ test('sqlite infers the input and the result of each command and query', () => {
         expectTypeOf(job).toEqualTypeOf<{ name: string; tries: number }>()
         return { id: now }
       },
-      mail: (_db, to: string, { effect }: ApplyContext<{ to: string }, 'sent'>) => effect({ to }),
+      mail: (_db, to: string, { effect }: CommandContext<{ to: string }, 'sent'>) => effect({ to }),
       purge: (db) => db.prepare('').run().changes,
     },
     queries: {
@@ -107,4 +115,10 @@ test('mistakes in a definition are type errors', () => {
     // @ts-expect-error -- a query cannot write
     sqlite({ migrations: [''], commands: {}, queries: { purge: (db) => db.prepare('').run() } }),
   ]).toBeFunction()
+})
+
+test('a test can build the context for a function that declares `ApplyContext`', () => {
+  const apply = (_: unknown, __: null, { now }: ApplyContext<string>): number => now
+  expect(apply(undefined, null, { now: 1, random: () => 0, effect: () => undefined })).toBe(1)
+  expectTypeOf(sqlite({ migrations: [''], apply })).toEqualTypeOf<SqliteMachine<null, number, string>>()
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { versioned } from '../../src/api/index.ts'
-import type { ApplyContext } from '../../src/machine/index.ts'
+import type { CommandContext } from '../../src/machine/index.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
 import { counter } from '../fixtures/replicate/local-cluster.ts'
 
@@ -13,7 +13,7 @@ test('the metrics count each call once, and follow the state and the peers', asy
   const machine = versioned({
     version: 1,
     initial: counter.initial,
-    apply: (total: number, add: number, { schedule, now }: ApplyContext) => {
+    apply: (total: number, add: number, { schedule, now }: CommandContext) => {
       schedule('later', now + 3_600_000, 1)
       return counter.apply(total, add)
     },

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { isThorough } from '../../../../scripts/thorough.ts'
-import { collections, table, type ApplyContext, type StorageMachine } from '../../src/api/index.ts'
+import { collections, table, type CommandContext, type StorageMachine } from '../../src/api/index.ts'
 import { backupFromDirectory, restoreFromBackup } from '../../src/replicate/index.ts'
 import { sqlite } from '../../src/sqlite/index.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
@@ -9,7 +9,7 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 // Goal: keys, timers and events survive a restart and both kinds of backup. Method: one member on real files.
 
 /** A timer ticks until the test ends, so one is pending in every backup. */
-function apply(_: unknown, command: string, { now, schedule, emit }: ApplyContext): Date {
+function apply(_: unknown, command: string, { now, schedule, emit }: CommandContext): Date {
   if (command === 'tick') schedule('tick', now + 30, 'tick')
   emit(command)
   return new Date(now)

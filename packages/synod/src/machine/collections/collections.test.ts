@@ -10,7 +10,7 @@ import {
   seeded,
   type SnapshotSource,
 } from '../../core/index.ts'
-import { StorageFailure, type ApplyContext, type Storage, type StorageMachine } from '../storage.ts'
+import { StorageFailure, type CommandContext, type Storage, type StorageMachine } from '../storage.ts'
 import { versioned } from '../versioned.ts'
 import { collections } from './collections.ts'
 import { checkKey, compareKeys, type TableKey } from './keys.ts'
@@ -19,7 +19,7 @@ import { table, type Table, type TableRange } from './table.ts'
 // Goal: tables behave like sorted maps through commits, rollbacks, snapshots and migrations. Method: call the storage as
 // a member does, with functions as commands.
 
-const context: ApplyContext = {
+const context: CommandContext = {
   now: 5,
   random: () => 0.5,
   effect: () => undefined,
@@ -268,7 +268,7 @@ test('an invalid definition is refused', () => {
 
 test('types are inferred, and mistakes are type errors', () => {
   const schema = { accounts: table<string, { cents: number; tags: string[] }>() }
-  const bank = collections(schema, ({ accounts }, id: string, { effect }: ApplyContext<{ mail: string }>) => {
+  const bank = collections(schema, ({ accounts }, id: string, { effect }: CommandContext<{ mail: string }>) => {
     const account = accounts.get(id) ?? { cents: 0, tags: [] }
     effect({ mail: id })
     // @ts-expect-error -- a misspelled field

@@ -3,7 +3,7 @@ import type { HandlersFor, InputSchemas, MachineApi, None } from '../handler-typ
 import { declarationFields, Handlers, type GivenDeclarations } from '../handlers.ts'
 import type { AnswerOf, EffectOf, Machine } from '../machine.ts'
 import { migrationText, PlainMachine, sourceText, storageMachineOf } from '../plain-storage.ts'
-import type { ApplyContext, Storage, StorageMachine, StorageOptions } from '../storage.ts'
+import type { CommandContext, Storage, StorageMachine, StorageOptions } from '../storage.ts'
 import type { Synchronous } from '../state-checks.ts'
 import { ConvertingStorage } from './converting-storage.ts'
 import type { ReadonlyTables, Tables, TableSchema } from './table.ts'
@@ -26,7 +26,7 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
    * It runs in one step, so rewriting a million entries pauses the cluster for seconds. To avoid that, let `apply` accept
    * both shapes of a value.
    */
-  migrate?(state: Tables<Schema>, previous: OldState, context: ApplyContext): undefined
+  migrate?(state: Tables<Schema>, previous: OldState, context: CommandContext): undefined
 }
 
 type Version = TablesDefinition & { readonly source: string }
@@ -77,7 +77,7 @@ class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown
  *
  * `apply` must be deterministic and synchronous, and gets the time and random numbers from its context. `propose`
  * resolves with its result, which must be undefined or a value that a table could store. If it throws, its changes are
- * rolled back and the command is rejected. To request effects, declare the context as `ApplyContext<YourEffect>`.
+ * rolled back and the command is rejected. To request effects, declare the context as `CommandContext<YourEffect>`.
  *
  * Throws a `TypeError` if the definition is invalid.
  */
@@ -91,7 +91,7 @@ export function collections<
   OldEffect = never,
 >(
   schema: Schema,
-  apply: (state: Tables<Schema>, command: Command, context: ApplyContext<Effect>) => Synchronous<Result>,
+  apply: (state: Tables<Schema>, command: Command, context: CommandContext<Effect>) => Synchronous<Result>,
   options?: CollectionsOptions<Schema, OldState, OldResult, OldEffect>,
 ): StorageMachine<
   ReadonlyTables<Schema> | OldState,

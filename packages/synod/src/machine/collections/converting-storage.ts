@@ -1,6 +1,6 @@
 import type { SnapshotSink, SnapshotSource } from '../../core/index.ts'
 import type { PlainStorage } from '../plain-storage.ts'
-import type { ApplyContext, DigestSource, Storage } from '../storage.ts'
+import type { CommandContext, DigestSource, Storage } from '../storage.ts'
 import type { TableStorage } from './table-storage.ts'
 
 /** The storage of a machine whose early versions have an immutable state, and whose later ones have tables. */
@@ -21,11 +21,11 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
     return this.active.state
   }
 
-  apply(command: unknown, context: ApplyContext<unknown>): unknown {
+  apply(command: unknown, context: CommandContext<unknown>): unknown {
     return this.active.apply(command, context)
   }
 
-  migrate(version: number, context: ApplyContext<unknown>): void {
+  migrate(version: number, context: CommandContext<unknown>): void {
     if (this.active === this.storageOf(version)) return this.active.migrate(version, context)
     this.isConverting = true
     this.plain.migrate(this.lastPlainVersion, context)

@@ -1,6 +1,6 @@
 import { encodeUtf8, present, type Checksum, type SnapshotSink, type SnapshotSource } from '../../core/index.ts'
 import { deferringErrors } from '../snapshot.ts'
-import { StorageFailure, type ApplyContext, type DigestSource, type Storage } from '../storage.ts'
+import { StorageFailure, type CommandContext, type DigestSource, type Storage } from '../storage.ts'
 import { checkSynchronous } from '../state-checks.ts'
 import { checkValue } from '../values.ts'
 import type { TableKey } from './keys.ts'
@@ -16,8 +16,8 @@ export interface TablesDefinition {
   /** The text of the user's `migrate`. */
   readonly migration: string
   readonly names: readonly string[]
-  readonly apply: (state: Views, command: unknown, context: ApplyContext<unknown>) => unknown
-  readonly migrate: ((state: Views, previous: unknown, context: ApplyContext<unknown>) => unknown) | undefined
+  readonly apply: (state: Views, command: unknown, context: CommandContext<unknown>) => unknown
+  readonly migrate: ((state: Views, previous: unknown, context: CommandContext<unknown>) => unknown) | undefined
 }
 
 /** The tables of one version. */
@@ -70,7 +70,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return this.isWritable && this.isFinalized?.() === true
   }
 
-  apply(command: unknown, context: ApplyContext<unknown>): unknown {
+  apply(command: unknown, context: CommandContext<unknown>): unknown {
     const { definition, views } = this.contents
     const result = this.writing('apply', () => definition.apply(views, command, context))
     // A table or an iterator would show the effects of later commands.
@@ -78,7 +78,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return result
   }
 
-  migrate(version: number, context: ApplyContext<unknown>): void {
+  migrate(version: number, context: CommandContext<unknown>): void {
     this.beforeMigration ??= this.contents
     for (const definition of this.definitions) {
       const { trees, definition: current } = this.contents
@@ -89,12 +89,12 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   }
 
   /** Tentatively fills the tables of the oldest version from the state of another kind of machine. */
-  adopt(previous: unknown, context: ApplyContext<unknown>): void {
+  adopt(previous: unknown, context: CommandContext<unknown>): void {
     this.beforeMigration = this.contents
     this.begin(present(this.definitions[0], 'a machine has a version'), new Map(), previous, context)
   }
 
-  private begin(definition: TablesDefinition, trees: Trees, previous: unknown, context: ApplyContext<unknown>): void {
+  private begin(definition: TablesDefinition, trees: Trees, previous: unknown, context: CommandContext<unknown>): void {
     this.contents = this.contentsOf(definition, trees)
     this.writing('migrate', () => definition.migrate?.(this.state, previous, context))
   }

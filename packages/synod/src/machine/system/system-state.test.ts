@@ -4,7 +4,7 @@ import { crc32, joinBytes, Malformed } from '../../core/index.ts'
 import type { CommandOperation, Operation } from '../operations.ts'
 import type { MachineParts, ReplicatedMachine } from '../replicated-machine.ts'
 import type { Outcome } from '../sessions.ts'
-import type { ApplyContext } from '../storage.ts'
+import type { CommandContext } from '../storage.ts'
 import { versioned } from '../versioned.ts'
 import { systemLimits } from './limits.ts'
 import { outcomeText, parseOutcome } from './outcome-text.ts'
@@ -20,7 +20,7 @@ interface Command {
   readonly fails?: true
 }
 
-let lastContext: ApplyContext | undefined
+let lastContext: CommandContext | undefined
 const definition = versioned({
   version: 1,
   initial: () => '',

@@ -7,7 +7,7 @@ const readingsPerMs = 1000
 
 /**
  * The times and random values of one command. They become part of the replicated state, so they must never change. Each
- * function has its own sequence, and none of them affects `ApplyContext.random`.
+ * function has its own sequence, and none of them affects `CommandContext.random`.
  */
 export class Draws {
   readonly inputs: CommandInputs

@@ -1,22 +1,22 @@
-import type { ApplyContext } from '../../machine/index.ts'
+import type { CommandContext } from '../../machine/index.ts'
 
 /** Reports a bug in the machine under test. */
 export type Fault = (message: string, cause?: Error) => void
 
 /** The contexts for two runs of one command, and the effects, timers and events that each run has requested. */
 export interface Repeatable {
-  readonly trial: ApplyContext<unknown>
+  readonly trial: CommandContext<unknown>
   readonly trialRequests: readonly unknown[]
-  readonly real: ApplyContext<unknown>
+  readonly real: CommandContext<unknown>
   readonly realRequests: readonly unknown[]
 }
 
 /** Splits a context into two that give the same random numbers, and refuse the same requests. */
-export function repeatable(context: ApplyContext<unknown>): Repeatable {
+export function repeatable(context: CommandContext<unknown>): Repeatable {
   const drawn: number[] = []
   /** The outcome of each request, which only the first run passes on. */
   const outcomes: { readonly error?: unknown }[] = []
-  const contextWith = (requests: unknown[]): ApplyContext<unknown> => {
+  const contextWith = (requests: unknown[]): CommandContext<unknown> => {
     let next = 0
     const recorded =
       <Given extends unknown[]>(name: string, request: (...given: Given) => void) =>

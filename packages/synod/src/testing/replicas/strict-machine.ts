@@ -1,5 +1,5 @@
 import { canonicalText, encodeValue, PlainMachine, plainText, Reply, storageMachineOf } from '../../machine/index.ts'
-import type { AnyMachine, ApplyContext, Definition, StorageMachine } from '../../machine/index.ts'
+import type { AnyMachine, CommandContext, Definition, StorageMachine } from '../../machine/index.ts'
 import { rewindCommand } from '../../replicate/ambient/command-scope.ts'
 import { repeatable, type Fault } from './repeatable.ts'
 import { strictStorageMachine } from './strict-storage.ts'
@@ -52,13 +52,13 @@ class StrictDefinition implements Definition {
     return frozen(this.machine.initial())
   }
 
-  apply(state: unknown, command: unknown, context: ApplyContext<unknown>): unknown {
+  apply(state: unknown, command: unknown, context: CommandContext<unknown>): unknown {
     this.spendTime()
     const at = `at the command ${encodeValue(command, 'command')}`
     return this.twice('apply', at, context, (given) => this.machine.apply(state, command, given))
   }
 
-  migrate(state: unknown, context: ApplyContext<unknown>): unknown {
+  migrate(state: unknown, context: CommandContext<unknown>): unknown {
     const { machine } = this
     if (machine.migrate === undefined) return state
     const at = `in the migration to version ${this.version}`
@@ -68,8 +68,8 @@ class StrictDefinition implements Definition {
   private twice(
     name: string,
     at: string,
-    context: ApplyContext<unknown>,
-    run: (given: ApplyContext<unknown>) => unknown,
+    context: CommandContext<unknown>,
+    run: (given: CommandContext<unknown>) => unknown,
   ): unknown {
     const { real, realRequests, trial, trialRequests } = repeatable(context)
     const first = this.attempt(() => run(real))

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { ApplyContext, Storage, StorageMachine } from '../../machine/index.ts'
+import type { CommandContext, Storage, StorageMachine } from '../../machine/index.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
 // Goal: a user's own storage runs in the simulation, and its mistakes are found at once. Method: a sum that is changed
@@ -9,7 +9,7 @@ class Sum implements Storage<{ readonly sum: number }, number, number, string> {
   readonly state = { sum: 0 }
   protected committed = 0
 
-  apply(add: number, { random, effect }: ApplyContext<string>): number {
+  apply(add: number, { random, effect }: CommandContext<string>): number {
     this.state.sum += add
     if (add < 0) throw new RangeError('less than nothing')
     effect(`added ${add}`)

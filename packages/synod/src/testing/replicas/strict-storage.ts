@@ -1,7 +1,7 @@
 import type { SnapshotSink, SnapshotSource } from '../../core/index.ts'
 import { decodeValue, encodeValue, StorageFailure } from '../../machine/index.ts'
 import type {
-  ApplyContext,
+  CommandContext,
   DigestSource,
   Storage,
   StorageMachine,
@@ -59,7 +59,7 @@ class StrictStorage implements AnyStorage {
     return this.storage.state
   }
 
-  apply(command: unknown, context: ApplyContext<unknown>): unknown {
+  apply(command: unknown, context: CommandContext<unknown>): unknown {
     this.spendTime()
     this.at = `at the command ${encodeValue(command, 'command')}`
     this.nextVersion = this.version
@@ -67,13 +67,17 @@ class StrictStorage implements AnyStorage {
     return this.twice('apply', context, (given) => this.storage.apply(copyOf(command), given))
   }
 
-  migrate(version: number, context: ApplyContext<unknown>): void {
+  migrate(version: number, context: CommandContext<unknown>): void {
     this.at = `in the migration to version ${version}`
     this.nextVersion = version
     this.twice('migrate', context, (given) => this.storage.migrate(version, given))
   }
 
-  private twice(name: string, context: ApplyContext<unknown>, run: (given: ApplyContext<unknown>) => unknown): unknown {
+  private twice(
+    name: string,
+    context: CommandContext<unknown>,
+    run: (given: CommandContext<unknown>) => unknown,
+  ): unknown {
     const { storage, at } = this
     const before = sumOf(storage.digest())
     const contexts = repeatable(context)

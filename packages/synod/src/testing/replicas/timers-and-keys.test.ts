@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { isThorough, thorough } from '../../../../../scripts/thorough.ts'
 import { Rejected, Unknown } from '../../core/index.ts'
-import { collections, table, type ApplyContext, type Tables } from '../../api/index.ts'
+import { collections, table, type CommandContext, type Tables } from '../../api/index.ts'
 import { versioned } from '../../machine/versioned.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
@@ -15,7 +15,7 @@ interface Job {
 }
 const schema = { jobs: table<number, number>() }
 type State = Tables<typeof schema>
-type Context = ApplyContext<never, string>
+type Context = CommandContext<never, string>
 
 const machine = collections(schema, {
   commands: {
@@ -191,14 +191,14 @@ test('a repeated key ignores the order of fields, and values that the schema gen
 
 let counted = 0
 test.each([
-  ['is not deterministic', ({ emit }: ApplyContext) => emit(counted++)],
-  ['no command named rnu', ({ schedule }: ApplyContext) => schedule('t', 8e15, ['rnu'])],
+  ['is not deterministic', ({ emit }: CommandContext) => emit(counted++)],
+  ['no command named rnu', ({ schedule }: CommandContext) => schedule('t', 8e15, ['rnu'])],
 ])('the simulation reports a faulty request: %s', async (message, request) => {
   const faulty = versioned({
     version: 1,
     initial: () => 0,
     commands: {
-      run(state: number, _: undefined, context: ApplyContext) {
+      run(state: number, _: undefined, context: CommandContext) {
         request(context)
         return state
       },
