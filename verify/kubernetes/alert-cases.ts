@@ -5,14 +5,16 @@ type Input = readonly [series: string, values: string]
 export interface AlertCase {
   readonly firing: readonly Input[]
   readonly quiet: readonly Input[]
-  /** The labels of the alert, besides `job` and `severity`. */
+  /** The labels of the alert, besides `job`, `namespace` and `severity`. */
   readonly labels: Readonly<Record<string, string>>
 }
 
 const instance = 'a'
 
 function series(name: string, labels: Readonly<Record<string, string>> = {}): string {
-  const pairs = Object.entries({ job: 'synod', instance, ...labels }).map(([label, value]) => `${label}="${value}"`)
+  const pairs = Object.entries({ job: 'synod', namespace: 'prod', instance, ...labels }).map(
+    ([label, value]) => `${label}="${value}"`,
+  )
   return `${name}{${pairs.join(',')}}`
 }
 
@@ -61,6 +63,11 @@ const day = 86_400
 export const alertCases: Readonly<Record<string, AlertCase>> = {
   // A restart takes less than three minutes.
   SynodMemberDown: onMember('up', ['0x60', '1x58 0 0']),
+  SynodMemberMissing: {
+    firing: ['a', 'b'].map((one) => [series('up', { instance: one }), '1x60']),
+    quiet: ['a', 'b', 'c'].map((one) => [series('up', { instance: one }), '0x60']),
+    labels: {},
+  },
   // Members that are down export nothing.
   SynodNoQuorum: {
     firing: [[series('up'), '0x60']],

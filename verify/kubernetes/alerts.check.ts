@@ -47,11 +47,27 @@ test.each(rules)('$alert fires on its problem, and not on a near miss', ({ alert
     String(given.labels[name]),
   )
   const fired = {
-    exp_labels: { job: 'synod', ...labels, ...given.labels },
+    exp_labels: { job: 'synod', namespace: 'prod', ...labels, ...given.labels },
     exp_annotations: { ...annotations, summary },
   }
   const tests = [scenario(alert, given.firing, [fired]), scenario(alert, given.quiet, [])]
   expect(promtool('test', { rule_files: [alertsFile], tests })).toBe('')
+})
+
+const failures = ['synod_backup_failures_total{job="synod"}', '9x60'] as const
+const lastBackup = 'synod_backup_last_success_timestamp_seconds{job="synod"}'
+
+test.each([
+  ['SynodNoQuorum', 'fires when all pods are gone', [['up{job="synod"}', '1x10']], 1],
+  ['SynodBackupFailing', 'lasts while retries are hours apart', [failures, [lastBackup, '-100000x60']], 1],
+  ['SynodBackupFailing', 'ends with a successful backup', [failures, [lastBackup, '-100000x50 3000x9']], 0],
+] as const)('%s %s', (alert, _, input, value) => {
+  const expr = `count(ALERTS{alertname="${alert}",alertstate="firing"}) or vector(0)`
+  const input_series = input.map(([series, values]) => ({ series, values }))
+  const promql_expr_test = [{ expr, eval_time: '60m', exp_samples: [{ labels: '{}', value }] }]
+  expect(
+    promtool('test', { rule_files: [alertsFile], tests: [{ interval: '1m', input_series, promql_expr_test }] }),
+  ).toBe('')
 })
 
 test("the dashboard's queries are valid", () => {

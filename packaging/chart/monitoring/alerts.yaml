@@ -1,4 +1,4 @@
-# Prometheus alert rules for one Synod cluster. They expect the job name "synod" and daily backups.
+# Prometheus alert rules for one Synod cluster. They expect the job name "synod", three members and daily backups.
 # Each runbook_url is a path in Synod's repository. The tests are in verify/kubernetes/alert-cases.ts.
 groups:
   - name: synod
@@ -10,8 +10,19 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not respond to Prometheus.'
           runbook_url: docs/operate/troubleshooting.md#a-member-does-not-start
+      # With service discovery, a pod that is pending or deleted has no `up` series.
+      - alert: SynodMemberMissing
+        expr: count by (job, namespace) (up{job="synod"}) < 3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Prometheus has found fewer members than the cluster should have.
+          runbook_url: docs/operate/kubernetes.md#if-a-pod-is-pending
       - alert: SynodNoQuorum
-        expr: (sum by (job) (etcd_server_has_leader{job="synod"}) or sum by (job) (up{job="synod"} * 0)) == 0
+        expr: |
+          (sum by (job, namespace) (etcd_server_has_leader{job="synod"})
+            or sum by (job, namespace) (up{job="synod"} * 0)) == 0
+          or absent(up{job="synod"})
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -19,8 +30,8 @@ groups:
           runbook_url: docs/operate/troubleshooting.md#writes-fail-with-no-leader-or-time-out
       - alert: SynodNoWriteQuorum
         expr: |
-          max by (job) (synod_failures_tolerated{job="synod"}) < 0
-          and on (job) etcd_server_has_leader{job="synod"} == 1
+          max by (job, namespace) (synod_failures_tolerated{job="synod"}) < 0
+          and on (job, namespace) etcd_server_has_leader{job="synod"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -28,15 +39,15 @@ groups:
           runbook_url: docs/operate/monitoring.md#member-conditions-and-fault-tolerance
       - alert: SynodNoFailureTolerated
         expr: |
-          max by (job) (synod_failures_tolerated{job="synod"}) < 1
-          and on (job) synod_member_condition{job="synod",condition!~"healthy|unknown"}
+          max by (job, namespace) (synod_failures_tolerated{job="synod"}) < 1
+          and on (job, namespace) synod_member_condition{job="synod",condition!~"healthy|unknown"}
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: A member is unhealthy, and the cluster tolerates no further failure.
           runbook_url: docs/operate/monitoring.md#member-conditions-and-fault-tolerance
       - alert: SynodMemberUnhealthy
-        expr: max by (job, member, condition) (synod_member_condition{job="synod",condition!~"healthy|unknown|unreachable"})
+        expr: max by (job, namespace, member, condition) (synod_member_condition{job="synod",condition!~"healthy|unknown|unreachable"})
         for: 3m
         labels: { severity: warning }
         annotations:
@@ -111,14 +122,14 @@ groups:
           summary: The store on {{ $labels.instance }} has reached 90% of its quota.
           runbook_url: docs/operate/troubleshooting.md#writes-fail-with-database-space-exceeded
       - alert: SynodStoreFull
-        expr: max by (job) (synod_alarm{job="synod",alarm="NOSPACE"}) == 1
+        expr: max by (job, namespace) (synod_alarm{job="synod",alarm="NOSPACE"}) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: The NOSPACE alarm is active, so writes are rejected.
           runbook_url: docs/operate/troubleshooting.md#writes-fail-with-database-space-exceeded
       - alert: SynodCorruption
-        expr: max by (job) (synod_alarm{job="synod",alarm="CORRUPT"}) == 1
+        expr: max by (job, namespace) (synod_alarm{job="synod",alarm="CORRUPT"}) == 1
         labels: { severity: critical }
         annotations:
           summary: The CORRUPT alarm is active, so writes are rejected.
@@ -144,14 +155,18 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has reached 80% of its connection limit.'
           runbook_url: docs/reference/limits.md#connections
+      # Retries soon lie more than an hour apart. By then, the member's backup is overdue.
       - alert: SynodBackupFailing
-        expr: increase(synod_backup_failures_total{job="synod"}[1h]) > 2
+        expr: |
+          increase(synod_backup_failures_total{job="synod"}[1h]) > 2
+          or (time() - synod_backup_last_success_timestamp_seconds{job="synod"} > 24 * 3600 + 1800
+            and synod_backup_failures_total{job="synod"} > 2)
         labels: { severity: warning }
         annotations:
           summary: Backups on {{ $labels.instance }} fail repeatedly. Its log says why.
           runbook_url: docs/operate/backup.md#scheduled-backups
       - alert: SynodBackupTooOld
-        expr: time() - max by (job) (synod_backup_last_success_timestamp_seconds{job="synod"}) > 2 * 24 * 3600
+        expr: time() - max by (job, namespace) (synod_backup_last_success_timestamp_seconds{job="synod"}) > 2 * 24 * 3600
         for: 30m
         labels: { severity: critical }
         annotations:
