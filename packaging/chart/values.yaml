@@ -1,5 +1,6 @@
 # Required: your image, built from packaging/Containerfile, such as registry.example/synod:0.1.0.
 image: ''
+imagePullPolicy: ''
 imagePullSecrets: []
 
 # Three pods tolerate one failure, and five tolerate two. 0 stops the cluster and keeps its members: start it again
@@ -19,10 +20,17 @@ tls:
   days: 1825
   # More DNS names for the server certificate, such as that of a load balancer.
   extraHosts: []
-  # A cert-manager CA issuer to use instead, such as { kind: Issuer, name: synod }. Use it for this cluster only, because
-  # its certificates name the users. Set it if you deploy with `helm template` or Argo CD, which cannot read the
-  # existing CA and would create another each time.
+  # `helm template` and Argo CD cannot read the chart's CA, and would create another each time. With them, set either
+  # caCert and caKey, or issuerRef. Use that CA for this cluster only, because its certificates name the users.
+  #
+  # Your own CA in PEM format, as from --set-file. It must be valid for longer than `days`.
+  caCert: ''
+  caKey: ''
+  # A cert-manager CA issuer, such as { kind: Issuer, name: synod }.
   issuerRef: {}
+  # Limits `days` for that issuer, so that no certificate outlives its CA. Raise it only up to the CA's renewBefore,
+  # which is 30 days by default.
+  issuerDays: 30
 
 # The volumes cannot be changed after the installation.
 storage:
@@ -54,9 +62,34 @@ resources:
 extraArgs: []
 env: []
 envFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# How long a terminating pod may keep running while the quorum depends on it. Otherwise it stops within seconds.
+terminationGracePeriodSeconds: 86400
+
+# The Service RELEASE-client. Add the name of a load balancer to tls.extraHosts.
+service:
+  type: ClusterIP
+  annotations: {}
+
+# Labels for all objects except the volume claims.
+commonLabels: {}
+# Annotations for the StatefulSet.
+annotations: {}
+podLabels: {}
+podAnnotations: {}
+serviceAccount:
+  annotations: {}
+
+# The pods run as user and group 65532, under the restricted pod security standard. These fields replace the chart's,
+# and '' removes one. For OpenShift, use { runAsUser: '', runAsGroup: '', fsGroup: '' }.
+podSecurityContext: {}
+securityContext: {}
 
 # With required, no two pods share a node. Use preferred only if you have fewer nodes than pods.
 antiAffinity: required
+nodeAffinity: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ''

@@ -1,6 +1,40 @@
-{{/* The labels of every object, as a YAML flow mapping. They also select the members' pods. */}}
-{{- define "synod.labels" -}}
+{{/*
+`helm upgrade --reuse-values` keeps the previous chart's defaults, so the templates must work without any value that
+was added later. They must also work with the previous image.
+*/}}
+
+{{/* The labels that select the members' pods, as a YAML flow mapping. They are immutable. */}}
+{{- define "synod.selector" -}}
 { app.kubernetes.io/name: synod, app.kubernetes.io/instance: {{ .Release.Name | quote }} }
+{{- end }}
+
+{{/* The labels of every object. */}}
+{{- define "synod.labels" -}}
+{{ merge (include "synod.selector" . | fromYaml) (.Values.commonLabels | default dict) | toJson }}
+{{- end }}
+
+{{/* The first mapping of a list, with the fields of the second. A field whose value is '' is removed. */}}
+{{- define "synod.override" -}}
+{{- $result := first . | fromYaml }}
+{{- range $field, $value := last . }}
+{{- $result = ternary (omit $result $field) (set $result $field $value) (eq (toString $value) "") }}
+{{- end }}
+{{- toJson $result }}
+{{- end }}
+
+{{- define "synod.podSecurity" -}}
+runAsNonRoot: true
+runAsUser: 65532
+runAsGroup: 65532
+fsGroup: 65532
+fsGroupChangePolicy: OnRootMismatch
+seccompProfile: { type: RuntimeDefault }
+{{- end }}
+
+{{- define "synod.containerSecurity" -}}
+allowPrivilegeEscalation: false
+readOnlyRootFilesystem: true
+capabilities: { drop: [ALL] }
 {{- end }}
 
 {{/* The domain of the pods' host names. */}}
@@ -14,22 +48,16 @@ enableServiceLinks: false
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: { type: RuntimeDefault }
+securityContext: {{ include "synod.override" (list (include "synod.podSecurity" .) .Values.podSecurityContext) }}
 {{- end }}
 
 {{/* Their container settings. The variables make `kubectl exec POD -- synod …` work as root. */}}
 {{- define "synod.container" -}}
 image: {{ required "set image to your build of packaging/Containerfile" .Values.image | quote }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: { drop: [ALL] }
+{{- with .Values.imagePullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
+securityContext: {{ include "synod.override" (list (include "synod.containerSecurity" .) .Values.securityContext) }}
 env:
   - { name: SYNOD_CACERT, value: /etc/synod/root/ca.crt }
   - { name: SYNOD_CERT, value: /etc/synod/root/tls.crt }

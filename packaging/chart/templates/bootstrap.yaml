@@ -15,6 +15,7 @@ kind: ServiceAccount
 metadata:
   name: {{ $name }}
   labels: {{ $labels }}
+  annotations: {{ (.Values.serviceAccount).annotations | default dict | toJson }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -24,6 +25,12 @@ metadata:
 rules:
   - { apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [{{ $name }}], verbs: [get] }
   - { apiGroups: [''], resources: [configmaps], resourceNames: [{{ $name }}-bootstrap], verbs: [get, update] }
+  - { apiGroups: [''], resources: [configmaps], resourceNames: [{{ $name }}-users], verbs: [get] }
+  # A terminating pod checks which others are terminating, also those beyond the replicas.
+  - apiGroups: ['']
+    resources: [pods]
+    resourceNames: [{{ range until (int (max 9 .Values.replicas)) }}{{ $name }}-{{ . }}, {{ end }}]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

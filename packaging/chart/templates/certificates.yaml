@@ -15,6 +15,10 @@
 
 {{- if $tls.issuerRef }}
 {{- $_ := required "tls.issuerRef: set name to the name of a cert-manager issuer" $tls.issuerRef.name }}
+{{- if or $tls.caCert $tls.caKey }}
+{{- fail "tls: set either issuerRef, or caCert and caKey" }}
+{{- end }}
+{{- $days := min $tls.days ($tls.issuerDays | default 30) }}
 {{- range $suffix, $one := $wanted }}
 ---
 apiVersion: cert-manager.io/v1
@@ -25,7 +29,9 @@ metadata:
 spec:
   secretName: {{ $name }}-{{ $suffix }}
   issuerRef: {{ toJson $tls.issuerRef }}
-  duration: {{ mul $tls.days 24 }}h
+  duration: {{ mul $days 24 }}h
+  # After a third of the duration, which is before the alert SynodCertificateExpiring fires.
+  renewBefore: {{ mul $days 16 }}h
   commonName: {{ quote $one.cn }}
   {{- if $one.hosts }}
   dnsNames: {{ toJson $one.hosts }}
@@ -36,8 +42,12 @@ spec:
 
 {{- else }}
 {{- $ca := dict }}
-{{- with (lookup "v1" "Secret" .Release.Namespace (print $name "-ca")).data }}
-{{- $ca = buildCustomCert (index . "tls.crt") (index . "tls.key") }}
+{{- $stored := (lookup "v1" "Secret" .Release.Namespace (print $name "-ca")).data }}
+{{- if or $tls.caCert $tls.caKey }}
+{{- $cert := required "tls.caKey needs tls.caCert" $tls.caCert }}
+{{- $ca = buildCustomCert (b64enc $cert) (required "tls.caCert needs tls.caKey" $tls.caKey | b64enc) }}
+{{- else if $stored }}
+{{- $ca = buildCustomCert (index $stored "tls.crt") (index $stored "tls.key") }}
 {{- else }}
 {{- $ca = genCA (print "ca." $name) 7300 }}
 {{- end }}
@@ -47,6 +57,9 @@ kind: Secret
 metadata:
   name: {{ $name }}-ca
   labels: {{ $labels }}
+  # It lasts as long as the volumes, so that the clients' certificates still work after a reinstallation.
+  annotations:
+    helm.sh/resource-policy: keep
 type: kubernetes.io/tls
 data:
   tls.crt: {{ b64enc $ca.Cert }}

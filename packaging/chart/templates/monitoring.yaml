@@ -11,7 +11,7 @@ metadata:
   labels: {{ toJson $labels }}
 spec:
   selector:
-    matchLabels: {{ include "synod.labels" . }}
+    matchLabels: {{ include "synod.selector" . }}
   podMetricsEndpoints:
     - port: metrics
       relabelings:
@@ -25,8 +25,9 @@ metadata:
 spec:
   {{- /* The Prometheus Operator names a PodMonitor's job NAMESPACE/NAME. */}}
   {{- .Files.Get "monitoring/alerts.yaml"
-    | replace `job="synod"` (printf `job="%s/%s"` .Release.Namespace .Release.Name)
-    | replace "2 * 24 * 3600" (printf "2 * %d * 3600" (int .Values.backups.intervalHours))
+    | replace `job="synod"` (printf `job="%s/%s",namespace="%s"` .Release.Namespace .Release.Name .Release.Namespace)
+    | replace ") < 3\n" (printf ") < %d\n" (int .Values.replicas))
+    | replace "24 * 3600" (printf "%d * 3600" (int .Values.backups.intervalHours))
     | replace "runbook_url: " (print "runbook_url: " $runbooks)
     | fromYaml | toYaml | nindent 2 }}
 ---

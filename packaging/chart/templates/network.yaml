@@ -1,4 +1,5 @@
 {{- $labels := include "synod.labels" . }}
+{{- $selector := include "synod.selector" . }}
 # The pods' host names. Members must find each other before they are ready.
 apiVersion: v1
 kind: Service
@@ -8,7 +9,7 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{ $labels }}
+  selector: {{ $selector }}
   ports:
     - { name: client, port: 2379 }
     - { name: peer, port: 2380 }
@@ -18,8 +19,10 @@ kind: Service
 metadata:
   name: {{ .Release.Name }}-client
   labels: {{ $labels }}
+  annotations: {{ (.Values.service).annotations | default dict | toJson }}
 spec:
-  selector: {{ $labels }}
+  type: {{ (.Values.service).type | default "ClusterIP" }}
+  selector: {{ $selector }}
   ports:
     - { name: client, port: 2379, targetPort: client }
 ---
@@ -30,11 +33,11 @@ metadata:
   labels: {{ $labels }}
 spec:
   podSelector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ $selector }}
   policyTypes: [Ingress]
   ingress:
     - ports: [{ port: client }, { port: metrics }]
     - ports: [{ port: peer }]
       from:
         - podSelector:
-            matchLabels: {{ $labels }}
+            matchLabels: {{ $selector }}

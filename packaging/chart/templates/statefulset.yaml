@@ -1,6 +1,7 @@
 {{- $name := .Release.Name }}
 {{- $domain := include "synod.domain" . }}
 {{- $labels := include "synod.labels" . }}
+{{- $selector := include "synod.selector" . }}
 {{- /* Kubernetes appends a hash of 11 characters for a label of at most 63. */}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) }}
 {{- fail "the release name must begin with a letter, and have at most 52 letters, digits and hyphens" }}
@@ -16,30 +17,42 @@
 {{- fail (printf "%s.size is %q: expected a size such as 500Mi or 8Gi" $volume $size) }}
 {{- end }}
 {{- end }}
+{{- /* The pods of the first chart stop even if the quorum depends on them. They have no SYNOD_API_SERVER. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $ready := int .status.readyReplicas }}
+{{- $hasNoSpare := and (lt $ready (int .spec.replicas)) (eq $ready (int (add1 (div .spec.replicas 2)))) }}
+{{- if and $hasNoSpare $.Values.replicas (not (contains "SYNOD_API_SERVER" (toJson .spec.template))) }}
+{{- fail (printf "only %d of %v pods are ready, and this upgrade would stop one that the quorum depends on. Repair the others first" $ready .spec.replicas) }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{ $labels }}
+  annotations: {{ .Values.annotations | default dict | toJson }}
 spec:
   serviceName: {{ $name }}
   replicas: {{ .Values.replicas }}
   # No pod is ready without a quorum, so they must start together. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ $selector }}
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{ merge (fromJson $labels) (.Values.podLabels | default dict) | toJson }}
+      annotations: {{ .Values.podAnnotations | default dict | toJson }}
     spec:
       {{- include "synod.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}
       priorityClassName: {{ quote .Values.priorityClassName }}
-      # 5 s for preStop, 30 s to leave the cluster after a scale-down, and 10 s to stop the member.
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 86400 | int }}
       affinity:
+        {{- with .Values.nodeAffinity }}
+        nodeAffinity: {{ toJson . }}
+        {{- end }}
         podAntiAffinity:
-          {{- $term := printf "{ topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: %s } }" $labels }}
+          {{- $term := printf "{ topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: %s } }" $selector }}
           {{- if eq .Values.antiAffinity "required" }}
           requiredDuringSchedulingIgnoredDuringExecution:
             - {{ $term }}
@@ -52,13 +65,17 @@ spec:
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{ $labels }}
+            matchLabels: {{ $selector }}
       containers:
         - name: synod
           {{- include "synod.container" . | nindent 10 }}
-            # `synod snapshot restore` reads these two as well.
+            # `synod kubernetes restore` reads these as well.
             - { name: SYNOD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: SYNOD_DATA_DIR, value: /var/lib/synod/data }
+            - { name: SYNOD_API_SERVER, value: 'https://kubernetes.default.svc' }
+            - { name: SYNOD_SERVICE_ACCOUNT_DIR, value: /var/run/secrets/kubernetes.io/serviceaccount }
+            - { name: SYNOD_POD_PEER_URL, value: 'https://{{ $name }}-{n}.{{ $domain }}:2380' }
+            - { name: SYNOD_POD_CLIENT_URL, value: 'https://{{ $name }}-{n}.{{ $domain }}:2379' }
             {{- range .Values.env }}
             - {{ toJson . }}
             {{- end }}
@@ -67,10 +84,6 @@ spec:
           args:
             - kubernetes
             - start
-            - --api-server=https://kubernetes.default.svc
-            - --service-account-dir=/var/run/secrets/kubernetes.io/serviceaccount
-            - --pod-peer-url=https://{{ $name }}-{n}.{{ $domain }}:2380
-            - --pod-client-url=https://{{ $name }}-{n}.{{ $domain }}:2379
             - --listen-client-urls=https://0.0.0.0:2379
             - --listen-peer-urls=https://0.0.0.0:2380
             - --listen-metrics-urls=http://0.0.0.0:2381
@@ -101,20 +114,23 @@ spec:
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
           lifecycle:
-            # The pod gets new connections until every node knows that it is terminating.
+            # The pod gets new connections until every node knows that it is terminating. The wait is short,
+            # because the namespace controller, if it still finds a pod after 5 s, may pause for half the grace period.
             preStop:
-              sleep: { seconds: 5 }
+              sleep: { seconds: 2 }
           # A pod does not listen while it waits to join, for example until a backup is restored into it.
           startupProbe:
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 2
             failureThreshold: 1800
+            terminationGracePeriodSeconds: 30
           # Not /health, which also fails when the store is full or the quorum is lost.
           livenessProbe:
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5
@@ -127,9 +143,15 @@ spec:
             {{- end }}
             - { name: member, mountPath: /etc/synod/member }
             - { name: root, mountPath: /etc/synod/root }
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - { name: member, secret: { secretName: {{ $name }}-member, defaultMode: 0440 } }
         - { name: root, secret: { secretName: {{ $name }}-user-root, defaultMode: 0440 } }
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
@@ -148,4 +170,4 @@ metadata:
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ $selector }}

@@ -73,6 +73,24 @@ test('the only pod does not form a second cluster after it has lost its volume',
   expect(await set.stop(0)).toMatchObject({ code: 0 })
 })
 
+thorough('a first installation with pending pods starts when the replicas are reduced', async () => {
+  await using set = await new StatefulSet().listen()
+  set.replicas = 3
+  await set.start(0).said(/needs 2 of its 3 pods/)
+  set.replicas = 1
+  expect(await settled(set)).toHaveLength(1)
+})
+
+test('kubernetes restore changes nothing if the file is not a snapshot', async () => {
+  await using set = await new StatefulSet().listen()
+  const { code, stderr } = await runHere(['kubernetes', 'restore', import.meta.filename, ...set.args(0).slice(2)])
+  expect([code, stderr, set.record.data]).toEqual([
+    1,
+    expect.stringMatching(/nothing was changed: .*pods\.test\.ts/),
+    {},
+  ])
+})
+
 thorough('a pod that has lost its volume joins under a new ID, but not without a quorum', async () => {
   await using set = await cluster(3)
   const [first, second, third] = await settled(set)
@@ -135,7 +153,8 @@ thorough('a new cluster is forced from one pod on request, but not beside a quor
   expect(await settled(set)).toEqual(before)
   expect(existsSync(request)).toBe(false)
 
-  await Promise.all([set.loseVolume(0), set.loseVolume(2)])
+  // Pod 2 returns with the data of the old cluster.
+  await Promise.all([set.loseVolume(0), set.stop(2, 'SIGKILL')])
   writeFileSync(request, '')
   await set.stop(1, 'SIGKILL')
   for (const ordinal of [0, 1, 2]) set.start(ordinal)

@@ -11,10 +11,21 @@ const timeoutMs = 5000
 /** Kubernetes omits a zero and an empty map. */
 const scale = v.object({ spec: v.object({ replicas: v.optional(v.number(), 0) }) })
 const configMap = v.looseObject({ data: v.optional(v.record(v.string(), v.string()), {}) })
+const pod = v.object({ metadata: v.object({ deletionTimestamp: v.optional(v.string()) }) })
 
 export type ConfigMapData = Readonly<Record<string, string>>
 
-/** The Kubernetes API, as a pod's service account sees it. Every failure is a `CommandError`. */
+export class ApiError extends CommandError {
+  /** The HTTP status, or 0 without a response. */
+  readonly status: number
+
+  constructor(message: string, status: number) {
+    super(message)
+    this.status = status
+  }
+}
+
+/** The Kubernetes API, as a pod's service account sees it. Every failure is an `ApiError`. */
 export class ApiServer {
   private readonly url: string
   private readonly accountDirectory: string
@@ -29,14 +40,28 @@ export class ApiServer {
     return (await this.call('GET', 'apis/apps/v1', `statefulsets/${statefulSet}/scale`, scale)).spec.replicas
   }
 
+  /** Whether the pod is terminating or gone. */
+  async isDeleted(name: string): Promise<boolean> {
+    try {
+      return (await this.call('GET', 'api/v1', `pods/${name}`, pod)).metadata.deletionTimestamp !== undefined
+    } catch (error) {
+      if (error instanceof ApiError && error.status === 404) return true
+      throw error
+    }
+  }
+
+  async configMap(name: string): Promise<ConfigMapData> {
+    return (await this.call('GET', 'api/v1', `configmaps/${name}`, configMap)).data
+  }
+
   /**
-   * Adds the entries that `additions` returns, and resolves with all entries. The update is atomic: it fails if another
+   * Sets the entries that `additions` returns, and resolves with all entries. The update is atomic: it fails if another
    * pod has changed the ConfigMap in between, because the request repeats the resource version that was read.
    */
   async extendConfigMap(name: string, additions: (data: ConfigMapData) => ConfigMapData): Promise<ConfigMapData> {
     const found = await this.call('GET', 'api/v1', `configmaps/${name}`, configMap)
     const added = additions(found.data)
-    if (Object.keys(added).length === 0) return found.data
+    if (Object.entries(added).every(([key, value]) => found.data[key] === value)) return found.data
     const changed = { ...found, data: { ...found.data, ...added } }
     return (await this.call('PUT', 'api/v1', `configmaps/${name}`, configMap, changed)).data
   }
@@ -48,6 +73,7 @@ export class ApiServer {
     schema: v.GenericSchema<unknown, Result>,
     body?: object,
   ): Promise<Result> {
+    let status = 0
     try {
       // The kubelet replaces the token before it expires.
       const [namespace, token, ca] = await Promise.all(
@@ -63,10 +89,11 @@ export class ApiServer {
           .end(body === undefined ? undefined : JSON.stringify(body))
       })
       const content = await text(response)
-      if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}: ${content.trim()}`)
+      status = response.statusCode ?? 0
+      if (status !== 200) throw new Error(`status ${status}: ${content.trim()}`)
       return v.parse(schema, JSON.parse(content))
     } catch (error) {
-      throw new CommandError(`Kubernetes API request ${method} ${resource} failed: ${messageOf(error)}`)
+      throw new ApiError(`Kubernetes API request ${method} ${resource} failed: ${messageOf(error)}`, status)
     }
   }
 }

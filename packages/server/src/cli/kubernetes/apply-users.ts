@@ -1,50 +1,36 @@
-import { prefixEnd, Rejected } from '@synod/client/internal/cluster'
-import { errors, permissionTypes, rootName } from 'synod/internal/store'
-import * as v from 'valibot'
-import { exitCodes, messageOf, UsageError } from '../../config/exit.ts'
+import { Rejected } from '@synod/client/internal/cluster'
+import { errors, rootName } from 'synod/internal/store'
+import type { Permission } from 'synod/internal/store'
+import { exitCodes, UsageError } from '../../config/exit.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Rpc } from '../../proto/codec.ts'
 import { withClient } from '../client.ts'
 import type { Client, ClientOptions } from '../client.ts'
 import { printJson, printLine } from '../output.ts'
-
-const rolePrefix = 'chart-'
-const types = { read: permissionTypes.read, write: permissionTypes.write, readwrite: permissionTypes.readWrite }
-
-const accessByPrefix = v.record(v.string(), v.picklist(['read', 'write', 'readwrite']))
-const userName = v.pipe(v.string(), v.nonEmpty('a user name is empty'), v.notValue(rootName, 'root cannot be limited'))
-const description = v.record(userName, accessByPrefix)
+import { parseUsers, rolePrefix } from './chart-users.ts'
 
 /** `synod kubernetes users`: makes the users match the description. It is safe to repeat, also after a failure. */
 export async function applyUsers(json: string, options: ClientOptions): Promise<number> {
-  const users = parsed(json)
+  const users = parseUsers(json, '<json>')
   // Otherwise enabling authentication would lock everybody out.
   if (options.cert === undefined) throw new UsageError(`--cert is required: use the client certificate of ${rootName}`)
   await withClient(options, async (client) => {
     await addUser(client, rootName, rootName)
-    for (const [name, access] of Object.entries(users)) {
+    for (const [name, permissions] of users) {
       await addUser(client, name, rolePrefix + name)
-      await setPermissions(client, rolePrefix + name, access)
+      await setPermissions(client, rolePrefix + name, permissions)
     }
     const { roles } = await client.ask(...rpc('/etcdserverpb.Auth/RoleList'))
     for (const role of roles) {
-      if (role.startsWith(rolePrefix) && !Object.hasOwn(users, role.slice(rolePrefix.length)))
+      if (role.startsWith(rolePrefix) && !users.has(role.slice(rolePrefix.length)))
         await client.change(...rpc('/etcdserverpb.Auth/RoleDelete', { role }))
     }
     await client.change(...rpc('/etcdserverpb.Auth/AuthEnable'))
   })
-  const names = [rootName, ...Object.keys(users)]
+  const names = [rootName, ...users.keys()]
   if (options.json === true) printJson({ users: names })
   else printLine(`authentication is enabled, with the users ${names.join(', ')}`)
   return exitCodes.ok
-}
-
-function parsed(json: string): v.InferOutput<typeof description> {
-  try {
-    return v.parse(description, JSON.parse(json))
-  } catch (error) {
-    throw new UsageError(`<json>: ${messageOf(error)}. Expected {"USER": {"PREFIX": "read|write|readwrite"}}`)
-  }
 }
 
 async function addUser(client: Client, name: string, role: string): Promise<void> {
@@ -62,21 +48,11 @@ async function create(client: Client, call: Rpc<unknown>, exists: { readonly mes
 }
 
 /** Grants before it revokes, so that a client never lacks a permission that it has both before and after. */
-async function setPermissions(
-  client: Client,
-  role: string,
-  access: v.InferOutput<typeof accessByPrefix>,
-): Promise<void> {
-  const wanted = Object.entries(access).map(([prefix, type]) => {
-    const key = Buffer.from(prefix)
-    // In etcd's API, a zero byte for both ends means all keys.
-    if (prefix === '') return { type: types[type], key: Buffer.of(0), rangeEnd: Buffer.of(0) }
-    return { type: types[type], key, rangeEnd: prefixEnd(key) }
-  })
+async function setPermissions(client: Client, role: string, wanted: readonly Permission[]): Promise<void> {
   for (const perm of wanted) await client.change(...rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: role, perm }))
   const { perm: granted } = await client.ask(...rpc('/etcdserverpb.Auth/RoleGet', { role }))
   for (const { key, rangeEnd } of granted) {
-    if (!wanted.some((one) => one.key.equals(key) && Buffer.compare(one.rangeEnd, rangeEnd) === 0))
+    if (!wanted.some((one) => Buffer.compare(one.key, key) === 0 && Buffer.compare(one.rangeEnd, rangeEnd) === 0))
       await client.change(...rpc('/etcdserverpb.Auth/RoleRevokePermission', { role, key, rangeEnd }))
   }
 }

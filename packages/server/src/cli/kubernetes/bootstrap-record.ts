@@ -1,36 +1,104 @@
 import { randomUUID } from 'node:crypto'
+import { CommandError } from '../../config/exit.ts'
+import type { ConfigMapData } from './api-server.ts'
+import { firstOrdinals } from './pod.ts'
 import type { Pod } from './pod.ts'
 
 // A pod with an empty volume that reaches no cluster cannot tell a first start from a data loss. A ConfigMap, which
-// outlives the volumes, tells it. Entries are only ever added:
+// outlives the volumes, tells it. Its entries are:
 //
-// - `size` and `token`: the number of initial members and the cluster's token, chosen by the first pod to ask.
-// - A pod's name: the ID of the only volume with which that pod may be an initial member. It is written before the
-//   member starts, so the volumes can never be lost without a trace.
+// - `volume-N`: the ID of the only volume with which pod N may be an initial member. It is written before the member
+//   starts, so the volumes can never be lost without a trace.
+// - `members` and `token`: the ordinals of the initial members and the cluster's token. They are set once, by the pod
+//   that finds a majority of the replicas registered. The other pods join later, so a pending pod blocks nothing.
+// - `size`: earlier releases made this number of pods initial members, and stored each volume's ID under its pod's
+//   name. It is now 0, which keeps a pod of such a release from creating a cluster.
 // - `cluster`: the ID of the cluster once it has had a quorum. No pod may be an initial member from then on.
+// - `replaced`: the IDs of clusters that a restore or a forced cluster has replaced. Their members must not run.
+// - `restore`, `restore-revision` and `restore-bump`: the last `Restore`.
+
+export interface Restore {
+  readonly cluster: string
+  /** The new cluster's first revision, which is the snapshot's plus `bump`. */
+  readonly revision: number
+  readonly bump: number
+}
+
+export interface BootstrapRecord {
+  readonly replaced: readonly string[]
+  readonly restore: Restore | undefined
+}
 
 export function recordName({ statefulSet }: Pod): string {
   return `${statefulSet}-bootstrap`
 }
 
-/** Returns the settings of the new cluster if this pod, with this volume, is one of its initial members. */
+export async function readRecord(pod: Pod): Promise<BootstrapRecord> {
+  const { replaced, restore: cluster, ...rest } = await pod.api.configMap(recordName(pod))
+  const [revision, bump] = [Number(rest['restore-revision']), Number(rest['restore-bump'])]
+  return { replaced: listed(replaced), restore: cluster === undefined ? undefined : { cluster, revision, bump } }
+}
+
+/**
+ * Returns the settings of the new cluster if this pod, with this volume, is one of its initial members. Rejects with a
+ * `CommandError` while too few pods have asked.
+ */
 export async function claimInitialMember(
   pod: Pod,
   replicas: number,
   volume: string,
-): Promise<{ readonly size: number; readonly token: string } | undefined> {
+): Promise<{ readonly ordinals: readonly number[]; readonly token: string } | undefined> {
   const { name } = pod.options
+  const key = `volume-${pod.ordinal}`
+  const majority = Math.floor(replicas / 2) + 1
   const record = await pod.api.extendConfigMap(recordName(pod), (found) => {
-    const { size = String(replicas), token = randomUUID() } = found
-    const mayClaim = !('cluster' in found) && !(name in found) && pod.ordinal < Number(size)
-    return mayClaim ? { size, token, [name]: volume } : {}
+    if ('cluster' in found) return {}
+    if ('token' in found) return pod.ordinal < Number(found['size']) && !(name in found) ? { [name]: volume } : {}
+    const registered = firstOrdinals(replicas).filter((one) => one === pod.ordinal || `volume-${one}` in found)
+    const chosen = registered.length >= majority && { members: registered.join(','), token: randomUUID() }
+    return { size: '0', [key]: volume, ...chosen }
   })
-  const { size, token } = record
-  if ('cluster' in record || record[name] !== volume || token === undefined) return undefined
-  return { size: Number(size), token }
+  const { cluster, token, members, size } = record
+  if (cluster !== undefined) return undefined
+  if (token === undefined) {
+    throw new CommandError(
+      `a new cluster needs ${majority} of its ${replicas} pods. If the others are pending for lack of nodes, ` +
+        'run helm upgrade with replicas=1 or antiAffinity=preferred',
+    )
+  }
+  const ordinals = members === undefined ? firstOrdinals(Number(size)) : listed(members).map(Number)
+  return ordinals.includes(pod.ordinal) && (record[key] ?? record[name]) === volume ? { ordinals, token } : undefined
 }
 
-/** Records that the cluster exists. This also covers a cluster that was restored from a backup. */
-export async function recordCluster(pod: Pod, cluster: string): Promise<void> {
-  await pod.api.extendConfigMap(recordName(pod), (found) => ('cluster' in found ? {} : { cluster }))
+/** Records the cluster in which this pod's member has a quorum. */
+export async function recordCluster(pod: Pod, cluster: string, forcedFrom: readonly string[]): Promise<void> {
+  await pod.api.extendConfigMap(recordName(pod), (found) => {
+    if (listed(found['replaced']).includes(cluster)) return {}
+    // An operator may have moved the files of an old cluster back.
+    const older = forcedFrom.filter((one) => one !== cluster)
+    return older.length === 0 ? { cluster } : { cluster, replaced: replacing(found, older) }
+  })
+}
+
+/** Commits a restore, which replaces the recorded cluster and `others`. */
+export async function recordRestore(
+  pod: Pod,
+  { cluster, revision, bump }: Restore,
+  others: readonly string[],
+): Promise<void> {
+  await pod.api.extendConfigMap(recordName(pod), (found) => ({
+    cluster,
+    replaced: replacing(found, [...listed(found['cluster']), ...listed(found['restore']), ...others]),
+    restore: cluster,
+    'restore-revision': String(revision),
+    'restore-bump': String(bump),
+  }))
+}
+
+function replacing({ replaced }: ConfigMapData, clusters: readonly string[]): string {
+  return [...new Set([...listed(replaced), ...clusters])].join(',')
+}
+
+function listed(entry: string | undefined): string[] {
+  return entry?.split(',').filter((item) => item !== '') ?? []
 }

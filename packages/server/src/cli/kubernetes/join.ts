@@ -3,9 +3,9 @@ import type { Logger } from 'synod/internal/core'
 import { CommandError } from '../../config/exit.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { attempt } from './attempt.ts'
-import { claimInitialMember, recordName } from './bootstrap-record.ts'
-import { firstOrdinals } from './pod.ts'
+import { claimInitialMember, readRecord, recordName } from './bootstrap-record.ts'
 import type { Pod, PodMembership } from './pod.ts'
+import { finishRestore } from './staged-restore.ts'
 import type { Volume } from './volume.ts'
 
 const quorumChecks = 10
@@ -22,9 +22,17 @@ export async function prepareMember(pod: Pod, volume: Volume, log: Logger): Prom
 }
 
 async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
+  // A member with data needs neither Kubernetes nor a quorum to start: the quorum may be waiting for it.
+  const record = await attempt(readRecord(pod))
+  const { replaced = [], restore } = record instanceof CommandError ? {} : record
+  if (restore !== undefined) await finishRestore(pod, volume, restore, log)
   const owner = await volume.owner()
   if (owner === undefined) return joinOrBootstrap(pod, volume, log)
   if (owner === 'forced') return pod.startOptions([])
+  if (replaced.includes(owner.cluster)) {
+    await volume.setAside(log)
+    return joinOrBootstrap(pod, volume, log)
+  }
   if (volume.hasForceRequest()) {
     const settings = await volume.forceSettings()
     const living = await livingCluster(pod)
@@ -32,9 +40,18 @@ async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<Start
     if (living === undefined) return { ...pod.startOptions([]), ...settings }
     log.warn(`the request to force a new cluster is ignored, because cluster ${living} has a quorum`)
   }
-  // A member with data needs neither Kubernetes nor a quorum to start: the quorum may be waiting for it.
-  const found = await attempt(pod.replicas().then(async (replicas) => pod.membership(otherPods(pod, replicas))))
+  const found = await attempt(pod.replicas().then(async (replicas) => pod.membership(pod.others(replicas))))
   if (found instanceof CommandError) return pod.startOptions([])
+  if (found.cluster !== owner.cluster && volume.isRemoved()) {
+    await volume.setAside(log)
+    return joinOrBootstrap(pod, volume, log)
+  }
+  if (found.cluster !== owner.cluster) {
+    log.warn(
+      `this pod has the data of cluster ${owner.cluster}, but other pods serve cluster ${found.cluster}. ` +
+        "If theirs is the right one, delete this pod's data claim and the pod",
+    )
+  }
   if (found.cluster !== owner.cluster || found.members.some(({ id }) => id === owner.self))
     return pod.startOptions(ordinalsIn(found))
   log.info(`member ${owner.self} was removed from the cluster, so this pod deletes its data and joins again`)
@@ -45,14 +62,19 @@ async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<Start
 async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
   const replicas = await pod.replicas()
   if (pod.ordinal >= replicas) throw new CommandError(`the StatefulSet has only ${replicas} replicas`)
-  const others = otherPods(pod, replicas)
+  const others = pod.others(replicas)
   const found = await attempt(pod.membership(others))
   if (found instanceof CommandError) {
     const claim = await claimInitialMember(pod, replicas, await volume.id())
     if (claim === undefined) throw new CommandError(noQuorum(pod, found))
-    log.info(`this pod is one of ${claim.size} initial members of a new cluster, which needs all of them to start`)
-    return pod.startOptions(firstOrdinals(claim.size), claim.token)
+    const names = claim.ordinals.map((ordinal) => pod.nameOf(ordinal)).join(', ')
+    log.info(
+      `ConfigMap ${recordName(pod)} names ${names} as the initial members of a new cluster, which needs all of them to start`,
+    )
+    return pod.startOptions(claim.ordinals, claim.token)
   }
+  if ((await readRecord(pod)).replaced.includes(found.cluster))
+    throw new CommandError(`other pods still serve cluster ${found.cluster}, which was replaced`)
   // Even a member that has never started is replaced: a peer may remember a disk for it.
   const earlier = found.members.find(({ ordinal }) => ordinal === pod.ordinal)
   if (earlier !== undefined) {
@@ -66,17 +88,13 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
 
 /** Returns the ID of the cluster if the other pods have a quorum. Asks repeatedly, since they may be in an election. */
 async function livingCluster(pod: Pod): Promise<string | undefined> {
-  const others = otherPods(pod, await pod.replicas())
+  const others = pod.others(await pod.replicas())
   for (let round = 0; round < quorumChecks; round++) {
     const found = await attempt(pod.membership(others))
     if (!(found instanceof CommandError)) return found.cluster
     await sleep(pod.options.electionTimeout)
   }
   return undefined
-}
-
-function otherPods(pod: Pod, replicas: number): number[] {
-  return firstOrdinals(replicas).filter((ordinal) => ordinal !== pod.ordinal)
 }
 
 function ordinalsIn({ members }: PodMembership): number[] {

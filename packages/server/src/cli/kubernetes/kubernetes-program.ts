@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { addSettings } from '../../config/options.ts'
+import { addSettings, whole } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import { startSettings } from '../../config/start-settings.ts'
 import { addCommand } from '../add-command.ts'
@@ -7,6 +7,7 @@ import type { Done } from '../add-command.ts'
 import { clientSettings } from '../client-settings.ts'
 import type { ClientOptions } from '../client.ts'
 import type { PodOptions } from './pod.ts'
+import type { RestoreOptions } from './restore.ts'
 
 const podSettings: readonly Setting[] = [
   ['--pod-peer-url', 'url', 'Peer URL of each pod, with {n} for its ordinal'],
@@ -14,6 +15,19 @@ const podSettings: readonly Setting[] = [
   ['--api-server', 'url', 'URL of the Kubernetes API server'],
   ['--service-account-dir', 'directory', "Directory with the pod's token, ca.crt and namespace"],
 ].map(([flag = '', argument = '', description = '']) => ({ flag, argument, description, required: true }))
+
+const restoreSettings: readonly Setting[] = [
+  { flag: '--replace', description: 'Replace the cluster even if it has a quorum', environment: false },
+  {
+    flag: '--bump-revision',
+    argument: 'amount',
+    description:
+      'Increase the revision by this amount, and mark older revisions as compacted. 0 keeps the revisions and their history',
+    fallback: 1_000_000_000,
+    parse: whole(0, 1_000_000_000_000),
+    environment: false,
+  },
+]
 
 /** The command decides these for each pod. With `--force-new-cluster`, every pod would form a cluster of its own. */
 const derived = /^--(initial-|advertise-client-urls|config-file|force-new-cluster|bump-revision)/
@@ -29,10 +43,12 @@ The certificate must belong to root if authentication is enabled.
   - A pod without data joins the running cluster under a new member ID, and
     first removes the member that was at its address. So does a pod whose
     member was removed, after deleting that member's data.
-  - The first pods form a new cluster only once. The ConfigMap
+  - The first majority of the pods forms a cluster, only once. The ConfigMap
     STATEFULSET-bootstrap records it. Later, an empty pod waits for a quorum.
   - Pods beyond the StatefulSet's replicas are removed from the cluster, unless
     it is scaled to 0.
+  - After SIGTERM, a member keeps running while the quorum depends on it, unless
+    all pods are being deleted or there are fewer than three.
   - A file named force-new-cluster in the data directory acts like that flag at
     the next start, unless the other pods have a quorum. It is then deleted.
     A number in the file acts like --bump-revision.
@@ -40,6 +56,17 @@ The certificate must belong to root if authentication is enabled.
 Example:
   synod kubernetes start --name synod-0 --data-dir /var/lib/synod/data \\
     --pod-peer-url 'https://synod-{n}.synod.default.svc:2380' …`
+
+const restoreHelp = `
+Run it in any pod of the chart, whose environment has the other settings.
+<file> is a snapshot of Synod or etcd, or - for standard input.
+
+The command verifies the snapshot, adds the chart's users to a copy, and enables
+authentication in it. Only then does it record the restore. The pods restart,
+keep their old data beside the data directory, and form a new cluster.
+
+Example:
+  kubectl exec -i synod-0 -- synod kubernetes restore - < backup.db`
 
 const usersHelp = `
 Clients are identified by the common names of their certificates. The command
@@ -57,14 +84,24 @@ function hidden(setting: Setting): Setting {
 /** Adds the commands that the Helm chart runs. */
 export function addKubernetes(program: Command, done: Done): void {
   const kubernetes = program.command('kubernetes').description('Commands that the Helm chart runs.').exitOverride()
-  const start = addCommand(kubernetes, 'start', 'Run the member of a StatefulSet pod.', [
-    ...podSettings,
-    ...clientSettings.filter(({ flag }) => credentials.test(flag)),
-  ])
+  const own = [...podSettings, ...clientSettings.filter(({ flag }) => credentials.test(flag))]
+  const start = addCommand(kubernetes, 'start', 'Run the member of a StatefulSet pod.', own)
   const shared = startSettings.filter(({ flag }) => !derived.test(flag))
   addSettings(start, shared.map(hidden))
     .addHelpText('after', startHelp)
     .action(async (options: PodOptions) => done(await (await import('./start-pod.ts')).startPod(options)))
+  const restore = addCommand(
+    kubernetes,
+    'restore',
+    "Replace the data of the chart's cluster with a snapshot.",
+    restoreSettings,
+  )
+  addSettings(restore, [...own, ...shared].map(hidden))
+    .argument('<file>')
+    .addHelpText('after', restoreHelp)
+    .action(async (file: string, options: RestoreOptions) =>
+      done(await (await import('./restore.ts')).restore(file, options)),
+    )
   addCommand(kubernetes, 'users', 'Create users from a JSON description, and enable authentication.', clientSettings)
     .argument('<json>')
     .addHelpText('after', usersHelp)

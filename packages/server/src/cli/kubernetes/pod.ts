@@ -28,6 +28,13 @@ export interface PodMembership {
   readonly members: readonly { readonly id: string; readonly ordinal: number | undefined }[]
 }
 
+/** The cluster as this pod's own member sees it. */
+export interface PodHealth {
+  /** Whether a majority of the voters is running. They need not have a leader at the moment. */
+  readonly reachesMajority: boolean
+  readonly voters: readonly { readonly ordinal: number | undefined; readonly isHealthy: boolean }[]
+}
+
 const placeholder = '{n}'
 
 /** Returns the ordinals of the first `count` pods. */
@@ -70,13 +77,22 @@ export class Pod {
     return this.api.replicas(this.statefulSet)
   }
 
+  nameOf(ordinal: number): string {
+    return `${this.statefulSet}-${ordinal}`
+  }
+
+  /** The ordinals of the other pods. */
+  others(replicas: number): number[] {
+    return firstOrdinals(replicas).filter((ordinal) => ordinal !== this.ordinal)
+  }
+
   /** The settings for this pod's member. With a token, it is an initial member of a new cluster of these pods. */
   startOptions(ordinals: readonly number[], token?: string): StartOptions {
     const all = [...new Set([...ordinals, this.ordinal])]
     return {
       ...this.options,
       advertiseClientUrls: this.clientUrl(this.ordinal),
-      initialCluster: all.map((ordinal) => `${this.statefulSet}-${ordinal}=${this.peerUrl(ordinal)}`).join(','),
+      initialCluster: all.map((ordinal) => `${this.nameOf(ordinal)}=${this.peerUrl(ordinal)}`).join(','),
       initialClusterState: token === undefined ? 'existing' : 'new',
       initialClusterToken: token ?? defaultClusterToken,
     }
@@ -94,6 +110,27 @@ export class Pod {
     if (members.every(({ ordinal }) => ordinal === undefined))
       throw new CommandError(`cluster ${cluster} responded, but none of its members is at ${this.options.podPeerUrl}`)
     return { cluster, members }
+  }
+
+  async health(): Promise<PodHealth> {
+    return withLocalClient(this.clientOptions([this.ordinal]), async (client) => {
+      const { conditions, isLearner } = await client.ask(...rpc('/etcdserverpb.Maintenance/Status'))
+      // A learner does not list the members.
+      if (isLearner) return { reachesMajority: false, voters: [] }
+      const { members } = await client.ask(...rpc('/etcdserverpb.Cluster/MemberList'))
+      const voters = members
+        .filter((member) => !member.isLearner)
+        .map(({ id, peerUrls }) => {
+          const condition = conditions.find((one) => one.id === id)?.condition
+          return {
+            ordinal: this.ordinalAt(peerUrls),
+            condition,
+            isHealthy: condition === 'healthy' || condition === 'unknown',
+          }
+        })
+      const reached = voters.filter(({ condition }) => condition !== 'unreachable')
+      return { reachesMajority: 2 * reached.length > voters.length, voters }
+    })
   }
 
   /** Adds a member with a new ID at this pod's address. It votes once it has caught up. */

@@ -10,11 +10,12 @@ import { createLogger } from '../start/logging.ts'
 import { start } from '../start/start.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { attempt } from './attempt.ts'
-import { recordCluster } from './bootstrap-record.ts'
+import { readRecord, recordCluster } from './bootstrap-record.ts'
 import { prepareMember } from './join.ts'
 import { Pod } from './pod.ts'
 import type { PodOptions } from './pod.ts'
-import { leaveIfSurplus, removeSurplus } from './scale-down.ts'
+import { waitUntilSafeToStop } from './safe-stop.ts'
+import { removeSurplus } from './scale-down.ts'
 import { Volume } from './volume.ts'
 
 /** `synod kubernetes start`: runs a pod's member, and keeps the membership equal to the StatefulSet's pods. */
@@ -24,27 +25,41 @@ export async function startPod(options: PodOptions): Promise<number> {
   const { directory } = resolveConfig(pod.startOptions([]))
   refuseForeignData(directory, options)
   const log = createLogger(options.logLevel, options.logFormat, { outputs: options.logOutputs })
-  // The first process of a container ignores signals that it has no handler for.
-  const exit = (): void => exitNow(exitCodes.ok)
-  const removeHandlers = onStopSignals(exit, exit)
-  const settings = await prepareMember(pod, new Volume(directory), log).finally(removeHandlers)
+  // The first process of a container ignores signals that it has no handler for. `start` adds its own once it serves.
+  const exitUnlessServing = (): void => {
+    if (process.listenerCount('SIGTERM') === 1) exitNow(exitCodes.ok)
+  }
+  onStopSignals(exitUnlessServing, exitUnlessServing)
+  const volume = new Volume(directory)
+  const settings = await prepareMember(pod, volume, log)
   const stopped = new AbortController()
-  void reconcile(pod, log, stopped.signal)
+  void reconcile(pod, volume, log, stopped)
   try {
-    return await start(settings, { log, beforeStop: async () => leaveIfSurplus(pod, log) })
+    return await start(settings, { log, beforeStop: async () => waitUntilSafeToStop(pod, log, stopped.signal) })
   } finally {
     stopped.abort()
   }
 }
 
-/** Records that the cluster exists, and removes the members of pods that were deleted without leaving. */
-async function reconcile(pod: Pod, log: Logger, signal: AbortSignal): Promise<void> {
+/**
+ * Records that the cluster exists, and removes the members of pods that were deleted without leaving. If the cluster
+ * has been replaced, stops the member, so that Kubernetes restarts the container.
+ */
+async function reconcile(pod: Pod, volume: Volume, log: Logger, stopped: AbortController): Promise<void> {
+  const { signal } = stopped
   const step = async (): Promise<CommandError | undefined> => {
+    const own = await volume.cluster()
+    if (own !== undefined && (await readRecord(pod)).replaced.includes(own)) {
+      log.warn(`cluster ${own} was replaced, so this pod restarts`)
+      stopped.abort()
+      process.kill(process.pid, 'SIGTERM')
+      return undefined
+    }
     const found = await attempt(pod.membership([pod.ordinal]))
     // The member itself reports that it has no quorum.
     if (found instanceof CommandError) return isUnavailable(found) ? undefined : found
     // Every time, because a reinstallation of the chart may have emptied the ConfigMap.
-    await recordCluster(pod, found.cluster)
+    await recordCluster(pod, found.cluster, await volume.forcedFrom())
     return (await removeSurplus(pod, found, log))[0]
   }
   for (let reported: string | undefined; !signal.aborted;) {

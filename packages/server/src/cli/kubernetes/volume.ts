@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import type { Logger } from 'synod/internal/core'
 import { createDirectory, lockDirectory, nativeChecksum, ReadOnlyDisk } from 'synod/internal/runtime'
 import { storedIdentity, syncDirectory } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../../config/exit.ts'
@@ -13,7 +14,7 @@ const forceRequest = 'force-new-cluster'
 
 /** The data directory on a pod's volume. Every failure is a `CommandError`. */
 export class Volume {
-  private readonly directory: string
+  readonly directory: string
 
   constructor(directory: string) {
     this.directory = resolve(directory)
@@ -32,6 +33,38 @@ export class Volume {
       if (stored !== undefined) return stored.isUsed ? stored : undefined
       if (!names.some((name) => /^(journal|snapshot)-/.test(name))) return undefined
       throw new Error("it has data but no identity file. If the other pods have a quorum, delete this pod's volume")
+    })
+  }
+
+  /** The cluster that the directory belongs to, even if its member has never taken part. */
+  async cluster(): Promise<string | undefined> {
+    return this.explaining(async () => {
+      if (!existsSync(this.directory)) return undefined
+      return (await storedIdentity({ disk: new ReadOnlyDisk(this.directory), checksum: nativeChecksum }))?.cluster
+    })
+  }
+
+  /** Whether the member has learned that it was removed from its cluster. */
+  isRemoved(): boolean {
+    return existsSync(join(this.directory, 'removed'))
+  }
+
+  /** The clusters from whose data the member's cluster was forced. */
+  async forcedFrom(): Promise<string[]> {
+    return this.explaining(async () =>
+      readdirSync(this.directory).flatMap((name) => /^old-cluster-(\w+)$/.exec(name)?.[1] ?? []),
+    )
+  }
+
+  /** Renames the directory, whose data may be all that is left of a replaced cluster. */
+  async setAside(log: Logger): Promise<void> {
+    return this.explaining(async () => {
+      if (!existsSync(this.directory)) return
+      if (readdirSync(this.directory).every((name) => name.startsWith('.')))
+        return rmSync(this.directory, { recursive: true })
+      const aside = `${this.directory}.replaced-${new Date().toISOString().replaceAll(/[-:]/g, '')}`
+      await this.moveTo(aside)
+      log.warn(`this pod's cluster was replaced. Its data is kept in ${aside}; delete that when you no longer need it`)
     })
   }
 
@@ -80,18 +113,23 @@ export class Volume {
       const aside = `${this.directory}.discarded`
       rmSync(aside, { recursive: true, force: true })
       if (!existsSync(join(this.directory, 'identity'))) return
-      const lock = await lockDirectory(this.directory)
-      try {
-        renameSync(this.directory, aside)
-      } finally {
-        lock.release()
-      }
-      syncDirectory(dirname(aside))
+      await this.moveTo(aside)
       rmSync(aside, { recursive: true })
     })
   }
 
-  private async explaining<Result>(use: () => Promise<Result>): Promise<Result> {
+  private async moveTo(aside: string): Promise<void> {
+    const lock = await lockDirectory(this.directory)
+    try {
+      renameSync(this.directory, aside)
+    } finally {
+      lock.release()
+    }
+    syncDirectory(dirname(aside))
+  }
+
+  /** Runs an operation on the volume's files, and turns its failure into a `CommandError`. */
+  async explaining<Result>(use: () => Promise<Result>): Promise<Result> {
     return use().catch((error: unknown) => {
       throw new CommandError(`--data-dir ${this.directory}: ${messageOf(error)}`)
     })

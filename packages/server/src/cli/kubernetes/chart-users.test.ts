@@ -1,0 +1,19 @@
+import { Users } from 'synod/internal/store'
+import { expect, test } from 'vitest'
+import { imposeUsers, parseUsers } from './chart-users.ts'
+
+test("users and prefixes may be named like an object's properties", () => {
+  const users = parseUsers('{"prototype": {"constructor": "read", "__proto__": "write"}}', 'test')
+  expect(users.get('prototype')?.map(({ key }) => String(key))).toEqual(['constructor', '__proto__'])
+})
+
+test("a snapshot gets authentication and the chart's current permissions, and keeps other roles", () => {
+  const stored = new Users()
+  stored.change({ type: 'roleAdd', name: 'own' })
+  imposeUsers(stored, parseUsers('{"app": {"a/": "read"}, "former": {"": "readwrite"}}', 'test'))
+  expect(stored.enabled).toBe(true)
+  imposeUsers(stored, parseUsers('{"app": {"b/": "read"}}', 'test'))
+  expect([...stored.roles.keys()]).toEqual(['own', 'root', 'chart-app'])
+  expect([...stored.users.values()].map(({ roles }) => roles)).toEqual([['root'], ['chart-app'], []])
+  expect(stored.roles.get('chart-app')?.permissions.map(({ key }) => String(key))).toEqual(['b/'])
+})

@@ -1,0 +1,60 @@
+import { prefixEnd } from '@synod/client/internal/cluster'
+import { permissionTypes, rootName } from 'synod/internal/store'
+import type { Permission, Users, UsersChange } from 'synod/internal/store'
+import * as v from 'valibot'
+import { CommandError, messageOf, UsageError } from '../../config/exit.ts'
+
+/** The permissions of each user in the chart's values. */
+export type ChartUsers = ReadonlyMap<string, readonly Permission[]>
+
+/** The chart owns the roles whose names begin with this. */
+export const rolePrefix = 'chart-'
+
+const types = { read: permissionTypes.read, write: permissionTypes.write, readwrite: permissionTypes.readWrite }
+
+// `v.record` would drop keys such as "prototype".
+const entries = v.pipe(
+  v.custom<object>((value) => value instanceof Object && !Array.isArray(value), 'a value is not an object'),
+  v.transform((value): unknown => new Map(Object.entries(value))),
+)
+const userName = v.pipe(v.string(), v.nonEmpty('a user name is empty'), v.notValue(rootName, 'root cannot be limited'))
+const accessByPrefix = v.pipe(entries, v.map(v.string(), v.picklist(['read', 'write', 'readwrite'])))
+const description = v.pipe(entries, v.map(userName, accessByPrefix))
+
+/** `source` names the text in an error. */
+export function parseUsers(json: string, source: string): ChartUsers {
+  try {
+    const users = [...v.parse(description, JSON.parse(json))]
+    return new Map(users.map(([name, access]) => [name, [...access].map(permissionOf)]))
+  } catch (error) {
+    throw new UsageError(`${source}: ${messageOf(error)}. Expected {"USER": {"PREFIX": "read|write|readwrite"}}`)
+  }
+}
+
+function permissionOf([prefix, type]: readonly [string, keyof typeof types]): Permission {
+  // In etcd's API, a zero byte for both ends means all keys.
+  if (prefix === '') return { type: types[type], key: Buffer.of(0), rangeEnd: Buffer.of(0) }
+  return { type: types[type], key: Buffer.from(prefix), rangeEnd: prefixEnd(Buffer.from(prefix)) }
+}
+
+/** Does to a snapshot's users what `synod kubernetes users` does to those of a running cluster. */
+export function imposeUsers(stored: Users, wanted: ChartUsers): void {
+  const make = (change: UsersChange): void => {
+    const refused = stored.change(change)
+    if (refused !== undefined) throw new CommandError(`cannot add the chart's users: ${refused.message}`)
+  }
+  const add = (name: string, role: string): void => {
+    if (!stored.users.has(name)) make({ type: 'userAdd', name, password: new Uint8Array(), noPassword: true })
+    if (!stored.roles.has(role)) make({ type: 'roleAdd', name: role })
+    make({ type: 'userRoleAdd', name, role })
+  }
+  for (const name of stored.roles.keys()) if (name.startsWith(rolePrefix)) make({ type: 'roleDelete', name })
+  add(rootName, rootName)
+  for (const [name, permissions] of wanted) {
+    const role = rolePrefix + name
+    add(name, role)
+    for (const { type, key, rangeEnd } of permissions)
+      make({ type: 'permissionAdd', role, permission: type, key, rangeEnd })
+  }
+  make({ type: 'enable' })
+}

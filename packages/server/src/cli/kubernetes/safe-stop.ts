@@ -1,0 +1,93 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Logger } from 'synod/internal/core'
+import { CommandError } from '../../config/exit.ts'
+import { ApiError } from './api-server.ts'
+import { attempt } from './attempt.ts'
+import { firstOrdinals } from './pod.ts'
+import type { Pod, PodHealth } from './pod.ts'
+import { isSurplus, removeSurplus } from './scale-down.ts'
+
+// The StatefulSet controller ignores disruption budgets. It restarts a pod while one with a lower ordinal is down, and
+// it stops all surplus pods at once. So each member decides for itself when it can stop, within the grace period.
+
+/** For how many election timeouts a pod tries to reach the API server and a majority, before it does without. */
+const timeoutsToWait = 30
+
+export interface StopRequest extends Pick<PodHealth, 'voters'> {
+  readonly self: number
+  readonly replicas: number
+  /** The other pods that are terminating or gone. */
+  readonly deleted: readonly number[]
+}
+
+/** Whether the member must keep running for the cluster to keep its quorum. */
+export function isNeeded({ self, replicas, voters, deleted }: StopRequest): boolean {
+  if (!voters.some(({ ordinal }) => ordinal === self)) return false
+  // The remaining pods may not be a quorum of the old membership.
+  if (isSurplus(self, replicas)) return true
+  if (!voters.some(({ ordinal }) => isSurplus(ordinal, replicas))) {
+    // Waiting cannot help in so small a cluster, or if all pods are meant to stop.
+    if (Math.max(replicas, voters.length) < 3) return false
+    if (firstOrdinals(replicas).every((ordinal) => ordinal === self || deleted.includes(ordinal))) return false
+  }
+  // Of two terminating pods, the one with the higher ordinal goes first.
+  const leaving = new Set<number | undefined>([self, ...deleted.filter((ordinal) => ordinal > self)])
+  return 2 * voters.filter(({ ordinal, isHealthy }) => isHealthy && !leaving.has(ordinal)).length <= voters.length
+}
+
+/** Called when the pod is told to stop. After a scale-down, it also removes the surplus members. */
+export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSignal): Promise<void> {
+  const { electionTimeout } = pod.options
+  const deadline = performance.now() + timeoutsToWait * electionTimeout
+  let replicas: number | undefined
+  let hadMajority = false
+  for (let reported = ''; !signal.aborted; await sleep(electionTimeout)) {
+    const wanted = await attempt(pod.replicas())
+    if (wanted === 0 || (!hadMajority && isUninstalled(wanted))) return
+    if (typeof wanted === 'number') replicas = wanted
+    // This may be a scale-down.
+    if (replicas === undefined && performance.now() < deadline) continue
+    const refusal = isSurplus(pod.ordinal, replicas ?? 0) ? await attempt(leave(pod, log)) : undefined
+    const health = await attempt(pod.health())
+    if (signal.aborted) return
+    if (!(health instanceof CommandError) && !isNeeded(await requestOf(pod, health, replicas))) return
+    if (health instanceof CommandError || !health.reachesMajority) {
+      // A pod that has begun to wait also outlasts another failure, since its successor may not start.
+      if (hadMajority ? !isUninstalled(wanted) : performance.now() < deadline) continue
+      const why = health instanceof CommandError ? health.message : 'the quorum is already lost'
+      return log.warn(`this pod stops without waiting for the others: ${why}`)
+    }
+    hadMajority = true
+    const reason =
+      refusal === undefined ? dependenceText(pod, health) : `it cannot leave the cluster: ${refusal.message}`
+    const override = `kubectl delete pod ${pod.options.name} --grace-period=1`
+    if (reason !== reported) log.warn(`this pod keeps running, because ${reason}. To stop it anyway, run: ${override}`)
+    reported = reason
+  }
+}
+
+/** The StatefulSet, or the pod's service account or role, has been deleted. */
+function isUninstalled(outcome: unknown): boolean {
+  return outcome instanceof ApiError && [401, 403, 404].includes(outcome.status)
+}
+
+async function leave(pod: Pod, log: Logger): Promise<CommandError | undefined> {
+  return (await removeSurplus(pod, await pod.membership(firstOrdinals(await pod.replicas())), log))[0]
+}
+
+/** Without the API server, it assumes that all other pods stay. */
+async function requestOf(pod: Pod, { voters }: PodHealth, replicas: number | undefined): Promise<StopRequest> {
+  const span = Math.max(replicas ?? 0, ...voters.map(({ ordinal = 0 }) => ordinal + 1))
+  const deleted = await Promise.all(
+    pod.others(span).map(async (one) => ((await attempt(pod.api.isDeleted(pod.nameOf(one)))) === true ? [one] : [])),
+  )
+  return { self: pod.ordinal, replicas: replicas ?? span, voters, deleted: deleted.flat() }
+}
+
+function dependenceText(pod: Pod, { voters }: PodHealth): string {
+  const names = voters.flatMap(({ ordinal, isHealthy }) =>
+    isHealthy || ordinal === undefined ? [] : pod.nameOf(ordinal),
+  )
+  const cause = names.length === 0 ? 'other pods are joining or stopping' : `not healthy: ${names.join(', ')}`
+  return `the quorum depends on it (${cause})`
+}

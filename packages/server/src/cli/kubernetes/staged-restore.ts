@@ -1,0 +1,57 @@
+import { existsSync, renameSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Logger } from 'synod/internal/core'
+import { syncDirectory } from 'synod/internal/runtime'
+import { CommandError } from '../../config/exit.ts'
+import { resolveConfig } from '../../config/server-config.ts'
+import { initialMemberIdentity } from '../../member-identity.ts'
+import { readSnapshot } from '../../snapshots/read-snapshot.ts'
+import { restoreDirectory } from '../../snapshots/restore-directory.ts'
+import { attempt } from './attempt.ts'
+import type { Restore } from './bootstrap-record.ts'
+import type { Pod } from './pod.ts'
+import type { Volume } from './volume.ts'
+
+// `synod kubernetes restore` stages a snapshot beside one pod's data directory, and commits it by naming its cluster in
+// the bootstrap record. The pod's own process does the rest, because only it has all of the member's settings.
+
+export function stagingFolder({ directory }: Volume): string {
+  return `${directory}.restore`
+}
+
+export function stagedSnapshot(volume: Volume, cluster: string): string {
+  return join(stagingFolder(volume), `${cluster}.db`)
+}
+
+/** If the restore is staged on this volume, makes this pod the only member of its cluster. It is safe to repeat. */
+export async function finishRestore(pod: Pod, volume: Volume, { cluster, bump }: Restore, log: Logger): Promise<void> {
+  const file = stagedSnapshot(volume, cluster)
+  if (!existsSync(file)) return
+  // The old directory may be unreadable.
+  if ((await attempt(volume.cluster())) !== cluster) {
+    // Two clusters must not accept writes behind one Service.
+    const living = await attempt(pod.membership(pod.others(await pod.replicas())))
+    if (!(living instanceof CommandError))
+      throw new CommandError(`the snapshot is restored once the other pods have stopped cluster ${living.cluster}`)
+    await volume.setAside(log)
+    await volume.explaining(async () => {
+      const directory = join(stagingFolder(volume), 'data')
+      rmSync(directory, { recursive: true, force: true })
+      const { machine } = await readSnapshot(file, {
+        skipHashCheck: false,
+        bumpRevision: bump,
+        markCompacted: bump > 0,
+      })
+      const config = resolveConfig(pod.startOptions([], cluster))
+      const { self, membership } = initialMemberIdentity(config)
+      await restoreDirectory({ directory, engine: config.engine, cluster, self, membership, state: machine })
+      renameSync(directory, volume.directory)
+      syncDirectory(dirname(volume.directory))
+      log.info(`restored ${machine.store.tree.count} keys at revision ${machine.store.revision} as cluster ${cluster}`)
+    })
+  }
+  await volume.explaining(async () => {
+    rmSync(stagingFolder(volume), { recursive: true })
+    syncDirectory(dirname(volume.directory))
+  })
+}
