@@ -12,6 +12,7 @@ const paths = {
   kubectl: join(conda, 'bin/kubectl'),
   kubeadm: join(conda, 'bin/kubeadm'),
   'kube-apiserver': join(conda, 'bin/kube-apiserver'),
+  'kube-controller-manager': join(conda, 'bin/kube-controller-manager'),
   promtool: join(debian, 'promtool'),
 }
 

@@ -1,0 +1,30 @@
+import { writeFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { cached } from '../../deployment/debian.ts'
+import { builtImage } from '../../deployment/image.ts'
+import type { Container, Image } from '../../deployment/image.ts'
+import { lastRelease, releasedBuild, whyUnavailable } from '../../released/builds.ts'
+
+export type Mounts = NonNullable<Container['mounts']>
+export type Images = ReadonlyMap<string, { readonly image: Image; readonly mounts: Mounts }>
+
+/**
+ * The images that pods can pull. `synod:current` has the executable of `npm run release`. `synod:released` is the same
+ * image with the last release's command, unless the clone lacks that commit.
+ */
+export async function images(): Promise<Images> {
+  const image = builtImage()
+  const all = new Map([['synod:current', { image, mounts: [] as Mounts }]])
+  if (whyUnavailable(lastRelease) !== undefined) return all
+  const { root, command } = await releasedBuild(lastRelease)
+  const script = `#!/bin/sh\nexec /opt/node /opt/synod/${relative(root, command)} "$@"\n`
+  const launcher = cached('launcher', script, (folder) => writeFileSync(join(folder, 'synod'), script, { mode: 0o755 }))
+  const mounts = [
+    { source: process.execPath, target: '/opt/node', readOnly: true },
+    { source: root, target: '/opt/synod', readOnly: true },
+    { source: launcher, target: '/usr/local/bin', readOnly: true },
+  ]
+  // Synod refuses variables that it does not know.
+  const config = { ...image.config, Env: image.config.Env.filter((variable) => !variable.startsWith('SYNOD_')) }
+  return all.set('synod:released', { image: { ...image, config }, mounts })
+}

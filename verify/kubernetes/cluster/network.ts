@@ -1,0 +1,105 @@
+import { writeFileSync } from 'node:fs'
+import { connect, createServer } from 'node:net'
+import type { Socket } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream'
+import { run } from '../../deployment/programs.ts'
+import type { Api } from './api.ts'
+import { isReady, matches, portOf } from './objects.ts'
+import type { Pod, Service } from './objects.ts'
+
+/** The address of every node. */
+export const gateway = '10.244.0.1'
+
+function ip(...commands: readonly string[]): void {
+  for (const command of commands) run(['ip', ...command.split(' ')])
+}
+
+/** Sets up the empty namespaces that main.ts has created. They have no route to the outside. */
+export function createBridge(folder: string): void {
+  if (Object.keys(networkInterfaces()).length > 0)
+    throw new Error('the cluster needs its own network namespace: start it with npm run kubernetes:life')
+  run(['mount', '--types=tmpfs', 'tmpfs', '/run'])
+  writeFileSync(join(folder, 'hosts'), '127.0.0.1 localhost\n')
+  writeFileSync(join(folder, 'nsswitch.conf'), 'hosts: files\n')
+  for (const name of ['hosts', 'nsswitch.conf']) run(['mount', '--bind', join(folder, name), `/etc/${name}`])
+  ip('link set lo up', 'address add 10.96.0.0/24 dev lo')
+  // Without a hardware address of its own, a bridge takes that of a pod, and changes it when the pod is deleted.
+  ip('link add name pods address 02:00:00:00:00:01 up type bridge', `address add ${gateway}/16 dev pods`)
+}
+
+/** Stands in for the pod network, for DNS (with a shared /etc/hosts) and for kube-proxy (with a TCP proxy). */
+export class Network {
+  private readonly api: Api
+  private readonly apiPort: number
+  private readonly proxies = new Set<string>()
+  private hosts = ''
+  private lastAddress = 1
+  private connections = 0
+
+  constructor(api: Api, apiPort: number) {
+    this.api = api
+    this.apiPort = apiPort
+  }
+
+  /** Creates a network namespace, and returns its name, which is also its address. No address is used twice. */
+  attach(): string {
+    const number = ++this.lastAddress
+    const address = `10.244.${number >> 8}.${number & 255}`
+    ip(`netns add ${address}`, `link add name pod${number} master pods up type veth peer name eth0 netns ${address}`)
+    const inside = ['link set lo up', 'link set eth0 up', `address add ${address}/16 dev eth0`]
+    for (const command of [...inside, `route add 10.96.0.0/24 via ${gateway}`]) ip(`-netns ${address} ${command}`)
+    return address
+  }
+
+  detach(address: string): void {
+    ip(`-netns ${address} link delete eth0`, `netns delete ${address}`)
+  }
+
+  sync(): void {
+    const lines = ['127.0.0.1 localhost']
+    for (const service of this.api.all('services')) {
+      const { metadata, spec } = service
+      const domain = `${metadata.name}.${metadata.namespace}.svc`
+      if (spec.clusterIP === 'None') {
+        const named = this.endpoints(service).filter((pod) => pod.spec.subdomain === metadata.name)
+        lines.push(...named.map((pod) => `${pod.status.podIP} ${pod.metadata.name}.${domain}`))
+      } else {
+        lines.push(`${spec.clusterIP} ${domain}`)
+        for (const { port } of spec.ports) this.proxy(spec.clusterIP, port)
+      }
+    }
+    // The file is overwritten without truncation, so that no pod finds it empty.
+    const hosts = `${lines.join('\n')}\n`.padEnd(this.hosts.length, '\n')
+    if (hosts !== this.hosts) writeFileSync('/etc/hosts', hosts, { flag: 'r+' })
+    this.hosts = hosts
+  }
+
+  private endpoints({ metadata, spec }: Service): Pod[] {
+    return this.api
+      .all('pods', metadata.namespace)
+      .filter((pod) => pod.status.podIP !== undefined && matches(pod, spec.selector))
+      .filter((pod) => spec.publishNotReadyAddresses === true || isReady(pod))
+  }
+
+  private proxy(address: string, port: number): void {
+    if (this.proxies.has(`${address}:${port}`)) return
+    this.proxies.add(`${address}:${port}`)
+    createServer({ noDelay: true }, (client) => {
+      const server = this.connect(address, port)
+      if (server === undefined) client.resetAndDestroy()
+      else pipeline(client, server.setNoDelay(), client, () => client.destroy())
+    }).listen(port, address)
+  }
+
+  private connect(address: string, port: number): Socket | undefined {
+    const service = this.api.all('services').find(({ spec }) => spec.clusterIP === address)
+    const target = service?.spec.ports.find((one) => one.port === port)?.targetPort
+    if (service === undefined || target === undefined) return undefined
+    if (service.metadata.name === 'kubernetes') return connect(this.apiPort, '127.0.0.1')
+    const pods = this.endpoints(service)
+    const pod = pods[this.connections++ % pods.length]
+    return pod && connect(portOf(pod, target), pod.status.podIP)
+  }
+}

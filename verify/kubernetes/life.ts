@@ -1,0 +1,178 @@
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import { expect, test } from 'vitest'
+import { createAuthority } from '../../packages/server/src/certificates/certificate.ts'
+import { root } from '../../scripts/release/artifacts.ts'
+import { lastRelease, whyUnavailable } from '../released/builds.ts'
+import { Cluster } from './cluster/cluster.ts'
+import { eventually, Installation } from './installation.ts'
+import { Writer } from './writer.ts'
+
+// Goal: no routine operation on the chart loses the quorum or an acknowledged write, and the manual's recoveries work.
+// Method: Helm and kubectl operate the release artifacts in the cluster that README.md describes. The tests mostly
+// wait, so they run side by side.
+
+const cluster = await Cluster.start()
+
+async function namespace(name: string, nodes: number): Promise<Installation> {
+  const site = new Installation(cluster, name)
+  await site.prepare(nodes)
+  return site
+}
+
+async function install(site: Installation, chart = 'CHART', image = 'synod:current'): Promise<Writer> {
+  await site.run(`helm install synod ${chart} ${site.values},image=${image}`)
+  await site.settled(3)
+  const writer = new Writer(site.client('app'))
+  await writer.verify()
+  return writer
+}
+
+/** The gap depends on the machine's load, so it is only reported. */
+async function finish(site: Installation, writer: Writer): Promise<void> {
+  await writer.verify()
+  await writer.pause()
+  console.log(`${site.namespace}: the longest gap between two writes was ${Math.round(writer.longestGapMs)} ms`)
+  await site.run('helm uninstall synod')
+  await eventually(() => expect(site.pods()).toEqual([]))
+}
+
+/** The steps in the manual. */
+async function restore(site: Installation, args: string, file?: Uint8Array): Promise<void> {
+  await site.run(`kubectl exec -i synod-0 -- synod kubernetes restore ${args}`, file)
+  await site.run('kubectl delete pod -l app.kubernetes.io/name=synod,app.kubernetes.io/instance=synod')
+}
+
+async function expectPermissions(site: Installation): Promise<void> {
+  await site.client('app').put('app/key', 'value')
+  await expect(site.client('app').put('other', 'value')).rejects.toThrow(/permission denied/)
+}
+
+test.concurrent('an upgrade with a pod down keeps the quorum, even with a wrong image', async () => {
+  const site = await namespace('upgrade', 3)
+  const writer = await install(site)
+  const members = await site.settled(3)
+  await expectPermissions(site)
+  const repair = await site.failNode(0)
+  await site.upgrade('image=synod:wrong --no-hooks')
+  await site.logs('synod-2', /keeps running, because the quorum depends on it \(not healthy: synod-0\)/)
+  await site.logs('synod-1', /certificates reloaded/)
+  await writer.verify()
+  await repair()
+  await eventually(async () => expect(await site.run('kubectl get pod synod-2')).toContain('ErrImagePull'))
+  await writer.verify()
+  await site.upgrade('image=synod:current,podAnnotations.round=second')
+  expect(await site.settled(3)).toEqual(members)
+  await finish(site, writer)
+})
+
+test.concurrent('scaling, a lost volume and a reinstallation keep all data', async () => {
+  const site = await namespace('scale', 5)
+  const writer = await install(site)
+  const first = await site.settled(3)
+  await site.upgrade('replicas=5')
+  expect((await site.settled(5)).slice(0, 3)).toEqual(first)
+  await writer.verify()
+
+  const repair = await site.failNode(0)
+  await site.upgrade('replicas=3')
+  await eventually(() => expect(site.pods()).toHaveLength(3))
+  await writer.verify()
+  await repair()
+  expect(await site.settled(3)).toEqual(first)
+
+  await site.loseVolumes(0)
+  const members = await site.settled(3)
+  expect(members.map((id) => first.includes(id))).toEqual([false, true, true])
+  await finish(site, writer)
+
+  // The writer still has the certificate from the first installation.
+  await site.run(`helm install synod CHART ${site.values}`)
+  expect(await site.settled(3)).toEqual(members)
+  writer.resume()
+  await writer.verify()
+  await writer.pause()
+  await site.run('kubectl delete namespace scale --wait=false')
+  await eventually(() => expect(site.pods()).toEqual([]))
+})
+
+test.concurrent('a restore checks its file first, keeps authentication on, and replaces old volumes', async () => {
+  const site = await namespace('restore', 3)
+  const writer = await install(site)
+  await writer.pause()
+  await site.run('kubectl exec synod-0 -- synod snapshot save /backups/saved.db')
+  const file = Buffer.from(await site.run('kubectl exec synod-0 -- base64 /backups/saved.db'), 'base64')
+  const { revision } = await site.client('app').put('app/later', 'value')
+  const refusal = async (args: string, input?: Uint8Array): Promise<string> =>
+    (await site.attempt(`kubectl exec -i synod-0 -- synod kubernetes restore ${args}`, input)).stderr
+  expect(await refusal('--replace -', file.subarray(0, -5000))).toContain('nothing was changed')
+  expect(await refusal('/backups/saved.db')).toMatch(/nothing was changed: .* Add --replace/)
+
+  // All three pods terminate at once here, and two of them leave their claims behind.
+  await site.upgrade('replicas=1,podAnnotations.round=second')
+  await site.settled(1)
+  expect(await site.client('app').get('app/later')).toBeDefined()
+  await restore(site, '--replace /backups/saved.db')
+  await site.upgrade('replicas=3')
+  await site.settled(3)
+  expect(await site.client('app').get('app/later')).toBeUndefined()
+  const second = await site.client('app').put('app/later', 'value')
+  expect(second.revision).toBeGreaterThan(revision)
+
+  // The survivor notices the restore by itself.
+  await site.loseVolumes(0, 1)
+  await site.logs('synod-0', /waiting to join/)
+  await site.run('kubectl exec -i synod-0 -- synod kubernetes restore -', file)
+  await site.logs('synod-2', /Its data is kept in[^]*was replaced, so this pod restarts/)
+  await site.settled(3)
+  expect((await site.client('app').put('app/later', 'value')).revision).toBeGreaterThan(second.revision)
+  await expectPermissions(site)
+  writer.resume()
+  await finish(site, writer)
+})
+
+test.concurrent("with helm template on one node, users change and etcd's snapshot is imported", async () => {
+  const site = await namespace('template', 1)
+  const { certificate, key } = createAuthority('own', new Date(0), new Date('2049-01-01'))
+  const ca = `--set-file=tls.caCert=${cluster.plane.write('own.crt', certificate)},tls.caKey=${cluster.plane.write('own.key', key)}`
+  const apply = async (values: string): Promise<unknown> =>
+    site.run('kubectl apply --filename=-', await site.run(`helm template synod CHART ${ca} ${site.values},${values}`))
+  await apply('replicas=3')
+  await site.logs('synod-0', /needs 2 of its 3 pods/)
+  await apply('replicas=1')
+  await site.settled(1)
+  await apply('replicas=1,users.prototype.constructor=write')
+  await site.run('kubectl wait job --all --for=condition=complete --timeout=200s')
+  await site.client('prototype').put('constructor/key', 'value')
+
+  const file = gunzipSync(readFileSync(join(root, 'packages/server/testdata/snapshots/etcd-3.7-saved.db.gz')))
+  await restore(site, '--replace --bump-revision=0 -', file)
+  await site.settled(1)
+  const { entries, revision } = await site.client('root').list({ prefix: '' })
+  expect([entries.length, revision]).toEqual([5, 12])
+  await expectPermissions(site)
+})
+
+test.concurrent('the released chart is upgraded, and rolled back', async ({ skip }) => {
+  skip(!cluster.host.images.has('synod:released'), whyUnavailable(lastRelease))
+  const site = await namespace('released', 3)
+  const chart = join(tmpdir(), 'released-chart.tgz')
+  execFileSync('git', ['archive', `--output=${chart}`, `${lastRelease.commit}:packaging`, 'chart'], { cwd: root })
+  const writer = await install(site, chart, 'synod:released')
+  const members = await site.settled(3)
+  const repair = await site.failNode(0)
+  await site.run('kubectl wait statefulset/synod --for=jsonpath={.status.readyReplicas}=2')
+  await expect(site.upgrade('image=synod:current')).rejects.toThrow(/only 2 of 3 pods are ready/)
+  await repair()
+  await site.settled(3)
+  await site.upgrade('image=synod:current')
+  expect(await site.settled(3)).toEqual(members)
+  await expectPermissions(site)
+  await writer.verify()
+  await site.run('helm rollback synod')
+  expect(await site.settled(3)).toEqual(members)
+  await finish(site, writer)
+})

@@ -1,0 +1,38 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { quoted } from '../../packages/server/src/cli/shell.ts'
+import { temporaryFolder } from '../../packages/server/test/fixtures/processes.ts'
+import { refreshCommand } from '../../scripts/build/fresh-bundle.ts'
+import { images } from './cluster/images.ts'
+import { installed } from './programs.ts'
+
+// `npm run kubernetes:life [-- --keep | VITEST_ARGUMENTS]`: downloads and builds what the cluster needs, and then runs
+// life.ts or keep.ts in new network, mount and process namespaces. Nothing outlives them. See README.md.
+
+if (process.getuid?.() !== 0) {
+  console.log('Only root can create the namespaces for the cluster.\n0 passed, 0 failed, 1 skipped')
+  process.exit()
+}
+const PATH = `${dirname(installed('kubectl'))}:${process.env['PATH']}`
+await refreshCommand()
+await images()
+
+using folder = temporaryFolder()
+const args = process.argv.slice(2)
+const program = args.includes('--keep')
+  ? [process.execPath, ...process.execArgv, join(import.meta.dirname, 'keep.ts')]
+  : ['vitest', 'run', `--config=${join(import.meta.dirname, 'life.config.ts')}`, ...args]
+const unshare = ['--pdeathsig=KILL', 'unshare', '--net', '--pid', '--mount-proc', '--kill-child', ...program]
+const env = { PATH, NO_COLOR: '1', HOME: folder.path, TMPDIR: folder.path, KUBECONFIG: join(folder.path, 'kubeconfig') }
+const child = spawn('setpriv', unshare, { env, stdio: ['ignore', 'inherit', 'inherit'] })
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill('SIGKILL'))
+
+const nsenter = `nsenter --target=${child.pid} --net --mount --pid=/proc/${child.pid}/ns/pid_for_children`
+const variables = Object.entries(env).map((pair) => quoted(pair.join('=')))
+const enter = `#!/bin/sh\nexec ${nsenter} env --chdir="$PWD" --ignore-environment ${variables.join(' ')} "$@"\n`
+writeFileSync(join(folder.path, 'enter'), enter, { mode: 0o700 })
+
+await once(child, 'exit')
+process.exitCode = child.exitCode ?? 1
