@@ -16,7 +16,7 @@ interface ComparisonParts {
   readonly guard: Pick<OutcomeGuard, 'overruledAt' | 'awaitsVerdict' | 'repaired'>
   readonly quarantine: Quarantine
   readonly faultModel: FaultModel
-  /** See `libraryHint`. */
+  /** See `libraryHint` and `deploymentHint`. */
   readonly hint: () => string
   readonly log: Logger
 }

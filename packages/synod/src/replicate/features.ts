@@ -117,6 +117,14 @@ function advertised({ contacts }: Membership, member: NodeId): readonly number[]
   return (feature.match(/\d+/g) ?? []).map(Number)
 }
 
+/** Returns the newest version of the machine that any member advertises. */
+export function newestVersionOf(membership: Membership): number {
+  const versions = membersOf(membership)
+    .flatMap<number | string>((member) => advertised(membership, member))
+    .filter((one) => typeof one === 'number')
+  return versions.reduce((newest, one) => (one === finalizedMark.version ? newest : Math.max(newest, one)), 0)
+}
+
 /** Returns the voters that are known to support a version. */
 export function supportersOf(membership: Membership, version: number): NodeId[] {
   return membership.voters.filter((voter) => {
@@ -224,4 +232,14 @@ export function libraryHint(membership: Membership, self: NodeId, own: string | 
     .map((member) => `${nameIn(member)} has ${libraryOf(membership, member) ?? 'an unknown version'}`)
   if (own === undefined || others.length === 0) return ''
   return `. A likely cause is that this member has ${own}, but ${others.join(' and ')}: use one version on all members`
+}
+
+/** Like `libraryHint`, for a deployment in progress. `own` is the newest version in this member's code. */
+export function deploymentHint(membership: Membership, current: number, own: number): string {
+  const newest = Math.max(own, newestVersionOf(membership))
+  if (newest <= current) return ''
+  return (
+    `. A likely cause is the deployment of version ${newest}: until the switch, its code must give the same results, ` +
+    `writes and events as the code of version ${current}`
+  )
 }

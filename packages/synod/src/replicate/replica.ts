@@ -15,7 +15,7 @@ import { Comparison } from './comparison.ts'
 import { Quarantine } from './divergence/quarantine.ts'
 import { Effects, type Perform } from './effects.ts'
 import { Events } from './events.ts'
-import { featuresOf, libraryHint, markCommand } from './features.ts'
+import { deploymentHint, featuresOf, libraryHint, markCommand } from './features.ts'
 import { Finalization } from './finalization.ts'
 import { deferred, inputsNote, LocalMember, type MachineMember, type MemberHost } from './local-member.ts'
 import { CallStats } from './monitoring/call-stats.ts'
@@ -129,8 +129,14 @@ export class Replica {
     this.member.publish({ ...this.parts.description, features })
   }
 
-  private readonly hint = (): string =>
-    libraryHint(this.member.status.membership, this.local.self, this.parts.code.machine.library)
+  private readonly hint = (): string => {
+    const { membership } = this.member.status
+    const { machine, versions } = this.parts.code
+    return (
+      libraryHint(membership, this.local.self, machine.library) +
+      deploymentHint(membership, this.machine.state.version, versions.at(-1) ?? 0)
+    )
+  }
 
   private createFinalization(isByzantine: boolean): Finalization {
     return new Finalization({

@@ -9,6 +9,7 @@ import {
   isMajorityKind,
   maySwitch,
   migrationConflict,
+  newestVersionOf,
   outdatedLearners,
 } from './features.ts'
 import type { LocalMember } from './local-member.ts'
@@ -47,6 +48,10 @@ type Obstacle = Extract<ClusterEvent, { type: 'switch-blocked' | 'migration-fail
 const retryMs = 1000
 /** After this many election timeouts without contact, the switch no longer waits for a non-voting member. */
 const learnerTimeout = 10
+
+function notDeployed(version: number, members: readonly string[]): string {
+  return `version ${version} is not deployed on ${members.join(', ')}`
+}
 
 /** Proposes the switch to the newest version that all voters support. Every member does; only the first one counts. */
 export class Upgrades {
@@ -131,6 +136,17 @@ export class Upgrades {
     return [{ type: 'version', version: this.parts.state.version }, ...(obstacle === undefined ? [] : [obstacle])]
   }
 
+  /** The switch that has failed or is waiting, even if only other members have the new code. */
+  get blockedSwitch(): Obstacle | undefined {
+    const { obstacle } = this
+    const { membership } = this.parts.member.status
+    const version = newestVersionOf(membership)
+    if (obstacle !== undefined || version <= this.parts.state.version) return obstacle
+    const members = [...blockersOf(membership, version), ...outdatedLearners(membership, version)].map(nameIn)
+    if (members.length === 0) return undefined
+    return { type: 'switch-blocked', version, members, reason: notDeployed(version, members) }
+  }
+
   /** Why the cluster does not switch to this member's newest version, if a reason is known. */
   private get obstacle(): Obstacle | undefined {
     const { member, state, code } = this.parts
@@ -144,7 +160,7 @@ export class Upgrades {
     const libraries = hasDialects(membership) ? differingLibraries(membership) : undefined
     const reason =
       members.length > 0
-        ? `version ${version} is not deployed on ${members.join(', ')}`
+        ? notDeployed(version, members)
         : (this.conflict ?? libraries ?? this.whyNotBeforeFinalization(version))
     return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
   }

@@ -48,9 +48,30 @@ test('a call with a new field waits for the switch, while other calls continue',
     await commands.add({ title: 'during' })
     await replicas.sleep(500)
     expect((await queries.all()).map(({ priority }) => priority)).toEqual([3, 3])
+    for (const member of ['a', 'c']) expect(replicas.replica(member).prometheusMetrics()).toMatch(/switch_blocked 1$/m)
     replicas.deploy('c')
     expect(await urgent).toMatchObject({ id: 3, priority: 9 })
+    expect(replicas.replica('a').prometheusMetrics()).toMatch(/switch_blocked 0$/m)
   })
+})
+
+test('a member that diverges during a rollout names the deployment', async () => {
+  const mistaken = sqlite({
+    migrations,
+    commands: {
+      add: (db, { title }: { title: string }) =>
+        drizzle(db).insert(jobs).values({ title, parent: 1 }).returning().get(),
+    },
+    rollout: { from: 1, to: 2, commands: {} },
+  })
+  const options = { machine: mistaken, upgradeFrom: deployed, seeds: 1, disturbances: false }
+  const run = simulateReplicas(options, async (replicas) => {
+    await replicas.replica('a').commands.add({ title: 'before' })
+    replicas.deploy('c')
+    await replicas.replica('a').commands.add({ title: 'during' })
+    await replicas.sleep(5000)
+  })
+  await expect(run).rejects.toThrow('A likely cause is the deployment of version 2')
 })
 
 test('a rollout under faults keeps every acknowledged field', async () => {

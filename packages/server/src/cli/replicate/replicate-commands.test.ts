@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { replicate, restoreFromBackup, type Replicated, type ReplicateOptions } from 'synod'
+import { replicate, restoreFromBackup, versioned, type Replicated, type ReplicateOptions } from 'synod'
 import { saveBackup } from 'synod/internal/replicate/admin'
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -89,6 +89,26 @@ test('status, finalize and backup', async () => {
   expect(await cluster.run('ab', 'remove', 'a')).toMatchObject(failure(1, 'different clusters'))
   expect(await cluster.run('a', 'remove', 'x')).toMatchObject(failure(1, 'member x does not exist'))
   expect(await cluster.run('a', 'add', '', 'localhost:1')).toMatchObject(failure(1, 'name'))
+})
+
+test('status reports a failed migration', async () => {
+  const cluster = new Cluster(await freePorts(2))
+  const a = await cluster.start('a', 'a')
+  await a.propose(7)
+  expect((await cluster.run('a', 'status')).stdout).not.toContain('switch')
+  await a.close()
+  const failing = versioned({
+    ...machine,
+    version: 1,
+    previous: machine,
+    migrate(): number {
+      throw new Error('the sum is odd')
+    },
+  })
+  await cluster.start('a', 'a', { machine: failing })
+  await expect
+    .poll(async () => (await cluster.run('a', 'status')).stdout, patiently)
+    .toContain('the switch to machine version 1 has failed: the sum is odd')
 })
 
 thorough('a member is added, promoted and removed', async () => {

@@ -17,9 +17,16 @@ export function statusText(status: ClusterStatus): string {
     '',
     `cluster ${cluster} with ${engine}, machine version ${machineVersion}, as ${reportedBy} sees it`,
     ...(problem === null ? [] : [`${reportedBy} is not ready: ${problem}`]),
+    ...switchLines(status),
     toleranceText(status),
     `the Synod upgrade is ${upgrade.finalized ? 'finalized' : `not finalized: ${upgrade.obstacle ?? 'waiting for a quorum'}`}`,
   ].join('\n')
+}
+
+function switchLines({ blockedSwitch }: ClusterStatus): string[] {
+  if (blockedSwitch === null) return []
+  const { version, failed, reason } = blockedSwitch
+  return [`the switch to machine version ${version} ${failed ? 'has failed' : 'is waiting'}: ${reason}`]
 }
 
 function toleranceText({ tolerance }: ClusterStatus): string {

@@ -14,6 +14,8 @@ export interface ClusterStatus {
   readonly leader: string | null
   readonly tolerance: number
   readonly machineVersion: number
+  /** Why the cluster does not switch to a newer version that is deployed on some or all members. */
+  readonly blockedSwitch: { readonly version: number; readonly failed: boolean; readonly reason: string } | null
   readonly upgrade: { readonly finalized: boolean; readonly obstacle: string | null }
   readonly members: readonly {
     readonly name: string
@@ -26,9 +28,10 @@ export interface ClusterStatus {
   }[]
 }
 
-export function clusterStatus({ member, machine, events, finalization, parts }: Replica): ClusterStatus {
+export function clusterStatus({ member, machine, events, finalization, upgrades, parts }: Replica): ClusterStatus {
   const { membership, leader } = member.status
   const { tolerance, members } = member.health.view()
+  const blocked = upgrades.blockedSwitch
   return {
     cluster: member.options.cluster,
     engine: parts.engine,
@@ -37,6 +40,10 @@ export function clusterStatus({ member, machine, events, finalization, parts }: 
     leader: leader === undefined ? null : nameIn(leader),
     tolerance,
     machineVersion: machine.state.version,
+    blockedSwitch:
+      blocked === undefined
+        ? null
+        : { version: blocked.version, failed: blocked.type === 'migration-failed', reason: blocked.reason },
     upgrade: { finalized: machine.state.isFinalized, obstacle: finalization.obstacle ?? null },
     members: members.map(({ id, condition, lag }) => {
       const { peerUrls, clientUrls } = readContact(membership.contacts[id])

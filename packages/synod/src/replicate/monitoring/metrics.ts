@@ -59,6 +59,11 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
   ),
   gauge('machine_version', "The version of this member's state.", ({ state }) => state.version),
   gauge(
+    'switch_blocked',
+    '1 while the switch to a newer machine version is waiting, or after its migration has failed.',
+    ({ replica }) => replica.upgrades.blockedSwitch !== undefined,
+  ),
+  gauge(
     'upgrade_finalized',
     '0 while members can still return to the previous Synod release.',
     ({ state }) => state.isFinalized,
