@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -5,6 +6,7 @@ import { expect, test } from 'vitest'
 import { replicate, type ReplicateTls } from 'synod'
 import { TestAuthority } from '../fixtures/certificates.ts'
 import { freePorts } from '../fixtures/ports.ts'
+import { temporaryFolder } from '../fixtures/processes.ts'
 
 // Goal: `replicate` members connect over TLS with certificates from `synod certificates create`, and one that presents
 // another member's certificate is refused. Method: a cluster of three, whose third member is the impostor.
@@ -39,4 +41,27 @@ test('replicate over TLS', async () => {
     await Promise.all(running.map(async (one) => one.close()))
     rmSync(folder, { recursive: true })
   }
+})
+
+test.each([
+  [[], 90, [/names no member.*members\/a\/peer.crt/]],
+  [['b'], -1, [/names member b/, /expired at/]],
+  [['a'], 5, [/expires at/]],
+  [['a'], 90, []],
+])('a member checks its own certificate, for %j with %i days left', async (names, to, expected) => {
+  using folder = temporaryFolder()
+  const { certificate: cert, key } = authority.issue({ members: names, from: -2, to })
+  const lines: string[] = []
+  const record = (text: string): number => lines.push(text)
+  await using member = await replicate({
+    node: 'a',
+    data: folder.path,
+    members: { a: `127.0.0.1:${await freePorts(1)}` },
+    machine: { initial: () => 0, apply: () => 0 },
+    tls: { cert, key, ca: authority.pem },
+    log: { debug: record, info: record, warn: record, error: record },
+  })
+  expect(lines.filter((line) => line.startsWith('tls.'))).toEqual(expected.map((text) => expect.stringMatching(text)))
+  const expiry = Date.parse(new X509Certificate(cert).validTo) / 1000
+  expect(member.prometheusMetrics()).toContain(`certificate_expiry_timestamp_seconds ${expiry}\n`)
 })

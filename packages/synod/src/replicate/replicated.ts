@@ -6,7 +6,7 @@ import { abortable, abortedBefore } from './abort.ts'
 import type { ClusterEvent, ReplicatedEvent } from './events.ts'
 import { Calls, type CallOptions, type CommandOptions, type Commands, type Queries, type ReadOptions } from './calls.ts'
 import { asRejected } from './local-member.ts'
-import { metricsText, type DiskFigures } from './monitoring/metrics.ts'
+import { metricsText, type ProcessFigures } from './monitoring/metrics.ts'
 import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
 import type { Replica } from './replica.ts'
 import { Selections } from './selections.ts'
@@ -70,7 +70,7 @@ export type HostCounters = Pick<ReplicatedMetrics, 'leaderChanges' | `journal${'
 interface ReplicatedParts {
   readonly counters: () => HostCounters
   /** Undefined in a simulation. */
-  readonly disk?: DiskFigures
+  readonly figures?: ProcessFigures
   /** Transfers leadership, waits briefly for requests in flight, and stops the member. */
   readonly stop: () => Promise<void>
   /** `https` if the members use TLS. */
@@ -372,7 +372,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
 
   /** Returns this member's metrics in Prometheus's text format. Serve them as `text/plain; version=0.0.4`. */
   prometheusMetrics(): string {
-    return metricsText(this.replica, this.parts.disk)
+    return metricsText(this.replica, this.parts.figures)
   }
 
   /** Returns a few of this member's counters and gauges as numbers. `prometheusMetrics` has more. */

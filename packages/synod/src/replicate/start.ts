@@ -25,6 +25,7 @@ import { identify } from './identity.ts'
 import { checkKind, markKind } from './kind-marker.ts'
 import type { MemberHost } from './local-member.ts'
 import { checkOptions, silent, type ReplicateOptions } from './options.ts'
+import { checkOwnCertificate } from './own-certificate.ts'
 import { Replica } from './replica.ts'
 import { Replicated, type HostCounters } from './replicated.ts'
 import { joiningMemberWithKey, keysOfMember, readKeys } from './signing.ts'
@@ -47,6 +48,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
 ): Promise<Replicated<State, Command, Result>> {
   const checked = check(options)
   const { urls, clients, log, keys, tls } = checked
+  const certificateExpiry = options.tls && checkOwnCertificate(options.tls.cert, options.node, log)
   const halted = withResolvers<Halt>()
   const running = await launch(options, checked, halted.resolve).catch(throwWithCode)
   const { assembled: replica, identity } = running
@@ -65,7 +67,8 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     withKey:
       keys && ((...given) => joiningMemberWithKey(...given, replica.member.status.membership.contacts, initialKeys)),
     counters: () => countersOf(running),
-    disk: {
+    figures: {
+      certificateExpiry,
       counters: running.disk,
       sizeOf: (file) => statSync(joinPath(options.data, file), { throwIfNoEntry: false })?.size,
     },

@@ -6,8 +6,10 @@ import type { Replica } from '../replica.ts'
 import { exposition, type Metric } from './prometheus.ts'
 
 /** The figures that only a real process has. */
-export interface DiskFigures {
+export interface ProcessFigures {
   readonly counters: { readonly journalSync: Histogram; readonly journalBytes: number }
+  /** In milliseconds since 1970. Undefined without TLS. */
+  readonly certificateExpiry: number | undefined
   /** Returns the size of a file in the data directory, or undefined if it does not exist. */
   sizeOf(file: string): number | undefined
 }
@@ -16,7 +18,7 @@ interface Sources {
   readonly replica: Replica
   readonly state: Replica['machine']['state']
   readonly health: ClusterHealth
-  readonly disk: DiskFigures | undefined
+  readonly figures: ProcessFigures | undefined
 }
 
 type Define = (name: string, help: string, read: Metric<Sources>['read'], label?: string) => Metric<Sources>
@@ -135,18 +137,31 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
     ({ state }) => state.system.keys.table.pages.length / systemLimits.keysLength,
   ),
 
-  histogram('journal_sync_duration_seconds', 'Duration of journal syncs.', ({ disk }) => disk?.counters.journalSync),
-  counter('journal_written_bytes_total', 'Bytes written to the journal.', ({ disk }) => disk?.counters.journalBytes),
-  gauge('database_size_bytes', 'Size of the database file. Only with `sqlite()`.', ({ disk }) =>
-    disk?.sizeOf('state.sqlite'),
+  histogram(
+    'journal_sync_duration_seconds',
+    'Duration of journal syncs.',
+    ({ figures }) => figures?.counters.journalSync,
   ),
-  gauge('wal_size_bytes', "Size of the database's WAL file. Only with `sqlite()`.", ({ disk }) =>
-    disk?.sizeOf('state.sqlite-wal'),
+  counter(
+    'journal_written_bytes_total',
+    'Bytes written to the journal.',
+    ({ figures }) => figures?.counters.journalBytes,
+  ),
+  gauge('database_size_bytes', 'Size of the database file. Only with `sqlite()`.', ({ figures }) =>
+    figures?.sizeOf('state.sqlite'),
+  ),
+  gauge('wal_size_bytes', "Size of the database's WAL file. Only with `sqlite()`.", ({ figures }) =>
+    figures?.sizeOf('state.sqlite-wal'),
+  ),
+  gauge(
+    'certificate_expiry_timestamp_seconds',
+    "When this member's own certificate expires, in Unix time. Only with `tls`.",
+    ({ figures }) => (figures?.certificateExpiry === undefined ? undefined : figures.certificateExpiry / 1000),
   ),
 ]
 
 /** Returns a member's metrics in Prometheus's text format. */
-export function metricsText(replica: Replica, disk: DiskFigures | undefined): string {
-  const sources = { replica, state: replica.machine.state, health: replica.member.health.view(), disk }
+export function metricsText(replica: Replica, figures: ProcessFigures | undefined): string {
+  const sources = { replica, state: replica.machine.state, health: replica.member.health.view(), figures }
   return exposition(replicateMetrics, sources)
 }
