@@ -12,6 +12,10 @@ export interface AdminOptions extends ClientTlsOptions {
   readonly json?: boolean
 }
 
+const advice =
+  '--endpoints must name the `clients` address of a running member of replicate(). ' +
+  "If it uses TLS, pass a member's ca.crt, peer.crt and peer.key as --cacert, --cert and --key."
+
 /** The endpoints that responded. Those that are ready come first. */
 export type Connections = readonly [AdminConnection, ...AdminConnection[]]
 
@@ -30,10 +34,7 @@ export async function withMembers<Result>(
   const failures = attempts.flatMap((attempt) => (attempt.status === 'rejected' ? messageOf(attempt.reason) : []))
   try {
     const [first, ...others] = members.toSorted((a, b) => Number(isReady(b)) - Number(isReady(a)))
-    if (first === undefined)
-      throw new CommandError(
-        [...failures, '--endpoints must name the `clients` address of a running member of replicate().'].join('\n'),
-      )
+    if (first === undefined) throw new CommandError([...failures, advice].join('\n'))
     if (others.some(({ cluster }) => cluster !== first.cluster)) {
       const found = members.map(({ status, cluster }) => `${status.member} in ${cluster}`)
       throw new CommandError(`--endpoints names members of different clusters: ${found.join(', ')}`)

@@ -134,6 +134,7 @@ thorough("with TLS, only a member's certificate is accepted", async () => {
   await cluster.start('a', 'a', { tls: { cert: own.certificate, key: own.key, ca: authority.pem } })
   expect(await cluster.run('a', 'status', ...flags(own))).toMatchObject({ code: 0 })
   expect(await cluster.run('a', 'status', ...flags(own).slice(1))).toMatchObject(failure(2, '--cacert'))
+  expect(await cluster.run('a', 'status')).toMatchObject(failure(1, 'peer.crt and peer.key as --cacert'))
   const asWorker = await cluster.run('a', 'backup', cluster.path('backup'), ...flags(authority.issue({ members: [] })))
   expect(asWorker).toMatchObject(failure(1, "requires a member's certificate"))
 })
