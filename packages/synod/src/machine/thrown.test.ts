@@ -48,3 +48,9 @@ test('data that cannot be kept is omitted, and the message says so', () => {
   const unreadable = Object.defineProperty(new Error('no'), 'data', { get: () => JSON.parse('') })
   expect(rejectionOf(thrownOf(unreadable)).message).toBe(message)
 })
+
+test('the name and the message are text, whatever was thrown', () => {
+  expect(thrownOf(withFields({ name: 1n, message: ['a'] }))).toEqual({ type: 'thrown', name: '1', message: 'a' })
+  for (const error of [withFields({ code: 7, message: { toString: 1 } }), { __proto__: null, code: 7 }])
+    expect(thrownOf(error)).toMatchObject({ code: 7, message: 'the thrown value cannot be converted to a string' })
+})

@@ -28,7 +28,7 @@ export function bareThrown(error: unknown): Thrown {
 
 /** Also keeps the error's `code` and `data`. If it has neither, like an ORM's wrapper, they come from its causes. */
 export function thrownOf(error: unknown): Thrown {
-  const bare = bareThrown(error)
+  const bare = textualThrown(error)
   const dropped = { isIncomplete: true } as const
   try {
     const { code, data } = detailsIn(error)
@@ -40,6 +40,16 @@ export function thrownOf(error: unknown): Thrown {
   } catch {
     // A getter has thrown. That must reject the command, and not stop every member.
     return { ...bare, ...dropped }
+  }
+}
+
+/** An error's fields may come from a caller's input. Anything but text would stop every member when it is stored. */
+function textualThrown(error: unknown): Thrown {
+  try {
+    const { name, message }: Record<'name' | 'message', unknown> = bareThrown(error)
+    return { type: 'thrown', name: String(name), message: String(message) }
+  } catch {
+    return { type: 'thrown', name: 'Error', message: 'the thrown value cannot be converted to a string' }
   }
 }
 
