@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eq, relations, sql, TransactionRollbackError } from 'drizzle-orm'
-import { blob, integer, numeric, sqliteTable, text } from 'drizzle-orm/sqlite-core'
+import { blob, customType, integer, numeric, sqliteTable, text } from 'drizzle-orm/sqlite-core'
 import { expect, expectTypeOf, test } from 'vitest'
 import { thorough } from '../../../../../scripts/thorough.ts'
 import { apply, context, folder, open, perform, run } from '../../../test/fixtures/sqlite-store.ts'
@@ -39,6 +39,16 @@ const tables = `CREATE TABLE tenants (id INTEGER PRIMARY KEY); INSERT INTO tenan
 const opened = (): Store => open(undefined, sqlite({ migrations: [tables], apply }))
 const command = (store: Store, work: (orm: DrizzleDatabase<typeof schema>) => unknown): unknown =>
   perform(store, (db) => work(drizzle(db, config)))
+
+test('a custom column type reads a blob as a Buffer', () => {
+  const hex = customType<{ data: string; driverData: Buffer }>({
+    dataType: () => 'blob',
+    toDriver: (digits) => Buffer.from(digits, 'hex'),
+    fromDriver: (bytes) => bytes.toString('hex'),
+  })
+  const [table, row] = [sqliteTable('jobs', { body: hex() }), { body: 'abcd' }]
+  expect(command(opened(), (orm) => orm.insert(table).values(row).returning().get())).toEqual(row)
+})
 
 test.each([Buffer.from([0, 255]), Buffer.alloc(0)])('each column type comes back as it was written (%#)', (body) => {
   const job = {

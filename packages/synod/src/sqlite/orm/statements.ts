@@ -21,12 +21,12 @@ export function statementOf(db: ReadonlyDatabase, sql: string, returnArrays = fa
   return {
     get(...parameters) {
       const row = query().get(...(parameters as SqlValue[]))
-      return row && narrowed(row)
+      return row && converted(row)
     },
     all: (...parameters) =>
       query()
         .all(...(parameters as SqlValue[]))
-        .map(narrowed),
+        .map(converted),
     run: (...parameters) =>
       writable(db)
         .prepare(sql)
@@ -34,8 +34,11 @@ export function statementOf(db: ReadonlyDatabase, sql: string, returnArrays = fa
   }
 }
 
-function narrowed(row: SqlRow): unknown {
-  for (const [column, value] of Object.entries(row))
+function converted(row: SqlRow): unknown {
+  for (const [column, value] of Object.entries(row)) {
     if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) row[column] = Number(value)
+    // Custom column types are written for better-sqlite3, and `toString` of a plain Uint8Array lists its numbers.
+    if (value instanceof Uint8Array) row[column] = Buffer.from(value.buffer, value.byteOffset, value.length)
+  }
   return row
 }
