@@ -120,7 +120,10 @@ export class Router {
     }
     for (const link of this.welcomed) {
       if (link.cluster !== this.cluster)
-        link.close(`it belongs to cluster ${link.cluster}, not to ${this.cluster}`, 'denied')
+        link.close(
+          `it belongs to cluster ${link.cluster}, not to ${this.cluster} (a restored cluster needs a new client)`,
+          'denied',
+        )
       else if (rankOf(link) > rankOf(this.link)) this.use(link)
       else link.close(link.status.problem ?? 'it is not the leader')
     }
