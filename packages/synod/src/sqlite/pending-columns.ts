@@ -6,6 +6,7 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import type { ReadonlyDatabase } from './database.ts'
+import { tokensOf } from './sql-rules.ts'
 
 /** The default of each column as SQL, by `table.column` in lower case. */
 export type PendingColumns = ReadonlyMap<string, string>
@@ -26,8 +27,20 @@ export function columnsOf(db: DatabaseSync): Column[] {
   return rows.all().map(({ owner, name, dflt_value: fallback }) => ({
     table: String(owner).toLowerCase(),
     key: `${String(owner)}.${String(name)}`.toLowerCase(),
-    fallback: String(fallback ?? 'NULL'),
+    fallback: expressionOf(String(fallback ?? 'NULL')),
   }))
+}
+
+/** After DEFAULT, SQLite takes a name, with or without quotes, as text. In an expression, it would be a column. */
+function expressionOf(fallback: string): string {
+  if (/^(?:null|true|false|current_(?:date|time|timestamp))$/i.test(fallback)) return fallback
+  if (/^[\p{L}_][\p{L}\w$]*$/u.test(fallback)) return `'${fallback}'`
+  const quote = /^["`[]/.exec(fallback)?.[0]
+  if (quote === undefined) return fallback
+  return `'${fallback
+    .slice(1, -1)
+    .replaceAll(quote + quote, quote)
+    .replaceAll("'", "''")}'`
 }
 
 /** Throws a `TypeError` if code for the new schema could not write the old one as the old code does. */
@@ -42,5 +55,12 @@ export function pendingColumns(before: readonly Column[], after: readonly Column
       )
     pending.delete(key)
   }
+  // Reading such a default would use up random numbers that the old code gives to the rest of the command.
+  for (const [key, fallback] of pending)
+    if (tokensOf(fallback).some((token) => token === 'RANDOM' || token === 'RANDOMBLOB'))
+      throw new TypeError(
+        `rollout: the new column ${key} has a random default, so it has no value before the migration: pass the ` +
+          'deployed machine as `previous`',
+      )
   return pending
 }

@@ -6,6 +6,7 @@ import { SQLiteSyncDialect } from 'drizzle-orm/sqlite-core'
 import type { SelectedFieldsOrdered, SQLiteColumn, SQLiteInsertConfig, SQLiteTable } from 'drizzle-orm/sqlite-core'
 import type { PendingColumns } from '../pending-columns.ts'
 
+type Method = (values?: Record<string, unknown>) => unknown
 type Path = readonly string[]
 type RelationalQuery = BuildRelationalQueryResult<SQLiteTable, SQLiteColumn>
 
@@ -18,18 +19,22 @@ const marked = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
  * so they would all fail. Here, a pending column is never written, and reads as its default.
  */
 export class RolloutDialect extends SQLiteSyncDialect {
-  private readonly pending: PendingColumns
+  /** A program may keep its Drizzle database beyond the switch, so this is called for each statement. */
+  private readonly pending: () => PendingColumns | undefined
   private readonly names: CasingCache
   private readonly fallbacks: string[] = []
   /** The selection of the relational query that was built last. An outer query is complete after its inner ones. */
   private selection: RelationalQuery['selection'] = []
+  /** Whether a pending column was met since the last statement was prepared. */
+  private hasMetPending = false
 
-  constructor(pending: PendingColumns, casing: Casing | undefined) {
+  constructor(pending: () => PendingColumns | undefined, casing: Casing | undefined) {
     super()
     this.pending = pending
     this.names = new CasingCache(casing)
     const getColumnCasing = (column: Column): string => {
       const fallback = this.fallbackOf(column)
+      this.hasMetPending ||= fallback !== undefined
       return fallback === undefined ? this.names.getColumnCasing(column) : `\0${this.fallbacks.push(fallback) - 1}\0`
     }
     Object.assign(this, { casing: { getColumnCasing } })
@@ -38,7 +43,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
   private fallbackOf(field: unknown): string | undefined {
     if (!is(field, Column)) return undefined
     const table = String(Reflect.get(field.table, Symbol.for('drizzle:OriginalName')))
-    return this.pending.get(`${table}.${this.names.getColumnCasing(field)}`.toLowerCase())
+    return this.pending()?.get(`${table}.${this.names.getColumnCasing(field)}`.toLowerCase())
   }
 
   private isPending(field: unknown): boolean {
@@ -46,7 +51,10 @@ export class RolloutDialect extends SQLiteSyncDialect {
   }
 
   private withoutPending(table: SQLiteTable): SQLiteTable {
-    const columns = Object.entries(getTableColumns(table)).filter(([, column]) => !this.isPending(column))
+    const all = Object.entries(getTableColumns(table))
+    const columns = all.filter(([, column]) => !this.isPending(column))
+    if (columns.length === all.length) return table
+    this.hasMetPending = true
     return Object.create(table, { [Symbol.for('drizzle:Columns')]: { value: Object.fromEntries(columns) } })
   }
 
@@ -59,14 +67,12 @@ export class RolloutDialect extends SQLiteSyncDialect {
 
   override buildInsertQuery(config: SQLiteInsertConfig): SQL {
     const table = this.withoutPending(config.table)
-    if (Array.isArray(config.values)) return super.buildInsertQuery({ ...config, table })
-    const namesOf = (one: SQLiteTable): SQL => {
-      const columns = Object.entries(getTableColumns(one)).filter(([, column]) => column.generated === undefined)
-      return sql.join(
-        columns.map(([key]) => sql.identifier(key)),
+    if (table === config.table || Array.isArray(config.values)) return super.buildInsertQuery({ ...config, table })
+    const namesOf = (one: SQLiteTable): SQL =>
+      sql.join(
+        writableColumns(one).map(([key]) => sql.identifier(key)),
         sql`, `,
       )
-    }
     const source = sql`with selected_rows(${namesOf(config.table)}) as (${config.values.getSQL()})`
     const values = sql`${source} select ${namesOf(table)} from selected_rows where true`
     return super.buildInsertQuery({ ...config, table, values })
@@ -75,9 +81,11 @@ export class RolloutDialect extends SQLiteSyncDialect {
   override buildUpdateSet(table: SQLiteTable, set: UpdateSet): SQL {
     const present = this.withoutPending(table)
     const assignments = super.buildUpdateSet(present, set)
-    if (assignments.queryChunks.length > 0) return assignments
+    const setsPending = Object.keys(set).some((key) => this.isPending(getTableColumns(table)[key]))
+    // An update that names no column at all must fail, as it does with the old code.
+    if (assignments.queryChunks.length > 0 || !setsPending) return assignments
     // SQL requires an assignment, so one column gets its own value.
-    return super.buildUpdateSet(present, Object.fromEntries(Object.entries(getTableColumns(present)).slice(-1)))
+    return super.buildUpdateSet(present, Object.fromEntries(writableColumns(present).slice(-1)))
   }
 
   override buildRelationalQuery(config: Parameters<SQLiteSyncDialect['buildRelationalQuery']>[0]): RelationalQuery {
@@ -86,11 +94,36 @@ export class RolloutDialect extends SQLiteSyncDialect {
     return query
   }
 
+  /** Drizzle takes a joined row as missing if its first column is null. It ignores expressions for that. */
+  asExpressions(fields: SelectedFieldsOrdered): SelectedFieldsOrdered {
+    return fields.map(({ path, field }) => ({
+      path,
+      field: is(field, Column) && this.isPending(field) ? sql`${field}`.mapWith(field) : field,
+    }))
+  }
+
+  /** Makes a statement fail after the switch if it would go on ignoring a new column. */
+  untilSwitch<Statement extends Record<'run' | 'all' | 'get' | 'values', Method>>(statement: Statement): Statement {
+    if (!this.hasMetPending) return statement
+    this.hasMetPending = false
+    const pending = this.pending()
+    for (const method of ['run', 'all', 'get', 'values'] as const) {
+      const run = statement[method].bind(statement)
+      Reflect.set(statement, method, (values?: Record<string, unknown>) => {
+        if (this.pending() === pending) return run(values)
+        throw new Error(
+          'this statement was prepared before a migration added its columns: prepare it in each command or query',
+        )
+      })
+    }
+    return statement
+  }
+
   /**
    * Makes the pending fields in a statement's rows non-enumerable. A command can still read them, but a row that it
    * returns, emits or stores is then the same as on the members that have the old code.
    */
-  hidingPending<Statement extends Record<'all' | 'get', (values?: Record<string, unknown>) => unknown>>(
+  hidingPending<Statement extends Record<'all' | 'get', Method>>(
     statement: Statement,
     fields: SelectedFieldsOrdered | undefined,
   ): Statement {
@@ -113,6 +146,10 @@ export class RolloutDialect extends SQLiteSyncDialect {
       this.isPending(field) ? [[tsKey]] : this.pathsIn(inner).map((path) => [tsKey].concat(path)),
     )
   }
+}
+
+function writableColumns(table: SQLiteTable): [string, SQLiteColumn][] {
+  return Object.entries(getTableColumns(table)).filter(([, column]) => column.generated === undefined)
 }
 
 function hide(value: unknown, path: Path): void {

@@ -48,9 +48,9 @@ export function drizzle(
   db: ReadonlyDatabase,
   { schema, casing, logger = false }: DrizzleConfig<AnySchema> = {},
 ): unknown {
-  const pending = pendingColumnsOf.get(db)?.()
+  const pending = pendingColumnsOf.get(db)
   const dialect =
-    pending === undefined ? new SQLiteSyncDialect(casing && { casing }) : new RolloutDialect(pending, casing)
+    pending?.() === undefined ? new SQLiteSyncDialect(casing && { casing }) : new RolloutDialect(pending, casing)
   const relations = schema && relationsOf(schema)
   // This session does not load better-sqlite3, and needs only these few of its methods.
   const client = { prepare: (sql: string) => ({ ...statementOf(db, sql), raw: () => statementOf(db, sql, true) }) }
@@ -59,9 +59,12 @@ export function drizzle(
   session.transaction = (work) => new Transaction(writable(db), 'sync', dialect, session, relations).transaction(work)
   // Drizzle would wrap an error in its own, and the caller would lose the constraint's code.
   session.run = (sql): unknown => session.prepareOneTimeQuery(dialect.sqlToQuery(sql), undefined, 'run', false).run()
-  if (dialect instanceof RolloutDialect && 'transaction' in db) {
+  if (dialect instanceof RolloutDialect) {
     const prepare = session.prepareQuery.bind(session)
-    session.prepareQuery = (query, fields, ...rest) => dialect.hidingPending(prepare(query, fields, ...rest), fields)
+    session.prepareQuery = (query, fields, ...rest) => {
+      const statement = dialect.untilSwitch(prepare(query, fields && dialect.asExpressions(fields), ...rest))
+      return 'transaction' in db ? dialect.hidingPending(statement, fields) : statement
+    }
   }
   return new BaseSQLiteDatabase('sync', dialect, session, relations)
 }

@@ -1,0 +1,99 @@
+import { eq, sql } from 'drizzle-orm'
+import { alias, integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
+import { expect, test } from 'vitest'
+import { apply, context, open, sumOf, tentatively, type Store } from '../../../test/fixtures/sqlite-store.ts'
+import { sqlite, type Database } from '../index.ts'
+import { drizzle, type DrizzleDatabase } from './drizzle.ts'
+
+// Goal: a new column changes nothing that members compare before the switch, and is never ignored after it.
+
+const schema = `CREATE TABLE jobs (id INTEGER PRIMARY KEY, title TEXT, size AS (length(title)));
+  INSERT INTO jobs VALUES (1, 'a'), (2, 'b');
+  CREATE TABLE edits (id)`
+const jobs = sqliteTable('jobs', {
+  tag: text(),
+  id: integer().primaryKey(),
+  title: text(),
+  size: integer().generatedAlwaysAs(sql`length(title)`),
+})
+const edits = sqliteTable('edits', { id: integer() })
+
+function beforeSwitch(fallback = 'NULL'): Store {
+  const migrations = [schema, `DELETE FROM jobs; ALTER TABLE jobs ADD tag TEXT DEFAULT ${fallback}`]
+  const machine = sqlite({ migrations, commands: { apply }, rollout: { from: 1, to: 2, commands: {} } })
+  return open(undefined, machine as never)
+}
+
+function command<Result>(store: Store, work: (orm: DrizzleDatabase) => Result): Result {
+  const call = ['apply', (db: Database) => work(drizzle(db))]
+  return tentatively(store, () => store.apply(call as never, context)) as Result
+}
+
+function joined(orm: Pick<DrizzleDatabase, 'select'>): unknown[] {
+  const next = alias(jobs, 'next')
+  const rows = orm
+    .select()
+    .from(jobs)
+    .leftJoin(next, eq(next.id, sql`${jobs.id} + 1`))
+    .all()
+  return rows.map((row) => (row.next === null ? 'missing' : row.next.id))
+}
+
+test('a pending column does not decide whether a joined row exists', () => {
+  for (const store of [beforeSwitch(), beforeSwitch("'new'")]) {
+    expect(command(store, joined)).toEqual([2, 'missing'])
+    expect(joined(drizzle(store.state))).toEqual([2, 'missing'])
+  }
+})
+
+test.each([
+  ['fresh', 'fresh'],
+  [`"it's ""new"""`, `it's "new"`],
+  ["('a' || 'b')", 'ab'],
+  ['null', null],
+])('a pending column with the default %s reads as %s', (fallback, tag) => {
+  expect(command(beforeSwitch(fallback), (orm) => orm.select().from(jobs).get()?.tag)).toBe(tag)
+})
+
+test('a pending column with a random default is refused', () => {
+  expect(() => beforeSwitch('(hex(randomblob(8)))')).toThrow('jobs.tag has a random default')
+})
+
+test('an update of only pending columns changes nothing that members compare', () => {
+  const store = beforeSwitch()
+  command(store, () => undefined)
+  const sum = sumOf(store)
+  command(store, (orm) => orm.update(jobs).set({ tag: 'x' }).run())
+  command(store, (orm) =>
+    orm
+      .insert(jobs)
+      .values({ id: 1 })
+      .onConflictDoUpdate({ target: jobs.id, set: { tag: 'x' } })
+      .run(),
+  )
+  expect(sumOf(store)).toBe(sum)
+})
+
+test('an update with only unknown fields fails, as with the old code', () => {
+  const patch: object = { misspelled: 1 }
+  expect(() => command(beforeSwitch(), (orm) => orm.update(edits).set(patch).returning().all())).toThrow('syntax error')
+})
+
+test('a database or a statement that is kept beyond the switch does not drop the new column', () => {
+  const store = beforeSwitch()
+  const kept: (() => unknown)[] = []
+  command(store, (orm) => {
+    const insert = () => orm.insert(jobs).values({ tag: 'x' }).returning({ tag: jobs.tag })
+    const [stale, unaffected] = [insert().prepare(), orm.select().from(edits).prepare()]
+    kept.push(
+      () => insert().get(),
+      () => stale.get(),
+      () => unaffected.all(),
+    )
+  })
+  tentatively(store, () => store.migrate(2, context))
+  const call = (at: number): unknown => command(store, () => kept[at]?.())
+  expect(call(0)).toEqual({ tag: 'x' })
+  expect(() => call(1)).toThrow('prepared before a migration')
+  expect(call(2)).toEqual([])
+})
