@@ -13,6 +13,7 @@ export type PendingColumns = ReadonlyMap<string, string>
 
 export interface Column {
   readonly table: string
+  readonly isOfView: boolean
   readonly key: string
   readonly fallback: string
 }
@@ -22,10 +23,12 @@ export const pendingColumnsOf: WeakMap<ReadonlyDatabase, () => PendingColumns | 
 
 export function columnsOf(db: DatabaseSync): Column[] {
   const rows = db.prepare(
-    `SELECT t.name AS owner, c.name, c.dflt_value FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table'`,
+    `SELECT t.name AS owner, t.type, c.name, c.dflt_value FROM sqlite_schema t, pragma_table_xinfo(t.name) c
+     WHERE t.type IN ('table', 'view')`,
   )
-  return rows.all().map(({ owner, name, dflt_value: fallback }) => ({
+  return rows.all().map(({ owner, type, name, dflt_value: fallback }) => ({
     table: String(owner).toLowerCase(),
+    isOfView: type === 'view',
     key: `${String(owner)}.${String(name)}`.toLowerCase(),
     fallback: expressionOf(String(fallback ?? 'NULL')),
   }))
@@ -55,6 +58,12 @@ export function pendingColumns(before: readonly Column[], after: readonly Column
       )
     pending.delete(key)
   }
+  const ofView = after.find(({ isOfView, key }) => isOfView && pending.has(key))
+  if (ofView !== undefined)
+    throw new TypeError(
+      `rollout: a new migration adds the column ${ofView.key} to a view, so it has no value before the migration: ` +
+        'pass the deployed machine as `previous`',
+    )
   // Reading such a default would use up random numbers that the old code gives to the rest of the command.
   for (const [key, fallback] of pending)
     if (tokensOf(fallback).some((token) => token === 'RANDOM' || token === 'RANDOMBLOB'))

@@ -9,7 +9,7 @@ import { drizzle, type DrizzleDatabase } from './drizzle.ts'
 
 const schema = `CREATE TABLE jobs (id INTEGER PRIMARY KEY, title TEXT, size AS (length(title)));
   INSERT INTO jobs VALUES (1, 'a'), (2, 'b');
-  CREATE TABLE edits (id)`
+  CREATE TABLE edits (id); CREATE VIEW history AS SELECT * FROM edits`
 const jobs = sqliteTable('jobs', {
   tag: text(),
   id: integer().primaryKey(),
@@ -57,6 +57,10 @@ test.each([
 
 test('a pending column with a random default is refused', () => {
   expect(() => beforeSwitch('(hex(randomblob(8)))')).toThrow('jobs.tag has a random default')
+})
+
+test('a view that gains a column is refused', () => {
+  expect(() => beforeSwitch('NULL; ALTER TABLE edits ADD author')).toThrow('history.author to a view')
 })
 
 test('an update of only pending columns changes nothing that members compare', () => {

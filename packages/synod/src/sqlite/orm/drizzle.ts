@@ -62,7 +62,7 @@ export function drizzle(
   if (dialect instanceof RolloutDialect) {
     const prepare = session.prepareQuery.bind(session)
     session.prepareQuery = (query, fields, ...rest) => {
-      const statement = dialect.untilSwitch(prepare(query, fields && dialect.asExpressions(fields), ...rest))
+      const statement = dialect.untilSwitch(prepare<never>(query, fields && dialect.asExpressions(fields), ...rest))
       return 'transaction' in db ? dialect.hidingPending(statement, fields) : statement
     }
   }
