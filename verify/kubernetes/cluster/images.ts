@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { lstatSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { cached } from '../../deployment/debian.ts'
 import { builtImage } from '../../deployment/image.ts'
@@ -14,6 +14,9 @@ export type Images = ReadonlyMap<string, { readonly image: Image; readonly mount
  */
 export async function images(): Promise<Images> {
   const image = builtImage()
+  // The service account is mounted below it, and an absolute link would be followed outside the image.
+  const run = join(image.root, 'var/run')
+  if (lstatSync(run, { throwIfNoEntry: false })?.isSymbolicLink() === true) rmSync(run)
   const all = new Map([['synod:current', { image, mounts: [] as Mounts }]])
   if (whyUnavailable(lastRelease) !== undefined) return all
   const { root, command } = await releasedBuild(lastRelease)

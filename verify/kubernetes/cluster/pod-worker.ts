@@ -139,9 +139,7 @@ export class PodWorker {
     if (pulled === undefined) return undefined
     const { runAsUser, runAsGroup = 0 } = spec.securityContext
     const user = runAsUser === undefined ? pulled.image.config.User : `${runAsUser}:${runAsGroup}`
-    // In the image, /var/run is an absolute link, which would be followed outside the container.
-    const own = this.mounts.map((mount) => ({ ...mount, target: mount.target.replace(/^\/var\/run\//, '/run/') }))
-    const mounts = [...pulled.mounts, ...resolver, ...own]
+    const mounts = [...pulled.mounts, ...resolver, ...this.mounts]
     const container = { command, args, env: this.env, user, hostname: metadata.name, mounts }
     const child = spawn('nsenter', [`--net=/run/netns/${this.address}`, ...containerCommand(pulled.image, container)])
     this.processes.push(child)
