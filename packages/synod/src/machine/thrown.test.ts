@@ -28,6 +28,18 @@ test.each([
   expect(detailOf(new DrizzleQueryError('', [], error))).toEqual(expected)
 })
 
+test.each([
+  ['DELETE FROM rooms', 'FOREIGNKEY'],
+  ['DELETE FROM bookings', 'TRIGGER'],
+])('RESTRICT is distinguished from a trigger: %s violates SQLITE_CONSTRAINT_%s', async (sql, kind) => {
+  using db = new DatabaseSync(':memory:')
+  db.exec(`CREATE TABLE rooms (id INTEGER PRIMARY KEY); CREATE TABLE bookings (room REFERENCES rooms ON DELETE RESTRICT);
+    CREATE TRIGGER keep BEFORE DELETE ON bookings BEGIN SELECT RAISE(ABORT, 'no'); END;
+    INSERT INTO rooms VALUES (1); INSERT INTO bookings VALUES (1)`)
+  const run = async (): Promise<void> => db.exec(sql)
+  expect(await run().catch(detailOf)).toEqual({ code: 'thrown', errorCode: `SQLITE_CONSTRAINT_${kind}` })
+})
+
 test('the outermost code wins, and a circular cause ends', () => {
   expect(detailOf(withFields({ code: 404 }, withFields({ code: 'inner', data: 1 })))).toEqual({
     code: 'thrown',

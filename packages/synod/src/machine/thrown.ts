@@ -82,7 +82,8 @@ function constraintIn({
   readonly message?: unknown
 }): Details | undefined {
   if (typeof errcode !== 'number' || (errcode & 0xff) !== sqliteConstraint) return undefined
-  const kind = constraints[(errcode >> 8) - 1]
+  // SQLite implements RESTRICT as a trigger, and reports it as one.
+  const kind = message === 'FOREIGN KEY constraint failed' ? 'FOREIGNKEY' : constraints[(errcode >> 8) - 1]
   const constraint = /^[ A-Z]+ constraint failed: (.+)/s.exec(String(message))?.[1]
   return {
     code: kind === undefined ? 'SQLITE_CONSTRAINT' : `SQLITE_CONSTRAINT_${kind}`,
