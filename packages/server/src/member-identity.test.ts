@@ -28,3 +28,25 @@ test('a removed member says that another one was added in its place, and what to
   // Its own removal is not known everywhere yet.
   expect(await explained(id)).toBe(removed)
 })
+
+test('a member keeps its peer URL when the --initial-* flags are removed', async () => {
+  const node = await new RealNode().start()
+  onTestFinished(() => node.stop())
+  const { directory: dataDir, self } = node.config
+  // The new client URL shows that the member has published its metadata again.
+  const advertiseClientUrls = `http://localhost:${node.port}`
+  node.config = configFor('m1', {
+    dataDir,
+    listenClientUrls: node.url,
+    advertiseClientUrls,
+    listenPeerUrls: self.peerUrl,
+  })
+  await node.restart()
+  const list = async (): Promise<string> => (await runHere(['member', 'list', '--endpoints', node.url])).stdout
+  await expect.poll(list).toContain(advertiseClientUrls)
+  expect(await list()).toContain(self.peerUrl)
+})
+
+test('with TLS, a member without the --initial-* flags says which one it needs', () => {
+  expect(() => configFor('m1', { listenPeerUrls: 'https://127.0.0.1:1' })).toThrow('Set --initial-advertise-peer-urls')
+})

@@ -73,9 +73,12 @@ export async function identifyMember(
   return identity
 }
 
-/** Whether the flags describe a different cluster from the one in the directory, because addresses have changed. */
+/**
+ * Whether the flags describe a different cluster from the one in the directory, because addresses have changed. As in
+ * etcd, the `--initial-*` flags may be removed after the first start, which changes no address.
+ */
 export function hasOtherSettings(config: ServerConfig, { cluster }: MemberIdentity): boolean {
-  return config.state === 'new' && !hasSameMembers(cluster, config.cluster.text)
+  return config.state === 'new' && !config.hasDefaultPeerUrl && !hasSameMembers(cluster, config.cluster.text)
 }
 
 export function discoveryOf(

@@ -50,6 +50,8 @@ export interface ServerConfig {
   readonly autoTls: AutoTls
   readonly cluster: ClusterIdentity
   readonly self: FirstMember
+  /** No setting names this member's peer URL, so `self` has the default one. */
+  readonly hasDefaultPeerUrl: boolean
   readonly state: 'new' | 'existing'
   /** If true, the member leaves its cluster and forms a new one with its data. */
   readonly forceNewCluster: boolean
@@ -426,13 +428,14 @@ function resolvePeers(
   side: { readonly tls: TlsSettings | undefined } | undefined,
   warnings: string[],
   checks: SettingChecks,
-): Pick<ServerConfig, 'peerAddress' | 'otherPeerAddresses' | 'cluster' | 'self'> {
+): Pick<ServerConfig, 'peerAddress' | 'otherPeerAddresses' | 'cluster' | 'self' | 'hasDefaultPeerUrl'> {
   const { cluster, self, advertised } = resolveInitialMembers(options)
   checks.run(() => mustAgree(advertised, self))
   const listening = peerAddressesIn(options.listenPeerUrls ?? peerUrlsOf(self).join(), '--listen-peer-urls')
   if (side !== undefined) checks.run(() => checkPeerTls(options, side.tls, listening, cluster, self, warnings))
   const [peerAddress, ...otherPeerAddresses] = listening
-  return { peerAddress, otherPeerAddresses, cluster, self }
+  const hasDefaultPeerUrl = advertised === undefined && options.initialCluster === undefined
+  return { peerAddress, otherPeerAddresses, cluster, self, hasDefaultPeerUrl }
 }
 
 /** The settings that determine the initial members, and which of them this one is. */

@@ -37,8 +37,10 @@ export function checkPeerTls(
   const allowed = isYes(options.insecurePeers)
   const told = parseAddress(self.peerUrl, '--initial-cluster')
   if (told.secure !== peerAddress.secure) {
+    const isDefault = (options.initialAdvertisePeerUrls ?? options.initialCluster) === undefined
+    const advice = isDefault ? '. Set --initial-advertise-peer-urls, which TLS needs at every start' : ''
     throw new UsageError(
-      `--listen-peer-urls is ${peerAddress.url}, but the advertised peer URL is ${told.url}: both must use the same scheme`,
+      `--listen-peer-urls is ${peerAddress.url}, but the advertised peer URL is ${told.url}: both must use the same scheme${advice}`,
     )
   }
   const others = cluster.members.flatMap(peerUrlsOf).map((url) => parseAddress(url, '--initial-cluster'))

@@ -10,6 +10,7 @@ import * as living from '../../../server.ts'
 type Later =
   | 'httpAddresses'
   | 'otherPeerAddresses'
+  | 'hasDefaultPeerUrl'
   | 'autoTls'
   | 'forceNewCluster'
   | 'bumpRevision'
@@ -62,6 +63,7 @@ function withDefaults(given: GivenConfig): FullConfig {
     ...given,
     httpAddresses: given.httpAddresses ?? [],
     otherPeerAddresses: given.otherPeerAddresses ?? [],
+    hasDefaultPeerUrl: given.hasDefaultPeerUrl ?? false,
     autoTls: given.autoTls ?? { clients: undefined, peers: undefined },
     forceNewCluster: given.forceNewCluster ?? false,
     bumpRevision: given.bumpRevision,
