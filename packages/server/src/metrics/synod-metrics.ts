@@ -55,7 +55,7 @@ export const synodMetricGroups: MetricGroups = {
     labelled(
       'gauge',
       'synod_certificate_expiry_timestamp_seconds',
-      'When a certificate in use expires, in Unix time. For a file with several CAs, the earliest time. Label: flag (such as cert-file or peer-trusted-ca-file).',
+      'When a certificate in use expires, in Unix time. For a file with intermediates or several CAs, the earliest time. Label: flag (such as cert-file or peer-trusted-ca-file).',
       ({ credentials }) => credentials.expiries().map(({ flag, time }) => [{ flag: flag.slice(2) }, time / 1000]),
     ),
   ],

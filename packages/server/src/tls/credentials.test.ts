@@ -2,14 +2,14 @@ import { chmodSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { connect, createServer } from 'node:tls'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Malformed } from 'synod/internal/core'
 import type { Purpose } from '../certificates/certificate.ts'
 import { CommandError } from '../config/exit.ts'
 import { configFor, silent } from '../../test/fixtures/one-node.ts'
 import { temporaryFolder } from '../../test/fixtures/processes.ts'
 import { revocationLists, TestAuthority, withoutSubject, writePair } from '../../test/fixtures/certificates.ts'
-import { ca as companyCa, Certificate } from '../../test/fixtures/company-pki.ts'
+import { bundle, ca as companyCa, Certificate } from '../../test/fixtures/company-pki.ts'
 import { Credentials } from './credentials.ts'
 import { mustName, type CertificateCheck } from './material.ts'
 import { openCredentials } from './open.ts'
@@ -72,6 +72,23 @@ describe('at startup', () => {
     const short = files()
     short.open()
     expect(short.told).toContainEqual(expect.stringMatching(/^warn: --cert-file .*a.crt expires in 4 days .*renew it/))
+  })
+
+  test('a certificate expires with its intermediate, but not with one that it does not need', () => {
+    const root = companyCa()
+    const middle = companyCa(root, { commonNames: ['Middle'], days: [-2, 5.5] })
+    const issuer = companyCa(middle)
+    const leaf = new Certificate({ days: [-2, 60.5] }, issuer)
+    const opened = (sent: Certificate[], trusted: Certificate): unknown[] => {
+      const one = files({ certificate: bundle([leaf, ...sent]), key: leaf.key }, trusted.pem)
+      const [own] = one.open().expiries()
+      return [Math.floor((Number(own?.time) - Date.now()) / 86_400_000), ...one.told]
+    }
+    const warning = expect.stringMatching(/^warn: the CA Middle in --cert-file .* expires in 5 days/)
+    expect(opened([issuer, middle], root)).toEqual([5, warning])
+    expect(opened([root, middle, issuer], companyCa())).toEqual([5, warning])
+    expect(opened([issuer, middle], issuer)).toEqual([60])
+    expect(opened([issuer, middle, companyCa(root, { renews: middle })], root)).toEqual([60])
   })
 
   test('a file that is missing or of the wrong kind', () => {
@@ -200,6 +217,24 @@ describe('while a member runs', () => {
     for (let i = 0; i < 2; i++) credentials.check()
     expect(credentials.context()).not.toBe(before)
     expect(errors()).toHaveLength(2)
+  })
+
+  test('a renewal from a clock that is ahead is loaded once it is valid', () => {
+    const one = files()
+    const credentials = one.open()
+    const early = authority.issue({ from: 1 })
+    writePair(one.directory, 'a', early)
+    vi.useFakeTimers({ toFake: ['Date'] })
+    onTestFinished(() => void vi.useRealTimers())
+    for (let hour = 0; hour < 100; hour++) {
+      credentials.check()
+      vi.advanceTimersByTime(3_600_000)
+    }
+    expect(credentials.options().cert).toBe(early.certificate)
+    expect(one.told.filter((line) => !line.startsWith('warn'))).toEqual([
+      expect.stringMatching(/^error: .*is not valid before/),
+      expect.stringMatching(/^info: certificates reloaded/),
+    ])
   })
 
   test('a file replaced by a rename is detected, even with the same size and modification time', () => {

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
 import type { X509Certificate } from 'node:crypto'
 import type { Logger } from 'synod/internal/core'
-import type { Purpose } from '../certificates/certificate.ts'
+import { subjectText, type Purpose } from '../certificates/certificate.ts'
 import { daysLeft, soonDays } from '../certificates/reading.ts'
 import { messageOf } from '../config/exit.ts'
 import { isOpenToAll } from '../config/file-modes.ts'
@@ -12,6 +12,9 @@ import type { TlsSettings } from '../config/tls-settings.ts'
 
 /** How often the log repeats that a certificate has to be renewed. */
 const reminderMs = 86_400_000
+
+/** How often unusable files are read again. A certificate may become valid, or a read error may pass. */
+const retryMs = 10_000
 
 /** How often the files are checked. One check is a handful of `stat` calls. */
 export const checkMs = 1000
@@ -29,6 +32,8 @@ export class Credentials {
   /** The state of the files at the last attempt to read them. `seen` is their state at the last check. */
   private tried: string
   private seen: string
+  /** When the last attempt failed, if it did. */
+  private failedAt: number | undefined
   private warnedOfExpiryAt = Number.NEGATIVE_INFINITY
 
   /** Throws a `CommandError` that names flag and file. */
@@ -71,22 +76,34 @@ export class Credentials {
   check(): void {
     const now = this.look()
     if (now !== this.tried && now === this.seen) this.reload()
+    else if (now === this.tried && this.isRetryDue) this.load('debug')
     this.seen = now
     this.warnOfEnd()
   }
 
   reload(): void {
+    this.load('error')
+  }
+
+  private get isRetryDue(): boolean {
+    // The remedy may be to set the clock back.
+    return this.failedAt !== undefined && Math.abs(Date.now() - this.failedAt) >= retryMs
+  }
+
+  private load(failureLevel: 'error' | 'debug'): void {
     this.tried = this.look()
     const { certificate } = this.settings
     try {
       this.material = this.read()
     } catch (error) {
+      this.failedAt = Date.now()
       const until = this.material.certificate.validTo
-      this.log.error(
+      this.log[failureLevel](
         `cannot use the new certificates; the old ones stay in effect (until ${until}): ${messageOf(error)}`,
       )
       return
     }
+    this.failedAt = undefined
     const { validTo, serialNumber } = this.material.certificate
     this.log.info(`certificates reloaded (${certificate.flag} ${certificate.path})`, {
       until: validTo,
@@ -98,12 +115,11 @@ export class Credentials {
     for (const listener of this.listeners) listener()
   }
 
-  /** When each file in use expires. A file with several CAs expires with the first of them. */
+  /** When each file in use expires. A file with several certificates expires with the first of them. */
   expiries(): { flag: string; time: number }[] {
     const { certificate, authority } = this.settings
-    const own = { flag: certificate.flag, time: Date.parse(this.material.certificate.validTo) }
-    const times = this.material.authorities.map(({ validTo }) => Date.parse(validTo))
-    return authority === undefined ? [own] : [own, { flag: authority.flag, time: Math.min(...times) }]
+    const own = { flag: certificate.flag, time: firstExpiry([this.certificate, ...this.material.intermediates]) }
+    return authority === undefined ? [own] : [own, { flag: authority.flag, time: firstExpiry(this.authorities) }]
   }
 
   /** A fingerprint of all files: their inodes, sizes, and modification and change times. */
@@ -125,6 +141,7 @@ export class Credentials {
     const { certificate, authority } = this.settings
     const ends = [
       { file: certificate, x509: this.material.certificate },
+      ...this.material.intermediates.map((x509) => ({ file: certificate, x509 })),
       ...this.material.authorities.map((x509) => ({ file: authority ?? certificate, x509 })),
     ]
     for (const { file, x509 } of ends) {
@@ -132,10 +149,15 @@ export class Credentials {
       if (days >= soonDays) continue
       this.warnedOfExpiryAt = now
       const when = `${days < 0 ? 'has expired' : `expires in ${days} days`} (${x509.validTo})`
-      const message = `${file.flag} ${file.path} ${when}`
+      const which = this.material.intermediates.includes(x509) ? `the CA ${subjectText(x509.subject)} in ` : ''
+      const message = `${which}${file.flag} ${file.path} ${when}`
       this.log.warn(`${message}: renew it; no restart is needed (docs/operate/tls.md)`)
     }
   }
+}
+
+function firstExpiry(certificates: readonly X509Certificate[]): number {
+  return Math.min(...certificates.map(({ validTo }) => Date.parse(validTo)))
 }
 
 function lookAt(path: string): string {

@@ -11,8 +11,10 @@ import { readRevocations, type Revocations } from './revocations.ts'
 
 /** The checked contents of the files. */
 export interface Material {
-  /** The first certificate in its file. The others are intermediates. */
+  /** The first certificate in its file. */
   readonly certificate: X509Certificate
+  /** The other certificates in that file that it depends on. */
+  readonly intermediates: readonly X509Certificate[]
   readonly authorities: readonly X509Certificate[]
   readonly revoked: Revocations
   readonly options: SecureContextOptions
@@ -56,11 +58,26 @@ export function readMaterial(
   }
   const options = { cert, key, ...(ca === undefined ? {} : { ca }), ...protocolOptions(settings) }
   const revoked = readRevoked(settings.revocations)
+  const intermediates = intermediatesOf(certificate, chain, authorities)
   try {
-    return { certificate, authorities, revoked, options, context: secureContextOf(options) }
+    return { certificate, intermediates, authorities, revoked, options, context: secureContextOf(options) }
   } catch (error) {
     throw wrong(file, `cannot be used: ${messageOf(error)}`)
   }
+}
+
+/** Follows the issuers in `chain` up to a trusted CA. Of several copies of a CA, the one that expires last counts. */
+function intermediatesOf(
+  certificate: X509Certificate,
+  chain: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): X509Certificate[] {
+  if (authorities.some((one) => isOf(certificate, one))) return []
+  const others = chain.filter((one) => !one.publicKey.equals(certificate.publicKey))
+  const issuer = others
+    .toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))
+    .find((one) => isOf(certificate, one))
+  return issuer === undefined ? [] : [issuer, ...intermediatesOf(issuer, others, authorities)]
 }
 
 export function protocolOptions({ minVersion, maxVersion, ciphers, curves }: TlsProtocol): SecureContextOptions {

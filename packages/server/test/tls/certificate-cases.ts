@@ -28,6 +28,7 @@ const withLeaf = (leaf: Profile): Hierarchy => tiers(() => ({ leaf }))
 const withMiddle = (middle: Profile): Hierarchy => tiers(undefined, { middle })
 const withAnchor = (middle: Profile): Hierarchy => tiers((_, anchor) => ({ trusted: [anchor] }), { middle })
 const expired: Profile = { days: [-2, -1] }
+const namesake: Profile = { commonNames: ['etcd-ca'] }
 const oldRoot = ca()
 
 const rows: readonly Row[] = [
@@ -44,6 +45,22 @@ const rows: readonly Row[] = [
   [
     'an expired copy before the renewed intermediate',
     tiers((root, middle, issuer) => ({ sent: [issuer, ca(root, { renews: middle, ...expired }), middle] })),
+    'accepted',
+  ],
+  [
+    'an expired cross-signature of the trusted root',
+    tiers((root, ...rest) => ({ sent: [...rest, ca(oldRoot, { renews: root, ...expired })] })),
+    'accepted',
+  ],
+  [
+    'an expired copy before the renewed root',
+    tiers((root) => ({ trusted: [ca(undefined, { renews: root, ...expired }), root] })),
+    'accepted',
+  ],
+  [
+    'a root after another with its name, without key identifiers',
+    tiers((root) => ({ trusted: [ca(undefined, namesake), root] }), { root: namesake }),
+    'refused',
     'accepted',
   ],
   ['an expired leaf', withLeaf(expired), 'refused'],
