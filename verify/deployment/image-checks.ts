@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { chownSync, existsSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { once } from 'node:events'
-import { connect } from 'node:net'
+import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse } from 'yaml'
@@ -15,6 +15,7 @@ import { Supervised } from './supervised.ts'
 export async function checkImages(list: Checklist): Promise<void> {
   await list.check('the default image keeps its data in its volume, and passes its health check', runDefaultImage)
   await list.check('the default image obeys data-dir in a file, and 0.0.0.0 includes IPv6', runWithConfigFile)
+  await list.check('a container obeys SIGTERM while its member starts', stopDuringStartup)
   await list.check('the etcd image takes over from etcd with a kubeadm manifest', runKubeadmManifest)
 }
 
@@ -65,6 +66,18 @@ async function runWithConfigFile(): Promise<void> {
   assert.equal(await member.stop(), 0)
   assert.match(readFileSync(join(configured.path, 'audit.log'), 'utf8'), /"127\.0\.0\.1:\d+"/)
   assert.deepEqual([readdirSync(volume.path), existsSync(join(configured.path, 'a/identity'))], [[], true])
+}
+
+async function stopDuringStartup(): Promise<void> {
+  using volume = volumeOf(65_532)
+  await using silentPeer = createServer((socket) => socket.on('error', () => socket.destroy()).resume())
+  const asked = once(silentPeer.listen(2382, '127.0.0.1'), 'connection', { signal: AbortSignal.timeout(80_000) })
+  const cluster = 'default=http://127.0.0.1:2380,silent=http://127.0.0.1:2382'
+  const args = ['start', '--initial-cluster-state=existing', `--initial-cluster=${cluster}`]
+  const mounts = [{ source: volume.path, target: '/var/lib/synod' }]
+  await using member = new Supervised(containerCommand(builtImage(), { args, mounts }))
+  await asked
+  assert.equal(await member.stop(), 0)
 }
 
 type Probe = { readonly httpGet: { host: string; port: string; path: string } }

@@ -1,6 +1,6 @@
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { canUse } from '../../../../../scripts/programs.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runHere, Running, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
@@ -44,6 +44,29 @@ test('a member that runs as a service reports when it is ready and when it stops
   member.child.kill('SIGTERM')
   expect((await member.ended()).code).toBe(0)
   await expect.poll(() => heard().slice(1)).toEqual(['STOPPING=1'])
+})
+
+test('under the name etcd, a member without a leader is not ready', async () => {
+  const { env, heard, path } = listening()
+  const port = await freePorts(3)
+  const places = ['--data-dir', join(path, 'data'), '--listen-client-urls', `http://127.0.0.1:${port}`]
+  const cluster = `default=http://127.0.0.1:${port + 1},absent=http://127.0.0.1:${port + 2}`
+  const member = synod(['etcd', ...places, '--initial-cluster', cluster], { env })
+  await member.said(/serves clients/)
+  member.child.kill('SIGTERM')
+  await member.ended()
+  await expect.poll(heard).toEqual(['STOPPING=1'])
+})
+
+test.each([
+  ['the member has joined', Promise.resolve(), 3_600_000, 0],
+  ['the wait for a leader has timed out', new Promise<void>(() => undefined), 0, 1],
+])('readiness is reported when %s', async (_, joined, limitMs, warnings) => {
+  const { env, heard } = listening()
+  const warn = vi.fn<() => void>()
+  await new ServiceManager(env, { ...silent, warn }).readyAfter(joined, 'serves', limitMs)
+  expect(warn).toHaveBeenCalledTimes(warnings)
+  await expect.poll(heard).toEqual(['READY=1 STATUS=serves'])
 })
 
 const receiver = `

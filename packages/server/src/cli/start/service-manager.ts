@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'synod/internal/core'
 import { startTimeout } from 'synod/internal/runtime'
 import { messageOf } from '../../config/exit.ts'
@@ -12,6 +13,8 @@ const notifyTimeoutMs = 10_000
 /** The pause before a failed message is repeated doubles from the first value to the second. */
 const firstRetryMs = 100
 const longestRetryMs = 60_000
+/** How long after the process has started it stops waiting for a leader. By default, systemd kills it after 90 s. */
+const joinLimitMs = 60_000
 
 /**
  * Reports the state of the service to systemd (`sd_notify`): ready, stopping, still alive. By default, systemd
@@ -38,6 +41,22 @@ export class ServiceManager {
   /** Reports readiness. From then on, the unit's watchdog, if it has one, is notified twice per interval. */
   ready(status: string): void {
     if (this.isAsked) void this.report(['READY=1', `STATUS=${status}`])
+  }
+
+  /**
+   * Reports readiness once the member has joined, as etcd does. Scripts restart the next member as soon as `systemctl
+   * restart` returns. The wait is limited, so that systemd does not keep restarting a member that has no quorum.
+   */
+  async readyAfter(
+    joined: Promise<void>,
+    status: string,
+    limitMs: number = joinLimitMs - performance.now(),
+  ): Promise<void> {
+    if (!this.isAsked) return
+    const hasJoined = await Promise.race([joined.then(() => true), sleep(Math.max(0, limitMs), false, { ref: false })])
+    if (this.isStopping) return
+    if (!hasJoined) this.log.warn('reporting readiness to systemd, although this member has no leader yet')
+    this.ready(status)
   }
 
   stopping(): void {

@@ -109,17 +109,22 @@ async function run(
   let started: RunningServer | undefined
   // Otherwise SIGHUP means that the terminal is closed.
   if (reloads) process.on('SIGHUP', () => started?.reloadCertificates())
+  const signals = reloads ? stopSignals.filter((signal) => signal !== 'SIGHUP') : stopSignals
+  // The first process of a container ignores signals that it has no handler for.
+  const endOfStartup = onStopSignals(() => exitNow(exitCodes.ok), leave, process.pid === 1 ? signals : [])
   loadLateFiles()
   collectLessOften(log)
   const server = await startServer(config, log)
   started = server
   guardDirectory(config.directory, log)
   collectAfterStartup()
-  const stop = stopRequests(reloads ? stopSignals.filter((signal) => signal !== 'SIGHUP') : stopSignals)
+  const stop = stopRequests(signals)
+  endOfStartup()
   // The parent cannot tell by probing the port, because another process may be listening there.
   if (process.connected) process.send?.('serving')
   const serves = `member ${config.name} serves clients on ${server.clientUrls.join(', ')}`
-  manager.ready(serves)
+  if (asEtcd) void manager.readyAfter(server.ready, serves)
+  else manager.ready(serves)
   log.info(serves, {
     member: server.identity.self,
     cluster: server.identity.cluster,
