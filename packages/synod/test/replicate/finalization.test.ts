@@ -32,6 +32,20 @@ test('one member holds the upgrade, and so does one that is down', async () => {
   })
 })
 
+test('a lost member no longer holds the upgrade once it is removed', async () => {
+  await simulateReplicas({ ...calm, holding: new Set(['c']) }, async (replicas) => {
+    const a = replicas.replica('a')
+    await a.propose(1)
+    await replicas.sleep(1000)
+    replicas.crash('c')
+    await replicas.sleep(2000)
+    expect(isFinalized(a)).toBe(false)
+    await a.removeMember('c')
+    await replicas.sleep(2000)
+    expect(isFinalized(a)).toBe(true)
+  })
+})
+
 thorough('with PBFT, a held upgrade is finalized only if most voters ask', async () => {
   const members = ['a', 'b', 'c', 'd']
   await simulateReplicas({ ...calm, engine: 'pbft', members, holding: new Set(members) }, async (replicas) => {
