@@ -18,7 +18,7 @@ users: {}
 # certificates. Pods load them without a restart.
 tls:
   days: 1825
-  # More DNS names for the server certificate, such as that of a load balancer.
+  # More DNS names or IP addresses for the server certificate, such as that of a load balancer.
   extraHosts: []
   # `helm template` and Argo CD cannot read the chart's CA, and would create another each time. With them, set either
   # caCert and caKey, or issuerRef. Use that CA for this cluster only, because its certificates name the users.
@@ -68,7 +68,7 @@ extraVolumeMounts: []
 # How long a terminating pod may keep running while the quorum depends on it. Otherwise it stops within seconds.
 terminationGracePeriodSeconds: 86400
 
-# The Service RELEASE-client. Add the name of a load balancer to tls.extraHosts.
+# The Service RELEASE-client. Add the name or address of a load balancer to tls.extraHosts.
 service:
   type: ClusterIP
   annotations: {}

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
@@ -25,6 +26,9 @@ async function render(values: object): Promise<{ readonly kind: string; readonly
 }
 
 const everything = {
+  // A parent chart passes these two.
+  global: {},
+  enabled: true,
   imagePullSecrets: [{ name: 'registry' }],
   replicas: 5,
   users: { app: { 'app/': 'readwrite', '': 'read' }, '7': {} },
@@ -76,6 +80,19 @@ test('labels and security settings reach the pods, but not the immutable selecto
   expect(set).toHaveProperty('spec.template.spec.securityContext.fsGroup', 1_000_680_000)
   expect(set).not.toHaveProperty('spec.template.spec.securityContext.runAsUser')
   expect(set).toHaveProperty('spec.template.spec.containers.0.securityContext.readOnlyRootFilesystem', false)
+})
+
+test('every object names its namespace, which helm template does not add', async () => {
+  for (const object of [...(await render({})), ...(await render(everything))])
+    expect(object).toHaveProperty('metadata.namespace', 'prod')
+})
+
+test("a load balancer's IP addresses are valid in the server certificate", async () => {
+  const objects = await render({ tls: { extraHosts: ['192.0.2.7', '2001:db8::7', '7.example'] } })
+  const [, encoded = ''] = /"name":"other-member".*?"tls\.crt":"(.*?)"/.exec(JSON.stringify(objects)) ?? []
+  expect(new X509Certificate(Buffer.from(encoded, 'base64')).subjectAltName).toContain(
+    'DNS:7.example, IP Address:127.0.0.1, IP Address:192.0.2.7, IP Address:2001:DB8:0:0:0:0:0:7',
+  )
 })
 
 test("certificates expire within the 30 days that cert-manager's default CA always has left", async () => {

@@ -4,8 +4,16 @@
 {{- $service := printf "%s-client" $name }}
 {{- $qualified := printf "%s.%s" $service .Release.Namespace }}
 {{- $hosts := list (print "*." (include "synod.domain" .)) $service $qualified (print $qualified ".svc") }}
-{{- $hosts = concat $hosts (list (print $qualified ".svc.cluster.local") "localhost") $tls.extraHosts }}
-{{- $wanted := dict "member" (dict "cn" (print "member." $name) "hosts" $hosts "ips" (list "127.0.0.1")) }}
+{{- $hosts = concat $hosts (list (print $qualified ".svc.cluster.local") "localhost") }}
+{{- $ips := list "127.0.0.1" }}
+{{- range $tls.extraHosts }}
+{{- if regexMatch `^(\d+(\.\d+){3}|.*:.*:.*)$` . }}
+{{- $ips = append $ips . }}
+{{- else }}
+{{- $hosts = append $hosts . }}
+{{- end }}
+{{- end }}
+{{- $wanted := dict "member" (dict "cn" (print "member." $name) "hosts" $hosts "ips" $ips) }}
 {{- if hasKey .Values.users "root" }}
 {{- fail "users.root: root always exists and has all permissions, so remove it" }}
 {{- end }}
@@ -25,6 +33,7 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: {{ $name }}-{{ $suffix }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ $labels }}
 spec:
   secretName: {{ $name }}-{{ $suffix }}
@@ -56,6 +65,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-ca
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ $labels }}
   # It lasts as long as the volumes, so that the clients' certificates still work after a reinstallation.
   annotations:
@@ -71,6 +81,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-{{ $suffix }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ $labels }}
 type: kubernetes.io/tls
 data:

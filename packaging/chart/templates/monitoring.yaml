@@ -8,6 +8,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ .Release.Name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ toJson $labels }}
 spec:
   selector:
@@ -21,6 +22,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ .Release.Name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ toJson $labels }}
 spec:
   {{- /* The Prometheus Operator names a PodMonitor's job NAMESPACE/NAME. */}}
@@ -35,6 +37,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ .Release.Name }}-dashboard
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ merge (dict "grafana_dashboard" "1") $labels | toJson }}
 data:
   synod.json: {{ .Files.Get "monitoring/dashboard.json" | quote }}

@@ -29,6 +29,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ $labels }}
   annotations: {{ .Values.annotations | default dict | toJson }}
 spec:
@@ -166,6 +167,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ $labels }}
 spec:
   maxUnavailable: 1

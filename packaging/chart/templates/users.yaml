@@ -3,6 +3,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ .Release.Name }}-users
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "synod.labels" . }}
 data:
   users: {{ .Values.users | default dict | toJson | quote }}
@@ -13,6 +14,7 @@ kind: Job
 metadata:
   # A Job is immutable and runs once, so `kubectl apply` needs a new one each time.
   name: {{ .Release.Name }}-users-{{ randAlphaNum 4 | lower }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "synod.labels" . }}
   annotations:
     helm.sh/hook: post-install,post-upgrade,post-rollback
