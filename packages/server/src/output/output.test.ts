@@ -47,9 +47,9 @@ test('a stalled reader later gets whole lines in order, and the number of droppe
   const path = fifo()
   const reader = openReader(path)
   const log = createLogger('info', 'json', { outputs: path })
-  for (let n = 0; n < 200; n++) log.info('x'.repeat(10_000), { n })
+  for (let n = 0; n < 500; n++) log.info('x'.repeat(4096), { n })
   const lines = await readUntil(reader, 'could not be written"}')
-  expect(lines.pop()).toMatchObject({ dropped: 200 - lines.length })
+  expect(lines.pop()).toMatchObject({ dropped: 500 - lines.length })
   expect(lines.map(({ n }) => n)).toEqual([...lines.keys()])
 })
 

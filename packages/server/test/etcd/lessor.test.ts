@@ -13,6 +13,8 @@ let lessor: Lessor
 let now: number
 
 beforeEach(() => {
+  // Otherwise the lessor would also tick on its own.
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   const config = configFor('m1')
   const identity = initialMemberIdentity(config)
   replica = new ImmediateReplica(identity.self)
@@ -25,7 +27,10 @@ beforeEach(() => {
   lessor = etcd.lessor
   lessor.start()
 })
-afterEach(() => lessor.stop())
+afterEach(() => {
+  lessor.stop()
+  vi.useRealTimers()
+})
 
 async function turns(): Promise<void> {
   for (let i = 0; i < 3; i++) await new Promise(setImmediate)
