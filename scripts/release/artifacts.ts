@@ -13,6 +13,7 @@ export const artifacts = {
   unit: join(unpacked, 'synod.service'),
   archive: `${unpacked}.tar.gz`,
   sbom: `${unpacked}.cdx.json`,
+  packages: ['synod', 'synod-client', 'synod-server'].map((name) => join(releaseFolder, `${name}-${version}.tgz`)),
   chart: join(releaseFolder, `synod-chart-${version}.tgz`),
   checksums: join(releaseFolder, 'SHA256SUMS'),
 }

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { entryPointsOf } from '../../scripts/api/surface.ts'
-import { refreshCommand } from '../../scripts/build/fresh-bundle.ts'
+import { artifacts, root } from '../../scripts/release/artifacts.ts'
 import { Checklist } from '../checklist.ts'
 import { assertRefusesProtocol, command, tryCommands, trySimulation } from './commands.ts'
 import { firstSteps, type Usage } from './first-steps.ts'
@@ -12,10 +11,9 @@ import { assertTypesResolve } from './package-types.ts'
 import { Project } from './project.ts'
 
 // Goal: each documented installation works on each supported runtime, and leaves the user's Node.js alone. Method:
-// install into an empty project and follow the README. The installation from git gets what is committed.
-// An argument selects the checks whose name contains it.
+// install the release artifacts into an empty project and follow the README. The installation from git gets what is
+// committed. An argument selects the checks whose name contains it.
 
-const root = join(import.meta.dirname, '../..')
 const oldest = '20.18.0'
 /** npm leaves out the bundler's native part on older versions, so the pages cannot be built there. */
 const oldestToBuild = '20.19.0'
@@ -56,14 +54,12 @@ function nodeOf(version: string): string {
   return directory
 }
 
-/** The three packages, which are packed for the first check that needs them. */
-function tarballs(): string[] {
-  const packed = (): string[] => readdirSync(tools.folder).filter((file) => file.endsWith('.tgz'))
-  const workspaces = ['synod', 'client', 'server'].flatMap((name) => ['--workspace', `packages/${name}`])
-  if (packed().length === 0)
-    execFileSync('npm', ['pack', ...workspaces, '--pack-destination', tools.folder], { cwd: root })
-  return packed().map((file) => join(tools.folder, file))
+function built(artifact: string): string {
+  assert.ok(existsSync(artifact), `${artifact} is missing: run npm run release`)
+  return artifact
 }
+
+const tarballs = (): string[] => artifacts.packages.map(built)
 
 /** Runs a check in an empty project. */
 async function check(name: string, run: (project: Project) => Promise<void> | void): Promise<void> {
@@ -89,7 +85,6 @@ function installedWithNpm(): Project {
   return shared
 }
 
-await refreshCommand()
 await check('the packages use only the API of Node.js 20', () => assertOnlyNode20Api(tools))
 await check('the tarballs pass publint and attw', async (project) => {
   project.path = [join(root, 'node_modules/.bin')]
@@ -110,7 +105,7 @@ await check(`the tarballs on Node.js ${oldest}, with all commands`, async () => 
   assertRefusesProtocol(project, /Use Node\.js 22\.18 or newer/)
 })
 await check('the single executable with an empty PATH, with all commands', async (project) => {
-  execFileSync(process.execPath, [join(root, 'scripts/build/executable.ts'), join(project.folder, command)])
+  cpSync(built(artifacts.executable), join(project.folder, command))
   project.hasSystemPath = false
   await tryCommands(project)
   assertRefusesProtocol(project, /the single executable cannot load paxos\.ts/)
