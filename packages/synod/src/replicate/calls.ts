@@ -1,7 +1,8 @@
-import { Rejected } from '../core/index.ts'
+import { checkOptions, Rejected } from '../core/index.ts'
 import type { CallTypes, Handler, Handlers, MachineApi, ReadContext } from '../machine/index.ts'
 import { encodeValue, isEncodable, rejectionOf, thrownOf } from '../machine/index.ts'
 import { unlessAborted } from './abort.ts'
+import { commandRules, queryRules } from './call-rules.ts'
 import { refusePromise } from './selections.ts'
 import type { ProposalOptions } from './proposer.ts'
 import { isThenable, validated } from './validation.ts'
@@ -75,8 +76,12 @@ export class Calls {
   methods(kind: Kind): object {
     const methods: Record<string, unknown> = Object.create(null)
     for (const name of this.handlers?.[kind].keys() ?? [])
-      methods[name] = (input: unknown, options?: CommandOptions & ReadOptions) =>
-        kind === 'commands' ? this.command(name, input, options, 'member') : this.query(name, input, options, 'member')
+      methods[name] = async (input: unknown, options?: CommandOptions & ReadOptions) => {
+        if (options !== undefined) checkOptions(name, options, kind === 'commands' ? commandRules : queryRules)
+        return kind === 'commands'
+          ? this.command(name, input, options, 'member')
+          : this.query(name, input, options, 'member')
+      }
     return methods
   }
 

@@ -1,5 +1,5 @@
 import { defaultEngine, engineNames, faultModels, isEngineName, type EngineName } from '../assembly/names/index.ts'
-import type { Logger } from '../core/index.ts'
+import { checkSpelling, type Logger } from '../core/index.ts'
 import type { EffectOf, Machine, StorageMachine } from '../machine/index.ts'
 import { checkAddresses, type Addresses, type AddressOptions } from '../runtime/member-addresses.ts'
 import type { ClientsOptions } from './clients/options.ts'
@@ -77,6 +77,8 @@ export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, er
 type Checked = AddressOptions &
   Pick<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>, 'engine' | 'machine' | 'signing' | 'join'> & {
     readonly perform?: unknown
+    readonly holdUpgrade?: boolean
+    readonly keyRetention?: number
     readonly leaderPriority?: number
   }
 
@@ -127,6 +129,7 @@ function checkMachine(machine: Readonly<Record<string, unknown>>): void {
 /** Throws a `TypeError` that says what to change. */
 export function checkOptions({ engine = defaultEngine, machine, ...options }: Checked): Addresses {
   checkKinds({ ...options, machine })
+  checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention'])
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
   for (const name of Object.keys(options.members)) checkName(name)
   checkPriority(engine, options.leaderPriority)

@@ -28,6 +28,18 @@ test('SQLite runs commands and queries by name', async () => {
   })
 })
 
+test('a misspelled option is refused, because the caller would lose its guarantee', async () => {
+  const machine = collections(schema, { commands: { add: () => 1 } })
+  await simulateReplicas({ machine, ...calm }, async (replicas) => {
+    const member = replicas.replica()
+    await expect(member.commands.add(undefined, { idempotencyKey: 'k' } as never)).rejects.toThrow('expected key')
+    expect(() => member.subscribe({ from: '' } as never)).toThrow('expected after')
+  })
+  const cluster = await LocalCluster.create()
+  const options = { ...cluster.options('a', 'a'), holdUpgrades: true }
+  await expect(cluster.start(options)).rejects.toThrow('did you mean `holdUpgrade`?')
+})
+
 test('a rejection keeps its code and data through a retry, a restart and a snapshot', async () => {
   const data = { until: new Date(5), balance: 7n }
   const machine = collections(schema, {

@@ -1,7 +1,8 @@
-import { anObject, anyValue, aPositiveNumber, aString, checkOptions, oneOf, Rejected } from '../../core/index.ts'
+import { anObject, aPositiveNumber, aString, checkOptions, Rejected } from '../../core/index.ts'
 import type { Rule, Rules } from '../../core/index.ts'
 import type { ClientApi, Declares } from '../../machine/index.ts'
 import type { MemberTls } from '../../runtime/member-addresses.ts'
+import { commandRules, queryRules, subscribeRules } from '../call-rules.ts'
 import type { CommandOptions, Commands, Queries, ReadOptions } from '../calls.ts'
 import type { Emitted, SubscribeOptions } from '../subscriptions.ts'
 import type { Intent } from './call.ts'
@@ -41,11 +42,7 @@ export interface MachineClient<Machine extends Declares> extends AsyncDisposable
   close(): Promise<void>
 }
 
-const aSignal: Rule = { expected: 'an AbortSignal', accepts: (value) => value instanceof AbortSignal }
 const connectRules: Rules<ConnectOptions> = { tls: anObject, timeout: aPositiveNumber, cluster: aString }
-const commandRules: Rules<CommandOptions> = { key: anyValue, signal: aSignal }
-const queryRules: Rules<ReadOptions> = { consistency: oneOf('linearizable', 'local'), signal: aSignal }
-const subscribeRules: Rules<SubscribeOptions> = { after: anyValue, signal: aSignal }
 
 /**
  * Returns a client for a process that is not a member. Pass the machine's type: `connect<typeof machine>(addresses)`.
