@@ -41,7 +41,7 @@ export async function readRecord(pod: Pod): Promise<BootstrapRecord> {
 
 /**
  * Returns the settings of the new cluster if this pod, with this volume, is one of its initial members. Rejects with a
- * `CommandError` while too few pods have asked.
+ * `CommandError` while too few pods have asked, or while other pods create the cluster.
  */
 export async function claimInitialMember(
   pod: Pod,
@@ -67,7 +67,13 @@ export async function claimInitialMember(
     )
   }
   const ordinals = members === undefined ? firstOrdinals(Number(size)) : listed(members).map(Number)
-  return ordinals.includes(pod.ordinal) && (record[key] ?? record[name]) === volume ? { ordinals, token } : undefined
+  if (!ordinals.includes(pod.ordinal)) {
+    const names = ordinals.map((ordinal) => pod.nameOf(ordinal)).join(', ')
+    throw new CommandError(
+      `no other pod has confirmed a quorum yet. ConfigMap ${recordName(pod)} shows that ${names} are creating the cluster`,
+    )
+  }
+  return (record[key] ?? record[name]) === volume ? { ordinals, token } : undefined
 }
 
 /** Records the cluster in which this pod's member has a quorum. */
