@@ -13,7 +13,7 @@ import { Writer } from './writer.ts'
 
 // Goal: no routine operation on the chart loses the quorum or an acknowledged write, and the manual's recoveries work.
 // Method: Helm and kubectl operate the release artifacts in the cluster that README.md describes. The tests mostly
-// wait, so they run side by side.
+// wait, so an idle machine can run them side by side, with --maxConcurrency=5.
 
 const cluster = await Cluster.start()
 
