@@ -1,7 +1,9 @@
-import { readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import fs, { closeSync, openSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { rangeOf, Store } from 'synod/internal/store'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { etcdDirectory, folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
 import { runHere } from '../../test/fixtures/processes.ts'
 import { encode } from '../proto/codec.ts'
@@ -53,6 +55,24 @@ test('the replayed WAL gives the same history as the snapshot that etcd saved', 
   const saved = await readSnapshot(file, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
   expect(imported).toMatchObject({ replayed: 12, machine: { store: { revision: 12, compacted: 5 } } })
   expect(contents(imported.machine.store)).toEqual(contents(saved.machine.store))
+})
+
+test.runIf(process.platform === 'linux')('a running etcd is noticed even if its lock is not listed', async () => {
+  const directory = etcdDirectory(database, wal)
+  const descriptor = openSync(join(directory, 'member/snap/db'), 'r')
+  const { existsSync } = fs
+  const hidden = vi.spyOn(fs, 'existsSync').mockImplementation((path) => path !== '/proc/locks' && existsSync(path))
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    hidden.mockRestore()
+    syncBuiltinESMExports()
+    closeSync(descriptor)
+  })
+  execFileSync('flock', ['-x', '0'], { stdio: [descriptor] })
+  expect(await restore(directory)).toMatchObject({ code: 1, stderr: expect.stringContaining('a running etcd') })
+  // Another reader does not prevent the import.
+  execFileSync('flock', ['-s', '0'], { stdio: [descriptor] })
+  expect(await restore(directory)).toMatchObject({ code: 0 })
 })
 
 test('the directory may be named by its member directory or its database', async () => {

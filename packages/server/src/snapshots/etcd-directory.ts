@@ -1,5 +1,6 @@
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { hasExclusiveFlock } from 'synod/internal/runtime'
 import { WireError } from 'synod/internal/wire'
 import type { ReplicatedStore } from 'synod/internal/store'
 import { messageOf } from '../config/exit.ts'
@@ -57,7 +58,7 @@ export function findEtcdFiles(path: string, wal?: string): EtcdFiles | undefined
  * commits the database later. Changes no file. Throws `SnapshotUnusable` if a write could be lost.
  */
 export async function readEtcdFiles({ database, wal }: EtcdFiles): Promise<EtcdData> {
-  if (isLocked(database)) {
+  if (reading(database, () => hasExclusiveFlock(database))) {
     throw new SnapshotUnusable(
       `${database} is in use by a running etcd. Stop etcd first, or import the file that \`etcdctl snapshot save\` writes`,
     )
@@ -117,14 +118,6 @@ function reading<Result>(path: string, read: () => Result): Result {
     if (!(error instanceof Error && 'syscall' in error)) throw error
     throw new SnapshotUnusable(`${path} cannot be read: ${messageOf(error)}`)
   }
-}
-
-/** bbolt holds an flock on its file. Only Linux lists those, and it cannot list the locks of other containers. */
-function isLocked(path: string): boolean {
-  if (!existsSync('/proc/locks')) return false
-  const { ino, dev } = statSync(path, { bigint: true })
-  const minor = ((dev & 0xffn) | ((dev >> 12n) & 0xffff_ff00n)).toString(16).padStart(2, '0')
-  return new RegExp(`FLOCK +ADVISORY +WRITE +\\S+ +\\w+:${minor}:${ino} `).test(readFileSync('/proc/locks', 'latin1'))
 }
 
 interface Bookkeeping {

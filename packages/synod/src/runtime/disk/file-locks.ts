@@ -54,11 +54,11 @@ function loadDatabase(): typeof DatabaseSync | undefined {
  * Linux: the `flock` program of util-linux or BusyBox locks a descriptor that it inherits, and exits. The lock belongs
  * to the open file, and is held until this process closes the descriptor. It does not conflict with SQLite's lock.
  */
-export function lockWithFlock(descriptor: number): LockAttempt {
+export function lockWithFlock(descriptor: number, kind: 'exclusive' | 'shared' = 'exclusive'): LockAttempt {
   // Deno would stop to ask for permission to run a program. It always has SQLite.
   if (process.versions['deno'] !== undefined) return 'unavailable'
   try {
-    const { status, stderr } = childProcess.spawnSync('flock', ['-x', '-n', '0'], {
+    const { status, stderr } = childProcess.spawnSync('flock', [kind === 'shared' ? '-s' : '-x', '-n', '0'], {
       stdio: [descriptor, 'ignore', 'pipe'],
       env: { PATH: `/usr/bin:/bin:${process.env['PATH'] ?? '/usr/local/bin'}` },
     })
@@ -69,6 +69,17 @@ export function lockWithFlock(descriptor: number): LockAttempt {
     // The permission model of Node.js may forbid child processes.
     if (systemFailure(error).code === 'ERR_ACCESS_DENIED') return 'unavailable'
     throw error
+  }
+}
+
+/** Linux: whether another program holds an exclusive flock on the file. Asks for a lock, because the kernel's list has gaps. */
+export function hasExclusiveFlock(path: string): boolean {
+  const descriptor = fs.openSync(path, 'r')
+  try {
+    const attempt = lockWithFlock(descriptor, 'shared')
+    return attempt === 'unavailable' ? isListedAsLocked(path, undefined) : attempt === 'busy'
+  } finally {
+    fs.closeSync(descriptor)
   }
 }
 
