@@ -5,6 +5,9 @@ import { certificatesIn, pemOf, daysLeft, readTlsFile, soonDays } from '../../ce
 import { hasFileModes, isOpenToAll } from '../../config/file-modes.ts'
 import { CommandError, messageOf } from '../../config/exit.ts'
 import { quoted } from '../../cli/shell.ts'
+import type { TlsSettings } from '../../config/tls-settings.ts'
+import { readMaterial } from '../../tls/material.ts'
+import { revocationProblem } from '../../tls/revocations.ts'
 import { ok, problem, unknown, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
 
@@ -38,6 +41,19 @@ export function checkKey(flag: string, file: string): Finding {
   if (!isOpenToAll({ mode })) return ok(check, `${file} is not world-readable (${permissions})`)
   const found = `${file} is accessible to all users (${permissions}): anyone who reads it can impersonate its owner`
   return warning(check, found, `chmod 600 ${quoted(file)}, and renew the certificate if others may have read the key`)
+}
+
+/** A member starts with a revoked certificate, but peers with the same revocation list refuse it. */
+export function checkPeerRevocation(peers: TlsSettings | undefined): Finding[] {
+  if (peers?.revocations === undefined) return []
+  const advice = `replace the certificate, or correct ${peers.revocations.flag} ${peers.revocations.path}`
+  const pairs = peers.outgoing === undefined ? [peers] : [peers, { ...peers, ...peers.outgoing }]
+  return pairs.flatMap((settings) => {
+    const { certificate, intermediates, authorities, revoked } = readMaterial(settings, [], () => undefined)
+    const reason = revocationProblem(certificate, [...intermediates, ...authorities], revoked)
+    const check = `certificate ${settings.certificate.flag}`
+    return reason === undefined ? [] : problem(check, `peers would refuse this member, because ${reason}`, advice)
+  })
 }
 
 function judge(check: string, file: string, certificate: X509Certificate, now: number): Finding {

@@ -14,6 +14,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { TestAuthority, writePair } from '../../../test/fixtures/certificates.ts'
+import { bundle, ca, Certificate } from '../../../test/fixtures/company-pki.ts'
+import { folderWith } from '../../../test/fixtures/etcd-files.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runHere } from '../../../test/fixtures/processes.ts'
 import { RealNode } from '../../../test/fixtures/real-node.ts'
@@ -59,6 +61,29 @@ function found(checks: readonly Finding[], check: string): Finding {
 }
 
 describe('this machine', () => {
+  test.each([
+    ['leaf', ['its certificate was revoked']],
+    ['intermediate', ['a CA of its certificate was revoked']],
+    ['sibling', []],
+  ] as const)('the peer certificate is checked against a list that revokes the %s', async (revoked, reasons) => {
+    const root = ca()
+    const intermediate = ca(root)
+    const leaf = new Certificate({ names: ['127.0.0.1'], purposes: ['server', 'client'] }, intermediate)
+    const crl = { leaf, intermediate, sibling: ca(root) }[revoked].revocation()
+    const files = { cert: bundle([leaf, intermediate]), key: leaf.key, 'trusted-ca': root.pem, crl }
+    const [directory, port] = [folderWith(files), await freePorts(2)]
+    chmodSync(join(directory, 'key'), 0o600)
+    const { checks } = await examined([
+      `--data-dir=${folder()}`,
+      `--listen-client-urls=http://127.0.0.1:${port}`,
+      `--initial-advertise-peer-urls=https://127.0.0.1:${port + 1}`,
+      ...Object.keys(files).map((name) => `--peer-${name}-file=${join(directory, name)}`),
+    ])
+    expect(checks.filter(({ check, status }) => status === 'problem' && !check.startsWith('disk'))).toMatchObject(
+      reasons.map((reason) => ({ found: expect.stringContaining(`because ${reason}`) })),
+    )
+  })
+
   test('a missing directory is fine, and is not created', async () => {
     const directory = join(folder(), 'data')
     const port = await freePorts(2)

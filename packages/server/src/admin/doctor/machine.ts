@@ -10,7 +10,8 @@ import { peerAddressesOf, resolveConfig } from '../../config/server-config.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { CommandError, messageOf } from '../../config/exit.ts'
-import { memoryHere } from '../../config/memory.ts'
+import { memoryHere, quotaOf } from '../../config/memory.ts'
+import { checkPeerRevocation } from './certificates.ts'
 import { checkContents, checkPermissions, lookAt } from './directory.ts'
 import type { DataDirectory } from './directory.ts'
 import { checkSpace, checkSyncs } from './disk.ts'
@@ -42,12 +43,18 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
     if (!(error instanceof CommandError)) throw error
     return [problem('settings', error.message, 'fix the settings: a member would not start with them')]
   }
-  const settings = [ok('settings', `member ${config.name}, one of ${config.cluster.members.length} initial members`)]
+  const settings = [
+    ok('settings', `member ${config.name}, one of ${config.cluster.members.length} initial members`),
+    ...checkPeerRevocation(config.tls.peers),
+  ]
+  const here = memoryHere()
+  const memory = { ...here, machineBytes: Math.min(here.machineBytes, etcd?.memoryBytes ?? Infinity) }
+  const quotaBytes = quotaOf(options.quotaBackendBytes, memory)
   const foreign = findForeignData(config.directory)
   const isImport = replacesEtcd && foreign?.kind === 'etcd'
   if (isImport)
     settings.push(
-      ...estimateImport(foreign.path, options.quotaBackendBytes, etcd.memoryBytes),
+      ...estimateImport(foreign.path, options.quotaBackendBytes, memory),
       ...checkV2Keys(foreign.path, options),
       ...checkEtcdData(foreign, config, options),
     )
@@ -73,8 +80,8 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
     permissions,
     ...(permissions.status === 'problem' || isImport ? [] : await checkContents(directory, config.engine)),
     checkSyncs(directory.standing, config.heartbeatInterval),
-    checkSpace(directory.standing, directory.usedBytes, config.quotaBytes),
-    ok('memory', capacityText(config, memoryHere())),
+    checkSpace(directory.standing, directory.usedBytes, quotaBytes),
+    ok('memory', capacityText({ ...config, quotaBytes }, memory)),
     checkDescriptors(directory.owner),
   ]
   return [...findings, ...(await checkPorts(config, directory.owner, replacesEtcd)), checkClock(clocks)]

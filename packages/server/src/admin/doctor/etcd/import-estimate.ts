@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { memoryHere, quotaMax, quotaOf } from '../../../config/memory.ts'
+import { quotaMax, quotaOf, type Memory } from '../../../config/memory.ts'
 import { size } from '../../../config/size.ts'
 import { importedSize } from '../../../snapshots/imported-size.ts'
 import { SnapshotUnusable } from '../../../snapshots/snapshot-unusable.ts'
@@ -11,7 +11,7 @@ const passesPerImport = 9
 const fixedSeconds = 3
 
 /** Predicts the size and the duration of an import. */
-export function estimateImport(directory: string, quotaSetting: number, memoryLimit: number): Finding[] {
+export function estimateImport(directory: string, quotaSetting: number, memory: Memory): Finding[] {
   const began = process.cpuUsage()
   let bytes: number
   try {
@@ -23,14 +23,12 @@ export function estimateImport(directory: string, quotaSetting: number, memoryLi
   const { user, system } = process.cpuUsage(began)
   const seconds = Math.ceil(fixedSeconds + (passesPerImport * (user + system)) / 1e6)
   return [
-    checkFit(bytes, quotaSetting, memoryLimit),
+    checkFit(bytes, quotaSetting, memory),
     ok('downtime', `the import and the first start will take roughly ${seconds} s, if this machine is otherwise idle`),
   ]
 }
 
-function checkFit(bytes: number, quotaSetting: number, memoryLimit: number): Finding {
-  const here = memoryHere()
-  const memory = { ...here, machineBytes: Math.min(here.machineBytes, memoryLimit) }
+function checkFit(bytes: number, quotaSetting: number, memory: Memory): Finding {
   const quota = quotaOf(quotaSetting, memory)
   const found = `in Synod, etcd's data will use ${size(bytes)} of a quota of ${size(quota)}`
   if (bytes > quotaMax(memory)) {

@@ -70,7 +70,7 @@ test('a unit is read with its drop-ins and environment files, whichever of them 
   })
   const files = `[Service]\nEnvironmentFile=-${folder}/%p\nEnvironmentFile=-${folder}/missing`
   writeFileSync(join(folder, 'lib/etcd.service.d/a.conf'), files)
-  for (const name of ['etcd.service', join(folder, 'lib/etcd.service'), join(folder, 'etcd')]) {
+  for (const name of ['etcd', 'etcd.service', join(folder, 'lib/etcd.service'), join(folder, 'etcd')]) {
     const unit = readEtcdDeployment(name, [join(folder, 'etc'), join(folder, 'lib')])
     expect(unit).toMatchObject({ args: ['--a', '--b', '--c=--a --b'], unresolved: [], memoryBytes: 2 ** 30 })
     expect(unit.variables).toEqual({ ETCD_NAME: hostname(), ETCD_A: 'file' })
@@ -87,4 +87,8 @@ test('a unit under which Synod would not start gets the drop-in that it needs', 
   onTestFinished(() => olderNode.mockRestore())
   expect(complaints(read(unit)).join()).toContain('NotifyAccess=all to /etc/systemd/system/etcd.service.d/synod.conf')
   expect(complaints(read(`${unit}NotifyAccess=all`))).toEqual([])
+})
+
+test('an unknown name is reported as neither a file nor a unit', () => {
+  expect(() => readEtcdDeployment('etcd3.service', [])).toThrow('no such file or systemd unit')
 })

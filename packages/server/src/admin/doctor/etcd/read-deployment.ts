@@ -11,9 +11,7 @@ import { findUnit, systemUnitFolders, UnitFile } from './unit-file.ts'
 
 /** Reads a systemd unit, a Pod manifest, a configuration file or an environment file. Throws a `CommandError`. */
 export function readEtcdDeployment(file: string, unitFolders: readonly string[] = systemUnitFolders): EtcdDeployment {
-  const isName = file === basename(file) && file.endsWith('.service') && !existsSync(file)
-  const installed = isName ? findUnit(file, unitFolders) : undefined
-  if (installed !== undefined) return fromUnit(new UnitFile(installed, unitFolders, file))
+  if (file === basename(file) && !existsSync(file)) return fromInstalledUnit(file, unitFolders)
   const text = readDeploymentFile(file)
   const lines = text.split('\n').map((line) => line.trim())
   const first = lines.find((line) => /^[^#;]/.test(line))
@@ -26,6 +24,14 @@ export function readEtcdDeployment(file: string, unitFolders: readonly string[] 
   const unit = path === undefined ? undefined : new UnitFile(path, unitFolders)
   const isOfUnit = unit !== undefined && environmentFilesOf(unit).includes(resolve(file))
   return isOfUnit ? fromUnit(unit) : fromEnvironmentFile(text, file)
+}
+
+/** As with systemctl, the name may lack its suffix. */
+function fromInstalledUnit(name: string, folders: readonly string[]): EtcdDeployment {
+  const unit = name.endsWith('.service') ? name : `${name}.service`
+  const path = findUnit(unit, folders)
+  if (path === undefined) throw new UsageError(`${name} cannot be read: there is no such file or systemd unit`)
+  return fromUnit(new UnitFile(path, folders, unit))
 }
 
 function fromYaml(text: string, file: string): EtcdDeployment {

@@ -37,12 +37,19 @@ test("a Pod's files are found on the host, and the default image's user is check
   expect(await imageChecks({ securityContext: { runAsUser: 0 } })).toEqual([])
 })
 
+test("the capacity follows the unit's memory limit", async () => {
+  const port = await freePorts(2)
+  const urls = `--listen-client-urls=http://127.0.0.1:${port} --initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`
+  const { checks } = await examined(`[Service]\nMemoryMax=300M\nExecStart=etcd --data-dir=${folderWith({})} ${urls}\n`)
+  expect(checks.find(({ check }) => check === 'memory')?.found).toMatch(/^capacity for 100.0 MiB .*on this machine$/)
+})
+
 test('an import that would not fit the quota or the memory is a problem', async () => {
   const directory = etcdDirectory(recorded('3.7-killed.db'), new Uint8Array(0))
   const options = { skipHashCheck: true, bumpRevision: 0, markCompacted: false }
   const { sizeBytes } = (await readSnapshot(join(directory, 'member/snap/db'), options)).machine.store
   const statusWith = (quota: number, memory: number): string | undefined =>
-    estimateImport(directory, quota * sizeBytes, memory * sizeBytes)[0]?.status
+    estimateImport(directory, quota * sizeBytes, { heapBytes: Infinity, machineBytes: memory * sizeBytes })[0]?.status
   expect([1, 1.1, 2].map((quota) => statusWith(quota, Infinity))).toEqual(['problem', 'warning', 'ok'])
   expect(statusWith(2, 2)).toBe('problem')
 })
