@@ -39,7 +39,7 @@ test('clusters with the same data match, and each has its own login', async () =
   })
   expect(await compare(source, destination, '--user', 'root:pw')).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/^synod: destination: /),
+    stderr: expect.stringMatching(/^synod: destination: .*\nLog in with --dest-user/),
   })
 })
 

@@ -47,7 +47,12 @@ export async function destinationOptions(destination: string, options: Destinati
 /** Makes the error of a call to the destination say so, and name the destination's flags instead of the source's. */
 export function atDestination(error: unknown): unknown {
   if (!(error instanceof Rejected || error instanceof Unknown)) return error
-  const hint = isRefusedEverywhere(error) ? '\nIs it running? Check the <destination> argument.' : ''
-  error.message = `destination: ${error.message.replaceAll('--cacert', '--dest-cacert')}${hint}`
+  error.message = `destination: ${error.message.replaceAll('--cacert', '--dest-cacert')}${hintFor(error)}`
   return error
+}
+
+function hintFor(error: Rejected | Unknown): string {
+  if (error.message.includes('user name is empty'))
+    return '\nLog in with --dest-user, or with --dest-cert and --dest-key.'
+  return isRefusedEverywhere(error) ? '\nIs it running? Check the <destination> argument.' : ''
 }
