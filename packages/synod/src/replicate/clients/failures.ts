@@ -33,5 +33,5 @@ export function readFailure(text: string): Failure {
   const thrown = isRecord(cause) ? Object.assign(new Error(String(cause['message'])), cause) : undefined
   return name === 'Rejected'
     ? new Rejected(message, detail as RejectedDetail, thrown)
-    : new Unknown(message, detail as Unknown['detail'], thrown)
+    : new Unknown(message, detail, thrown)
 }
