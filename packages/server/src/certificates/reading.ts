@@ -5,8 +5,14 @@ import { purposeIds, type Purpose } from './certificate.ts'
 
 const dayMs = 86_400_000
 
-/** A certificate causes a warning when it expires in fewer than this many days. */
-export const soonDays = 30
+/**
+ * Whether a certificate is in its last 30 days. A short-lived one is presumably renewed automatically, so it causes a
+ * warning only in the second half of its lifetime, or in its last 14 days.
+ */
+export function expiresSoon(certificate: X509Certificate, now: number): boolean {
+  const lifetime = daysLeft(certificate, Date.parse(certificate.validFrom))
+  return daysLeft(certificate, now) < Math.min(30, Math.max(14, lifetime / 2))
+}
 
 /** Reads certificates, a key or revocation lists. Throws a `CommandError` that starts with `name`. */
 export function readTlsFile(file: string, name: string): Buffer {

@@ -74,6 +74,12 @@ describe('at startup', () => {
     expect(short.told).toContainEqual(expect.stringMatching(/^warn: --cert-file .*a.crt expires in 4 days .*renew it/))
   })
 
+  test('a new certificate that lasts 30 days causes no warning', () => {
+    const fresh = files(authority.issue({ to: 30 }))
+    fresh.open()
+    expect(fresh.told).not.toContainEqual(expect.stringContaining('--cert-file'))
+  })
+
   test('a certificate expires with its intermediate, but not with one that it does not need', () => {
     const root = companyCa()
     const middle = companyCa(root, { commonNames: ['Middle'], days: [-2, 5.5] })

@@ -3,7 +3,7 @@ import type { SecureContext, SecureContextOptions } from 'node:tls'
 import type { X509Certificate } from 'node:crypto'
 import type { Logger } from 'synod/internal/core'
 import { subjectText, type Purpose } from '../certificates/certificate.ts'
-import { daysLeft, soonDays } from '../certificates/reading.ts'
+import { daysLeft, expiresSoon } from '../certificates/reading.ts'
 import { messageOf } from '../config/exit.ts'
 import { isOpenToAll } from '../config/file-modes.ts'
 import { readMaterial, refusalOf, type CertificateCheck, type Material } from './material.ts'
@@ -146,7 +146,7 @@ export class Credentials {
     ]
     for (const { file, x509 } of ends) {
       const days = daysLeft(x509, now)
-      if (days >= soonDays) continue
+      if (!expiresSoon(x509, now)) continue
       this.warnedOfExpiryAt = now
       const when = `${days < 0 ? 'has expired' : `expires in ${days} days`} (${x509.validTo})`
       const which = this.material.intermediates.includes(x509) ? `the CA ${subjectText(x509.subject)} in ` : ''

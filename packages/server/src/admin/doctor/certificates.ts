@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { subjectText } from '../../certificates/certificate.ts'
-import { certificatesIn, pemOf, daysLeft, readTlsFile, soonDays } from '../../certificates/reading.ts'
+import { certificatesIn, pemOf, daysLeft, expiresSoon, readTlsFile } from '../../certificates/reading.ts'
 import { hasFileModes, isOpenToAll } from '../../config/file-modes.ts'
 import { CommandError, messageOf } from '../../config/exit.ts'
 import { quoted } from '../../cli/shell.ts'
@@ -68,6 +68,7 @@ function judge(check: string, file: string, certificate: X509Certificate, now: n
     return problem(check, found, 'check the clock of this machine and of the one that issued the certificate')
   }
   if (now > to) return problem(check, `${whose} expired on ${certificate.validTo}`, renew)
-  if (days < soonDays) return warning(check, `${whose} expires in ${days} days, on ${certificate.validTo}`, renew)
+  if (expiresSoon(certificate, now))
+    return warning(check, `${whose} expires in ${days} days, on ${certificate.validTo}`, renew)
   return ok(check, `${whose} is valid for ${days} days, until ${certificate.validTo}`)
 }
