@@ -36,7 +36,7 @@ export type {
 export { versioned, type VersionedDefinition } from '../machine/versioned.ts'
 export type { DirectoryBackup, DirectoryBackupOptions } from '../replicate/backup/recover.ts'
 export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../replicate/backup/offline.ts'
-export type { CallOptions, CommandOptions, ReadOptions } from '../replicate/calls.ts'
+export type { CallOptions, CommandOptions, ReadOptions } from '../replicate/call-options.ts'
 export { connect, type ConnectOptions, type MachineClient } from '../replicate/clients/connect.ts'
 export type { ClientsOptions } from '../replicate/clients/options.ts'
 export type { EffectDetails, Perform } from '../replicate/effects.ts'

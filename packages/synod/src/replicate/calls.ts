@@ -1,36 +1,11 @@
-import { checkOptions, Rejected } from '../core/index.ts'
+import { Rejected } from '../core/index.ts'
 import type { CallTypes, Handler, Handlers, MachineApi, ReadContext } from '../machine/index.ts'
 import { encodeValue, isEncodable, rejectionOf, thrownOf } from '../machine/index.ts'
 import { unlessAborted } from './abort.ts'
-import { commandRules, queryRules } from './call-rules.ts'
+import { checkCall, commandRules, queryRules, type CommandOptions, type ReadOptions } from './call-options.ts'
 import { refusePromise } from './selections.ts'
 import type { ProposalOptions } from './proposer.ts'
 import { isThenable, validated } from './validation.ts'
-
-/** Options for a call that can be cancelled. */
-export interface CallOptions {
-  /** Stops the call from waiting. A command that was already sent may still be applied. */
-  readonly signal?: AbortSignal
-}
-
-/** Options for a command. */
-export interface CommandOptions extends CallOptions {
-  /**
-   * An idempotency key of 1 to 256 characters. Until `keyRetention` has passed, the same command with the same key is
-   * not applied again, and gets the first call's result or rejection, from any process.
-   */
-  readonly key?: string | undefined
-}
-
-/** Options for a query, and for `Replicated.read`. */
-export interface ReadOptions extends CallOptions {
-  /**
-   * With `linearizable` (the default), the state includes every command that completed on any member before the call.
-   * With `local`, the read returns this member's state, which may be stale. After a restart, a local read waits until
-   * the member has replayed its log.
-   */
-  readonly consistency?: 'linearizable' | 'local'
-}
 
 type Methods<Declared, Options> = {
   readonly [Name in keyof Declared]: Declared[Name] extends CallTypes
@@ -77,7 +52,7 @@ export class Calls {
     const methods: Record<string, unknown> = Object.create(null)
     for (const name of this.handlers?.[kind].keys() ?? [])
       methods[name] = async (input: unknown, options?: CommandOptions & ReadOptions) => {
-        if (options !== undefined) checkOptions(name, options, kind === 'commands' ? commandRules : queryRules)
+        checkCall(name, options, kind === 'commands' ? commandRules : queryRules)
         return kind === 'commands'
           ? this.command(name, input, options, 'member')
           : this.query(name, input, options, 'member')

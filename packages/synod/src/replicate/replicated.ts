@@ -1,11 +1,11 @@
-import { checkOptions, membersOf, Rejected } from '../core/index.ts'
+import { membersOf, Rejected } from '../core/index.ts'
 import type { Failure, Halt, MembershipChange, NodeId, SnapshotSource } from '../core/index.ts'
 import { handlersOf, type AnswerOf, type MachineApi, type ReadContext } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
 import { abortable, abortedBefore } from './abort.ts'
-import { subscribeRules } from './call-rules.ts'
+import { checkCall, subscribeRules, type CallOptions, type CommandOptions, type ReadOptions } from './call-options.ts'
 import type { ClusterEvent, ReplicatedEvent } from './events.ts'
-import { Calls, type CallOptions, type CommandOptions, type Commands, type Queries, type ReadOptions } from './calls.ts'
+import { Calls, type Commands, type Queries } from './calls.ts'
 import { asRejected } from './local-member.ts'
 import { metricsText, type ProcessFigures } from './monitoring/metrics.ts'
 import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
@@ -230,7 +230,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * closed. Throws `Rejected` if the next event is no longer kept, or if the member stops by itself.
    */
   subscribe(options: SubscribeOptions = {}): AsyncIterableIterator<Emitted<Api['event']>> {
-    checkOptions('subscribe', options, subscribeRules)
+    checkCall('subscribe', options, subscribeRules)
     return this.replica.subscriptions.from(options)
   }
 

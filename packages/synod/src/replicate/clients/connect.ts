@@ -2,8 +2,15 @@ import { anObject, aPositiveNumber, aString, checkOptions, Rejected } from '../.
 import type { Rule, Rules } from '../../core/index.ts'
 import type { ClientApi, Declares } from '../../machine/index.ts'
 import type { MemberTls } from '../../runtime/member-addresses.ts'
-import { commandRules, queryRules, subscribeRules } from '../call-rules.ts'
-import type { CommandOptions, Commands, Queries, ReadOptions } from '../calls.ts'
+import {
+  checkCall,
+  commandRules,
+  queryRules,
+  subscribeRules,
+  type CommandOptions,
+  type ReadOptions,
+} from '../call-options.ts'
+import type { Commands, Queries } from '../calls.ts'
 import type { Emitted, SubscribeOptions } from '../subscriptions.ts'
 import type { Intent } from './call.ts'
 import { checkAddress, clientContext } from './dial.ts'
@@ -69,7 +76,7 @@ export function connect<Machine extends Declares>(
       local: given?.consistency === 'local',
     })),
     subscribe: (given: SubscribeOptions = {}) => {
-      checkOptions('subscribe', given, subscribeRules)
+      checkCall('subscribe', given, subscribeRules)
       return subscriptions.from(given)
     },
     close,
@@ -108,7 +115,7 @@ function methods(
 ): object {
   const method = (name: string) => (input: unknown, options?: Options) =>
     new Promise((resolve, reject) => {
-      if (options !== undefined) checkOptions(name, options, rules)
+      checkCall(name, options, rules)
       const text = writeValue(input, 'input')
       if (text.length > valueLengthMax)
         throw new Rejected(`the input of ${name} exceeds ${valueLengthMax / 2 ** 20} MiB`, { code: 'too-large' })

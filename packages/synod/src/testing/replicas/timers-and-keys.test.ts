@@ -74,7 +74,7 @@ test.each(isThorough ? settings : settings.slice(0, 1))(
         await replicas.sleep(100 * id)
         const job = { id, ...(hasTimers && { delay: replicas.choose(1500) }) }
         const options = id % 3 === 1 ? { client: { id: 'c', sequence: id, lowest: 0, since: 0 } } : { key: `key ${id}` }
-        const add = async () => retried(async () => replicas.replica().commands.add(job, options)).catch(String)
+        const add = async () => retried(async () => replicas.replica().propose(['add', job], options)).catch(String)
         const [one, other] = await Promise.all([add(), add()])
         expect(one).toBe(other)
       }
