@@ -48,3 +48,9 @@ test('each command has one preface, however many operations it has', () => {
   proposals.submit(Uint8Array.of(4), undefined)
   expect(proposals.outstanding).toBe(6)
 })
+
+test('an operation that does not fit in a message is rejected', () => {
+  const proposals = followerProposals({})
+  expect(proposals.submit(new Uint8Array(16 * 1024 * 1024), undefined)?.detail).toEqual({ code: 'too-large' })
+  expect(proposals.outstanding).toBe(0)
+})
