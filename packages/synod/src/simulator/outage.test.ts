@@ -65,6 +65,19 @@ thorough('a bare majority with delayed messages may report a problem briefly', (
   }
 })
 
+// The leader steps down when two of its four connections stall, and the election needs the same connections.
+thorough('members with a spare voter may report a problem briefly if delays exceed the election timeout', () => {
+  const outage = [
+    { type: 'stalledDisk', role: 'leader' },
+    { type: 'deaf', role: 'follower' },
+  ] as const
+  const latency = { kind: 'stragglers', min: 0.1, max: 5, straggle: 250 } as const
+  const drawn = drawPlan(raftSubject, 2, { nodes: 7, duration: 2000, without: 'all' })
+  const { violation, minority } = simulate(raftSubject, { ...drawn, outage, latency })
+  expect(violation).toBeUndefined()
+  expect(minority).toHaveLength(2)
+})
+
 test('some plans have an outage, unless its faults are left out', () => {
   const outages = (without?: 'all' | ['fullDisk', 'partition']): Set<string> => {
     const options = { nodes: 7, duration: 1, ...(without !== undefined && { without }) }

@@ -1,5 +1,5 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
-import { shuffled } from './plan/draws.ts'
+import { shuffled, type Duration } from './plan/draws.ts'
 import type { LastingFault } from './plan/faults.ts'
 import { lastingFaultText } from './plan/plan-text.ts'
 import type { SimulatedNode } from './simulated-node.ts'
@@ -8,7 +8,8 @@ import type { World } from './world.ts'
 
 export interface OutageContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
-  readonly play: Pick<SubjectRun<Simulated, unknown>, 'service' | 'catchUpTime' | 'waitsFor'>
+  readonly play: Pick<SubjectRun<Simulated, unknown>, 'service' | 'catchUpTime' | 'waitsFor' | 'roundTripMax'>
+  readonly latency: Duration
   readonly faults: readonly LastingFault[]
   readonly pace: Milliseconds
   readonly patience: Milliseconds
@@ -166,14 +167,23 @@ class Outage<Simulated extends SimulatedNode> {
       const cannotServe = type === 'deaf' || type === 'mute' || service.applied(id) < earlier
       return cannotServe && service.problem(id) === undefined && service.hasLeader(id) ? [id] : []
     })
-    // A bare majority waits for its slowest message, so a report may be true for a few checks. It must not be the rule.
-    const tolerated = this.faulty.size === service.spare ? this.alarms.length / 2 : 0
+    const tolerated = this.mayLoseQuorum ? this.alarms.length / 2 : 0
     const isAlarmed = (id: NodeId): boolean => this.alarms.filter((members) => members.includes(id)).length > tolerated
     const alarmed = this.isPartial ? [] : this.healthy.filter(isAlarmed)
     if (silent.length > 0)
       this.fail('health is reported truly', 'a member that cannot serve reports no problem', silent)
     if (alarmed.length > 0) this.fail('health is reported truly', 'a healthy member reports a problem', alarmed)
     return silent.length + alarmed.length === 0
+  }
+
+  /**
+   * Whether the healthy members may briefly have no quorum, and be right to report it. A bare majority waits for its
+   * slowest message. A straggler holds up its whole connection, and several at once can depose the leader.
+   */
+  private get mayLoseQuorum(): boolean {
+    const { latency, play } = this.context
+    if (this.faulty.size === this.service.spare) return true
+    return latency.kind === 'stragglers' && latency.straggle > (play.roundTripMax ?? Infinity)
   }
 
   private demandRecovery(): void {

@@ -274,6 +274,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       minority = runOutage({
         world,
         play,
+        latency: plan.latency,
         faults,
         pace,
         patience,
