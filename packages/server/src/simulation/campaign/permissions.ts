@@ -65,7 +65,7 @@ export class Permissions {
       if (wasRevoked) trial.count('calls after a revocation')
       if (!isFailure(outcome)) {
         if (wasRevoked) throw violation(guarantee, `a call for ${key} succeeded`)
-        if (!watches.has(key)) watches.set(key, watchSecret(client, key, stop.signal))
+        if (!watches.has(key)) watches.set(key, watchSecret(trial, client, key, stop.signal))
       }
       await think(500)
     }
@@ -74,13 +74,14 @@ export class Permissions {
   }
 }
 
-async function watchSecret(client: Client, key: string, signal: AbortSignal): Promise<void> {
+async function watchSecret(trial: Trial, client: Client, key: string, signal: AbortSignal): Promise<void> {
   try {
     for await (const { changes } of client.watch(key, { signal }))
       if (changes.some(({ value }) => value !== 'guest'))
         throw violation(guarantee, `a watch saw a later write to ${key}`)
   } catch (error) {
-    if (!(error instanceof Rejected || error instanceof Compacted)) throw error
+    const isExpected = error instanceof Compacted ? trial.mayBeCompacted : error instanceof Rejected
+    if (!isExpected) throw error
   }
 }
 

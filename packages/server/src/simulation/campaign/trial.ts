@@ -52,6 +52,10 @@ export class Trial {
     return this.world.site.loop.now
   }
 
+  get mayBeCompacted(): boolean {
+    return this.world.faults.records.some(({ type }) => type === 'compaction')
+  }
+
   count(what: string): void {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1)
   }

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Compacted, Rejected } from '@synod/client'
-import type { Client } from '@synod/client'
+import type { Change, Client } from '@synod/client'
 import { connect, GrpcError, withResolvers } from 'synod/internal/grpc'
 import type { GrpcChannel } from 'synod/internal/grpc'
+import { nativeChecksum } from 'synod/internal/runtime'
 import { decode, encode } from '../../proto/codec.ts'
 import { settleMs } from './health.ts'
 import { root, think, violation } from './trial.ts'
@@ -13,10 +14,30 @@ const createRequest = encode('WatchRequest', {
   createRequest: { key: Buffer.from('kv/'), rangeEnd: Buffer.from('kv0') },
 })
 
+interface Write {
+  readonly revision: number
+  readonly key: string
+  readonly checksum: number | undefined
+}
+
+function checksumOf(value: string): number {
+  return nativeChecksum(Buffer.from(value))
+}
+
+function writeOf({ type, modRevision, key, value }: Change): Write {
+  return { revision: modRevision, key, checksum: type === 'put' ? checksumOf(value) : undefined }
+}
+
+function writeText({ revision, key, checksum }: Write): string {
+  return `${key} at revision ${revision} with checksum ${checksum}`
+}
+
 /** Follows `kv/` with the client, across failovers and its own restarts, and checks that it sees each change once. */
 export class Follower {
   private readonly trial: Trial
-  private readonly seen: string[] = []
+  private readonly seen: Write[] = []
+  /** The revisions that were compacted before the watch reached them. */
+  private readonly skipped = new Set<number>()
   private revision = 1
 
   constructor(trial: Trial) {
@@ -37,7 +58,7 @@ export class Follower {
     while (!stop.signal.aborted) {
       try {
         for await (const batch of client.watch({ prefix: 'kv/' }, { from: this.revision + 1, signal: stop.signal })) {
-          for (const { modRevision, key, value } of batch.changes) this.seen.push(`${modRevision} ${key} ${value}`)
+          this.seen.push(...batch.changes.map(writeOf))
           this.revision = batch.revision
         }
       } catch (error) {
@@ -50,14 +71,10 @@ export class Follower {
   }
 
   private skipTo({ oldest, message }: Compacted): void {
-    if (!this.mayBeCompacted || oldest <= this.revision)
+    if (!this.trial.mayBeCompacted || oldest <= this.revision)
       throw violation('a watch fails as Compacted only if its changes are gone', `after ${this.revision}: ${message}`)
     this.trial.count('watches that missed a compaction')
-    this.revision = oldest
-  }
-
-  private get mayBeCompacted(): boolean {
-    return this.trial.world.faults.records.some(({ type }) => type === 'compaction')
+    while (this.revision < oldest) this.skipped.add(++this.revision)
   }
 
   /** The revision of the last compaction, or 0. */
@@ -68,32 +85,46 @@ export class Follower {
       await watch.return()
       return 0
     } catch (error) {
-      if (error instanceof Compacted && this.mayBeCompacted) return error.oldest
+      if (error instanceof Compacted && this.trial.mayBeCompacted) return error.oldest
       throw error
     }
   }
 
-  /** Compares what it saw with the store's remaining history, and that history with the outcomes of the writes. */
-  async check(): Promise<void> {
-    const { trial } = this
-    await using client = trial.connect()
+  /** All writes under `kv/`. Those that the store has compacted come from the simulation's record. */
+  private async history(): Promise<readonly Write[]> {
+    await using client = this.trial.connect()
     const last = await client.put('kv/end', '')
     const from = (await this.compacted(client)) + 1
-    const seen = this.seen.filter((change) => Number.parseInt(change, 10) >= from)
-    const history: string[] = []
-    const revisions = new Set<number>()
+    const history: Write[] = []
+    for (let revision = 1; revision < from; revision++) {
+      for (const { key, checksum } of this.trial.world.site.history.changesAt(revision))
+        if (key.startsWith('kv/')) history.push({ revision, key, checksum })
+    }
     for await (const { changes, revision } of client.watch({ prefix: 'kv/' }, { from })) {
-      for (const { modRevision, key, value } of changes) {
-        if (trial.rejectedValues.has(value)) throw violation('a rejected write is never applied', `${key} = ${value}`)
-        if (modRevision <= this.revision) history.push(`${modRevision} ${key} ${value}`)
-        revisions.add(modRevision)
-      }
+      history.push(...changes.map(writeOf))
       if (revision >= last.revision) break
     }
-    const lost = trial.writes.find(({ revision }) => revision >= from && !revisions.has(revision))
+    return history
+  }
+
+  /** Compares what it saw with the store's history, and that history with the outcomes of the writes. */
+  async check(): Promise<void> {
+    const { trial } = this
+    const history = await this.history()
+    for (const value of trial.rejectedValues) {
+      const rejected = checksumOf(value)
+      const applied = history.find(({ checksum }) => checksum === rejected)
+      if (applied !== undefined) throw violation('a rejected write is never applied', `${applied.key} = ${value}`)
+    }
+    const revisions = new Set(history.map(({ revision }) => revision))
+    const lost = trial.writes.find(({ revision }) => !revisions.has(revision))
     if (lost !== undefined) throw violation('an acknowledged write is never lost', `revision ${lost.revision}`)
-    const at = [...history, undefined].findIndex((change, i) => change !== seen[i])
-    if (at >= 0) throw violation('a watch delivers each change once, in order', `saw ${seen[at]}, not ${history[at]}`)
+    const due = history
+      .filter(({ revision }) => revision <= this.revision && !this.skipped.has(revision))
+      .map(writeText)
+    const seen = this.seen.map(writeText)
+    const at = [...due, undefined].findIndex((write, i) => write !== seen[i])
+    if (at >= 0) throw violation('a watch delivers each change once, in order', `saw ${seen[at]}, not ${due[at]}`)
   }
 }
 

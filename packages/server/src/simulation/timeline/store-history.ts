@@ -112,6 +112,11 @@ export class StoreHistory {
     this.timeline.note(clusterSource, text, deletion === undefined ? 'routine' : 'incident', owner)
   }
 
+  /** The changes of a revision, even if the store has compacted it. */
+  changesAt(revision: number): Revision['changes'] {
+    return this.revisions.get(revision)?.changes ?? []
+  }
+
   /** The cluster has started again with these keys. */
   restored(kvs: readonly KeyValue[]): void {
     this.endedLeases.clear()
