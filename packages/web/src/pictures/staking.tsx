@@ -24,14 +24,14 @@ const twoThirds = 200 / 3
 
 /**
  * Proof of stake: the block tree. The view `lottery` shows each slot's draw, `votes` the epochs and the votes between
- * their checkpoints, `rival` what a conflicting checkpoint would need, and `stakes` the stake on each side of a
- * partition.
+ * their checkpoints, `rival` what a conflicting checkpoint would need, `surround` what one in a later epoch would
+ * need, and `stakes` the stake on each side of a partition.
  *
  * Parts, besides those of the chain: `tickets`, `draw-SLOT ticket-N ID`, `checkpoint-HEIGHT STATUS`,
  * `link-SOURCE-TARGET PERCENT%`, `overlap PERCENT%`, `side IDS PERCENT%`.
  */
 export function Picture(props: PictureProps): JSX.Element {
-  return <Chain {...props} panels={{ lottery: Lottery, votes: Votes, rival: Rival, stakes: Sides }} />
+  return <Chain {...props} panels={{ lottery: Lottery, votes: Votes, rival: Rival, surround: Rival, stakes: Sides }} />
 }
 
 function Lottery(props: PictureProps): JSX.Element {
@@ -110,14 +110,22 @@ function statusOf({ epoch }: Checkpoint, tip: Branch | undefined): string {
   return tip?.justified.some((one) => one.epoch === epoch) === true ? 'justified' : 'checkpoint'
 }
 
-/** The blocks by epoch, with an arrow for each link that has votes. */
-function Epochs({ chain, part }: ChainProps): JSX.Element {
+/** The blocks by epoch, with an arrow for each link that has votes, and one for a vote around `surrounded`. */
+function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?: Link | undefined }): JSX.Element {
   const checkpoints = [...new Map(chain.map(({ checkpoints: [, own] }) => [own.epoch, own])).values()].slice(-epochsMax)
   const column = ({ epoch }: Checkpoint): number => checkpoints.findIndex((one) => one.epoch === epoch) + 1
   const tip = chain.at(-1)
   const final = (tip && heightOf(tip.finalized, chain)) ?? 0
   return (
     <div class="epochs">
+      {surrounded && (
+        <b
+          class="epoch-link is-surround"
+          style={{ gridColumn: `${column(surrounded.source) - 1} / ${column(surrounded.target) + 1}` }}
+        >
+          ✗ to a rival in epoch {surrounded.target.epoch + 1}
+        </b>
+      )}
       {linksIn(chain).map(
         ({ source, target, voters }) =>
           column(source) > 0 && (
@@ -179,14 +187,17 @@ function Rival(props: PictureProps): JSX.Element {
   if (link === undefined) return <p>The chain has no votes yet.</p>
   const unused = 100 - percentOf(chain.at(-1)?.stakes ?? {}, link.voters)
   const twice = Math.max(0, twoThirds - unused)
+  const isSurround = props.scene?.view === 'surround'
   return (
     <>
-      <Epochs {...props} chain={chain} />
+      <Epochs {...props} chain={chain} surrounded={isSurround ? link : undefined} />
       <Tally {...props} chain={chain} link={link} />
       <div class={`stake-tally is-rival ${props.part('overlap', `${Math.round(twice)}%`)}`}>
         <div class="stake-bar">
-          <span style={{ '--hue': 'var(--broken)', width: `${twice}%` }}>{Math.round(twice)}% must vote twice</span>
-          <span style={{ '--hue': 'var(--soft)', width: `${twoThirds - twice}%` }}>the rest</span>
+          <span style={{ '--hue': 'var(--broken)', width: `${twice}%` }}>
+            {Math.round(twice)}% must {isSurround ? 'cast a surround vote' : 'vote twice'}
+          </span>
+          {unused > 0 && <span style={{ '--hue': 'var(--soft)', width: `${twoThirds - twice}%` }}>the rest</span>}
         </div>
         <p>The 2/3 that a rival checkpoint needs</p>
       </div>
