@@ -140,6 +140,12 @@ test('a pre-prepare has a label even if no replica accepts its request', async (
   expect(labeled.map((names) => names.at(-1))).toEqual(['b', 'c', 'd', 'a', 'c', 'd'])
 })
 
+test('a relayed new-view message is not drawn if the primary’s has arrived', async () => {
+  const { run, at } = present((await opened('#s=why-commit&step=7')).reading, 'the lesson is open')
+  const band = progressAt(run.record, at).bands.find(({ phase }) => phase === 'new-view')
+  expect(band?.sent.map(({ message }) => message.from)).toEqual(['b', 'b', 'b'])
+})
+
 test('the PBFT client has the replies that the lesson speaks of', async () => {
   const reading = present((await opened('#s=three-phases')).reading, 'the lesson is open')
   const clients = [5, 7, 8, 9].map((page) => {

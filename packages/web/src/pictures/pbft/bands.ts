@@ -99,7 +99,8 @@ function phaseBands(
         if (digest === undefined && phase !== 'view-change' && phase !== 'new-view') continue
         // A retransmission replaces a lost message if the receiver still uses it. It keeps commits from any view.
         const isUsed = phase === 'commit' ? hasArrived(message, at) : isInTime(message)
-        const link = `${message.from}>${message.to}`
+        // Backups relay the new-view message, which matters only to a replica that missed the primary's.
+        const link = phase === 'new-view' ? message.to : `${message.from}>${message.to}`
         const known = links.get(link)?.message
         if (known === undefined || (!hasArrived(known, at) && isUsed)) links.set(link, { message, digest })
       }
