@@ -115,11 +115,11 @@ function meaningOf(message: Message): Meaning {
     case 'broadcast':
       return { kind: 'gives', ...carrying('decide', message.message.value), isOnce: true }
     case 'decision':
-      return { kind: 'gives', ...carrying('decided', message.value) }
+      return { kind: 'gives', ...carrying('decide', message.value) }
     case 'detector':
       return meaningOfDetector(message.message)
     case 'round':
-      return { kind: 'other', text: `round ${message.round}`, isResponse: true }
+      return { kind: 'other', text: `“I am in round ${message.round}”`, isResponse: true }
   }
 }
 
