@@ -4,8 +4,7 @@ import { machineOf } from '../os/machine.ts'
 import type { Handle, Process } from '../os/process.ts'
 import { addressesOf, familyOf, isLoopback, isWildcard, unknownHost } from './dns.ts'
 import { readArguments } from './net-arguments.ts'
-import { referenced } from './referenced.ts'
-import type { Referenced } from './referenced.ts'
+import { ReferencedObject } from './referenced.ts'
 import { Socket } from './socket.ts'
 import { systemError } from './system-error.ts'
 
@@ -18,8 +17,6 @@ interface NodeServer extends Server {
   readonly pauseOnConnect: boolean
   _emitCloseIfDrained(): void
 }
-
-const ReferencedObject: Referenced<new () => object> = referenced<new () => object>(Object)
 
 /** The process that last listened with each server. A server at module level outlives its processes. */
 const users = new WeakMap<Server, Process>()

@@ -30,3 +30,6 @@ export function referenced<Base extends Class>(base: Base): Referenced<Base> {
   }
   return WithReference
 }
+
+/** The base of a handle that extends nothing else. */
+export const ReferencedObject: Referenced<new () => object> = referenced<new () => object>(Object)

@@ -1,6 +1,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import type { EventLoop } from '../os/event-loop.ts'
 import type { Handle, Process } from '../os/process.ts'
+import { ReferencedObject } from './referenced.ts'
 
 /** An immediate takes this long, so that time advances even in a program that polls with immediates. */
 const immediateMs = 0.01
@@ -9,7 +10,7 @@ const immediateMs = 0.01
 const lastIds = new WeakMap<EventLoop, number>()
 
 /** What `setTimeout`, `setInterval` and `setImmediate` return in a simulated process. It follows its machine's clock. */
-export class Timer implements Handle {
+export class Timer extends ReferencedObject implements Handle {
   id: number | undefined
   /** The caller's asynchronous context. Members have none of their own, and set most of the timers. */
   private readonly scope: AsyncResource | undefined
@@ -21,9 +22,9 @@ export class Timer implements Handle {
   /** Identifies the latest scheduled event, so that earlier ones are ignored. */
   private arming = 0
   private isCleared = false
-  private isReferenced = true
 
   constructor(process: Process, callback: () => void, delay: number, repeats = false) {
+    super()
     this.scope = process.runsUserCode ? new AsyncResource('SimulatedTimer') : undefined
     this.process = process
     this.callback = callback
@@ -34,21 +35,6 @@ export class Timer implements Handle {
 
   get description(): string {
     return `${this.repeats ? 'an interval' : 'a timer'} of ${this.delay} ms`
-  }
-
-  // Timers are created so often that they do without a base class, and therefore without the `referenced` mixin.
-  ref(): this {
-    this.isReferenced = true
-    return this
-  }
-
-  unref(): this {
-    this.isReferenced = false
-    return this
-  }
-
-  hasRef(): boolean {
-    return this.isReferenced
   }
 
   refresh(): this {
