@@ -76,7 +76,8 @@ export class RequestHistory<Simulated extends SimulatedNode> {
 
   /**
    * Each request without a response multiplies the orders to try, and most of them were lost with a deposed leader. The
-   * history is therefore checked without the undecided ones first. It gets the benefit of the doubt if it fails.
+   * history is therefore checked without the undecided ones first. That verdict stands, unless a shorter search
+   * finds a valid order for the whole history.
    */
   judge(nodes: readonly ParticipantNode<unknown>[]): void {
     const whole = this.recorder.history()

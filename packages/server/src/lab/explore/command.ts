@@ -62,7 +62,7 @@ export async function explore(name: string | undefined, options: ExploreOptions)
   return exploreFlp(chosenBy(model, options), outputPath(model, options), options)
 }
 
-/** Searches again without an invariant whose counterexample turns out to be none. */
+/** If an invariant's counterexample is a false alarm, searches again without that invariant. */
 async function exploreOwn(
   module: string,
   description: AnyDescription,

@@ -90,6 +90,9 @@ test('a log that never responds makes no progress', async () => {
 
 test.each([
   ['this.state.seen = new Set()', 2, 'state.seen is a Set'],
+  ['this.env.persist({ seen: new Set() })', 2, 'record.seen is a Set'],
+  ['this.state.self = this.state', 2, 'state.self is a circular reference'],
+  ["request.self = request; this.env.send('a', request)", 2, 'message.self is a circular reference'],
   ['this.count = request.id', 2, 'changes the field `count`'],
   ['this.env.now()', 2, 'has no clock'],
   ['this.env.choose(1000)', 0, 'Not explored: results of choose(n)'],

@@ -50,9 +50,13 @@ export class HostedProtocol implements UserProtocol {
         if (to === env.self && !lateDisk) this.inbox.push(copy(message))
         else env[method](to, copy(message), deferrable)
       }
-    const replaced: Pick<UserEnvironment, 'send' | 'sendAhead' | 'respond' | 'choose' | 'now'> = {
+    const replaced: Pick<UserEnvironment, 'send' | 'sendAhead' | 'persist' | 'respond' | 'choose' | 'now'> = {
       send: sender('send'),
       sendAhead: sender('sendAhead'),
+      persist: (record) => {
+        checkPlain(record, 'record')
+        env.persist(record)
+      },
       respond: (id, result) => {
         checkRequestId(id, inputCount)
         this.responses.push([id, JSON.parse(JSON.stringify(result ?? null))])
@@ -141,7 +145,7 @@ function otherFields(protocol: object): ReadonlyMap<string, unknown> {
 }
 
 /** The model checker copies and compares only plain data. It would take every Set or Map for an empty object. */
-function checkPlain(value: unknown, path: string): void {
+function checkPlain(value: unknown, path: string, ancestors: readonly unknown[] = []): void {
   if (value === null || value instanceof Uint8Array) return
   if (['string', 'number', 'boolean', 'undefined'].includes(typeof value)) return
   const prototype = Object.getPrototypeOf(value) as object | null
@@ -149,5 +153,8 @@ function checkPlain(value: unknown, path: string): void {
     throw new NotExplorable(
       `${path} is a ${prototype.constructor.name}. Use only plain objects, arrays and JSON values`,
     )
-  for (const [name, field] of Object.entries(value as object)) checkPlain(field, `${path}.${name}`)
+  if (ancestors.includes(value))
+    throw new NotExplorable(`${path} is a circular reference. Store an ID or an index instead`)
+  const parents = [...ancestors, value]
+  for (const [name, field] of Object.entries(value as object)) checkPlain(field, `${path}.${name}`, parents)
 }
