@@ -24,8 +24,7 @@ import type { Call } from './timeline/timeline.ts'
  * - `slow-reader`: each socket is read at 4 KiB per second.
  * - `full-disk`: no file can be created or grow.
  * - `hanging-disk`: disk operations do not complete.
- * - `lost-response`: a process's next write is applied, but the connection is reset before the response arrives. A
- *   write to the members that changes no key is skipped.
+ * - `lost-response`: a process's next write is applied, but the connection is reset before the response arrives.
  *
  * A correct program may assume that the following do not happen, so they are not among the default random faults:
  *

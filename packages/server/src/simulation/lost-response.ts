@@ -25,12 +25,16 @@ export function loseResponse(
     else if (writes.delete(call) && call === victim) lost()
   }
   timeline.listeners.add(listener)
-  const stop = network.resetOn(({ from, to, opener }) => {
+  const stop = network.resetOn((route) => {
+    const { from, to, opener } = route
     if (to !== target || opener !== target) return false
     // A member also sends handshakes and health checks. Data from any other server is taken to be the response.
     const [call] =
       [...writes].find(
-        ([one, isApplied]) => one.process.isAlive && (operator.isMember(from) ? isApplied : one.effect === undefined),
+        ([one, isApplied]) =>
+          one.process.isAlive &&
+          one.request.isAnsweredOn?.(route) !== false &&
+          (operator.isMember(from) ? isApplied : one.effect === undefined),
       ) ?? []
     if (call === undefined) return false
     if (victim === undefined) loop.schedule.after(resetsMs, lost)

@@ -1,5 +1,6 @@
 import { STATUS_CODES } from 'node:http'
 import { machineOf } from '../os/machine.ts'
+import type { Route } from '../os/network.ts'
 import type { Process } from '../os/process.ts'
 import type { Call } from '../timeline/timeline.ts'
 import { Socket } from './socket.ts'
@@ -14,6 +15,7 @@ export class HttpCall implements Tap {
   status = 0
   private readonly call: Call
   private readonly messages = { sent: '', received: '' }
+  private connection: unknown
   private isOver = false
 
   constructor(process: Process, method: string, url: string) {
@@ -27,11 +29,19 @@ export class HttpCall implements Tap {
       text,
       partialResult,
       isServedByUser: true,
+      isAnsweredOn: (route) => this.isAnsweredOn(route),
     })
   }
 
   uses(socket: unknown): void {
+    this.connection = socket
     if (socket instanceof Socket) socket.tap = this
+  }
+
+  /** If the program has constructed the socket itself, any route may be the right one. */
+  private isAnsweredOn(route: Route): boolean {
+    const { connection } = this
+    return connection instanceof Socket ? connection.incoming === route : connection !== undefined
   }
 
   record(direction: 'sent' | 'received', data: Buffer): void {

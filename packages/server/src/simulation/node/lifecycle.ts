@@ -12,12 +12,14 @@ const graceMs = 10_000
 const idlePollMs = 10
 
 /**
- * The events of `process` that each simulated process has for itself. Only signals are emitted. A library such as pino
- * adds one `exit` listener for all its instances, which would close those of other processes too.
+ * The events of `process` that each simulated process has for itself. The simulation emits only signals: a library
+ * such as pino adds one `exit` listener for all its instances, which would close those of other processes too.
  */
 const ownEvents = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandledRejection)$/
 
 const eventsOf = perProcess(() => new EventEmitter())
+/** The processes whose grace period has begun. */
+const terminated = new WeakSet<Process>()
 
 /** Gives each process its own identity, signals and exit. */
 export function redirectLifecycle(): void {
@@ -29,7 +31,7 @@ export function redirectLifecycle(): void {
   redirectProperty(process, 'pid', (process) => machineOf(process).pid)
   const adders = ['on', 'once', 'addListener', 'prependListener', 'prependOnceListener'] as const
   const others = ['off', 'removeListener', 'removeAllListeners', 'listeners', 'rawListeners', 'listenerCount'] as const
-  for (const name of [...adders, ...others]) {
+  for (const name of [...adders, ...others, 'emit'] as const) {
     redirectMethod(process, name, ({ process, self, original }, ...values: unknown[]) => {
       if (!ownEvents.test(String(values[0]))) return original(...values)
       const events = eventsOf(process)
@@ -47,7 +49,8 @@ function networkInterface(address: string, internal: boolean): os.NetworkInterfa
 
 /** Sends SIGTERM. The process then ends when it exits, has nothing left to do, or has used up its grace period. */
 export function terminate(process: Process): void {
-  if (!process.isAlive || machineOf(process).isStopping) return
+  if (!process.isAlive || terminated.has(process)) return
+  terminated.add(process)
   if (eventsOf(process).listenerCount('SIGTERM') === 0) return process.kill()
   process.loop.schedule.after(graceMs, () => {
     const open = new Set([...process.handles].filter((handle) => handle.hasRef()).map((one) => one.description))

@@ -301,7 +301,42 @@ describe('machines', () => {
   })
 })
 
+test('a lost response hits the write, and not a request that is answered sooner', async () => {
+  await simulateCluster(alone, async (world) => {
+    await world.process('api', async () =>
+      http
+        .createServer(({ method }, response) => setTimeout(() => response.end(), method === 'POST' ? 2000 : 0))
+        .listen(80),
+    )
+    await world.process('caller', async () => {
+      world.inject('lost-response', 'caller')
+      const results = await Promise.allSettled([fetch('http://api', { method: 'POST' }), fetch('http://api')])
+      expect(results.map(({ status }) => status)).toEqual(['rejected', 'fulfilled'])
+    })
+  })
+})
+
 describe('shutdown', () => {
+  test("process.emit calls the process's own signal handlers", async () => {
+    await simulateCluster(alone, async (world) => {
+      let calls = 0
+      await world.process('api', async () => process.on('SIGHUP', () => calls++).emit('SIGHUP', 'SIGHUP'))
+      expect(calls).toBe(1)
+    })
+  })
+
+  test('ends a process that has survived a signal from itself', async () => {
+    const timeline = await timelineOf(async (world) => {
+      await world.process('api', async () => {
+        net.createServer().listen(80)
+        process.on('SIGTERM', () => undefined).kill(process.pid)
+      })
+      world.inject('shutdown', 'api')
+      await sleep(11_000)
+    })
+    expect(timeline).toContain('was killed 10 s after SIGTERM')
+  })
+
   test('only the target gets SIGTERM, and it finishes its requests before it restarts', async () => {
     const listeners = process.listenerCount('SIGTERM')
     const timeline = await timelineOf(async (world) => {

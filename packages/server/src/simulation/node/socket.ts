@@ -1,6 +1,7 @@
 import type { AddressInfo } from 'node:net'
 import { Duplex } from 'node:stream'
 import { machineOf } from '../os/machine.ts'
+import type { Route } from '../os/network.ts'
 import { Pipe } from '../os/pipe.ts'
 import type { Segment } from '../os/pipe.ts'
 import { running } from '../os/process.ts'
@@ -82,6 +83,11 @@ export class Socket extends ReferencedDuplex implements Handle {
   /** Whether the process can still use the socket. */
   get isOpen(): boolean {
     return !this.isGone && this.process.isAlive
+  }
+
+  /** The route of the data that it receives. Each connection has its own route objects. */
+  get incoming(): Route | undefined {
+    return this.link?.peer.link?.out.route
   }
 
   /** Completes the handshake for this end. */

@@ -11,7 +11,7 @@ const assumedBytesPerMs = 125_000
 /** One direction of a TCP connection. Segments arrive in order, and wait while the link drops packets. */
 export class Pipe extends ScheduledEvent implements Sender {
   private readonly network: Network
-  private readonly route: Route
+  readonly route: Route
   private readonly deliver: (segment: Segment) => void
   private readonly link: Link
   /** Segments that wait for the link, with the world time of each write. */

@@ -1,4 +1,5 @@
 import type { EventLoop } from '../os/event-loop.ts'
+import type { Route } from '../os/network.ts'
 import type { Process } from '../os/process.ts'
 import { sketch } from './sketch.ts'
 
@@ -42,6 +43,8 @@ export interface Request {
   readonly partialResult?: () => string | undefined
   /** Set if a user's process serves it. The request then has its own line, before what that process does. */
   readonly isServedByUser?: boolean
+  /** Returns whether the response can arrive on this route. Default: it can arrive on any. */
+  readonly isAnsweredOn?: (route: Route) => boolean
   /** Says what a call without a result is waiting for, at the end of the run. */
   readonly waitsFor?: (() => string | undefined) | undefined
 }
