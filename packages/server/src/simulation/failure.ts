@@ -30,7 +30,9 @@ export async function shrinkFailure(setup: Setup, failed: Run): Promise<Failure>
   const isAborted = (): boolean => setup.signal?.aborted === true
   const stopped = (run: Run): Failure => ({
     run,
-    remark: `${shrunkText(failed, run)} Shrinking stopped early, so fewer may be enough.`,
+    remark:
+      shrunkText(failed, run) +
+      (run.randomFaults.length > 0 ? ' Shrinking stopped early, so fewer may be enough.' : ''),
   })
   let run = await runSeed(setup, seed, randomFaults)
   if (isAborted()) return stopped(failed)
@@ -53,7 +55,7 @@ export async function shrinkFailure(setup: Setup, failed: Run): Promise<Failure>
     const candidate = await runSeed({ ...setup, bottlenecks: fewer }, seed, run.randomFaults)
     if (kindOf(candidate) === kindOf(failed)) [run, bottlenecks] = [candidate, fewer]
   }
-  return { run, remark: shrunkText(failed, run) }
+  return isAborted() ? stopped(run) : { run, remark: shrunkText(failed, run) }
 }
 
 function shrunkText({ randomFaults: before }: Run, { randomFaults: after }: Run): string {

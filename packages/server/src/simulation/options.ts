@@ -66,17 +66,22 @@ export function checkSimulateOptions(options: SimulateClusterOptions): void {
   checkOptions('simulateCluster', options, rules)
   if (options.onlyFaults !== undefined && options.seed === undefined)
     throw new TypeError('onlyFaults needs the seed that the faults belong to')
-  for (const type of [...(options.faults ?? []), ...(options.extraFaults ?? [])])
-    checkFaultType(type, options.members ?? defaultMembers)
+  for (const type of randomFaultTypes(options)) checkFaultType(type, options.members ?? defaultMembers)
+}
+
+export function randomFaultTypes({
+  faults = defaultFaultTypes,
+  extraFaults = [],
+}: SimulateClusterOptions): FaultType[] {
+  return [...faults, ...extraFaults]
 }
 
 export function setupOf(options: SimulateClusterOptions, scenario: Setup['scenario']): Setup {
   const { members = defaultMembers, engine = defaultEngine, timeLimit = 600_000, signal } = options
-  const faults = [...(options.faults ?? defaultFaultTypes), ...(options.extraFaults ?? [])]
   const hasFullTimeline = options.timeline === 'full'
   return {
     configs: memberConfigs(members, engine),
-    faults,
+    faults: randomFaultTypes(options),
     speeds: options,
     timeLimit,
     hasFullTimeline,

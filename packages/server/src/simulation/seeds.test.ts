@@ -64,7 +64,25 @@ describe('a signal', () => {
       if (++runs === 2) controller.abort()
       throw new Error('wrong')
     })
-    await expect(simulation).rejects.toThrow('Seed 1 failed: wrong')
+    await expect(simulation).rejects.toThrow(/Seed 1 failed: wrong.*It fails without random faults\.\n/s)
+  })
+
+  test('that interrupts the last run of shrinking is reported', async () => {
+    using _ = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    const controller = new AbortController()
+    let [runs, lastRun] = [0, Infinity]
+    const simulate = async (): Promise<unknown> =>
+      simulateCluster({ members: 0, faults: ['crash'], signal: controller.signal }, async (world) => {
+        if (++runs === lastRun) controller.abort()
+        let starts = 0
+        await world.process('job', async () => {
+          if (++starts === 2) throw new Error('restarted')
+          await new Promise(() => setInterval(() => undefined, 100))
+        })
+      })
+    await expect(simulate()).rejects.toThrow('restarted')
+    lastRun = 2 * runs
+    await expect(simulate()).rejects.toThrow('Shrinking stopped early')
   })
 })
 

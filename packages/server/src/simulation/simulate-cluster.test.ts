@@ -209,11 +209,14 @@ describe('failures', () => {
     expect(await failureOf(alone, async () => expect(runs++).toBe(1))).toContain('A second run of seed 1 was different')
   })
 
-  test('there is a warning if no fault ever began', async () => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-    await simulateCluster({ members: 0, seeds: 2 }, async (world) => world.heal())
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('before its first fault'))
-  })
+  test.each<SimulateClusterOptions>([{}, { faults: [], extraFaults: ['clock-jump'] }])(
+    'there is a warning if no fault ever began: %j',
+    async (options) => {
+      using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+      await simulateCluster({ members: 0, seeds: 2, ...options }, async (world) => world.heal())
+      expect(warn).toHaveBeenCalledWith(expect.stringContaining('before its first fault'))
+    },
+  )
 
   test.each([
     [{ seeds: 0 }, '`seeds` must be an integer of at least 1'],

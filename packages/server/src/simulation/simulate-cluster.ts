@@ -1,7 +1,7 @@
 import { loadReplicate } from 'synod/internal/replicate'
 import { prepareFetch } from './node/fetch.ts'
 import { intercept, interceptSavedFunctions } from './node/interception.ts'
-import { checkSimulateOptions, setupOf } from './options.ts'
+import { checkSimulateOptions, randomFaultTypes, setupOf } from './options.ts'
 import type { SimulateClusterOptions } from './options.ts'
 import { running } from './os/process.ts'
 import { abortedIn, playSeed } from './play-seed.ts'
@@ -88,7 +88,7 @@ async function summarize(passes: AsyncIterable<Pass>, options: SimulateClusterOp
     process.emitWarning(`simulateCluster: ${difference}`)
     hasWarned = true
   }
-  if (summary.faults === 0 && options.faults?.length !== 0 && summary.seeds > 1) {
+  if (summary.faults === 0 && randomFaultTypes(options).length > 0 && summary.seeds > 1) {
     process.emitWarning(
       'simulateCluster: every scenario finished or healed the world before its first fault. ' +
         'Let it run longer, or set `faults: []`.',
