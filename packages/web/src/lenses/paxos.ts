@@ -43,7 +43,7 @@ const paxosLens: Lens<ParticipantNode<PaxosState>, PaxosLook> = {
   },
   beginning: {
     phrase: phrase`Nothing is proposed yet`,
-    why: phrase`Each member is proposer, acceptor and learner. Select one and click Write to make it propose a color.`,
+    why: phrase`Each member is proposer, acceptor and learner. Select a running member and click Write to make it propose a color.`,
     tone: 'calm',
   },
   look: lookOf,

@@ -24,6 +24,7 @@ import {
 interface RaftLook extends LogLook {
   readonly state: RaftNode['state']['role']
   readonly term: number
+  readonly knowsLeader: boolean
   /** The voters of the newest committed membership. */
   readonly voters: readonly NodeId[]
 }
@@ -96,7 +97,15 @@ const raftLens: Lens<RaftNode, RaftLook> = {
       tally: tallyOf(id, state as RaftState, newest),
       facts: [`voted ${votedFor} ${term}`, ...cells.map(({ note }, i) => `stores ${firstCell + i + 1} ${note}`)],
     }
-    return { ...look, ...marks, fields, state: role, term, voters }
+    return {
+      ...look,
+      ...marks,
+      fields,
+      state: role,
+      term,
+      knowsLeader: (state as RaftState).leader !== undefined,
+      voters,
+    }
   },
   read: (frame) => frameMeaning(frame, raftCodec, meaningOf),
   narrate: (id, now, before, past) =>
@@ -241,10 +250,25 @@ function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): re
         },
       ]
     case 'follower':
-      return before.state === 'leader' && !past.wasDown
-        ? [steppedDown(id, now, before), ...disruption(id, now, before, past)]
-        : []
+      if (past.wasDown) return []
+      if (before.state === 'leader') return [steppedDown(id, now, before), ...disruption(id, now, before, past)]
+      return before.state === 'candidate' && term === before.term && !now.knowsLeader ? [gaveUp(id, term, past)] : []
   }
+}
+
+function gaveUp(id: NodeId, term: number, past: Past): Event {
+  return {
+    phrase: phrase`${[id]} gives up the election (an extension)`,
+    why: phrase`It can no longer win term ${term}, so Synod, like etcd, makes it a follower. In the paper, it remains a candidate (§5.2).`,
+    tone: 'calm',
+    // A rival that has already won keeps the headline.
+    isKeyEvent: !hadLeaderSince(term, past),
+  }
+}
+
+/** Whether a leader of this term or of a later one has sent anything. */
+function hadLeaderSince(term: number, { messages }: Past): boolean {
+  return messages.some(({ fields = {} }) => 'leaderCommit' in fields && Number(fields['term']) >= term)
 }
 
 function steppedDown(id: NodeId, now: RaftLook, before: RaftLook): Event {
@@ -258,9 +282,9 @@ function steppedDown(id: NodeId, now: RaftLook, before: RaftLook): Event {
 const availabilityRules = new Set(['pre-vote', 'recent-heartbeat'])
 
 /** With such a rule off, reports a leader that is deposed by a higher term although it has no successor. */
-function disruption(id: NodeId, now: RaftLook, { term }: RaftLook, { plan, messages }: Past): readonly Event[] {
-  if (now.term === term || !rulesOff(plan).some((rule) => availabilityRules.has(rule))) return []
-  if (messages.some(({ fields = {} }) => 'leaderCommit' in fields && Number(fields['term']) > term)) return []
+function disruption(id: NodeId, now: RaftLook, { term }: RaftLook, past: Past): readonly Event[] {
+  if (now.term === term || !rulesOff(past.plan).some((rule) => availabilityRules.has(rule))) return []
+  if (hadLeaderSince(term + 1, past)) return []
   return [
     {
       phrase: phrase`${[id]} was deposed by term ${now.term}, which had no leader`,

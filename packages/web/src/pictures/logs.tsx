@@ -6,6 +6,7 @@ import { isMembershipText, shortText } from '../lenses/parts/store-text.ts'
 import { lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
 import type { LogMark, LogPanel } from '../session/lesson.ts'
 import { Ring } from '../view/ring.tsx'
+import { statusText } from '../view/status-text.ts'
 import { CopyOnWrite } from './logs/copy-on-write.tsx'
 import { Disks } from './logs/disks.tsx'
 import { MessageFields } from './logs/message-fields.tsx'
@@ -133,7 +134,9 @@ function Log(props: LogProps): JSX.Element {
       <span class="owner">
         <b>{id}</b>
         {(shows(props, 'detail') || role === 'down') && (
-          <small class={part('detail', id)}>{detailOf(record, look, role === 'down')}</small>
+          <small class={part('detail', id)}>
+            {look === undefined || role === 'down' ? statusText(record, id, at) : detailOf(record, look)}
+          </small>
         )}
       </span>
       {covered.length > 0 && (
@@ -180,9 +183,7 @@ function Content({ text }: { readonly text: string }): JSX.Element {
   )
 }
 
-function detailOf({ plan }: Recorded, look: LogLook | undefined, isDown: boolean): string {
-  if (look === undefined) return 'not started'
-  if (isDown) return 'down'
+function detailOf({ plan }: Recorded, look: LogLook): string {
   return plan !== undefined && plan.errands.length > 0 ? (look.electorate ?? look.detail) : look.detail
 }
 

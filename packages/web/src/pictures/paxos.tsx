@@ -47,7 +47,7 @@ export function Picture(props: PictureProps): JSX.Element {
       {ballots.length > 0 && (
         <p class="key">
           <span>
-            <i class="chip" /> counted
+            <i class="chip" /> promise counted
           </span>
           <span>
             <i class="chip pending" /> not counted

@@ -33,6 +33,12 @@ export function freezes(fault: Fault, id: NodeId, at: number): boolean {
   return fault.type === 'stall' && fault.node === id && holds(fault, at)
 }
 
+/** Whether a fault keeps this member down at that time. */
+export function keepsDown(fault: Fault, id: NodeId, at: number): boolean {
+  const hits = fault.type === 'blackout' || ('node' in fault && fault.node === id)
+  return hits && ['crash', 'powerCut', 'wipe', 'blackout'].includes(fault.type) && holds(fault, at)
+}
+
 export function isFrozen(plan: Plan | undefined, id: NodeId, at: number): boolean {
   return plan?.faults.some((fault) => freezes(fault, id, at)) === true
 }

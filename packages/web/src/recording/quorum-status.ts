@@ -1,13 +1,13 @@
 import type { NodeId } from 'synod/internal/core'
 import { isFrozen, sides } from './faults.ts'
 import type { Look } from './lens.ts'
-import { lookAt, type Recorded } from './recording.ts'
+import { isYetToStart, lookAt, type Recorded } from './recording.ts'
 import { latest } from './sorted.ts'
 
 /** How many members can work together at a moment, and how many must. */
 export interface QuorumStatus {
   readonly members: number
-  /** The size of the largest group of honest, running members that can reach each other. */
+  /** The size of the largest group of honest, running or starting members that can reach each other. */
   readonly together: number
   readonly needed: number
 }
@@ -18,7 +18,8 @@ export function quorumStatusAt(record: Recorded, at: number): QuorumStatus | und
   if (plan === undefined || lens.quorum === undefined) return undefined
   if (isReconfiguringAt(record, at)) return undefined
   const voters = votersAt(record, at) ?? plan.nodes
-  const isRunning = (id: NodeId): boolean => lookAt(record, id, at) !== undefined && !isFrozen(plan, id, at)
+  const isRunning = (id: NodeId): boolean =>
+    (lookAt(record, id, at) !== undefined || isYetToStart(record, id, at)) && !isFrozen(plan, id, at)
   const up = voters.filter((id) => !liars.includes(id) && isRunning(id))
   const groups = sides(up, latest(record.cuts, at)?.links ?? new Set())
   const together = Math.max(0, ...groups.map((group) => group.length))

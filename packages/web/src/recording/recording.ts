@@ -19,6 +19,7 @@ import {
   assertionEvent,
   cutsOf,
   faultStory,
+  keepsDown,
   machinesAt,
   refusalEvent,
   violationEvent,
@@ -104,6 +105,12 @@ export function lookAt(record: Recorded, id: NodeId, at: number): Look | undefin
 export function lastLookAt(record: Recorded, id: NodeId, at: number): Look | undefined {
   const samples = record.samples(id)
   return samples.slice(0, firstAfter(samples, at, timeOf)).findLast(({ look }) => look !== undefined)?.look
+}
+
+/** Whether a member has not run yet, although no fault keeps it down. Its first startup takes a moment. */
+export function isYetToStart(record: Recorded, id: NodeId, at: number): boolean {
+  if (lastLookAt(record, id, at) !== undefined) return false
+  return record.plan?.faults.some((fault) => keepsDown(fault, id, at)) !== true
 }
 
 /** The visible states of all members that are up at a moment. */

@@ -1,23 +1,11 @@
 import type { NodeId } from 'synod/internal/core'
 import type { Fault } from 'synod/internal/simulator'
-import { isFrozen, machinesAt } from '../recording/faults.ts'
+import { isFrozen, keepsDown, machinesAt } from '../recording/faults.ts'
 import type { Message } from '../recording/message.ts'
 import { votersAt } from '../recording/quorum-status.ts'
 import { lookAt, timeoutAt, type Recorded } from '../recording/recording.ts'
 import { rulesOff, type SwitchedPlan } from '../recording/rule-switch.ts'
-import {
-  added,
-  crashed,
-  cut,
-  frozen,
-  isolated,
-  keepsDown,
-  removed,
-  requested,
-  sidesAround,
-  until,
-  unusedName,
-} from './edits.ts'
+import { added, crashed, cut, frozen, isolated, removed, requested, sidesAround, until, unusedName } from './edits.ts'
 import type { Player } from './player.ts'
 import { rules } from './rules.ts'
 

@@ -1,6 +1,6 @@
 import { present, type NodeId } from 'synod/internal/core'
 import { bottlenecksAmong, type AdminOperation, type Fault, type Plan } from 'synod/internal/simulator'
-import { cutsOf, freezes, holds, isFrozen, machinesAt, sides } from '../recording/faults.ts'
+import { cutsOf, freezes, holds, isFrozen, keepsDown, machinesAt, sides } from '../recording/faults.ts'
 import { latest } from '../recording/sorted.ts'
 
 /** The duration of an edited run, unless a violation ends it. */
@@ -16,12 +16,6 @@ export function until(plan: Plan, at: number): Plan {
   const nodes = machinesAt(plan, at)
   const slow = plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, nodes) }
   return { ...plan, ...slow, faults, operations, errands, duration: longest, patience: 0 }
-}
-
-/** Whether a fault keeps this member down at that time. */
-export function keepsDown(fault: Fault, id: NodeId, at: number): boolean {
-  const hits = fault.type === 'blackout' || ('node' in fault && fault.node === id)
-  return hits && ['crash', 'powerCut', 'wipe', 'blackout'].includes(fault.type) && holds(fault, at)
 }
 
 /** Crashes a member, or restarts it. */

@@ -39,7 +39,7 @@ async function opened(hash: string): Promise<Session> {
 function factsAt(record: Recorded, at: number): string[] {
   const { members, story, violation } = record
   return [
-    ...members.map((id) => `${id}: ${statusText(lookAt(record, id, at))}`),
+    ...members.map((id) => `${id}: ${statusText(record, id, at)}`),
     ...members.flatMap((id) => {
       const store = lookAt(record, id, at)?.fields?.['store']
       return store === undefined ? [] : `${id}’s store: ${store}.`

@@ -13,6 +13,7 @@ import { inFlight, lookAt, looksAt, storyText } from '../recording/recording.ts'
 import { isReconfiguringAt, quorumStatusAt, quorumStatusText } from '../recording/quorum-status.ts'
 import { rulesOff } from '../recording/rule-switch.ts'
 import { latest } from '../recording/sorted.ts'
+import { statusText } from '../view/status-text.ts'
 import { actions, delay, drop, memberEdit, toggleRule } from './actions.ts'
 import { objectionTo } from './challenge.ts'
 import { inSlices } from './slices.ts'
@@ -254,6 +255,30 @@ test.each([
   const { record, at } = shown.player
   const quorumStatus = quorumStatusAt(record, Math.max(at, 1000))
   expect(quorumStatus && quorumStatusText(quorumStatus)).toBe(text)
+})
+
+test('members that are still starting have not failed, unless they were crashed', async () => {
+  const shown = await opened()
+  expect(quorumStatusAt(shown.player.record, 0)?.together).toBe(5)
+  await press(shown, 0, 'crash', 'b')
+  const { record, at } = shown.player
+  expect(quorumStatusAt(record, at)?.together).toBe(4)
+  expect(['a', 'b'].map((id) => statusText(record, id, at))).toEqual(['not started', 'down'])
+})
+
+test('a candidate that gives up is marked as an extension, unlike one that follows a rival', async () => {
+  const givingUp = ({ player }: Shown): string[] =>
+    player.record.story.map(({ phrase }) => plain(phrase)).filter((text) => text.includes('gives up'))
+  expect(givingUp(await opened('#s=split-vote&run=give-up&t=720'))).toContain('a gives up the election (an extension)')
+  expect(givingUp(await opened('#s=split-vote&t=1400'))).toEqual([])
+  const shown = await opened()
+  await press(shown, 100, 'cut', 'b')
+  for (const member of ['a', 'b']) await press(shown, 100, 'timeout', member)
+  await press(shown, 200, 'cut', 'b')
+  expect(statusText(shown.player.record, 'b', 200)).toBe('candidate, term 1')
+  await shown.player.goTo(490)
+  expect(statusText(shown.player.record, 'b', 490)).toBe('follower, term 1')
+  expect(givingUp(shown)).toEqual([])
 })
 
 test('isolated and Byzantine members do not count toward a quorum', async () => {

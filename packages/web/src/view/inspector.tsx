@@ -2,7 +2,7 @@ import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Look } from '../recording/lens.ts'
 import { isWorthShowing, type Fields, type Message } from '../recording/message.ts'
-import { inFlight, lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
+import { inFlight, lastLookAt, type Recorded } from '../recording/recording.ts'
 import { actions, delay, drop, memberEdit } from '../session/actions.ts'
 import type { FreePlayProps } from './change.ts'
 import { EditButton } from './edit-button.tsx'
@@ -55,7 +55,7 @@ export function MemberInspector({ session: { selected: id }, player: { record, a
   const look = lastLookAt(record, id, at)
   return (
     <section class="inspector">
-      <h2>{[`Member ${id}`, statusText(lookAt(record, id, at))].filter((part) => part !== '').join(': ')}</h2>
+      <h2>{[`Member ${id}`, statusText(record, id, at)].filter((part) => part !== '').join(': ')}</h2>
       {look !== undefined && <FieldList fields={look.fields ?? cellFields(record, look)} />}
     </section>
   )

@@ -7,6 +7,7 @@ import type { Call } from '../recording/recording.ts'
 import { firstAfter, timeOf } from '../recording/sorted.ts'
 import { hueNameOf, hueNames } from './hues.ts'
 import { axisHeight, type LanesGeometry, type Point } from './lanes-geometry.ts'
+import { statusText } from './status-text.ts'
 
 export const colorNames = [
   'back',
@@ -149,7 +150,8 @@ export class LanesPainter {
     pen.setLineDash(dash)
     this.line(color, width, [left, y], [right, y])
     pen.setLineDash([])
-    if (look === undefined) this.write('down', left + 8, y + 18, colors.soft, right - left)
+    if (look === undefined)
+      this.write(statusText(this.lanes.view.record, id, from), left + 8, y + 18, colors.soft, right - left)
   }
 
   private drawMessage(message: Message): void {

@@ -8,6 +8,7 @@ import { hueOf } from './hues.ts'
 import { axisHeight, clientsHeight, LanesGeometry, type Point } from './lanes-geometry.ts'
 import { colorNames, LanesPainter, type Colors } from './lanes-painter.ts'
 import { transitText } from './moment-text.ts'
+import { statusText } from './status-text.ts'
 
 const laneHeight = 44
 
@@ -71,7 +72,7 @@ export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.El
               <div>
                 <b>{id}</b> {look?.number}
               </div>
-              <span>{isFrozen(record.plan, id, at) ? 'frozen' : (look?.words ?? 'down')}</span>
+              <span>{isFrozen(record.plan, id, at) ? 'frozen' : (look?.words ?? statusText(record, id, at))}</span>
             </div>
           )
         })}

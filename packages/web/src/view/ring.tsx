@@ -7,7 +7,7 @@ import { Link, round, SchedulerMark, type Ellipse, type Place } from './ring-par
 import { CardMark, placeCards, type CardsProps } from './ring/cards.tsx'
 import { Member, reserveMember, type MemberProps } from './ring/member.tsx'
 import { DotKey, DotMark, dotsOf, LabelMark, nameDots } from './ring/messages.tsx'
-import { outlineOf } from './ring/outline.ts'
+import { marginOf, outlineOf } from './ring/outline.ts'
 import { Seating } from './ring/seating.ts'
 import { between, distance, Space, square, xy, type Box } from './ring/space.ts'
 
@@ -37,7 +37,7 @@ export function Ring(props: RingProps): JSX.Element {
   const seating = new Seating(members, cuts, isPhone ? flattened(props) : round, radius)
   const [bounds, walls, groups] = [boundsOf(seating, props), seating.walls(), groupsOf(props)]
   const space = new Space(bounds, isPhone ? 16 : 13)
-  for (const id of members) reserveMember({ ...props, id, seating }, space)
+  for (const id of members) reserveMember({ ...props, id, seating, space })
   for (const wall of walls) reserveWall(wall, space)
   // A flat ring has space for the scheduler only in its corner.
   const scheduler =
@@ -56,7 +56,7 @@ export function Ring(props: RingProps): JSX.Element {
         aria-label="Members"
       >
         {groups.map(({ members: inside, hue }, i) => (
-          <path class={`quorum-${i}`} style={{ '--hue': hue }} d={outlineOf(seating, inside, radius + 9 + 5 * i)} />
+          <path class={`quorum-${i}`} style={{ '--hue': hue }} d={outlineOf(seating, inside, marginOf(seating, i))} />
         ))}
         {seating.links().map((link) => (
           <Link {...link} />
@@ -69,14 +69,23 @@ export function Ring(props: RingProps): JSX.Element {
         ))}
         {scheduler !== undefined && <SchedulerMark held={heldAt(record, at)} place={scheduler} />}
         {members.map((id) => (
-          <Member {...props} key={id} id={id} seating={seating} isInBoth={commonTo(groups).includes(id)} />
+          <Member
+            {...props}
+            key={id}
+            id={id}
+            seating={seating}
+            space={space}
+            isInBoth={commonTo(groups).includes(id)}
+          />
         ))}
         {cards.map((card) => (
           <CardMark card={card} />
         ))}
-        {dots.map((dot) => (
-          <DotMark dot={dot} selectMessage={selectMessage} />
-        ))}
+        {dots
+          .toSorted((a, b) => Number(b.shape === 'small') - Number(a.shape === 'small'))
+          .map((dot) => (
+            <DotMark dot={dot} selectMessage={selectMessage} />
+          ))}
         {labels.map((label) => (
           <LabelMark label={label} />
         ))}
@@ -107,7 +116,7 @@ function boundsOf(seating: Seating, { isPhone = false, height }: RingProps): Box
   const margin = isPhone ? 0 : 12
   // On a phone, only a ring of five needs it: the top member's neighbors leave no space for its card.
   const top = height < 500 || (isPhone && seating.seats.length !== 5) ? -22 : -40
-  const bottom = Math.max(...seating.seats.map((id) => seating.place(id).y)) + 60
+  const bottom = Math.max(...seating.seats.map((id) => seating.place(id).y)) + (isPhone ? 62 : 60)
   return { x: seating.center.x, y: (top + bottom) / 2, width: seating.ellipse.width + 2 * margin, height: bottom - top }
 }
 

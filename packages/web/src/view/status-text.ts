@@ -1,8 +1,10 @@
-import type { Look } from '../recording/lens.ts'
+import type { NodeId } from 'synod/internal/core'
+import { isYetToStart, lookAt, type Recorded } from '../recording/recording.ts'
 
 /** For example `leader, term 2`, `frozen, leader` or `down`. */
-export function statusText(look: Look | undefined, isFrozen = false): string {
-  if (look === undefined) return 'down'
+export function statusText(record: Recorded, id: NodeId, at: number, isFrozen = false): string {
+  const look = lookAt(record, id, at)
+  if (look === undefined) return isYetToStart(record, id, at) ? 'not started' : 'down'
   if (isFrozen) return `frozen, ${look.words}`
   return [look.words, look.number].filter((part) => part !== '').join(', ')
 }

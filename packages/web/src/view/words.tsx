@@ -1,9 +1,14 @@
 import type { JSX } from 'preact'
 import type { Phrase } from '../recording/phrase.ts'
 
+/** Prevents a line break inside "x = 1" or "3f + 1". */
+function unbroken(text: string): string {
+  return text.replaceAll(/ ([=+<]) /g, '\u00A0$1\u00A0')
+}
+
 /** A phrase, with the member names highlighted. */
 export function Words({ of }: { readonly of: Phrase }): JSX.Element {
-  return <>{of.map((part) => (typeof part === 'string' ? part : <b class="member-name">{part.member}</b>))}</>
+  return <>{of.map((part) => (typeof part === 'string' ? unbroken(part) : <b class="member-name">{part.member}</b>))}</>
 }
 
 /** A lesson's text: `{a}` is a member, `*term*` is a term that is being defined, and backticks mark code. */
@@ -13,7 +18,11 @@ export function Prose({ text }: { readonly text: string }): JSX.Element {
     if (part.startsWith('{')) return <b class="member-name">{inner}</b>
     return part.startsWith('*') ? <dfn>{inner}</dfn> : <code>{inner}</code>
   }
-  // Do not break a line inside "x = 1" or "3f + 1".
-  const unbroken = text.replaceAll(/ ([=+<]) /g, '\u00A0$1\u00A0')
-  return <>{unbroken.split(/(\{\w+\}|\*[^*]+\*|`[^`]+`)/).map((part, i) => (i % 2 === 0 ? part : styled(part)))}</>
+  return (
+    <>
+      {unbroken(text)
+        .split(/(\{\w+\}|\*[^*]+\*|`[^`]+`)/)
+        .map((part, i) => (i % 2 === 0 ? part : styled(part)))}
+    </>
+  )
 }

@@ -93,10 +93,17 @@ const heading = (page: Page): Promise<string | null> => page.locator('h1').textC
 const playSteps = `(async () => {
   const misfits = []
   const box = (selector) => document.querySelector(selector).getBoundingClientRect()
+  const crossesCaption = (outline) => {
+    const captions = [...outline.parentNode.querySelectorAll('.member .state')].map((text) => text.getBoundingClientRect())
+    return Array.from({ length: outline.getTotalLength() / 10 }, (_, i) => outline.getPointAtLength(10 * i))
+      .map((point) => point.matrixTransform(outline.getScreenCTM()))
+      .some(({ x, y }) => captions.some(({ left, right, top, bottom }) => left < x && x < right && top + 1 < y && y < bottom - 1))
+  }
   while (document.querySelector('.quiz') === null) {
     const { scrollWidth, clientWidth } = document.querySelector('.picture')
     const fits = box('.pager').bottom <= innerHeight && box('.comparison, .picture').height >= 300 && scrollWidth <= clientWidth
-    if (!fits) misfits.push(document.querySelector('h1').textContent)
+    const outlines = [...document.querySelectorAll('.ring > :is(.quorum-0, .quorum-1)')]
+    if (!fits || outlines.some(crossesCaption)) misfits.push(document.querySelector('h1').textContent)
     document.querySelector('.pager .primary').click()
     await new Promise((done) => setTimeout(done))
   }
@@ -205,7 +212,7 @@ test('switching a rule off shows the damage, and links to the line of code', asy
   const page = await open('#s=figure-8&t=4500')
   await page.getByLabel('Commit only entries of the current term').click()
   await expect.poll(() => page.locator('.banners').textContent()).toContain('Invariant violated: leader completeness')
-  expect(await heading(page)).toBe('The committed write x = 1 is lost')
+  expect(await heading(page)).toBe('The committed write x\u00A0=\u00A01 is lost')
   const expression = await page.locator('.rule-off del').textContent()
   await page.goto(`${address}${await page.getByRole('link', { name: 'Source' }).getAttribute('href')}`)
   expect(await page.locator(':target').textContent()).toContain(expression)

@@ -1,6 +1,6 @@
 import type { NodeId } from 'synod/internal/core'
 import type { ComponentChildren, JSX } from 'preact'
-import { lookAt } from '../../recording/recording.ts'
+import { isYetToStart, lookAt } from '../../recording/recording.ts'
 import { hueOf } from '../../view/hues.ts'
 import { Ring } from '../../view/ring.tsx'
 import type { CardsProps } from '../../view/ring/cards.tsx'
@@ -22,7 +22,7 @@ export function Board({ children, phoneHeight, ...props }: BoardProps): JSX.Elem
         <div class="board-row board-head">
           <span />
           {record.members.map((id) => (
-            <b class={lookAt(record, id, at) === undefined ? 'is-down' : ''}>{id}</b>
+            <b class={lookAt(record, id, at) === undefined && !isYetToStart(record, id, at) ? 'is-down' : ''}>{id}</b>
           ))}
         </div>
         {children}

@@ -4,8 +4,10 @@ import type { PictureProps } from '../../pictures/picture.ts'
 import { isFrozen } from '../../recording/faults.ts'
 import { lookAt, timeoutAt } from '../../recording/recording.ts'
 import { hueOf } from '../hues.ts'
+import { groupsOf } from '../quorums.tsx'
 import { Disc, lineHeight, type Place } from '../ring-parts.tsx'
 import { statusText } from '../status-text.ts'
+import { edgeHeight, marginOf } from './outline.ts'
 import type { Seating } from './seating.ts'
 import { square, xy, type Space } from './space.ts'
 
@@ -15,27 +17,46 @@ const wordsMax = 20
 export interface MemberProps extends PictureProps {
   readonly id: NodeId
   readonly seating: Seating
+  readonly space: Space
   /** Draws the member's timer as an arc. A full circle stands for this many milliseconds. */
   readonly timerSpan?: number
 }
 
 /** A member's words are outside the ring, where no messages pass. At the sides, that takes two short lines. */
-function wordsOf({ record, at, scene, id, seating }: MemberProps): { lines: string[]; at: Place } {
+function wordsOf(props: MemberProps): { lines: string[]; at: Place } {
+  const { record, at, scene, id, seating, space } = props
   const { center, ellipse } = seating
   const radius = seating.radius + (scene?.quorums === undefined ? 0 : 5)
   const { x, y } = seating.place(id)
   const look = lookAt(record, id, at)
-  const status = statusText(look, isFrozen(record.plan, id, at))
+  const status = statusText(record, id, at, isFrozen(record.plan, id, at))
   const words = status.length > wordsMax ? (look?.words ?? '') : status
   const isAtSide = Math.abs(x - center.x) > 0.9 * ellipse.axes.x
   const lines = isAtSide ? words.split(/, (?=[^,]{3,}$)/) : [words]
-  const top = y < center.y - 1 ? -radius - 14 - lineHeight * (lines.length - 1) : radius + 23
-  return { lines, at: { x: isAtSide ? 8 * Math.sign(x - center.x) : 0, y: top } }
+  const isAbove = y < center.y - 1
+  const edges = isAtSide ? edgesAtWords(props, isAbove) : []
+  // To clear an outline, the words move outward as far as they fit, and then away from the disc.
+  const half = space.sizeOf(lines).width / 2
+  const outward = edges.length === 0 ? 8 : Math.min(radius, center.x - Math.abs(x - center.x) - half + 4)
+  const gap = Math.max(radius + 9, ...edges.map(({ to, margin }) => edgeHeight({ x, y }, to, margin, half - outward)))
+  const top = isAbove ? -gap - 5 - lineHeight * (lines.length - 1) : gap + space.fontSize + 1
+  return { lines, at: { x: isAtSide ? outward * Math.sign(x - center.x) : 0, y: top } }
+}
+
+/** The edges of the step's outlines that lead from a member past its words. */
+function edgesAtWords({ record, scene, id, seating }: MemberProps, isAbove: boolean): { to: Place; margin: number }[] {
+  if (scene === undefined) return []
+  const { y } = seating.place(id)
+  return groupsOf({ record, scene, at: scene.at }).flatMap(({ members }, i) =>
+    (members.includes(id) ? members : [])
+      .map((other) => ({ to: seating.place(other), margin: marginOf(seating, i) }))
+      .filter(({ to }) => (isAbove ? to.y < y - 1 : to.y > y + 1)),
+  )
 }
 
 /** Keeps labels away from a member's disc and words. */
-export function reserveMember(props: MemberProps, space: Space): void {
-  const { id, seating } = props
+export function reserveMember(props: MemberProps): void {
+  const { id, seating, space } = props
   const place = seating.place(id)
   const { lines, at } = wordsOf(props)
   const { width, height } = space.sizeOf(lines)
@@ -57,7 +78,7 @@ export function Member(props: MemberProps & { readonly isInBoth: boolean }): JSX
       style={value === '' ? {} : { '--gives': hueOf(value) }}
       transform={`translate(${xy(seating.place(id))})`}
       role="img"
-      aria-label={`${id}, ${statusText(look, isStill)}`}
+      aria-label={`${id}, ${statusText(record, id, at, isStill)}`}
       onClick={select && (() => select(id))}
     >
       <Disc name={id} words={words.lines} radius={radius} isByzantine={record.liars.includes(id)} wordsAt={words.at} />

@@ -1,6 +1,20 @@
 import type { NodeId } from 'synod/internal/core'
+import type { Place } from '../ring-parts.tsx'
 import { neighbors, type Seating } from './seating.ts'
 import { between, distance, normal, shifted, xy } from './space.ts'
+
+/** The distance of the first or second outline from the centers of its members. */
+export function marginOf({ radius }: Seating, index: number): number {
+  return radius + 9 + 5 * index
+}
+
+/**
+ * The height of an outline's edge between two members, above or below the center of the first. It is measured at
+ * a horizontal distance of `inward` toward the second.
+ */
+export function edgeHeight(from: Place, to: Place, margin: number, inward: number): number {
+  return (margin * distance(from, to) + inward * Math.abs(to.y - from.y)) / Math.abs(to.x - from.x)
+}
 
 /** An SVG path around some members, at `margin` from their centers. It bends away from the members between them. */
 export function outlineOf(seating: Seating, members: readonly NodeId[], margin: number): string {
