@@ -32,9 +32,10 @@ function wordsOf(props: MemberProps): { lines: string[]; at: Place } {
   const status = statusText(record, id, at, isFrozen(record.plan, id, at))
   const words = status.length > wordsMax ? (look?.words ?? '') : status
   const isAtSide = Math.abs(x - center.x) > 0.9 * ellipse.axes.x
-  const lines = isAtSide ? words.split(/, (?=[^,]{3,}$)/) : [words]
   const isAbove = y < center.y - 1
   const edges = isAtSide ? edgesAtWords(props, isAbove) : []
+  const lineBreak = edges.length > 0 && !words.includes(',') ? / (?=\S{3,}$)/ : /, (?=[^,]{3,}$)/
+  const lines = isAtSide ? words.split(lineBreak) : [words]
   // To clear an outline, the words move outward as far as they fit, and then away from the disc.
   const half = space.sizeOf(lines).width / 2
   const outward = edges.length === 0 ? 8 : Math.min(radius, center.x - Math.abs(x - center.x) - half + 4)
