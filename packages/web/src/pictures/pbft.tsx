@@ -4,6 +4,7 @@ import type { PbftLook } from '../lenses/pbft.ts'
 import { lastLookAt, lookAt } from '../recording/recording.ts'
 import { latest } from '../recording/sorted.ts'
 import { QuorumRows } from '../view/quorums.tsx'
+import { statusText } from '../view/status-text.ts'
 import { Arrow, clamp, fitted, hasArrived, Lane, namesWidth } from './lanes/lanes.tsx'
 import { progressAt, type Band, type Progress } from './pbft/bands.ts'
 import { ClientArrow, clientAt, ClientLane } from './pbft/client.tsx'
@@ -210,7 +211,8 @@ function Replica(props: PictureProps & { readonly id: NodeId; readonly progress:
   return (
     <div class={`replica ${part('replica', id)}`}>
       <span>
-        <b>{id}</b> <small>{lookAt(record, id, at) === undefined ? 'down' : isAlone ? 'cut off' : role}</small>
+        <b>{id}</b>{' '}
+        <small>{lookAt(record, id, at) === undefined ? statusText(record, id, at) : isAlone ? 'cut off' : role}</small>
       </span>
       {record.liars.includes(id) ? (
         <span class="untrusted">faulty: its state cannot be trusted</span>

@@ -5,6 +5,7 @@ import { sentence } from '../../recording/phrase.ts'
 import { lastLookAt, lookAt } from '../../recording/recording.ts'
 import { latest } from '../../recording/sorted.ts'
 import { Ring } from '../../view/ring.tsx'
+import { statusText } from '../../view/status-text.ts'
 import { across, columnMin, down, rowMin, type Geometry } from './geometry.ts'
 import { hasConflict, heightsToShow, layOut, treeAt, type Placed, type Tree } from './tree.ts'
 import type { Picture, PictureProps } from '../picture.ts'
@@ -167,7 +168,7 @@ function Views({ record, at, part, select }: PictureProps): JSX.Element {
   const looks = members.map((id) => lastLookAt(record, id, at) as ChainLook | undefined)
   const groups = sides(members, latest(record.cuts, at)?.links ?? new Set())
   const remark = (id: string): string => {
-    if (lookAt(record, id, at) === undefined) return 'down'
+    if (lookAt(record, id, at) === undefined) return statusText(record, id, at)
     if (isFrozen(plan, id, at)) return 'frozen'
     return liars.includes(id) ? 'cheats' : ''
   }
