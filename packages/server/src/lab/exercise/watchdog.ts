@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { createContext, Script } from 'node:vm'
+import { forbidNondeterminism } from '../nondeterminism.ts'
 import { Misuse } from './monitored-node.ts'
 
 /** Ctrl-C stopped a check. */
@@ -55,25 +56,11 @@ export async function watched<Result>(run: (watchdog: Watchdog) => Result): Prom
 const context = createContext({})
 const script = new Script('run()')
 
-/** Functions that would keep a run from repeating, each with its replacement. */
-const forbidden = [
-  [Math, 'random', 'Math.random', 'a range in env.setTimer, or env.choose'],
-  [Date, 'now', 'Date.now', 'env.now'],
-  [globalThis, 'setTimeout', 'setTimeout', 'env.setTimer'],
-  [globalThis, 'setInterval', 'setInterval', 'env.setTimer'],
-] as const
-
 /** Runs synchronous code. Resolves to undefined if it was stopped after `timeout` ms. Rejects with `Interrupted`. */
 export async function within<Result>(timeout: number, run: () => Result): Promise<{ result: Result } | undefined> {
   // Lets buffered output through.
   await setImmediate()
-  const restores = forbidden.map(([owner, key, name, replacement]) => {
-    const original: unknown = Reflect.get(owner, key)
-    Reflect.set(owner, key, () => {
-      throw new Misuse(`called ${name}, which a simulation cannot repeat: use ${replacement}`)
-    })
-    return () => Reflect.set(owner, key, original)
-  })
+  const restore = forbidNondeterminism((what) => new Misuse(what))
   try {
     return { result: script.runInContext(Object.assign(context, { run }), { timeout, breakOnSigint: true }) as Result }
   } catch (error) {
@@ -81,6 +68,6 @@ export async function within<Result>(timeout: number, run: () => Result): Promis
     if (code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return undefined
     throw code === 'ERR_SCRIPT_EXECUTION_INTERRUPTED' ? new Interrupted() : error
   } finally {
-    for (const restore of restores) restore()
+    restore()
   }
 }

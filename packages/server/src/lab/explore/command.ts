@@ -32,7 +32,7 @@ import { exploreFlp } from './flp.ts'
 import { listText } from './help.ts'
 import { chosenBy, modelNamed, spaceOf } from './models.ts'
 import { pathLines, readable } from './readable.ts'
-import { recordPath, withDescription } from './own-protocol.ts'
+import { deterministically, recordPath, withDescription } from './own-protocol.ts'
 import { replayExploration } from './replay.ts'
 import type { ExploreOptions } from './settings.ts'
 
@@ -123,7 +123,7 @@ async function searchModel(model: Explorable, options: ExploreOptions): Promise<
 
 /** Prints the result and saves a counterexample. Returns the exit code. */
 function conclude(searched: Searched, options: ExploreOptions, module?: string): number {
-  const { model, chosen, space, report, seconds, violation, artefact } = searched
+  const { model, chosen, space, report, violation, artefact } = searched
   if (violation !== undefined) {
     const exploration = explorationOf(model.name, chosen, violation)
     writeExplorationFile(
@@ -131,7 +131,7 @@ function conclude(searched: Searched, options: ExploreOptions, module?: string):
       space instanceof DescribedSpace ? recordPath(space, exploration) : writeExploration(exploration),
     )
   }
-  if (options.json === true) printJson(asJson(model.name, chosen, space, report, seconds, violation && artefact))
+  if (options.json === true) printJson(asJson(searched))
   else printReport(searched, module)
   if (violation !== undefined) return exitCodes.failed
   if (report.outOfMemory) return exitCodes.unknown
@@ -171,7 +171,7 @@ async function runSearch(search: Searching): Promise<{ readonly report: SearchRe
   const interruption = new Interruption()
   try {
     for (;;) {
-      const { done, value } = search.next(!interruption.happened)
+      const { done, value } = deterministically(() => search.next(!interruption.happened))
       if (done === true) return { report: value, interrupted: interruption.happened }
       progress = value
       // Lets signals and timers run in between.
@@ -255,14 +255,7 @@ function notExplored(space: Space, { complete, pending, outOfMemory }: SearchRep
   return [what + why, ...space.leftOut()]
 }
 
-function asJson(
-  model: string,
-  bounds: Chosen,
-  space: Space,
-  report: SearchReport,
-  seconds: number,
-  artefact: string | undefined,
-): object {
+function asJson({ model, chosen, space, report, seconds, violation, artefact, walked }: Searched): object {
   const { states, generated, depth, ends, complete, outOfMemory, pending } = report
   const findings = report.findings.map(({ property, kind, text, start, path }) => ({
     property,
@@ -272,8 +265,8 @@ function asJson(
     path: path.map(({ event }) => event),
   }))
   return {
-    model,
-    bounds,
+    model: model.name,
+    bounds: chosen,
     states,
     generated,
     depth,
@@ -286,7 +279,8 @@ function asJson(
     statistics: space.statistics(),
     collisionBound: collisionBound(states),
     notExplored: notExplored(space, report),
-    artefact: artefact ?? null,
+    ...(walked !== undefined && { randomWalks: { states: walked.states, depth: walked.depth } }),
+    artefact: violation === undefined ? null : artefact,
   }
 }
 

@@ -94,6 +94,9 @@ test.each([
   ['this.state.self = this.state', 2, 'state.self is a circular reference'],
   ["request.self = request; this.env.send('a', request)", 2, 'message.self is a circular reference'],
   ['this.count = request.id', 2, 'changes the field `count`'],
+  ['Math.random()', 2, 'it called Math.random'],
+  ['Date.now()', 2, 'it called Date.now'],
+  ['setTimeout(() => {})', 2, 'use env.setTimer'],
   ['this.env.now()', 2, 'has no clock'],
   ['this.env.choose(1000)', 0, 'Not explored: results of choose(n)'],
   ['this.env.respond(request, 1)', 1, 'needs the id of a request'],
@@ -102,6 +105,11 @@ test.each([
   const { code, stdout, stderr } = await explore(variant(inRequest, `${statement} //`), '--inputs', '1')
   expect(stdout + stderr).toContain(message)
   expect(code).toBe(exitCode)
+})
+
+test('the model checker refuses a random value that is drawn only at startup', async () => {
+  const { code, stderr } = await explore(variant('start(): void {', 'start(): void { Math.random();'))
+  expect([code, stderr]).toEqual([2, expect.stringContaining('it called Math.random')])
 })
 
 test('an invariant that must see every event is skipped, instead of raising a false alarm', async () => {

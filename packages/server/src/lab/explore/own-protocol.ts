@@ -2,6 +2,7 @@ import { replay, type Envelope, type Explorable, type Exploration } from 'synod/
 import { describedModel, NotExplorable, type DescribedSpace } from 'synod/internal/lab'
 import { descriptionOf, type AnyDescription } from 'synod/internal/simulator'
 import { CommandError, messageOf, UsageError } from '../../config/exit.ts'
+import { forbidNondeterminism } from '../nondeterminism.ts'
 import { StepTape } from '../play/step-tape.ts'
 import { subjectOfFile } from '../simulate/protocol-file.ts'
 import { readable } from './readable.ts'
@@ -22,6 +23,16 @@ export async function withDescription<Result>(
     const why =
       cause instanceof Error && !(cause instanceof NotExplorable) ? cause.stack?.split('\n', 2).join('\n') : undefined
     throw new UsageError(`${module} cannot be explored: ${why ?? messageOf(cause)}`, { cause })
+  }
+}
+
+/** Runs part of a search. A handler that called `Math.random` would have outcomes that the search never sees. */
+export function deterministically<Result>(run: () => Result): Result {
+  const restore = forbidNondeterminism((what) => new NotExplorable(`it ${what}`))
+  try {
+    return run()
+  } finally {
+    restore()
   }
 }
 

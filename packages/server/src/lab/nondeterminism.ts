@@ -1,0 +1,21 @@
+/** Functions that would keep a run from repeating, each with its replacement. */
+const forbidden = [
+  [Math, 'random', 'Math.random', 'a range in env.setTimer, or env.choose'],
+  [Date, 'now', 'Date.now', 'env.now'],
+  [globalThis, 'setTimeout', 'setTimeout', 'env.setTimer'],
+  [globalThis, 'setInterval', 'setInterval', 'env.setTimer'],
+] as const
+
+/** Makes those functions throw. Returns a function that restores them, which must be called before the next `await`. */
+export function forbidNondeterminism(errorFor: (what: string) => Error): () => void {
+  const restores = forbidden.map(([owner, key, name, replacement]) => {
+    const original: unknown = Reflect.get(owner, key)
+    Reflect.set(owner, key, () => {
+      throw errorFor(`called ${name}, which a simulation cannot repeat: use ${replacement}`)
+    })
+    return () => Reflect.set(owner, key, original)
+  })
+  return () => {
+    for (const restore of restores) restore()
+  }
+}
