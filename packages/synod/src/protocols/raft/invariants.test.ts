@@ -89,6 +89,16 @@ describe('is found broken', () => {
     expect(found('one vote a term', voted('b'), voted('b'))).toBeUndefined()
   })
 
+  test('one vote a term, unless a repair replaces a lost vote with one for the winner', () => {
+    const voted = (votedFor: string): RaftNode[] => [node('a', {}, { currentTerm: 2, votedFor })]
+    const lost = [node('a', {}, { currentTerm: 2, repair: { hardState: true } as RaftState['repair'] })]
+    const won = [node('c', leader)]
+    expect(found('one vote a term', voted('b'), won, lost, voted('c'), voted('c'))).toBeUndefined()
+    expect(found('one vote a term', voted('b'), lost, voted('c'), won)).toBe('a votes for b and c in 2')
+    expect(found('one vote a term', voted('b'), won, voted('c'))).toBe('a votes for b and c in 2')
+    expect(found('one vote a term', voted('c'), won, lost, voted('b'))).toBe('a votes for c and b in 2')
+  })
+
   test('durable quorum', () => {
     const world = (...disks: { term: number }[][]): RaftNode[] =>
       ['a', 'b', 'c'].map((id, i) =>

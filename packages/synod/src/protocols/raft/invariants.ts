@@ -231,13 +231,20 @@ export const monotonicity: Invariant<RaftNode> = {
 
 /**
  * A durable vote stays the same for its term (§5.2). A disk that has lost a candidate's vote for itself also ends the
- * candidacy: the candidate never counts the votes of others.
+ * candidacy: the candidate never counts the votes of others. A repair may replace a lost vote with one for the member
+ * that has already won the term, which elects nobody.
  */
 export const oneVoteATerm: Invariant<RaftNode> = {
   name: 'one vote a term',
   watch: () => {
     const seen = new Map<NodeId, { term: Term; readonly votes: Map<Term, NodeId> }>()
-    return ({ id, durable: { votedFor, currentTerm } }) => {
+    const leaders = new Map<Term, NodeId>()
+    /** The members that are being repaired, and whose disks have no vote. */
+    const withoutVote = new Set<NodeId>()
+    return ({ id, state, durable: { votedFor, currentTerm, repair } }) => {
+      if (state.role === 'leader') leaders.set(state.currentTerm, id)
+      const hadLostVote = withoutVote.delete(id)
+      if (repair !== undefined && votedFor === undefined) withoutVote.add(id)
       let before = seen.get(id)
       if (before === undefined) seen.set(id, (before = { term: currentTerm, votes: new Map() }))
       const own = before.votes
@@ -245,6 +252,7 @@ export const oneVoteATerm: Invariant<RaftNode> = {
         for (const [term, vote] of own) if (term > currentTerm && vote === id) own.delete(term)
       before.term = currentTerm
       if (votedFor === undefined) return undefined
+      if (hadLostVote && leaders.get(currentTerm) === votedFor) own.delete(currentTerm)
       const vote = own.get(currentTerm)
       if (vote === undefined) own.set(currentTerm, votedFor)
       return vote === undefined || vote === votedFor
