@@ -47,9 +47,14 @@ export type { SignedBlock, SignedBlocks, SlotContent } from './signed-block.ts'
 export { placeBlock } from './signed-chain.ts'
 export type { SignedChainNode, SignedChainState } from './signed-chain.ts'
 export { bitsOf, nextTarget, targetOf, workOf } from './target.ts'
-export { agreementAfter, confirmableFrom, firstAgreement } from './delegated-proof-of-stake/irreversibility.ts'
+export {
+  agreementAfter,
+  confirmableFrom,
+  firstAgreement,
+  isAcknowledged,
+} from './delegated-proof-of-stake/irreversibility.ts'
 export type { Agreement, ProducedBlock } from './delegated-proof-of-stake/irreversibility.ts'
-export { longestAboveIrreversible } from './delegated-proof-of-stake/longest-chain.ts'
+export { compareBranches, longestAboveIrreversible } from './delegated-proof-of-stake/longest-chain.ts'
 export { finalityAfter, finalityOf } from './proof-of-stake/finality.ts'
 export type { Link, SupportedLink } from './proof-of-stake/finality.ts'
 export { heaviestHead, isSame, laterVote } from './proof-of-stake/fork-choice.ts'

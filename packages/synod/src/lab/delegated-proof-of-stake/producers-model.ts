@@ -1,4 +1,4 @@
-import { agreementAfter, confirmableFrom, firstAgreement, type Agreement } from '../../chain/index.ts'
+import { agreementAfter, compareBranches, confirmableFrom, firstAgreement, type Agreement } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'
 import { describeModel, integer, ModelSpace, toggle, type Explorable, type Model } from '../../explorer/index.ts'
 import type { SplitFlaws } from './split.ts'
@@ -20,7 +20,7 @@ const names: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e']
 
 /**
  * A run in which honest producers take turns and messages may be delayed arbitrarily. A producer builds on its own last
- * block, or on any longer branch that contains its last irreversible block. The blocks' parents determine the run.
+ * block, or on any better branch that contains its last irreversible block. The blocks' parents determine the run.
  */
 class Run {
   readonly blocks: readonly TurnBlock[]
@@ -80,10 +80,8 @@ class Run {
     const own = Math.max(...this.turnsOf(this.blocks.length))
     const { agreement, final } = this.at(own)
     return [...this.blocks.keys()].filter((block) => {
-      const { height } = this.at(block).agreement
-      return (
-        block === own || (height > agreement.height && this.ancestor(block, this.at(final).agreement.height) === final)
-      )
+      const isBetter = compareBranches(this.at(block).agreement, agreement) > 0
+      return block === own || (isBetter && this.ancestor(block, this.at(final).agreement.height) === final)
     })
   }
 }
@@ -122,7 +120,7 @@ export function producersModel(bounds: ProducersBounds): Model<null, readonly nu
 /** The model for `synod explore`. */
 export const explorableProducers: Explorable = describeModel({
   name: 'delegated-proof-of-stake',
-  description: 'Delegated proof of stake with honest producers and arbitrary message delays',
+  description: 'Delegated proof of stake with honest producers that miss no turn, and arbitrary message delays',
   bounds: {
     producers: integer('Number of producers', 4, 1, 5),
     turns: integer('Number of blocks produced', 9, 1, 14),

@@ -68,8 +68,8 @@ class Producer {
 }
 
 /**
- * Runs four honest producers, with half of the blocks delivered some turns late. Returns whether two producers end up
- * with conflicting irreversible blocks.
+ * Runs four honest producers that follow the longest branch, with half of the blocks delivered some turns late. Returns
+ * whether two producers end up with conflicting irreversible blocks.
  */
 export function producersSplit(flaws: SplitFlaws, stream: RandomState): boolean {
   const all = producers.map(() => new Producer(flaws))

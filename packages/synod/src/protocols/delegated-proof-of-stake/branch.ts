@@ -1,4 +1,11 @@
-import { agreementAfter, firstAgreement, type Agreement, type Equivocation, type TreeEntry } from '../../chain/index.ts'
+import {
+  agreementAfter,
+  firstAgreement,
+  isAcknowledged,
+  type Agreement,
+  type Equivocation,
+  type TreeEntry,
+} from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { isPossible, type Choice } from './choice.ts'
@@ -38,7 +45,8 @@ export function branchAfter(
   const barred = barredAfter(parent.barred, block.equivocations)
   if (agreement === undefined || choices === undefined || barred === undefined) return undefined
   const chosen = { choices, barred }
-  if (next !== undefined && agreement.irreversible >= next.height)
+  // This decides who may sign the next block, so a stricter rule would make stored blocks invalid (README, "Limits").
+  if (next !== undefined && isAcknowledged(agreement, next.height, schedule))
     return { ...handedOver(agreement, next.schedule), schedule: next.schedule, next: undefined, ...chosen }
   return { ...agreement, schedule, next: next ?? proposal(agreement.height, schedule, chosen, options), ...chosen }
 }

@@ -108,9 +108,10 @@ export class DelegatedProofOfStake
 
   /** Records that this node signed the block. Its parent must be in the tree. */
   private remember(block: Block): void {
-    const { state, chain } = this
-    const { height } = present(chain.tree.get(block.parent), 'a producer builds on a block that it knows')
-    state.produced = { block, height: Math.max(state.produced.height, height + 1) }
+    const { state, chain, options } = this
+    const parent = present(chain.tree.get(block.parent), 'a producer builds on a block that it knows')
+    state.produced = { block, height: Math.max(state.produced.height, parent.height + 1) }
+    state.locked = Math.max(state.locked, branchAfter(parent, block, options)?.proposed ?? 0)
   }
 
   start(): void {
@@ -132,8 +133,8 @@ export class DelegatedProofOfStake
 
   private longest(): BlockId {
     const { state } = this
-    const blocks = above(this, state.irreversible).map(({ block, height, arrival, irreversible }) => {
-      return { id: block.id, parent: block.parent, height, arrival, irreversible }
+    const blocks = above(this, state.irreversible).map(({ block, height, arrival, proposed, irreversible }) => {
+      return { id: block.id, parent: block.parent, height, arrival, proposed, irreversible }
     })
     return longestAboveIrreversible(blocks, state.irreversible)
   }
@@ -187,6 +188,8 @@ export class DelegatedProofOfStake
     const parent = present(chain.tree.get(chain.head), 'the head is in the tree')
     const last = Math.max(state.produced.block.slot, parent.block.slot)
     if (slot <= last || producerOf(slot, parent) !== env.self) return
+    // Our last block may still be waiting for the disk, in which case the fork choice has not seen it.
+    if (parent.proposed < state.locked) return
     // The branch may contain a block with our signature that the journal lacks, for example after a disk was replaced.
     const confirmsFrom = confirmableFrom(Math.max(state.produced.height, parent.last[env.self]?.height ?? 0))
     const payments = state.pool.payments.slice(0, options.paymentsMax)

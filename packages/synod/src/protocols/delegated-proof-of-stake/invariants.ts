@@ -1,4 +1,5 @@
 import {
+  atEachHead,
   finalityLasts,
   honestAreSafe,
   ledgerFollowsTheChain,
@@ -12,11 +13,28 @@ import type { DelegatedProofOfStakeState } from './state.ts'
 /** The view of a node that invariants check. */
 export type DelegatedProofOfStakeNode = WatchedChain<DelegatedProofOfStakeState>
 
+/** Two irreversible branches need a long series of faults, which random runs rarely reach. This is its first step. */
+const proposedBlockIsKept: Invariant<DelegatedProofOfStakeNode> = {
+  name: 'a producer leaves a proposed block only for a higher one',
+  watch: () =>
+    atEachHead<DelegatedProofOfStakeState>(({ tree, applied, produced }) => {
+      const [head, own] = [tree.entries[applied.at(-1)?.id ?? ''], tree.entries[produced.block.id]]
+      if (head === undefined || own === undefined || head.proposed >= own.proposed) return undefined
+      return `has left proposed block ${own.proposed} for a branch that is proposed up to ${head.proposed}`
+    }),
+}
+
 /** The properties that must hold after every event. `byzantine` lists the faulty producers. */
 export function delegatedProofOfStakeInvariants(
   options: DelegatedProofOfStakeOptions,
   byzantine: readonly NodeId[] = [],
 ): readonly Invariant<DelegatedProofOfStakeNode>[] {
   const provenGuilty = ({ equivocations }: DelegatedProofOfStakeState): readonly NodeId[] => Object.keys(equivocations)
-  return [oneFinalBlock, finalityLasts, honestAreSafe(byzantine, provenGuilty), ledgerFollowsTheChain(options)]
+  return [
+    oneFinalBlock,
+    finalityLasts,
+    honestAreSafe(byzantine, provenGuilty),
+    ledgerFollowsTheChain(options),
+    proposedBlockIsKept,
+  ]
 }

@@ -13,6 +13,8 @@ export interface DelegatedProofOfStakeState extends SignedChainState<Block, Bran
   readonly choices: Record<NodeId, Choice>
   /** The last block that this node produced, and the greatest height of its blocks on any branch. */
   produced: { readonly block: Block; readonly height: number }
+  /** The greatest proposed height that this node's blocks have shown. It builds on no branch with a lower one. */
+  locked: number
 }
 
 export function initialState(options: DelegatedProofOfStakeOptions): DelegatedProofOfStakeState {
@@ -20,7 +22,7 @@ export function initialState(options: DelegatedProofOfStakeOptions): DelegatedPr
   const chain = initialChain<Block, Branch>(genesis, firstBranch(options), options.genesis.balances)
   const produced = { block: genesis, height: 0 }
   const found = { choices: {}, equivocations: {} }
-  return { ...chain, ...found, decided: [], open: [], irreversible: genesis.id, produced }
+  return { ...chain, ...found, decided: [], open: [], irreversible: genesis.id, produced, locked: 0 }
 }
 
 /** The unsigned genesis block. Its ID, which names the chain, depends on all balances, stakes and producers. */
