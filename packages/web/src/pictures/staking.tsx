@@ -123,7 +123,7 @@ function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?
           class="epoch-link is-surround"
           style={{ gridColumn: `${column(surrounded.source) - 1} / ${column(surrounded.target) + 1}` }}
         >
-          ✗ to a rival in epoch {surrounded.target.epoch + 1}
+          ✗ to a rival of block {tip && heightOf(tip.checkpoints[1], chain)}
         </b>
       )}
       {linksIn(chain).map(
