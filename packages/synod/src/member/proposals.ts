@@ -10,6 +10,7 @@ import {
   type NodeId,
   type Term,
 } from '../core/index.ts'
+import { Admission } from './admission.ts'
 import type { MemberCore } from './member-core.ts'
 import type { CommandTimings } from './member-parts.ts'
 import type { ProposalLimits } from './options.ts'
@@ -93,6 +94,7 @@ export class Proposals<Context> implements RequestTracker {
   /** Proposed commands by sequence, in the order in which they were proposed. */
   private readonly pending = new Map<number, Pending<Context>>()
   private readonly pipeline: Pipeline
+  private readonly admission: Admission
   private operations = 0
   private bytes = 0
   /**
@@ -116,6 +118,7 @@ export class Proposals<Context> implements RequestTracker {
     this.core = core
     this.limits = core.options.proposals
     this.pipeline = new Pipeline(core)
+    this.admission = new Admission(core)
   }
 
   /** Number of operations that wait for a response. */
@@ -196,7 +199,7 @@ export class Proposals<Context> implements RequestTracker {
       if (batch === undefined) return
       const command = this.seal(batch)
       const isTakenHere = leading || !forwards
-      if (isTakenHere && !this.core.engine.propose(command)) return this.pause()
+      if (isTakenHere && !this.admission.propose(command)) return this.pause()
       this.pausedUntil = 0
       this.queue.shift()
       const now = this.core.ports.clock.now()
@@ -319,7 +322,7 @@ export class Proposals<Context> implements RequestTracker {
 
   private proposeForwarded(command: Command, hasSpace: boolean): ForwardOutcome {
     if (!hasSpace) return 'no-space'
-    return this.core.engine.propose(command) ? 'taken' : 'overloaded'
+    return this.admission.propose(command) ? 'taken' : 'overloaded'
   }
 
   /** Handles the leader's report that it did not propose this member's command, and never will. */

@@ -78,6 +78,15 @@ thorough('members with a spare voter may report a problem briefly if delays exce
   expect(minority).toHaveLength(2)
 })
 
+// In this plan, one write fills the leader's limit on uncommitted bytes, and round trips take up to 300 ms.
+thorough('a distant member gets its writes through to an overloaded leader', () => {
+  const drawn = drawPlan(raftSubject, 1_930_000_838)
+  const plan = { ...drawn, seed: 16, faults: [], errands: [], operations: [], duration: 2000 }
+  const { violation, minority } = simulate(raftSubject, plan)
+  expect(violation).toBeUndefined()
+  expect(minority).toHaveLength(3)
+})
+
 test('some plans have an outage, unless its faults are left out', () => {
   const outages = (without?: 'all' | ['fullDisk', 'partition']): Set<string> => {
     const options = { nodes: 7, duration: 1, ...(without !== undefined && { without }) }

@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest'
+import type { Command } from '../core/index.ts'
+import { Admission } from './admission.ts'
+
+/** An engine that has capacity for `free` commands. */
+class Leader {
+  free = 0
+  now = 0
+  private readonly admission = new Admission({
+    ports: { clock: { now: () => this.now } },
+    options: { electionTimeout: 1000 },
+    links: { roundTrip: () => 300 },
+    engine: { propose: () => this.free > 0 && this.free-- > 0 },
+  } as never)
+
+  /** Returns those of the members whose commands are accepted. */
+  offer(...origins: string[]): string[] {
+    return origins.filter((origin) => this.admission.propose({ origin } as Command))
+  }
+
+  /** In each round, capacity for one command becomes free, and the members try in this order. */
+  compete(rounds: number, ...origins: string[]): string {
+    return Array.from({ length: rounds }, () => {
+      this.free = 1
+      this.now += 300
+      return this.offer(...origins)
+    }).join('')
+  }
+}
+
+test('members that keep being overtaken get their turn', () => {
+  expect(new Leader().compete(7, 'a', 'b', 'c')).toBe('aaaabca')
+})
+
+test('a member that fails while it is next delays the others for one timeout and a round trip', () => {
+  const leader = new Leader()
+  leader.compete(4, 'a', 'b')
+  expect(leader.compete(4, 'a')).toBe('')
+  expect(leader.compete(2, 'a')).toBe('aa')
+})
+
+test('nobody gets a turn if all were refused, as during a handover', () => {
+  const leader = new Leader()
+  for (let i = 0; i < 10; i++) leader.offer('a', 'b')
+  leader.free = 3
+  expect(leader.offer('c', 'b', 'a')).toEqual(['c', 'b', 'a'])
+})
+
+test('turns end with the overload', () => {
+  const leader = new Leader()
+  leader.compete(4, 'a', 'b')
+  leader.free = Infinity
+  for (let i = 0; i < 10; i++) expect(leader.offer('a', 'c')).toEqual([])
+  expect(leader.offer('b', 'b', 'c', 'a')).toEqual(['b', 'b', 'c', 'a'])
+})
