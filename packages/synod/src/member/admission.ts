@@ -18,6 +18,8 @@ const overtakenMax = 3
 /**
  * Shares a full engine among the members. A refused member retries once per round trip, so the leader and its nearest
  * peers would take all capacity as it becomes free. A member that they keep overtaking therefore goes next.
+ *
+ * The others wait for its next attempt: one round trip, or an election timeout longer if it fails in the meantime.
  */
 export class Admission {
   private readonly core: Core

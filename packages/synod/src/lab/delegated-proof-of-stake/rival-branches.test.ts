@@ -8,9 +8,9 @@ const four = ['a', 'b', 'c', 'd']
 
 /** Connects only the nodes in `group`, and lets `producers` take their next turns. All other turns are missed. */
 function produce(world: ProducerWorld, group: string, producers: string): void {
-  world.partition(...four.filter((id) => !group.includes(id)).map((id) => [id]))
+  world.partition(...world.manual.ids.filter((id) => !group.includes(id)).map((id) => [id]))
   for (const { env, chain } of world.nodes) {
-    for (const peer of four)
+    for (const peer of world.manual.ids)
       if (peer !== env.self) world.manual.ask(env.self, () => env.send(peer, { type: 'head', id: chain.head }))
   }
   world.exchange()
@@ -64,5 +64,31 @@ test('producers that have confirmed a higher rival block do not make a lower one
   produce(world, 'abd', 'b')
   produce(world, 'a', 'a')
   produce(world, 'bcd', 'bcdbcdbcd')
+  expectOneChain(world)
+})
+
+test('a producer resumes if its clock was set back while its block waited for the disk', () => {
+  const world = new ProducerWorld(four)
+  world.manual.crash('a')
+  world.pass(8)
+  world.now += 3000
+  world.manual.fire('b', 'turn')
+  world.now -= 1500
+  world.exchange()
+  world.now += 1500
+  world.pass(24)
+  expectOneChain(world)
+})
+
+test('a longer branch does not bring back producers that have handed over and shut down', () => {
+  const elected = ['e', 'f', 'g', 'h']
+  const world = new ProducerWorld([...four, ...elected], { schedule: four })
+  produce(world, 'a', 'a')
+  world.manual.ask('b', (node) => void node.elect(elected))
+  produce(world, 'bcd', 'bcd')
+  produce(world, 'd', 'dddddd')
+  produce(world, 'abc', 'ab')
+  for (const id of ['a', 'b']) world.manual.crash(id)
+  produce(world, 'cdefgh', '')
   expectOneChain(world)
 })

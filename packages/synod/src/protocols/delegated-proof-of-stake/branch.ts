@@ -15,7 +15,9 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 export interface Branch extends Agreement {
   /** The producers in the order of their turns. */
   readonly schedule: readonly NodeId[]
-  /** The next schedule, and the height of the block that proposes it. It begins once that block is irreversible. */
+  /** The height of the block that proposed this schedule. Default: 0. */
+  readonly electedAt?: number
+  /** The next schedule, and the height of the block that proposes it. It begins after that block's second stage. */
   readonly next: { readonly height: number; readonly schedule: readonly NodeId[] } | undefined
   readonly choices: Readonly<Record<NodeId, Choice>>
   /** Producers that signed two blocks for one slot. They can no longer be elected. */
@@ -37,7 +39,7 @@ export function branchAfter(
   block: Block,
   options: DelegatedProofOfStakeOptions,
 ): Branch | undefined {
-  const { schedule, next } = parent
+  const { schedule, next, electedAt = 0 } = parent
   if (block.slot <= parent.block.slot || producerOf(block.slot, parent) !== block.producer) return undefined
   // The old producers must not finalize past the block that replaces them, or the new ones could finalize a conflict.
   const agreement = agreementAfter(parent, block, schedule, next?.height)
@@ -47,8 +49,20 @@ export function branchAfter(
   const chosen = { choices, barred }
   // This decides who may sign the next block, so a stricter rule would make stored blocks invalid (README, "Limits").
   if (next !== undefined && isAcknowledged(agreement, next.height, schedule))
-    return { ...handedOver(agreement, next.schedule), schedule: next.schedule, next: undefined, ...chosen }
-  return { ...agreement, schedule, next: next ?? proposal(agreement.height, schedule, chosen, options), ...chosen }
+    return {
+      ...handedOver(agreement, next.schedule),
+      schedule: next.schedule,
+      electedAt: next.height,
+      next: undefined,
+      ...chosen,
+    }
+  return {
+    ...agreement,
+    schedule,
+    electedAt,
+    next: next ?? proposal(agreement.height, schedule, chosen, options),
+    ...chosen,
+  }
 }
 
 /** Adds the equivocators to the barred producers. Returns undefined if one is already barred. */

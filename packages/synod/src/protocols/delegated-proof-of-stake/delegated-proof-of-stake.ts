@@ -133,7 +133,10 @@ export class DelegatedProofOfStake
 
   private longest(): BlockId {
     const { state } = this
-    const blocks = above(this, state.irreversible).map(({ block, height, arrival, proposed, irreversible }) => {
+    const blocks = above(this, state.irreversible).map((entry) => {
+      const { block, height, arrival, proposed, electedAt = 0 } = entry
+      // The old producers may have shut down, so a branch that is merely longer must not undo their handover.
+      const irreversible = Math.max(entry.irreversible, electedAt)
       return { id: block.id, parent: block.parent, height, arrival, proposed, irreversible }
     })
     return longestAboveIrreversible(blocks, state.irreversible)
@@ -188,8 +191,8 @@ export class DelegatedProofOfStake
     const parent = present(chain.tree.get(chain.head), 'the head is in the tree')
     const last = Math.max(state.produced.block.slot, parent.block.slot)
     if (slot <= last || producerOf(slot, parent) !== env.self) return
-    // Our last block may still be waiting for the disk, in which case the fork choice has not seen it.
-    if (parent.proposed < state.locked) return
+    // The fork choice has not seen our last block if it waits for the disk, or arrived after the clock was set back.
+    if (parent.proposed < state.locked) return this.publish(state.produced.block)
     // The branch may contain a block with our signature that the journal lacks, for example after a disk was replaced.
     const confirmsFrom = confirmableFrom(Math.max(state.produced.height, parent.last[env.self]?.height ?? 0))
     const payments = state.pool.payments.slice(0, options.paymentsMax)
@@ -200,7 +203,12 @@ export class DelegatedProofOfStake
     const block = delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, env)
     this.remember(block)
     env.persist({ type: 'produced', block })
-    // Send the block to ourselves, so that it is broadcast only after its record is durable.
+    this.publish(block)
+  }
+
+  /** Sends the block to this node itself, so that it is broadcast only after its record is durable. */
+  private publish(block: Block): void {
+    const { env } = this
     env.send(env.self, { type: 'blocks', blocks: [block], wanted: block.id })
   }
 
