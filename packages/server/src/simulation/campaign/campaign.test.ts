@@ -52,6 +52,17 @@ thorough('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
   expect(counts.get('calls that had to succeed')).toBeGreaterThan(50)
 })
 
+thorough('a value may cross a link twice if a member with a higher priority takes over', async () => {
+  const seed = 1_963_000_094
+  const counts = new Map<string, number>()
+  // The burst is part of the preparation.
+  const setup = { ...campaignSetup(planOf(seed), counts), scenario: async () => undefined }
+  const restore = intercept()
+  const { failure } = await runSeed(setup, seed).finally(restore)
+  expect(failure).toBeUndefined()
+  expect(counts.get('bursts during a handover')).toBe(1)
+})
+
 describe('synod simulate server', () => {
   thorough('prints the timeline of one seed, and what it has checked', async () => {
     const { code, stdout } = await run(['simulate', 'server', '--seed', '1'])

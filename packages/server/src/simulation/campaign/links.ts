@@ -22,8 +22,10 @@ export async function writeLargeValues(trial: Trial, valueBytes: number): Promis
 }
 
 /** Checks that a burst of large values crosses each link only once. There must be no faults and no other writes. */
-export async function checkCopies(trial: Trial, valueBytes: number): Promise<void> {
+export async function checkCopies(trial: Trial, valueBytes: number, priorities: readonly number[] = []): Promise<void> {
   const { members, site } = trial.world
+  const leaderPriority = async (): Promise<number> => priorities[members.indexOf(await trial.world.leader())] ?? 0
+  const firstPriority = await leaderPriority()
   const links = members.flatMap((from) =>
     members.map((to) => ({ from, to, before: site.network.link(from, to).carried })),
   )
@@ -31,12 +33,14 @@ export async function checkCopies(trial: Trial, valueBytes: number): Promise<voi
   await checkEveryMember(trial)
   // Copies would be queued behind the values.
   await sleep(2000)
+  // A member may forward the values, take over because of its priority, and then replicate them over the same link.
+  const handovers = (await leaderPriority()) > firstPriority ? 1 : 0
   for (const { from, to, before } of links) {
     const copies = (site.network.link(from, to).carried - before) / burstBytes
-    if (copies > copiesMax)
+    if (copies > copiesMax + handovers)
       throw violation('a link without faults carries a value once', `${from} sent ${to} ${copies.toFixed(1)} copies`)
   }
-  trial.count('bursts that crossed each link once')
+  trial.count(handovers === 0 ? 'bursts that crossed each link once' : 'bursts during a handover')
 }
 
 /** Checks that a restarted follower catches up, although no later write reveals what it has missed. */

@@ -37,10 +37,10 @@ export function campaignSetup(plan: Plan, counts: Map<string, number>): Setup {
   }
 }
 
-async function prepare(trial: Trial, { largeValueBytes }: Plan): Promise<void> {
+async function prepare(trial: Trial, { largeValueBytes, leaderPriorities }: Plan): Promise<void> {
   if (trial.hasUsers) await enableAuthentication(trial)
   await checkEveryMember(trial)
-  if (largeValueBytes !== undefined) await checkCopies(trial, largeValueBytes)
+  if (largeValueBytes !== undefined) await checkCopies(trial, largeValueBytes, leaderPriorities)
 }
 
 async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes }: Plan): Promise<void> {
