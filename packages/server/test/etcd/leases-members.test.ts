@@ -103,14 +103,17 @@ test('20,000 leases expire, even if the leader changes midway, while puts and re
     }
   }
   await grant('kept', 1, 1000, 10)
-  const stream = cluster.member(next).client.stream('Lease/LeaseKeepAlive')
   const state = { isOver: false }
-  const renewing = (async () => {
+  // The client writes a stream's messages one at a time. On one stream, a round could take longer than the TTL.
+  const renewing = Array.from({ length: 20 }, async (_, part) => {
+    const stream = cluster.member(next).client.stream('Lease/LeaseKeepAlive')
+    const ids = Array.from({ length: 50 }, (_id, i) => 50 * part + i + 1)
     for (; !state.isOver; await sleep(1000)) {
-      for (let ID = 1; ID <= 1000; ID++) stream.send({ ID })
-      for (let ID = 1; ID <= 1000; ID++) expect(await stream.next()).toMatchObject({ ID: String(ID), TTL: '10' })
+      for (const ID of ids) stream.send({ ID })
+      for (const ID of ids) expect(await stream.next()).toMatchObject({ ID: String(ID), TTL: '10' })
     }
-  })()
+    stream.cancel()
+  })
   const ending = (async () => {
     await grant('ending', 1001, 20_000, 5)
     let isMoved = false
@@ -127,7 +130,6 @@ test('20,000 leases expire, even if the leader changes midway, while puts and re
     }
     expect(isMoved).toBe(true)
   })().finally(() => (state.isOver = true))
-  await Promise.all([renewing, ending])
-  stream.cancel()
+  await Promise.all([...renewing, ending])
   expect(await count('kept')).toBe(1000)
 })
