@@ -47,6 +47,7 @@ import type { RaftContext, RaftEnvironment } from './raft-context.ts'
 import { compact, onInstallSnapshot, snapshotAt } from './snapshot.ts'
 import { RaftStatus } from './status.ts'
 import { initialState, type RaftState } from './state.ts'
+import { isTermNotice, termNotice } from './term-notice.ts'
 import { continueTransfer, endTransfer, transfer } from './transfer.ts'
 
 /**
@@ -211,6 +212,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
         return proceedWithRepair(this)
       case 'appended':
         this.adoptTerm(message.term)
+        if (isTermNotice(message)) return undefined
         onAppended(this, message, from)
         proceedWithReads(this)
         proceedWithMembership(this)
@@ -234,13 +236,12 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
    * Returns false if this member cannot acknowledge the message, or if it is from an older term. In the latter case the
    * sender gets a rejection.
    */
-  private acceptsLeader({ term, round }: AppendEntries | InstallSnapshot, from: NodeId): boolean {
+  private acceptsLeader({ term }: AppendEntries | InstallSnapshot, from: NodeId): boolean {
     const { state, env } = this
     if (!mayAcknowledge(this)) return false
     if (term < state.currentTerm) {
       // This response also helps a member whose term ran ahead while it was partitioned (etcd#5468).
-      const rejection = { prevLogIndex: 0, conflictTerm: undefined, conflictIndex: 1 }
-      env.send(from, { type: 'appended', term: state.currentTerm, matchIndex: 0, rejection, round })
+      env.send(from, termNotice(state.currentTerm))
       return false
     }
     recognizeLeader(this, term, from)

@@ -6,6 +6,9 @@ import type { RaftContext } from './raft-context.ts'
 /**
  * ReadIndex (Ongaro §6.4). A read may be served once everything committed at its arrival is applied, and a quorum has
  * responded to a round that started after its arrival. Those responses prove that there was no newer leader.
+ *
+ * Rounds restart with the process, but a term has one leader and ends when that restarts. A response therefore counts
+ * only if its request was sent in the current term (term-notice.ts).
  */
 export function read(raft: RaftContext, id: ReadId): boolean {
   const { state } = raft

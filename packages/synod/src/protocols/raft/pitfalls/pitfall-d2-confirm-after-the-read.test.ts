@@ -20,6 +20,30 @@ test('answers to an older round confirm nothing', () => {
   expect(readable(world)).toHaveLength(1)
 })
 
+test('the rejection of a request from an earlier term confirms nothing, whichever round it names', () => {
+  const world = new World({ members: ['a', 'b', 'c'] })
+  world.elect('a')
+  world.partition(['a'])
+  const { currentTerm: term } = world.state('a')
+
+  // Followers of earlier releases repeat the request's round, which may be from before a restart of the leader.
+  const rejection = { prevLogIndex: 0, conflictTerm: undefined, conflictIndex: 1 }
+  world.raft('a').receive({ type: 'appended', term, matchIndex: 0, rejection, round: 700 }, 'b')
+  world.read('a', 1)
+
+  expect(readable(world)).toEqual([])
+})
+
+test('a follower does not repeat the round of a request from an earlier term', () => {
+  const world = new World({ members: ['a', 'b', 'c'] })
+  world.elect('a')
+  const heartbeat = { type: 'appendEntries', prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 } as const
+
+  world.raft('b').receive({ ...heartbeat, term: 0, round: 700 }, 'a')
+
+  expect(world.sent('appended').at(-1)).toMatchObject({ from: 'b', term: 1, round: 0 })
+})
+
 test('a deposed leader never answers a read, and says so', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
