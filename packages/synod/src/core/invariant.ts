@@ -9,4 +9,9 @@ export interface Invariant<Node> {
   readonly name: string
   /** Creates the checker for one run. */
   readonly watch: () => Watch<Node>
+  /**
+   * Whether a bug could violate the invariant in this state. `synod simulate` counts the runs in which this was ever
+   * true. It takes the same arguments as a `Watch`. Default: always true.
+   */
+  readonly precondition?: (node: Node, nodes: readonly Node[]) => boolean
 }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+export { declareCheck, type Check, type CheckContext } from './check.ts'
 export { agreement, consensusInvariants, integrity, validity } from './consensus-invariants.ts'
 export { describeProtocol, descriptionOf } from './describe-protocol.ts'
 export { drawInput, invariantsOf } from './protocol-description.ts'

@@ -1,4 +1,5 @@
 import { choose, type Milliseconds, type NodeId } from '../core/index.ts'
+import type { Check } from './check.ts'
 import type { SubjectRun } from './subject.ts'
 import type { LinkImpairment } from './virtual/virtual-link.ts'
 import type { World } from './world.ts'
@@ -8,11 +9,11 @@ export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
   readonly world: World<Simulated>
   readonly play: SubjectRun<Simulated, Node>
   readonly patience: Milliseconds
+  readonly check: Check
   /** Whether an admin operation is still waiting for its response. */
   isAdminPending(): boolean
   /** Runs the world. Returns whether `done` returned true. */
   advance(duration: Milliseconds, done: () => boolean): boolean
-  violation(message: string): void
   /** Registers a function that removes a fault which the check has left in place. */
   onHeal(remove: () => void): void
 }
@@ -40,7 +41,7 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   // The core cannot be chosen while an admin operation may still change the membership.
   if (context.isAdminPending()) {
     if (!context.advance(patience, () => !context.isAdminPending())) {
-      context.violation(`a running node did not respond to an admin operation within ${patience} ms`)
+      context.check.fail(`a running node did not respond to an admin operation within ${patience} ms`)
       return undefined
     }
     // Let the messages in flight arrive.
@@ -54,20 +55,21 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
     const missing = lasting.filter(({ id, life }) => life > 0 && !play.takesPart(id))
     const waits = missing.filter(({ id }) => !play.mayBeMissing(id)).map(({ id }) => `${id} ${play.waitsFor(id)}`)
     if (waits.length > 0)
-      context.violation(`no quorum can make progress ${patience / 10} ms after all faults ended: ${waits.join('; ')}`)
+      context.check.fail(`no quorum can make progress ${patience / 10} ms after all faults ended: ${waits.join('; ')}`)
     return undefined
   }
   // Machines that were never started do not count.
   const outside = [...world.nodes.values()].flatMap(({ id, life }) => (life === 0 || core.includes(id) ? [] : [id]))
   const faults = outside.map((id) => `${id} ${keepFaulty(context, id, core)}`)
   partition.end()
+  context.check.inForce()
   const began = world.now
   const bound = patience + (play.catchUpTime?.(core) ?? 0)
   // `settled` is checked only after events, so schedule at least one.
   world.schedule.after(0, () => undefined)
   if (context.advance(bound, () => play.settled(core))) return { core, took: world.now - began }
   const waits = core.map((id) => `${id} ${play.waitsFor(id)}`)
-  context.violation(
+  context.check.fail(
     `nodes ${core.join(', ')} made no progress within ${bound} ms, although all links between them are up` +
       `${outside.length === 0 ? '' : ` (other nodes: ${faults.join('; ')})`}: ${waits.join('; ')}`,
   )

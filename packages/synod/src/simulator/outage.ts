@@ -1,10 +1,21 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
+import { declareCheck, type Check, type CheckContext } from './check.ts'
 import { shuffled, type Duration } from './plan/draws.ts'
 import type { LastingFault } from './plan/faults.ts'
 import { lastingFaultText } from './plan/plan-text.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 import type { Service, SubjectRun } from './subject.ts'
 import type { World } from './world.ts'
+
+type OutageChecks = Readonly<Record<'progress' | 'health' | 'recovery', Check>>
+
+export function declareOutageChecks(context: CheckContext): OutageChecks {
+  return {
+    progress: declareCheck(context, 'a healthy majority makes progress'),
+    health: declareCheck(context, 'health is reported truly'),
+    recovery: declareCheck(context, 'members recover'),
+  }
+}
 
 export interface OutageContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
@@ -15,7 +26,7 @@ export interface OutageContext<Simulated extends SimulatedNode> {
   readonly patience: Milliseconds
   /** Runs the world. Returns whether `done` returned true. */
   advance(duration: Milliseconds, done: () => boolean): boolean
-  violation(invariant: string, message: string): void
+  readonly checks: OutageChecks
 }
 
 /**
@@ -151,18 +162,21 @@ class Outage<Simulated extends SimulatedNode> {
 
   /** Returns false if the majority made no progress for too long. */
   private demandWrites(duration: Milliseconds): boolean {
-    const { world, patience } = this.context
+    const { world, patience, checks } = this.context
+    checks.progress.inForce()
     const limit = patience / 2
     const oldest = this.isPartial ? Math.max : Math.min
     const isStuck = (): boolean => world.now - oldest(...this.acknowledgedAt.values()) > limit
     if (!this.context.advance(duration, isStuck)) return true
-    this.fail('a healthy majority makes progress', `a client had no write acknowledged for ${limit} ms`, this.healthy)
+    this.fail(checks.progress, `a client had no write acknowledged for ${limit} ms`, this.healthy)
     return false
   }
 
   /** `earlier` is an index that the majority applied long enough ago for every member to have noticed. */
   private checkReports(earlier: number): boolean {
     const { service } = this
+    const { health } = this.context.checks
+    if (!this.isPartial && !this.mayLoseQuorum) health.inForce()
     const silent = [...this.faulty].flatMap(([id, { type }]) => {
       const cannotServe = type === 'deaf' || type === 'mute' || service.applied(id) < earlier
       return cannotServe && service.problem(id) === undefined && service.hasLeader(id) ? [id] : []
@@ -170,9 +184,8 @@ class Outage<Simulated extends SimulatedNode> {
     const tolerated = this.mayLoseQuorum ? this.alarms.length / 2 : 0
     const isAlarmed = (id: NodeId): boolean => this.alarms.filter((members) => members.includes(id)).length > tolerated
     const alarmed = this.isPartial ? [] : this.healthy.filter(isAlarmed)
-    if (silent.length > 0)
-      this.fail('health is reported truly', 'a member that cannot serve reports no problem', silent)
-    if (alarmed.length > 0) this.fail('health is reported truly', 'a healthy member reports a problem', alarmed)
+    if (silent.length > 0) this.fail(health, 'a member that cannot serve reports no problem', silent)
+    if (alarmed.length > 0) this.fail(health, 'a healthy member reports a problem', alarmed)
     return silent.length + alarmed.length === 0
   }
 
@@ -187,22 +200,23 @@ class Outage<Simulated extends SimulatedNode> {
   }
 
   private demandRecovery(): void {
-    const { play, patience } = this.context
+    const { play, patience, checks } = this.context
     const { service } = this
+    checks.recovery.inForce()
     const target = this.appliedByMajority
     const limit = patience + (play.catchUpTime?.(service.members) ?? 0)
     const hasRecovered = (id: NodeId): boolean => service.applied(id) >= target && service.problem(id) === undefined
     if (this.context.advance(limit, () => service.members.every(hasRecovered))) return
     const left = service.members.filter((id) => !hasRecovered(id))
-    this.fail('members recover', `a member has not recovered ${limit} ms after the faults were removed`, left)
+    this.fail(checks.recovery, `a member has not recovered ${limit} ms after the faults were removed`, left)
   }
 
-  private fail(invariant: string, what: string, members: readonly NodeId[]): void {
+  private fail(check: Check, what: string, members: readonly NodeId[]): void {
     const faults = [...this.faulty].map(([id, fault]) => `${id}: ${lastingFaultText(fault)}`)
     const states = members.map((id) => {
       const problem = this.service.problem(id)
       return `${id} ${this.context.play.waitsFor(id)}${problem === undefined ? '' : ` (${problem})`}`
     })
-    this.context.violation(invariant, `${what} (${faults.join('; ')}): ${states.join('; ')}`)
+    check.fail(`${what} (${faults.join('; ')}): ${states.join('; ')}`)
   }
 }

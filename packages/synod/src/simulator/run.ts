@@ -1,9 +1,10 @@
-import { notPromise, violationOf, type Milliseconds, type NodeId, type Watch } from '../core/index.ts'
+import { notPromise, violationOf, type Invariant, type Milliseconds, type NodeId, type Watch } from '../core/index.ts'
 import { Administrator } from './administrator.ts'
+import { declareCheck, type Check, type CheckContext } from './check.ts'
 import { Clients, type ClientObserver, type OutcomeCounts } from './clients.ts'
 import { FaultInjector } from './fault-injector.ts'
 import { checkProgress } from './liveness.ts'
-import { runOutage } from './outage.ts'
+import { declareOutageChecks, runOutage } from './outage.ts'
 import type { Plan } from './plan/plan.ts'
 import { EndlessInstant } from './plan/schedule.ts'
 import type { Figure, Situation, Subject, SubjectRun } from './subject.ts'
@@ -59,6 +60,8 @@ export interface Outcome {
   /** The members that the plan's outage hit. Not set if there was no outage. */
   readonly minority?: readonly NodeId[]
   readonly figures: readonly Figure[]
+  /** The invariants and other checks by name, each with whether it was in force, so that it could have failed. */
+  readonly checks?: ReadonlyMap<string, boolean>
 }
 
 /** Options for `simulate`. */
@@ -124,6 +127,15 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly clients: Clients<Simulated, Node>
   private readonly administrator: Administrator<Simulated, Node>
   private readonly watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
+  private readonly checks = new Map<string, boolean>()
+  private readonly checkContext: CheckContext = {
+    checks: this.checks,
+    violation: (invariant, message) => this.fail(invariant, message),
+  }
+  private readonly haltCheck: Check = declareCheck(this.checkContext, 'no halt without a cause')
+  private readonly progressCheck: Check = declareCheck(this.checkContext, 'progress')
+  /** The invariants whose preconditions have not held yet. */
+  private dormant: readonly Invariant<Node>[]
   private unreached: { readonly name: string; readonly watch: ReturnType<Situation<Node>['watch']> }[]
   private readonly reached: string[] = []
   private readonly deviations: Deviation[] = []
@@ -160,9 +172,12 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.play = subject.play(plan, {
       world: this.world,
       now: () => this.world.now,
-      violation: (invariant, message) => this.fail(invariant, message),
+      ...this.checkContext,
       beat: () => this.beat?.(),
     })
+    if (subject.outages === true) declareOutageChecks(this.checkContext)
+    for (const { name } of this.play.invariants) declareCheck(this.checkContext, name)
+    this.dormant = this.play.invariants
     this.watches = this.play.invariants.map(({ name, watch }) => ({ name, watch: watch() }))
     this.unreached = this.play.situations.map(({ name, watch }) => ({ name, watch: watch() }))
     this.faultInjector = new FaultInjector(this.world, plan.duration, this.play)
@@ -229,6 +244,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       progress,
       ...(minority.length > 0 && { minority }),
       figures: this.play.figures?.() ?? [],
+      checks: this.checks,
     }
   }
 
@@ -259,7 +275,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       isAdminPending: () => administrator.isWaiting,
       patience: plan.patience,
       advance: (duration, done) => this.playUntil(world.now + duration, done),
-      violation: (message) => this.fail('progress', message),
+      check: this.progressCheck,
       onHeal: (remove) => this.heals.push(remove),
     })
   }
@@ -279,7 +295,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
         pace,
         patience,
         advance: (duration, done) => !this.isOver && this.playUntil(world.now + duration, done),
-        violation: (invariant, message) => this.fail(invariant, message),
+        checks: declareOutageChecks(this.checkContext),
       })
     })
     return minority
@@ -318,9 +334,10 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const isUp = at.member !== undefined && at.halted === undefined
     if (this.violation !== undefined || !isUp) this.observer.changed?.(id, isUp ? this.play.node(id) : undefined)
     if (this.violation !== undefined) return
+    this.haltCheck.inForce()
     if (at.halted !== undefined) {
       const { code, message } = at.halted
-      if (!this.play.mayHalt(id, code)) this.fail('no halt without a cause', `${id} stopped by itself: ${message}`)
+      if (!this.play.mayHalt(id, code)) this.haltCheck.fail(`${id} stopped by itself: ${message}`)
       if (code === 'reverted') this.faultInjector.supervise(at)
       return
     }
@@ -330,6 +347,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.observer.changed?.(id, node)
     if (node === undefined) return
     if (!this.nodes.includes(node)) this.nodes.push(node)
+    this.noteInvariantsInForce(node)
     for (const { name, watch } of this.watches) {
       const broken = violationOf(watch(node, this.nodes), 'the invariant', name)
       if (broken !== undefined) return this.fail(name, broken)
@@ -338,6 +356,14 @@ export class Run<Simulated extends SimulatedNode, Node> {
       if (!notPromise(situation.watch(node, this.nodes), 'the coverage goal', situation.name)) continue
       this.reached.push(situation.name)
       this.unreached = this.unreached.filter((other) => other !== situation)
+    }
+  }
+
+  private noteInvariantsInForce(node: Node): void {
+    for (const invariant of this.dormant) {
+      if (invariant.precondition?.(node, this.nodes) === false) continue
+      this.checks.set(invariant.name, true)
+      this.dormant = this.dormant.filter((other) => other !== invariant)
     }
   }
 }

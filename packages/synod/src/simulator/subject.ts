@@ -89,6 +89,8 @@ export interface RunContext<Simulated extends SimulatedNode> {
   readonly now: () => Milliseconds
   /** Reports a violation that no invariant checks. The run ends with the first violation. */
   violation(invariant: string, message: string): void
+  /** The run's checks by name, each with whether it has been in force: its precondition held, so it could have failed. */
+  readonly checks?: Map<string, boolean>
   /** Call this regularly during long computations, so that the run is not mistaken for a hang. */
   beat(): void
 }

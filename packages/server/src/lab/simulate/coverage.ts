@@ -1,4 +1,5 @@
 import type { Plan } from 'synod/internal/simulator'
+import { CheckCounts } from './check-counts.ts'
 import { Figures } from './figures.ts'
 import type { Result } from './tasks.ts'
 
@@ -27,6 +28,7 @@ export class Coverage {
   /** The runs that measured whether their faults overlapped the protocol's work, and those in which they did. */
   readonly overlap: { measured: number; overlapped: number } = { measured: 0, overlapped: 0 }
   readonly figures: Figures = new Figures()
+  readonly checks: CheckCounts = new CheckCounts()
   seeds = 0
   events = 0
   /** How often all faults took effect. */
@@ -72,6 +74,7 @@ export class Coverage {
     if (result.faultsOverlapped !== undefined) this.overlap.measured++
     if (result.faultsOverlapped === true) this.overlap.overlapped++
     this.figures.add(result.figures)
+    this.checks.add(result.checks ?? new Map())
     this.addFaults(result)
   }
 

@@ -1,5 +1,6 @@
 import { invocation } from '../../cli/shell.ts'
 import { parentPort } from 'node:worker_threads'
+import { guarantees, type Guarantee } from '../../simulation/campaign/guarantees.ts'
 import { planOf } from '../../simulation/campaign/plan.ts'
 import { campaignSetup } from '../../simulation/campaign/scenario.ts'
 import { failureText, shrinkFailure } from '../../simulation/failure.ts'
@@ -19,6 +20,8 @@ export interface ServerRun {
   readonly faults: number
   /** How often each check was made. */
   readonly checks: ReadonlyMap<string, number>
+  /** Each guarantee, with whether it was in force. */
+  readonly inForce: ReadonlyMap<string, boolean>
   /** Only if the task asked for it. */
   readonly timeline: string | undefined
   /** The report on a failed seed, after shrinking. */
@@ -35,12 +38,14 @@ export function serveServer(beats: Int32Array): void {
 
 async function play({ seed, withTimeline }: ServerTask): Promise<ServerRun> {
   const checks = new Map<string, number>()
-  const run = await runSeed(campaignSetup(planOf(seed), checks), seed)
+  const inForce = new Set<Guarantee>()
+  const run = await runSeed(campaignSetup(planOf(seed), checks, inForce), seed)
   const failure = run.failure && (await shrinkFailure(campaignSetup(planOf(seed), new Map()), run))
   return {
     duration: run.duration,
     faults: run.faults,
     checks,
+    inForce: new Map(guarantees.map((name) => [name, inForce.has(name)])),
     timeline: withTimeline && failure === undefined ? timelineText(run) : undefined,
     violation: failure && failureText(failure, `${invocation()} simulate server --seed ${seed}`),
   }

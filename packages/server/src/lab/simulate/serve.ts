@@ -44,6 +44,7 @@ function play(protocol: Protocol, plan: Plan, withTimeline: boolean, beat: () =>
     faultsOverlapped: outcome.faultsOverlapped,
     progress,
     figures,
+    checks: outcome.checks,
     timeline,
   }
 }

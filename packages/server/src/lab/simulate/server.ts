@@ -5,6 +5,7 @@ import { ProgressLine } from '../../cli/progress-line.ts'
 import { exitCodes, UsageError } from '../../config/exit.ts'
 import { campaign } from './campaign.ts'
 import type { SeedRange, Finding, Tally } from './campaign.ts'
+import { CheckCounts } from './check-counts.ts'
 import type { ServerRun, ServerTask } from './serve-server.ts'
 import type { SimulateOptions } from './settings.ts'
 import { TaskThread } from '../../simulation/task-thread.ts'
@@ -16,6 +17,7 @@ class Totals implements Tally<ServerRun> {
   hours = 0
   faults = 0
   readonly checks = new Map<string, number>()
+  readonly inForce = new CheckCounts()
   timeline: string | undefined
 
   add(_seed: number, run: ServerRun): void {
@@ -23,6 +25,7 @@ class Totals implements Tally<ServerRun> {
     this.hours += run.duration / hourMs
     this.faults += run.faults
     this.timeline = run.timeline
+    this.inForce.add(run.inForce)
     for (const [what, count] of run.checks) this.checks.set(what, (this.checks.get(what) ?? 0) + count)
   }
 
@@ -80,11 +83,12 @@ function report(options: SimulateOptions, { first }: SeedRange, totals: Totals, 
     report: finding.result?.violation ?? `Seed ${finding.seed} crashed its thread: ${finding.death}`,
   }
   if (options.json === true) {
-    const sums = { seeds, hours, faults, checks: Object.fromEntries(checks) }
+    const sums = { seeds, hours, faults, checks: Object.fromEntries(checks), ...totals.inForce.json() }
     return printJson({ protocol: 'server', first, ...sums, violation: violation ?? null })
   }
   if (timeline !== undefined) printLine(`${timeline}\n`)
   printLine(`server: ${totals.text}`)
   for (const [what, count] of checks) printLine(`${grouped(count).padStart(12)}  ${what}`)
+  for (const line of totals.inForce.lines()) printLine(line)
   printLine(`\n${violation?.report ?? `No violation in ${counted(seeds, 'run')}.`}`)
 }

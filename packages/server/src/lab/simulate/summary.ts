@@ -34,6 +34,7 @@ export function summaryJson(
     ...(coverage.overlap.measured === 0 ? {} : { faultOverlap: coverage.overlap }),
     situations: Object.fromEntries(coverage.situations),
     unreached: unreached(coverage),
+    ...coverage.checks.json(),
     ...(coverage.figures.isEmpty ? {} : { figures: coverage.figures.json() }),
     liveness: {
       runs: coverage.progress.length,
@@ -67,6 +68,7 @@ export function summaryText(
           `Faults overlapped the protocol's work in ${grouped(overlap.overlapped)} of ${counted(overlap.measured, 'run')} with faults`,
         ]),
     `Liveness: ${progress.length === 0 ? 'not confirmed in any run' : `checked in ${counted(progress.length, 'run')}; progress took ${milliseconds(median(progress) ?? 0)} (median), ${milliseconds(Math.max(...progress))} (worst)`}`,
+    ...coverage.checks.lines(),
   ]
   return `${lines.join('\n')}\n${faultsText(coverage)}${goalsText(coverage)}${coverage.figures.text()}`
 }

@@ -46,6 +46,8 @@ export interface Result {
   readonly faultsOverlapped?: boolean | undefined
   readonly progress: Outcome['progress']
   readonly figures: Outcome['figures']
+  /** Each check by name, with whether it was in force. */
+  readonly checks?: Outcome['checks']
   readonly timeline: readonly TimelineEntry[]
 }
 

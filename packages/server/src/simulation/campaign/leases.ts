@@ -20,19 +20,18 @@ export async function holdLease(trial: Trial, name: string): Promise<void> {
     const put = await trial.call(name, 'put with a lease', async () => client.put(key, '', { lease: lease.id }))
     while (!isFailure(put) && !trial.isEnding && !lease.signal.aborted) {
       const entry = await trial.call(name, 'read', async () => client.get(key))
+      if (!isFailure(entry) && !lease.signal.aborted) trial.inForce('a lease does not expire before its holder is told')
       if (entry === undefined && !lease.signal.aborted)
         throw violation('a lease does not expire before its holder is told', `${key} is gone`)
       await think(1500)
     }
-    const since = (lostAt ?? 0) - 2000 * leaseSeconds
+    const since = (lostAt ?? trial.now) - 2000 * leaseSeconds
     const recent = trial.world.faults.records.filter(
       ({ start, target }) => start >= since && trial.world.members.includes(target.name),
     )
-    if (
-      lostAt !== undefined &&
-      trial.health.hasMajority(name, since) &&
-      new Set(recent.map(({ start }) => start)).size <= 1
-    )
+    const mustLast = trial.health.hasMajority(name, since) && new Set(recent.map(({ start }) => start)).size <= 1
+    if (mustLast) trial.inForce('a lease that is renewed at a healthy majority does not expire')
+    if (mustLast && lostAt !== undefined)
       throw violation('a lease that is renewed at a healthy majority does not expire', String(lease.signal.reason))
     trial.count(lostAt === undefined ? 'leases that were kept' : 'leases that were lost')
     await trial.call(name, 'lease release', async () => lease.release())
@@ -65,6 +64,10 @@ export class Locks {
 
   private async hold(name: string, { token, signal }: Lock): Promise<void> {
     this.trial.count('locks that were held')
+    if (this.highestToken > 0) {
+      this.trial.inForce('each holder of a lock has its own token')
+      this.trial.inForce('a lock has one holder at a time')
+    }
     if (token === this.highestToken)
       throw violation('each holder of a lock has its own token', `${name} got ${token} again`)
     this.highestToken = Math.max(this.highestToken, token)

@@ -33,6 +33,7 @@ export async function checkCopies(trial: Trial, valueBytes: number, priorities: 
   await checkEveryMember(trial)
   // Copies would be queued behind the values.
   await sleep(2000)
+  trial.inForce('a link without faults carries a value once')
   // A member may forward the values, take over because of its priority, and then replicate them over the same link.
   const handovers = (await leaderPriority()) > firstPriority ? 1 : 0
   for (const { from, to, before } of links) {
@@ -74,6 +75,7 @@ export async function checkEveryMember(trial: Trial): Promise<void> {
       }
     }
     trial.count('members that had to serve reads')
+    trial.inForce('every member catches up and serves reads')
   }
   await Promise.all(trial.world.members.map(readAt))
 }

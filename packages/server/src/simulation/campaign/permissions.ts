@@ -63,6 +63,7 @@ export class Permissions {
       const access = async (): Promise<unknown> => (Math.random() < 0.5 ? client.get(key) : client.put(key, 'guest'))
       const outcome = await trial.call(name, 'access as guest', access, isDenied)
       if (wasRevoked) trial.count('calls after a revocation')
+      if (wasRevoked) trial.inForce(guarantee)
       if (!isFailure(outcome)) {
         if (wasRevoked) throw violation(guarantee, `a call for ${key} succeeded`)
         if (!watches.has(key)) watches.set(key, watchSecret(trial, client, key, stop.signal))

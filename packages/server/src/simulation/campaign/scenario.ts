@@ -4,6 +4,7 @@ import { defaultFaultTypes, faultKinds } from '../faults.ts'
 import { memberConfigs } from '../member-program.ts'
 import type { Setup } from '../run.ts'
 import type { SimulatedWorld } from '../simulated-world.ts'
+import type { Guarantee } from './guarantees.ts'
 import { settleMs } from './health.ts'
 import { holdLease, Locks } from './leases.ts'
 import { checkCatchUp, checkCopies, checkEveryMember, writeLargeValues } from './links.ts'
@@ -21,9 +22,10 @@ const stopMs = 10_000
 
 /**
  * One seed of `synod simulate server`. Clients work through random faults, and then through a lasting outage of one
- * member. At the end everything is closed. `counts` collects how often each check was made.
+ * member. At the end everything is closed. `counts` collects how often each check was made, and `inForce` the
+ * guarantees that could have failed.
  */
-export function campaignSetup(plan: Plan, counts: Map<string, number>): Setup {
+export function campaignSetup(plan: Plan, counts: Map<string, number>, inForce: Set<Guarantee> = new Set()): Setup {
   const { members, engine, hasUsers, randomFaultsMs, bottlenecks } = plan
   return {
     configs: memberConfigs(members, engine).map((config, i) =>
@@ -32,8 +34,8 @@ export function campaignSetup(plan: Plan, counts: Map<string, number>): Setup {
     faults: randomFaultsMs > 0 ? [...defaultFaultTypes, ...(plan.extraFaults ?? [])] : [],
     bottlenecks,
     timeLimit: 300_000,
-    prepare: async (world) => prepare(new Trial(world, hasUsers, counts), plan),
-    scenario: async (world) => play(new Trial(world, hasUsers, counts), plan),
+    prepare: async (world) => prepare(new Trial(world, hasUsers, counts, inForce), plan),
+    scenario: async (world) => play(new Trial(world, hasUsers, counts, inForce), plan),
   }
 }
 
@@ -62,6 +64,7 @@ async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes }: P
   trial.isEnding = true
   await Promise.all(finished)
   await sleep(closeMs)
+  trial.inForce('nothing is left open after close')
   for (const name of Object.keys(workloads)) {
     const open = [...world.machine(name).process.handles].map(({ description }) => description)
     if (open.length > 0) throw violation('nothing is left open after close', `${name} has ${open.join(', ')}`)
@@ -118,6 +121,7 @@ async function stopMembers(trial: Trial): Promise<void> {
   await read
   for (const name of others) world.inject('shutdown', name)
   await sleep(stopMs)
+  trial.inForce('a member stops within its grace period')
   const late = world.members.find((name) => world.machine(name).process.isAlive)
   if (late !== undefined) throw violation('a member stops within its grace period', `${late} is still running`)
 }

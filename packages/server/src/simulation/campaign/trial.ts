@@ -4,6 +4,7 @@ import type { Client, Credentials } from '@synod/client'
 import { Cluster } from '@synod/client/internal/cluster'
 import { clientUrlOf } from '../member-program.ts'
 import type { SimulatedWorld } from '../simulated-world.ts'
+import type { Guarantee } from './guarantees.ts'
 import { Health, settleMs } from './health.ts'
 
 /** The client's default. */
@@ -12,7 +13,7 @@ const timeoutMs = 10_000
 export const root: Credentials = { name: 'root', password: 'root' }
 
 /** Fails the seed. The first line names the guarantee, so that shrinking keeps the same kind of failure. */
-export function violation(guarantee: string, details: string): Error {
+export function violation(guarantee: Guarantee, details: string): Error {
   return new Error(`violated: ${guarantee}\n${details}`)
 }
 
@@ -39,13 +40,20 @@ export class Trial {
   /** The values of the writes that were rejected. */
   readonly rejectedValues: Set<string> = new Set()
   private readonly counts: Map<string, number>
+  private readonly guaranteesInForce: Set<Guarantee>
 
-  /** `counts` collects how often each check was made. */
-  constructor(world: SimulatedWorld, hasUsers: boolean, counts: Map<string, number>) {
+  /** `counts` collects how often each check was made, and `inForce` the guarantees that could have failed. */
+  constructor(
+    world: SimulatedWorld,
+    hasUsers: boolean,
+    counts: Map<string, number>,
+    inForce: Set<Guarantee> = new Set(),
+  ) {
     this.world = world
     this.health = new Health(world)
     this.hasUsers = hasUsers
     this.counts = counts
+    this.guaranteesInForce = inForce
   }
 
   get now(): number {
@@ -58,6 +66,11 @@ export class Trial {
 
   count(what: string): void {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1)
+  }
+
+  /** Records that a guarantee's precondition holds, so that a bug would violate it. */
+  inForce(guarantee: Guarantee): void {
+    this.guaranteesInForce.add(guarantee)
   }
 
   /** A client that prefers the member with the index `first`. */
@@ -101,10 +114,12 @@ export class Trial {
       throw error
     })
     clearTimeout(overdue)
+    if (!this.health.wasPaused(client, start)) this.inForce('a call ends within its timeout')
     const hasFailed = isFailure(outcome) && !isExpected(outcome)
     this.count(hasFailed ? `calls that failed as ${outcome.name}` : 'calls that got a response')
     if (!this.health.owesService(client, start)) return outcome
     this.count('calls that had to succeed')
+    this.inForce('a call succeeds while a healthy majority is reachable')
     if (!hasFailed) return outcome
     // A write cannot be sent again once a member has it.
     const slow = this.health.slowMembers(start - settleMs)

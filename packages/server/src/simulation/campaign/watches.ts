@@ -49,10 +49,12 @@ export class Follower {
     await using client = trial.connect()
     const stop = new AbortController()
     const monitor = setInterval(() => {
+      const since = trial.now - settleMs
+      const isOwed = trial.health.owesService(name, since)
+      if (isOwed && trial.writes.some(({ at }) => at < since)) trial.inForce("a client's watch makes progress")
       const next = trial.writes.find(({ revision }) => revision > this.revision)
       if (next === undefined) return void (trial.isEnding && stop.abort())
-      const since = trial.now - settleMs
-      if (next.at < since && trial.health.owesService(name, since))
+      if (next.at < since && isOwed)
         throw violation("a client's watch makes progress", `${name} has not seen revision ${next.revision}`)
     }, 1000)
     while (!stop.signal.aborted) {
@@ -71,6 +73,7 @@ export class Follower {
   }
 
   private skipTo({ oldest, message }: Compacted): void {
+    this.trial.inForce('a watch fails as Compacted only if its changes are gone')
     if (!this.trial.mayBeCompacted || oldest <= this.revision)
       throw violation('a watch fails as Compacted only if its changes are gone', `after ${this.revision}: ${message}`)
     this.trial.count('watches that missed a compaction')
@@ -112,17 +115,20 @@ export class Follower {
     const { trial } = this
     const history = await this.history()
     for (const value of trial.rejectedValues) {
+      trial.inForce('a rejected write is never applied')
       const rejected = checksumOf(value)
       const applied = history.find(({ checksum }) => checksum === rejected)
       if (applied !== undefined) throw violation('a rejected write is never applied', `${applied.key} = ${value}`)
     }
     const revisions = new Set(history.map(({ revision }) => revision))
+    if (trial.writes.length > 0) trial.inForce('an acknowledged write is never lost')
     const lost = trial.writes.find(({ revision }) => !revisions.has(revision))
     if (lost !== undefined) throw violation('an acknowledged write is never lost', `revision ${lost.revision}`)
     const due = history
       .filter(({ revision }) => revision <= this.revision && !this.skipped.has(revision))
       .map(writeText)
     const seen = this.seen.map(writeText)
+    if (due.length > 0) trial.inForce('a watch delivers each change once, in order')
     const at = [...due, undefined].findIndex((write, i) => write !== seen[i])
     if (at >= 0) throw violation('a watch delivers each change once, in order', `saw ${seen[at]}, not ${due[at]}`)
   }
@@ -166,6 +172,7 @@ async function watchOnce(trial: Trial, name: string, member: string, channel: Gr
   const monitor = setInterval(() => {
     if (trial.isEnding || !trial.health.areConnected(name, member, opened)) return end()
     if (reached === undefined) return
+    if (trial.now - opened > settleMs) trial.inForce('a watch that requires a leader makes progress or ends')
     const next = trial.writes.find(({ revision }) => revision > (reached?.revision ?? 0))
     if (next !== undefined && trial.now - Math.max(next.at, reached.at) > settleMs)
       throw violation(

@@ -1,4 +1,5 @@
 import type { Milliseconds } from '../../core/index.ts'
+import type { Check } from '../../simulator/index.ts'
 import type { LessorMember } from '../../store/index.ts'
 
 /** How often a leader is probed. */
@@ -26,13 +27,13 @@ interface Abandoned {
  * been able to commit. Once this exceeds the TTL of a lease that nobody renews, the lease must be gone.
  */
 export class AbandonedLeases {
-  private readonly violation: (message: string) => void
+  private readonly check: Check
   private readonly abandoned = new Map<bigint, Abandoned>()
   private readonly streaks = new WeakMap<LessorMember, Streak>()
   private newest = { term: 0, time: 0 }
 
-  constructor(violation: (message: string) => void) {
-    this.violation = violation
+  constructor(check: Check) {
+    this.check = check
   }
 
   /** The lease's holder has no request in flight, and will send no more. */
@@ -70,10 +71,11 @@ export class AbandonedLeases {
   private count({ store }: LessorMember, term: number): void {
     for (const [id, lease] of this.abandoned) {
       if (term <= lease.term) continue
+      this.check.inForce()
       lease.counted += probeInterval
       if (store.leases.get(id) === undefined) this.abandoned.delete(id)
       else if (lease.counted > lease.limit)
-        this.violation(`lease ${id} still exists after leaders have worked for ${lease.counted} ms without a renewal`)
+        this.check.fail(`lease ${id} still exists after leaders have worked for ${lease.counted} ms without a renewal`)
     }
   }
 }

@@ -1,10 +1,11 @@
 import { check, store, type History, type StoreOperation, type StoreResult } from '../../history/index.ts'
-import type { RunContext, SimulatedNode } from '../../simulator/index.ts'
+import { declareCheck, type RunContext, type SimulatedNode } from '../../simulator/index.ts'
+import { checkNames } from './store-checks.ts'
 
 /** Checks the clients' history at the end of a run. */
 export type HistoryJudge = (
   history: History<StoreOperation, StoreResult>,
-  stage: Pick<RunContext<SimulatedNode>, 'beat' | 'violation'>,
+  stage: Pick<RunContext<SimulatedNode>, 'beat' | 'checks' | 'violation'>,
 ) => void
 
 /**
@@ -12,6 +13,9 @@ export type HistoryJudge = (
  * omit the checker from programs that do not use it.
  */
 export const judgeHistory: HistoryJudge = (history, stage) => {
+  const linearizability = declareCheck(stage, checkNames.linearizability)
+  if (history.events.some(({ type }) => type === 'ok')) linearizability.inForce()
+
   const model = store()
   // A real time limit would make runs nondeterministic, so this clock never advances.
   const clock = (): number => {
@@ -26,8 +30,7 @@ export const judgeHistory: HistoryJudge = (history, stage) => {
     )
   if (verdict.outcome === 'not-linearizable') {
     const { client, operation, result, invoked } = verdict.blocked
-    stage.violation(
-      'linearizability',
+    linearizability.fail(
       `${client} at ${invoked} ms: ${model.describe(operation, result)} cannot be linearized with the operations before it`,
     )
   }

@@ -1,4 +1,5 @@
 import { choose, type Milliseconds, type RandomState } from '../../core/index.ts'
+import type { Check } from '../../simulator/index.ts'
 import { lostLease } from '../../store/index.ts'
 
 /** Receives the TTL in seconds that a member granted, `lostLease`, or undefined if there was no response. */
@@ -15,7 +16,7 @@ export interface LeasedWorld {
   abandoned(id: bigint, seconds: number): void
   /** Whether the clients should stop sending requests. */
   isOver(): boolean
-  violation(message: string): void
+  readonly check: Check
 }
 
 const ttlSeconds = 3
@@ -92,6 +93,7 @@ export class LeaseHolders {
   }
 
   private promise(id: bigint, until: Milliseconds): void {
+    this.world.check.inForce()
     this.promisedUntil.set(id, until)
     this.check(id)
   }
@@ -106,7 +108,7 @@ export class LeaseHolders {
   private check(id: bigint): void {
     const [until = 0, end = Infinity] = [this.promisedUntil.get(id), this.endedAt.get(id)]
     if (end < until)
-      this.world.violation(
+      this.world.check.fail(
         `lease ${id} expired at ${Math.floor(end)} ms, but was promised until ${Math.ceil(until)} ms`,
       )
   }

@@ -1,6 +1,6 @@
 import { choose, type Milliseconds, type RandomState } from '../../core/index.ts'
 import type { Change, StoreOperation, StoreResult } from '../../history/index.ts'
-import type { Answer } from '../../simulator/index.ts'
+import type { Answer, Check } from '../../simulator/index.ts'
 
 /** The lock clients' view of the world. */
 export interface LockedWorld {
@@ -18,7 +18,7 @@ export interface LockedWorld {
   expired(key: string, revision: number): void
   /** Whether the clients should stop sending requests. */
   isOver(): boolean
-  violation(message: string): void
+  readonly check: Check
 }
 
 const lock = 'lock'
@@ -65,6 +65,8 @@ export class LockHolders {
   }
 
   private write(client: string, fence: number): void {
+    // Only the write of a former holder must be stopped.
+    if (fence < this.createdAt || this.createdAt === 0) this.world.check.inForce()
     this.world.ask(
       client,
       ifCreatedAt(fence, { type: 'put', key: fenced, value: String(fence) }),
@@ -85,7 +87,7 @@ export class LockHolders {
       else if (change.key === fenced && change.type === 'put' && change.value !== String(this.createdAt)) {
         const holder =
           this.createdAt === 0 ? 'no client holds the lock' : `the current lock was created at ${this.createdAt}`
-        this.world.violation(
+        this.world.check.fail(
           `a client that acquired the lock at revision ${change.value} passed the fencing check at ${revision}, but ${holder}`,
         )
       }

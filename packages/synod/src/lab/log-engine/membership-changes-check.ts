@@ -1,5 +1,5 @@
 import { membersOf, type Membership, type MembershipChange, type NodeId } from '../../core/index.ts'
-import type { Answer } from '../../simulator/index.ts'
+import type { Answer, Check } from '../../simulator/index.ts'
 
 /**
  * Compares the responses to membership changes with their actual effects. Each ID is added and removed at most once, so
@@ -39,6 +39,13 @@ export class MembershipChangesCheck {
   /** Whether a removal was requested, and is decided. */
   isRemoved(id: NodeId, decided: Membership | undefined): boolean {
     return this.removals(id) > 0 && decided !== undefined && !membersOf(decided).includes(id)
+  }
+
+  /** Checks all responses against the final membership. */
+  judge(decided: Membership | undefined, check: Check): void {
+    if (this.added.size + this.requestedRemovals.size > 0) check.inForce()
+    const broken = this.verdict(decided)
+    if (broken !== undefined) check.fail(broken)
   }
 
   /** Describes an incorrect response, or returns undefined if there was none. */

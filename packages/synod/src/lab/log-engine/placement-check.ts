@@ -1,7 +1,8 @@
 import { isJoint, type Index, type Milliseconds, type NodeId } from '../../core/index.ts'
 import type { Member } from '../../member/index.ts'
-import { roundTripWithProgress } from '../../simulator/index.ts'
-import type { Duration, Plan, RunContext, SimulatedNode } from '../../simulator/index.ts'
+import { declareCheck, roundTripWithProgress } from '../../simulator/index.ts'
+import type { Check, Duration, Plan, RunContext, SimulatedNode } from '../../simulator/index.ts'
+import { checkNames } from './store-checks.ts'
 import { isFaultless } from './tolerance-check.ts'
 
 type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'health' | 'leadership'>
@@ -28,6 +29,7 @@ function longest(duration: Duration): Milliseconds {
 export class PlacementCheck<Simulated extends Checked> {
   private readonly stage: RunContext<Simulated>
   private readonly cluster: Cluster
+  private readonly settles: Check
   private readonly transfers: readonly Milliseconds[]
   /** Connection resets and clock jumps can cause an election, but `isFaultless` cannot see them. */
   private readonly transients: readonly { readonly at: Milliseconds; readonly for: Milliseconds }[]
@@ -42,6 +44,7 @@ export class PlacementCheck<Simulated extends Checked> {
   constructor(stage: RunContext<Simulated>, plan: Plan, cluster: Cluster) {
     this.stage = stage
     this.cluster = cluster
+    this.settles = declareCheck(stage, checkNames.placement)
     this.jitter = longest(plan.latency) + longest(plan.syncTime)
     this.transients = plan.faults.flatMap((fault) => {
       if (fault.type === 'jump') return { at: fault.at, for: 0 }
@@ -91,10 +94,11 @@ export class PlacementCheck<Simulated extends Checked> {
   }
 
   private check(leader: NodeId): void {
+    this.settles.inForce()
     const priorityOf = (id: NodeId): number => this.cluster.priorities[id] ?? 0
     const describe = (id: NodeId): string => `${id} (priority ${priorityOf(id)})`
     const fail = (what: string): void =>
-      this.stage.violation('leadership settles', `after ${this.calm} election timeouts without faults, ${what}`)
+      this.settles.fail(`after ${this.calm} election timeouts without faults, ${what}`)
     const previous = this.leader ?? leader
     if (previous !== leader) {
       if (priorityOf(leader) <= priorityOf(previous))

@@ -1,5 +1,5 @@
 import type { FaultModel, Membership, MembershipChange, NodeId } from '../../core/index.ts'
-import type { Answer, SimulatedNode, World } from '../../simulator/index.ts'
+import type { Answer, Check, SimulatedNode, World } from '../../simulator/index.ts'
 
 interface Request {
   /** Its removals, demotions and promotions. */
@@ -21,13 +21,15 @@ interface KnownFault {
 export class QuorumAfterChange<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
   private readonly faultModel: FaultModel
+  private readonly check: Check
   /** The requests that may still take effect, the oldest first. */
   private readonly requests = new Set<Request>()
   private readonly seen = new Set<string>()
 
-  constructor(world: World<Simulated>, faultModel: FaultModel) {
+  constructor(world: World<Simulated>, faultModel: FaultModel, check: Check) {
     this.world = world
     this.faultModel = faultModel
+    this.check = check
   }
 
   /** Returns the function that takes the response. */
@@ -38,6 +40,9 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
       const fault = this.faultOf(id)
       if (fault !== undefined) faults.set(id, fault)
     }
+    // A node that was never started is no member.
+    const hasFaultyMember = [...faults.keys()].some((id) => this.world.node(id).life > 0)
+    if (checked.length > 0 && hasFaultyMember) this.check.inForce()
     const request = { changes: checked, faults }
     this.requests.add(request)
     return (answer) => {
@@ -45,12 +50,12 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
     }
   }
 
-  /** Called with each membership in a member's log, and the decided one. Returns a violation, if any. */
-  logged({ voters }: Membership, decided: Membership | undefined): string | undefined {
+  /** Called with each membership in a member's log, and the decided one. */
+  logged({ voters }: Membership, decided: Membership | undefined): void {
     const key = voters.join()
-    if (this.seen.has(key) || voters.length === 0) return undefined
+    if (this.seen.has(key) || voters.length === 0) return
     this.seen.add(key)
-    if (decided === undefined) return undefined
+    if (decided === undefined) return
     // A joining member becomes a voter without a request.
     const isChanged = (id: NodeId): boolean =>
       voters.includes(id) !== decided.voters.includes(id) && !decided.joining.includes(id)
@@ -58,9 +63,11 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
       isChanged(id) && voters.includes(id) === (type === 'promote')
     const request = [...this.requests].find(({ changes }) => changes.some(isMade))
     const failed = [...(request?.faults ?? [])].filter(([id, fault]) => voters.includes(id) && fault.lasts())
-    if (voters.length - failed.length >= this.faultModel.quorum(voters.length)) return undefined
+    if (voters.length - failed.length >= this.faultModel.quorum(voters.length)) return
     const reasons = failed.map(([id, { text }]) => `${id} ${text}`).join(', and ')
-    return `the voters were changed from ${decided.voters.join(', ')} to ${voters.join(', ')}, although ${reasons}`
+    this.check.fail(
+      `the voters were changed from ${decided.voters.join(', ')} to ${voters.join(', ')}, although ${reasons}`,
+    )
   }
 
   private faultOf(id: NodeId): KnownFault | undefined {

@@ -16,8 +16,8 @@ import {
 } from '../../core/index.ts'
 import type { StoreOperation, StoreRequest } from '../../history/index.ts'
 import { defaultMemberOptions, writeContact, type MemberOptions } from '../../member/index.ts'
-import { roundTripWithProgress, virtualDigests } from '../../simulator/index.ts'
-import type { Answer, Plan, RunContext, Service, Situation, SubjectRun } from '../../simulator/index.ts'
+import { declareCheck, roundTripWithProgress, virtualDigests } from '../../simulator/index.ts'
+import type { Answer, Check, Plan, RunContext, Service, Situation, SubjectRun } from '../../simulator/index.ts'
 import { Budget, type ReplicatedStore, type StoreContext, type StoreObserver } from '../../store/index.ts'
 import { MembershipChangesCheck } from './membership-changes-check.ts'
 import { DecidedMembership, quorumOfAll, type KnownMemberships } from './decided-membership.ts'
@@ -30,6 +30,7 @@ import { PlacementCheck } from './placement-check.ts'
 import { QuorumAfterChange } from './quorum-after-change.ts'
 import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
+import { checkNames, declareStoreChecks } from './store-checks.ts'
 import { StoreClients } from './store-client.ts'
 import { storeService } from './store-service.ts'
 import { countingDurable, type MemberEnvironment } from './engine-observer.ts'
@@ -120,14 +121,11 @@ export interface StoreSettings {
 }
 
 /** Restricts an invariant to the honest nodes, because a Byzantine node's state is arbitrary. */
-function amongHonest<Node extends MayRepair>(
-  { name, watch }: Invariant<Node>,
-  liars: ReadonlySet<NodeId>,
-): Invariant<Node> {
+function amongHonest<Node extends MayRepair>(invariant: Invariant<Node>, liars: ReadonlySet<NodeId>): Invariant<Node> {
   return {
-    name,
+    ...invariant,
     watch: () => {
-      const look = watch()
+      const look = invariant.watch()
       let honest: readonly Node[] = []
       let seen = 0
       return (node, nodes) => {
@@ -161,6 +159,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly machines = new Map<NodeId, ReplicatedStore>()
   private readonly clients: StoreClients
   private readonly changes = new MembershipChangesCheck()
+  private readonly storesAgree: Check
   private readonly decided = new DecidedMembership()
   private readonly extraClients: WatchesAndLocks | undefined
   private probes = new Map<NodeId, 'pending' | 'ok'>()
@@ -174,6 +173,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     judgeHistory: HistoryJudge,
     ExtraClients: typeof WatchesAndLocks | undefined,
   ) {
+    declareStoreChecks(stage, tested.engine.faultModel)
+    this.storesAgree = declareCheck(stage, checkNames.stores)
     this.tested = tested
     this.liars = new Set(tested.liars)
     const invariants = [
@@ -189,7 +190,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.roundTripMax = roundTripWithProgress(electionTimeout)
     if (watermarks === true) {
       const { faultModel } = tested.engine
-      this.quorum = new QuorumAfterChange(stage.world, faultModel)
+      this.quorum = new QuorumAfterChange(stage.world, faultModel, declareCheck(stage, checkNames.quorumAfterChange))
       new ToleranceCheck(stage, { faultModel, electionTimeout, liars: this.liars }).run()
       const priorities = this.settings.leaderPriorities
       if (priorities !== undefined) {
@@ -226,7 +227,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const agreement: StoreObserver = {
       changed: (revision, changes) => {
         const broken = this.liars.has(id) ? undefined : this.clients.changed(id, revision, changes)
-        if (broken !== undefined) this.stage.violation('stores agree', broken)
+        if (broken !== undefined) this.storesAgree.fail(broken)
       },
     }
     const options = this.settings.member
@@ -290,10 +291,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   }
 
   private checkMemberships(known: KnownMemberships): void {
-    for (const { membership } of known.memberships) {
-      const broken = this.quorum?.logged(membership, this.decided.newest)
-      if (broken !== undefined) this.stage.violation('a membership change leaves a working quorum', broken)
-    }
+    for (const { membership } of known.memberships) this.quorum?.logged(membership, this.decided.newest)
     this.decided.look(known)
   }
 
@@ -502,8 +500,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   judge(): void {
     this.checkStores()
     this.extraClients?.judge()
-    const broken = this.changes.verdict(this.decided.newest)
-    if (broken !== undefined) this.stage.violation('changes are answered truly', broken)
+    this.changes.judge(this.decided.newest, declareCheck(this.stage, checkNames.changes))
     this.judgeHistory(this.clients.recorder.history(), this.stage)
   }
 
@@ -517,10 +514,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       let sum: number | undefined
       while (sum === undefined) sum = hash.step(1024 * 1024)
       const at = `${machine.store.revision} compacted ${machine.store.compacted}`
+      if (sums.has(at)) this.storesAgree.inForce()
       const known = sums.get(at) ?? `${sum}`
       sums.set(at, known)
       if (known !== `${sum}`)
-        this.stage.violation('stores agree', `at revision ${at}, the state of ${id} differs from that of other members`)
+        this.storesAgree.fail(`at revision ${at}, the state of ${id} differs from that of other members`)
     }
   }
 }

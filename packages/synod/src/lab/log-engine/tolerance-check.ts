@@ -1,6 +1,8 @@
 import type { FaultModel, Index, Membership, Milliseconds, NodeId } from '../../core/index.ts'
 import type { Member } from '../../member/index.ts'
-import { roundTripWithProgress, type RunContext, type SimulatedNode, type World } from '../../simulator/index.ts'
+import { declareCheck, roundTripWithProgress } from '../../simulator/index.ts'
+import type { Check, RunContext, SimulatedNode, World } from '../../simulator/index.ts'
+import { checkNames } from './store-checks.ts'
 
 type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'phase' | 'health'>
 
@@ -21,7 +23,7 @@ const transitMax: Milliseconds = 4000
  * long been no faults, it must count every voter.
  */
 export class ToleranceCheck<Simulated extends Checked> {
-  private readonly stage: RunContext<Simulated>
+  private readonly isTrue: Check
   private readonly world: World<Simulated>
   private readonly cluster: Cluster
   /** For each member, how long it has had to notice each fact. */
@@ -32,7 +34,7 @@ export class ToleranceCheck<Simulated extends Checked> {
   private committed: Index = 0
 
   constructor(stage: RunContext<Simulated>, cluster: Cluster) {
-    this.stage = stage
+    this.isTrue = declareCheck(stage, checkNames.tolerance)
     this.world = stage.world
     this.cluster = cluster
   }
@@ -68,10 +70,9 @@ export class ToleranceCheck<Simulated extends Checked> {
     const failures = new Map(voters.map((voter) => [voter, this.failureOf(voter, id, facts)]))
     const actual = this.spare(membership, (voter) => failures.get(voter) === undefined)
     const fail = (reasons: readonly string[]): void =>
-      this.stage.violation(
-        'the reported tolerance is true',
-        `${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`,
-      )
+      this.isTrue.fail(`${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`)
+    // While no voter has failed, no report can be too high.
+    if (actual < this.spare(membership, () => true)) this.isTrue.inForce()
     if (tolerance > Math.max(0, actual))
       fail([...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`)))
     if (tolerance < actual && this.areHealthy(voters) && facts.age('too low') > this.checksToNotice)

@@ -1,11 +1,12 @@
 import { choose, present, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
 import type { Change, StoreOperation } from '../../history/index.ts'
-import { Draws, type Answer, type Plan } from '../../simulator/index.ts'
+import { declareCheck, Draws, type Answer, type CheckContext, type Plan } from '../../simulator/index.ts'
 import type { ReplicatedStore, StoreObserver } from '../../store/index.ts'
 import { AbandonedLeases, probeInterval } from './abandoned-leases.ts'
 import { LeaseHolders, type Promised } from './lease-holders.ts'
 import { LockHolders } from './lock-holders.ts'
 import { gracePeriod, SimulatedLessor, type LeasingMember } from './simulated-lessor.ts'
+import { checkNames } from './store-checks.ts'
 import type { StoreClients } from './store-client.ts'
 import { WatchingClients } from './watching-clients.ts'
 
@@ -16,7 +17,7 @@ const holders = ['holder 1', 'holder 2', 'holder 3']
 const clientTimeout = 5000
 
 /** The parts of a run that these clients use. */
-interface ClientContext {
+interface ClientContext extends CheckContext {
   readonly world: {
     readonly nodes: ReadonlyMap<NodeId, unknown>
     readonly schedule: { after(delay: Milliseconds, run: () => void): void }
@@ -24,7 +25,6 @@ interface ClientContext {
     act(id: NodeId, call: () => void): void
   }
   readonly now: () => Milliseconds
-  violation(invariant: string, message: string): void
 }
 
 interface Incarnation {
@@ -37,7 +37,7 @@ interface Incarnation {
 export class WatchesAndLocks {
   private readonly watching: WatchingClients
   private readonly leases: LeaseHolders
-  private readonly abandoned: AbandonedLeases
+  private readonly abandoned: AbandonedLeases | undefined
   private readonly upgradeAt: Milliseconds
   private readonly stage: ClientContext
   private readonly liars: readonly NodeId[] | undefined
@@ -59,20 +59,21 @@ export class WatchesAndLocks {
       after,
       up: () => this.up(),
       revisions,
-      violation: (message) => stage.violation('watches miss nothing and repeat nothing', message),
+      check: declareCheck(stage, checkNames.watches),
     })
     this.random = draws.for('lock holders')
     const common = { random: this.random, now, after, isOver: () => now() >= plan.duration }
     // One run in four begins with the behavior of earlier releases.
     this.upgradeAt = choose(this.random, 4) === 0 ? plan.duration / 3 : 0
-    this.abandoned = new AbandonedLeases((message) => stage.violation('leases expire despite leader changes', message))
+    // With PBFT each member counts by its own clock, so a primary that was cut off before has counted less.
+    if (liars === undefined) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
     this.leases = new LeaseHolders(holders, {
       ...common,
       abandoned: (id, seconds) => {
         const term = Math.max(...[...this.incarnations.values()].map(({ member }) => member.status.term))
-        this.abandoned.add(id, term, seconds * 1000 + gracePeriod)
+        this.abandoned?.add(id, term, seconds * 1000 + gracePeriod)
       },
-      violation: (message) => stage.violation('no lease ends early', message),
+      check: declareCheck(stage, checkNames.leaseEnd),
       grant: (id, ttl, promised: Promised) =>
         this.ask(({ leases }, respond) => leases.grant(id, ttl, respond), promised),
       renew: (id, promised: Promised) => this.ask(({ leases }, respond) => leases.renew(id, respond), promised),
@@ -81,7 +82,7 @@ export class WatchesAndLocks {
       ...common,
       leaseOf: (client) => this.leases.leaseOf(client),
       expired: (key, revision) => clients.expired(key, revision),
-      violation: (message) => stage.violation('one holder of a lock passes the fence', message),
+      check: declareCheck(stage, checkNames.fence),
       ask: (client, operation: StoreOperation, lease, answer) =>
         this.ask<readonly [Answer, string]>(
           ({ member, machine }, respond) =>
@@ -139,8 +140,8 @@ export class WatchesAndLocks {
         }),
     })
     this.incarnations.set(id, { member, machine, leases })
-    // With PBFT each member counts by its own clock, so a primary that was cut off before has counted less.
-    if (this.liars === undefined) leases.every(probeInterval, () => this.abandoned.probe(leases.member))
+    const { abandoned } = this
+    if (abandoned !== undefined) leases.every(probeInterval, () => abandoned.probe(leases.member))
     if (this.liars?.includes(id) === true) return [leases.lessor]
     return [this.watching.began(id, machine), leases.lessor, { ended: (lease) => this.leases.ended(lease.id) }]
   }

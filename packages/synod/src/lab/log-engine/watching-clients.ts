@@ -1,5 +1,6 @@
 import { choose, encodeUtf8, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
 import type { Change } from '../../history/index.ts'
+import type { Check } from '../../simulator/index.ts'
 import { Watches, type Watch, type WatchEvent, type WatchReader } from '../../store/watch/watches.ts'
 import type { ReplicatedStore, StoreObserver } from '../../store/index.ts'
 import { changeOf } from './store-client.ts'
@@ -20,7 +21,7 @@ export interface WatchedWorld {
   up(): readonly NodeId[]
   /** The changes of each revision, as the members applied them. */
   readonly revisions: ReadonlyMap<number, readonly Change[]>
-  violation(message: string): void
+  readonly check: Check
 }
 
 /** The maximum response latency for a normal client and for a slow one. */
@@ -127,6 +128,7 @@ class WatchingClient {
         this.broken(`receives revision ${revision} after it has received all revisions below ${this.next}`)
     }
     for (; this.next <= response.through; this.next++) {
+      this.world.check.inForce()
       const received = JSON.stringify(changes.get(this.next) ?? [])
       const applied = JSON.stringify(this.relevant(this.next))
       if (received !== applied)
@@ -140,7 +142,7 @@ class WatchingClient {
   }
 
   private broken(what: string): void {
-    this.world.violation(`${this.name} ${what}`)
+    this.world.check.fail(`${this.name} ${what}`)
   }
 }
 

@@ -1,0 +1,40 @@
+import { counted, grouped } from 'synod/internal/simulator'
+
+/** Counts the runs of a campaign in which each check was in force. */
+export class CheckCounts {
+  private readonly runsInForce = new Map<string, number>()
+  private runs = 0
+
+  /** Adds one run's checks, each with whether it was in force. */
+  add(checks: ReadonlyMap<string, boolean>): void {
+    this.runs++
+    for (const [name, wasInForce] of checks) {
+      const earlier = this.runsInForce.get(name) ?? 0
+      this.runsInForce.set(name, earlier + (wasInForce ? 1 : 0))
+    }
+  }
+
+  json(): { checksInForce: Record<string, number>; neverInForce: string[] } {
+    return { checksInForce: Object.fromEntries(this.runsInForce), neverInForce: this.namesWith(0) }
+  }
+
+  /** Returns at most three lines. The checks that were always in force are only counted. */
+  lines(): string[] {
+    if (this.runsInForce.size === 0) return []
+    const always = this.namesWith(this.runs)
+    const never = this.namesWith(0)
+    const sometimes = [...this.runsInForce]
+      .filter(([, runs]) => runs > 0 && runs < this.runs)
+      .toSorted(([, a], [, b]) => b - a)
+      .map(([name, runs]) => `${name} (${grouped(runs)})`)
+
+    const lines = [`In force in every run: ${always.length} of ${counted(this.runsInForce.size, 'check')}`]
+    if (sometimes.length > 0) lines.push(`In force in some runs: ${sometimes.join('; ')}`)
+    if (never.length > 0) lines.push(`Never in force: ${never.join('; ')}`)
+    return lines
+  }
+
+  private namesWith(runs: number): string[] {
+    return [...this.runsInForce].filter(([, count]) => count === runs).map(([name]) => name)
+  }
+}

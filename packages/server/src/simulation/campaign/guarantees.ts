@@ -1,0 +1,26 @@
+/**
+ * The checks of `synod simulate server`. Each calls `Trial.inForce` where its precondition holds, and throws `violation`
+ * if it fails.
+ */
+export const guarantees = [
+  'a call ends within its timeout',
+  'a call succeeds while a healthy majority is reachable',
+  'reads and writes are linearizable',
+  'a rejected write is never applied',
+  'an acknowledged write is never lost',
+  "a client's watch makes progress",
+  'a watch delivers each change once, in order',
+  'a watch fails as Compacted only if its changes are gone',
+  'a watch that requires a leader makes progress or ends',
+  'a lease does not expire before its holder is told',
+  'a lease that is renewed at a healthy majority does not expire',
+  'each holder of a lock has its own token',
+  'a lock has one holder at a time',
+  'a revoked permission gives no further access',
+  'a link without faults carries a value once',
+  'every member catches up and serves reads',
+  'nothing is left open after close',
+  'a member stops within its grace period',
+] as const
+
+export type Guarantee = (typeof guarantees)[number]

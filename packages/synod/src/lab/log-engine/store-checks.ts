@@ -1,0 +1,25 @@
+import type { FaultModel } from '../../core/index.ts'
+import { declareCheck, type CheckContext } from '../../simulator/index.ts'
+
+/** The names of the checks that a run of a log engine has besides its invariants and those of the simulator. */
+export const checkNames = {
+  linearizability: 'linearizability',
+  stores: 'stores agree',
+  changes: 'changes are answered truly',
+  quorumAfterChange: 'a membership change leaves a working quorum',
+  tolerance: 'the reported tolerance is true',
+  placement: 'leadership settles',
+  watches: 'watches miss nothing and repeat nothing',
+  leaseEnd: 'no lease ends early',
+  leaseExpiry: 'leases expire despite leader changes',
+  fence: 'one holder of a lock passes the fence',
+} as const
+
+/** Declares all checks that apply to an engine, including those that this run's settings leave out. */
+export function declareStoreChecks(context: CheckContext, { isByzantine }: FaultModel): void {
+  for (const name of Object.values(checkNames)) {
+    // With PBFT, each member counts a lease's time by its own clock, whoever leads.
+    if (isByzantine && name === checkNames.leaseExpiry) continue
+    declareCheck(context, name)
+  }
+}

@@ -1,0 +1,30 @@
+import type { SimulatedNode } from './simulated-node.ts'
+import type { RunContext } from './subject.ts'
+
+/** The part of a run that its checks report to. */
+export type CheckContext = Pick<RunContext<SimulatedNode>, 'checks' | 'violation'>
+
+/** A named check of one run, other than an invariant. `synod simulate` counts the runs in which it was in force. */
+export interface Check {
+  /** Records that the check's precondition holds, so that a bug would make it fail. */
+  inForce(): void
+  /** Reports a violation, which ends the run. */
+  fail(message: string): void
+}
+
+/**
+ * Declares a check. Do this at the start of every run, even if the plan gives the check nothing to do, so that a
+ * campaign can name the checks that were never in force.
+ */
+export function declareCheck(context: CheckContext, name: string): Check {
+  const { checks } = context
+  if (checks?.has(name) === false) checks.set(name, false)
+
+  return {
+    inForce: () => void checks?.set(name, true),
+    fail: (message) => {
+      checks?.set(name, true)
+      context.violation(name, message)
+    },
+  }
+}
