@@ -14,12 +14,14 @@ export { NotIrrelevant } from '../explorer/actors/irrelevant-envelopes.ts'
 export { NamesMatter } from '../explorer/actors/names.ts'
 export type {
   Bounds,
+  Damage,
   Envelope,
   HistoryFold,
   Input,
   NetworkKind,
   Output,
   Participant,
+  RepeatedEvents,
   Situation,
   SituationNode,
   StepProperty,

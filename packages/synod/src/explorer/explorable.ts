@@ -26,7 +26,7 @@ export function parameter(name: string, description: string, fallback: number, l
 }
 
 /** A parameter that is not named yet, and the conversion of its number to the value that the model gets. */
-interface Bound<Value> extends Omit<Parameter, 'name'> {
+export interface Bound<Value> extends Omit<Parameter, 'name'> {
   readonly read: (chosen: number) => Value
 }
 

@@ -6,10 +6,12 @@
  */
 export { ActorSpace } from './actors/actor-space.ts'
 export type {
+  Damage,
   Envelope,
   HistoryFold,
   Input,
   Output,
+  RepeatedEvents,
   Situation,
   SituationNode,
   StepProperty,
@@ -23,7 +25,7 @@ export type { Exploration } from './exploration.ts'
 export { collisionBound } from './fingerprints.ts'
 export { catalogue } from './models/catalogue.ts'
 export { describeModel, integer, toggle } from './explorable.ts'
-export type { Chosen, Explorable } from './explorable.ts'
+export type { Bound, Chosen, Explorable } from './explorable.ts'
 export { publishedSpace } from './models/published.ts'
 export type { Published } from './models/published.ts'
 export { ModelSpace } from './model-space.ts'

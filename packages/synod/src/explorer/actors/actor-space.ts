@@ -1,4 +1,4 @@
-import { present, type NodeId } from '../../core/index.ts'
+import type { NodeId } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
 import { Interner } from '../interner.ts'
 import { PairMap } from '../pair-map.ts'
@@ -8,7 +8,8 @@ import { Symmetry } from '../symmetry.ts'
 import type { Cost } from './budget.ts'
 import { checkSystem, hasLiveness } from './check-system.ts'
 import { commutation } from './commutation.ts'
-import type { NodeEvent } from './image.ts'
+import { describeStep, ExcludedEvents, followSteps } from './event-selection.ts'
+import type { LostRecords, NodeEvent } from './image.ts'
 import { IrrelevanceCheck, IrrelevantEnvelopes } from './irrelevant-envelopes.ts'
 import { NamesMatter } from './names.ts'
 import { createNetwork, type Network } from './network.ts'
@@ -37,6 +38,8 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   private readonly checker: PropertyChecker<P, Env, History>
   private readonly irrelevantEnvelopes: IrrelevantEnvelopes<P, Env, History> | undefined
   private readonly irrelevanceCheck: IrrelevanceCheck<P, Env, History> | undefined
+  /** Undefined while the events of `before` run, because those are never excluded. */
+  private excluded: ExcludedEvents | undefined
   private readonly histories = new Interner<History>()
   private readonly recorded = new PairMap()
   private readonly historySlot: number
@@ -90,7 +93,14 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   starts(visit: (state: Int32Array) => void): void {
     const state = new Int32Array(this.width)
     for (const slot of this.system.nodes.keys()) state[slot] = this.transitions.neverStarted(slot)
-    this.startFrom(0, state, (begun) => visit(this.follow(begun, this.system.before ?? [])))
+
+    this.excluded = undefined
+    const prepared: Int32Array[] = []
+    this.startFrom(0, state, (begun) => prepared.push(this.follow(begun)))
+
+    const patterns = this.system.bounds?.excluded
+    if (patterns !== undefined) this.excluded = new ExcludedEvents(patterns, (event) => this.eventText(event))
+    for (const start of prepared) visit(this.withoutExcluded(start))
   }
 
   /** All nodes start before anything else happens, one after the other. */
@@ -103,15 +113,29 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     }
   }
 
-  /** The state after these events. */
-  private follow(begun: Int32Array, events: readonly (readonly string[])[]): Int32Array {
-    return events.reduce((state, words) => {
-      let found: Int32Array | undefined
-      this.expand(state, (next, event) => {
-        if (found === undefined && words.every((word) => this.eventText(event).includes(word))) found = next.slice()
-      })
-      return present(found, `\`before\`: no possible event matches ${words.join(' … ')}`)
-    }, begun)
+  /** The state after the events of `before`. */
+  private follow(begun: Int32Array): Int32Array {
+    const { before = [], bounds: { losses = 0 } = {} } = this.system
+    return followSteps(begun, before, {
+      eventText: (event) => this.eventText(event),
+      successors: (state, visit) => {
+        this.expand(state, visit)
+        if (losses === 0) this.lose(state, this.ready(state), visit)
+      },
+    })
+  }
+
+  /** Loses the messages that `before` has left in flight, and whose delivery is excluded. */
+  private withoutExcluded(state: Int32Array): Int32Array {
+    const { excluded } = this
+    if (excluded === undefined) return state
+
+    for (;;) {
+      const count = this.ready(state)
+      const envelope = this.list.slice(0, count).find((ready) => excluded.has(4 * ready))
+      if (envelope === undefined) return state
+      this.network.lose(state, envelope)
+    }
   }
 
   successors(state: Int32Array, visit: (next: Int32Array, event: number) => void): void {
@@ -207,8 +231,8 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const { transitions } = this
     const { bounds = {}, before = [] } = this.system
     const excluded = transitions.budget.leftOut()
-    if (before.length > 0)
-      excluded.push(`runs that begin otherwise than: ${before.map((words) => words.join(' … ')).join('; ')}`)
+    if (before.length > 0) excluded.push(`runs that begin otherwise than: ${before.map(describeStep).join('; ')}`)
+    if (bounds.excluded !== undefined) excluded.push(`these events: ${bounds.excluded.map(describeStep).join('; ')}`)
     if (this.beyond > 0)
       excluded.push(`${this.beyond} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
     if (bounds.crashes === undefined || bounds.crashes === 0) excluded.push('crashes')
@@ -255,6 +279,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
       const happening = own[i]
       if (happening === undefined) continue
       const { number, cost } = happening
+      if (this.excluded?.has(4 * number + 2) === true) continue
       if (cost !== undefined && !transitions.budget.affords(state[budgetSlot] ?? 0, cost)) continue
       const outcomes = transitions.of(happening, component)
       for (let o = 0; o < outcomes.length; o++) {
@@ -263,8 +288,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
         this.begin(state)
         if (cost !== undefined) this.next[budgetSlot] = (this.next[budgetSlot] ?? 0) + (1 << cost.shift)
         // Messages of a node to itself are in its memory, and are lost with it.
-        if (cost === transitions.budget.crash && cost !== undefined)
-          this.network.losePair(this.next, slot * this.historySlot + slot)
+        if (happening.isCrash) this.network.losePair(this.next, slot * this.historySlot + slot)
         this.apply(slot, outcome)
         visit(this.next, 4 * number + 2)
       }
@@ -330,7 +354,8 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     for (let i = 0; i < sends.length; i++) {
       const envelope = sends[i] ?? 0
       const isDead = irrelevantEnvelopes?.has(this.next, envelope) === true
-      if (!isDead) this.next = network.put(this.next, envelope)
+      const isExcluded = this.excluded?.has(4 * envelope) === true
+      if (!isDead && !isExcluded) this.next = network.put(this.next, envelope)
     }
   }
 
@@ -409,6 +434,8 @@ const eventText = {
   delivery: ({ from, to, message }: Envelope<unknown>): string => `${to} receives ${encode(message)} from ${from}`,
   duplicate: (envelope: Envelope<unknown>): string => `${eventText.delivery(envelope)}, and not for the last time`,
   loss: ({ from, to, message }: Envelope<unknown>): string => `${encode(message)} from ${from} to ${to} is lost`,
+  records: ({ count, later }: LostRecords): string =>
+    later === 0 ? `its newest ${count} records` : `the ${count} records before its newest ${later}`,
   own: (node: NodeId, event: NodeEvent<unknown>, inputs: readonly { readonly name: string }[]): string => {
     switch (event.type) {
       case 'timeout':
@@ -421,6 +448,8 @@ const eventText = {
         return `${node} crashes`
       case 'restart':
         return `${node} starts`
+      case 'damage':
+        return `${node} restarts without ${eventText.records(event)}`
       case 'deliver':
         return eventText.delivery({ from: event.from, to: node, message: event.message })
     }

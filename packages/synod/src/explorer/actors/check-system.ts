@@ -35,6 +35,8 @@ const boundRules: Rules<Bounds<Participant>> = {
   crashes: limit,
   losses: { expected: `${limit.expected}, or "any"`, accepts: (value) => value === 'any' || limit.accepts(value) },
   duplicates: limit,
+  damage: anObject,
+  excluded: anArray,
   inputs: anArray,
   timeouts: { ...anObject, expected: 'an object with a limit for each timer name, such as { retry: 2 }' },
   otherTimeouts: count,
@@ -69,7 +71,14 @@ export function checkSystem<P extends Participant, Env extends EnvironmentOf<P>,
     if (nodes.includes(id)) throw new RangeError(`${id} is Byzantine and runs no protocol: remove it from \`nodes\``)
     if (symmetric) throw new RangeError('`symmetric` cannot be combined with `byzantine`')
   }
+  if (bounds.damage !== undefined && !nodes.includes(bounds.damage.node))
+    throw new RangeError(`\`bounds.damage\`: ${bounds.damage.node} is not one of the nodes`)
+  for (const bound of ['damage', 'excluded'] as const)
+    if (symmetric && bounds[bound] !== undefined)
+      throw new RangeError(`\`symmetric\` cannot be combined with \`bounds.${bound}\``)
   if (!hasLiveness(system)) return
+  if (bounds.excluded !== undefined)
+    throw new RangeError('`bounds.excluded` cannot be combined with an `eventually` property, which needs fair runs')
   if (symmetric) throw new RangeError('`symmetric` cannot be combined with an `eventually` property')
   if (bounds.losses === 'any')
     throw new RangeError('an `eventually` property cannot hold if every message may be lost: set `losses` to a number')

@@ -1,13 +1,22 @@
 import {
   AssertionFailed,
   notPromise,
+  present,
   violationOf,
   type Environment,
   type NodeId,
   type TimerName,
 } from '../../core/index.ts'
 import { copy, encode } from '../encoding.ts'
-import { unordered, type Image, type NodeEvent, type Outcome, type Outgoing } from './image.ts'
+import {
+  unordered,
+  type Disk,
+  type Image,
+  type LostRecords,
+  type NodeEvent,
+  type Outcome,
+  type Outgoing,
+} from './image.ts'
 import type {
   DurableOf,
   EnvironmentOf,
@@ -21,6 +30,7 @@ import type {
 
 type ImageOf<P extends Participant> = Image<StateOf<P>, MessageOf<P>, DurableOf<P>>
 type OutcomeOf<P extends Participant> = Outcome<StateOf<P>, MessageOf<P>, DurableOf<P>>
+type DiskOf<P extends Participant> = Disk<StateOf<P>, DurableOf<P>>
 type Up<P extends Participant> = Extract<ImageOf<P>, { phase: 'up' }>
 
 /** The name under which a failed assertion in a handler is reported. */
@@ -51,15 +61,18 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
 
   /** The image of a node before its first start. */
   neverStarted(): ImageOf<P> {
-    return { phase: 'down', durable: this.folded(this.blank, this.system.bootstrap?.(this.node) ?? []) }
+    const durable = this.folded(this.blank, this.system.bootstrap?.(this.node) ?? [])
+    const mayBeDamaged = this.system.bounds?.damage?.node === this.self
+    return { phase: 'down', durable, ...(mayBeDamaged && { journal: [] }) }
   }
 
   /** The results of an event: one for each combination of its random choices. */
   outcomes(image: ImageOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P>[] {
     if (image.phase === 'failed') return []
-    if (event.type === 'restart') return this.handled(this.awake(image.durable), event)
+    if (event.type === 'restart') return this.handled(this.awake(diskOf(image)), event)
     if (image.phase === 'down') return []
     if (event.type === 'crash') return this.powerLost(image)
+    if (event.type === 'damage') return this.handled(this.awake(this.damaged(image, event)), event)
     if (event.type === 'sync') return [this.checked(image, { ...this.synced(image), outputs: [] }, event)]
     return this.handled(image, event)
   }
@@ -67,26 +80,49 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
   /** The node as properties see it. */
   view(image: ImageOf<P>): SituationNode<StateOf<P>> {
     const up = image.phase === 'up'
-    return { id: this.self, up, state: up ? image.state : image.durable, durable: image.durable }
+    const { durable, beforeDamage } = image
+    const view = { id: this.self, up, state: up ? image.state : durable, durable }
+    return beforeDamage === undefined ? view : { ...view, beforeDamage }
   }
 
-  private awake(durable: StateOf<P>): Up<P> {
-    return { phase: 'up', state: durable, timers: [], durable, unsynced: [], held: [] }
+  private awake(disk: DiskOf<P>): Up<P> {
+    return { ...disk, phase: 'up', state: disk.durable, timers: [], unsynced: [], held: [] }
   }
 
   private synced(image: Up<P>): { image: Up<P>; sends: readonly Outgoing<MessageOf<P>>[] } {
-    const durable = this.folded(image.durable, image.unsynced)
-    return { image: { ...image, durable, unsynced: [], held: [] }, sends: image.held }
+    const disk = this.written(image, image.unsynced)
+    return { image: { ...image, ...disk, unsynced: [], held: [] }, sends: image.held }
   }
 
   /** Disks write in order, so any prefix of the unsynced records may survive. */
-  private powerLost({ durable, unsynced }: Up<P>): OutcomeOf<P>[] {
-    const disks = new Map([[encode(durable), durable]])
-    for (let count = 1; count <= unsynced.length; count++) {
-      const disk = this.folded(durable, unsynced.slice(0, count))
+  private powerLost(image: Up<P>): OutcomeOf<P>[] {
+    const disks = new Map<string, DiskOf<P>>()
+    for (let count = 0; count <= image.unsynced.length; count++) {
+      const disk = this.written(image, image.unsynced.slice(0, count))
       disks.set(encode(disk), disk)
     }
-    return [...disks.values()].map((disk) => ({ image: { phase: 'down', durable: disk }, sends: [], outputs: [] }))
+    return [...disks.values()].map((disk) => ({ image: { ...disk, phase: 'down' }, sends: [], outputs: [] }))
+  }
+
+  /** The disk after these records have become durable. */
+  private written(disk: DiskOf<P>, records: readonly DurableOf<P>[]): DiskOf<P> {
+    const after = { ...diskOf(disk), durable: this.folded(disk.durable, records) }
+    return disk.journal === undefined ? after : { ...after, journal: [...disk.journal, ...records] }
+  }
+
+  /** The disk without these records. It keeps no journal, because a node is damaged only once. */
+  private damaged(disk: DiskOf<P>, { count, later }: LostRecords): DiskOf<P> {
+    const { node } = this
+    const { report } = present(this.system.bounds?.damage, 'only `bounds.damage` allows a loss of records')
+    const journal = present(disk.journal, 'a node that may lose records keeps its journal')
+    const gapEnd = journal.length - later
+
+    const beforeGap = this.folded(this.neverStarted().durable, journal.slice(0, gapEnd - count))
+    node.state = copy(beforeGap)
+    notPromise(report(node), 'the bound', 'damage.report')
+    const durable = this.folded(node.state, journal.slice(gapEnd))
+
+    return { durable, beforeDamage: disk.durable }
   }
 
   /** The state that a restart would read. */
@@ -120,7 +156,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
       if (!(error instanceof AssertionFailed)) throw error
       return this.failed(failedAssertion, error.message, image)
     }
-    const after: Up<P> = { ...environment.taken(), phase: 'up', state: node.state, durable: image.durable }
+    const after: Up<P> = { ...image, ...environment.taken(), state: node.state }
     const { image: settled, sends } = this.system.sync === 'at once' ? this.synced(after) : { image: after, sends: [] }
     const outcome = { image: settled, sends: [...environment.sent, ...sends], outputs: environment.outputs }
     return this.checked(image, outcome, event)
@@ -128,7 +164,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
 
   /** Checks the properties between the states before and after the event. */
   private checked(image: Up<P>, outcome: OutcomeOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P> {
-    const before = { ...this.view(image), up: event.type !== 'restart' }
+    const before = { ...this.view(image), up: event.type !== 'restart' && event.type !== 'damage' }
     const after = this.view(outcome.image)
     for (const { name, broken } of this.system.steps ?? []) {
       const text = violationOf(broken(before, after), 'the step property', name)
@@ -150,6 +186,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
         return input && notPromise(input.call(node), 'the input', input.name)
       }
       case 'restart':
+      case 'damage':
         return notPromise(node.start(), 'the handler', 'start')
       case 'sync':
       case 'crash':
@@ -157,9 +194,15 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     }
   }
 
-  private failed(property: string, text: string, { durable }: Up<P>): OutcomeOf<P> {
-    return { image: { phase: 'failed', property, text: `${this.self}: ${text}`, durable }, sends: [], outputs: [] }
+  private failed(property: string, text: string, image: Up<P>): OutcomeOf<P> {
+    const failure = { phase: 'failed', property, text: `${this.self}: ${text}` } as const
+    return { image: { ...diskOf(image), ...failure }, sends: [], outputs: [] }
   }
+}
+
+/** The part of an image that survives a crash. */
+function diskOf<State, Durable>({ durable, journal, beforeDamage }: Disk<State, Durable>): Disk<State, Durable> {
+  return { durable, journal, beforeDamage }
 }
 
 /** A random choice, and the alternative that was taken. */

@@ -7,28 +7,44 @@ export interface Outgoing<Message> {
   readonly message: Message
 }
 
+/** What a node's disk holds. */
+export interface Disk<State, Durable> {
+  /** The state that the durable records would restore. */
+  readonly durable: State
+  /** The durable records since the bootstrap. They are kept only while the node may still lose some. */
+  readonly journal?: readonly Durable[] | undefined
+  /** Once the node has lost records, the value that `durable` had just before. */
+  readonly beforeDamage?: State | undefined
+}
+
 /** Everything about one node: its protocol state, timers, held messages and disk. A state refers to it by an ID. */
 export type Image<State, Message, Durable> =
-  | {
+  | (Disk<State, Durable> & {
       readonly phase: 'up'
       readonly state: State
       /** The armed timers, sorted. Each may fire at any time. */
       readonly timers: readonly TimerName[]
-      /** The state that the durable records would restore. */
-      readonly durable: State
       readonly unsynced: readonly Durable[]
       /** Messages that wait for the sync. */
       readonly held: readonly Outgoing<Message>[]
-    }
-  | { readonly phase: 'down'; readonly durable: State }
+    })
+  | (Disk<State, Durable> & { readonly phase: 'down' })
   /** A handler failed an assertion, or a step property was violated. The node takes no further steps. */
-  | { readonly phase: 'failed'; readonly property: string; readonly text: string; readonly durable: State }
+  | (Disk<State, Durable> & { readonly phase: 'failed'; readonly property: string; readonly text: string })
+
+/** Consecutive records that a node loses. */
+export interface LostRecords {
+  readonly count: number
+  /** The number of later records that survive. */
+  readonly later: number
+}
 
 /** The events of a node. */
 export type NodeEvent<Message> =
   | { readonly type: 'deliver'; readonly from: NodeId; readonly message: Message }
   | { readonly type: 'timeout'; readonly timer: TimerName }
   | { readonly type: 'input'; readonly input: number }
+  | ({ readonly type: 'damage' } & LostRecords)
   | { readonly type: 'sync' | 'crash' | 'restart' }
 
 /** The result of an event: one for each combination of its random choices. */

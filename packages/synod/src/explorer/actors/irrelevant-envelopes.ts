@@ -72,6 +72,8 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
     const { from, to, message } = transitions.envelopes.value(envelope)
     const view = transitions.view(component)
     if (view.id !== to || system.dead === undefined) return false
+    // A node that loses records goes back to an earlier state, in which the message may matter again.
+    if (transitions.image(component).journal !== undefined) return false
     const isDeadIn = (state: StateOf<P>): boolean =>
       underAllRenamings(
         '`irrelevant`',

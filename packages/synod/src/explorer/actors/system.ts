@@ -43,10 +43,11 @@ export interface System<P extends Participant, Env extends EnvironmentOf<P>, His
   readonly steps?: readonly StepProperty<StateOf<P>>[]
   readonly bounds?: Bounds<P>
   /**
-   * A fixed sequence of events to run before the search, for reaching distant states. Each element is a list of
-   * strings, and selects the first event whose text contains them all. These events count toward the bounds.
+   * A fixed sequence of events to run before the search, for reaching distant states. A list of strings selects the
+   * first event whose text contains them all. These events count toward the bounds, but messages may be lost even if
+   * `bounds.losses` is 0.
    */
-  readonly before?: readonly (readonly string[])[]
+  readonly before?: readonly (readonly string[] | RepeatedEvents)[]
   /**
    * Returns whether a message can no longer affect a node, in this state or any later one. Dropping such messages
    * shrinks the search without missing a violation. Use `prove` to verify this function.
@@ -74,6 +75,14 @@ export interface System<P extends Participant, Env extends EnvironmentOf<P>, His
   readonly sets?: readonly string[]
   /** Sorts the deliveries that the search tries, in case it matters which state is found first. */
   readonly deliveryOrder?: (a: Envelope<MessageOf<P>>, b: Envelope<MessageOf<P>>) => number
+}
+
+/** A step of `System.before` that takes matching events until none is possible, such as every loss of a message. */
+export interface RepeatedEvents {
+  /** An event matches if its text contains all of these strings. */
+  readonly each: readonly string[]
+  /** An event is left out if its text contains all strings of one of these lists. */
+  readonly except?: readonly (readonly string[])[]
 }
 
 /**
@@ -104,6 +113,13 @@ export interface Bounds<P extends Participant> {
   readonly losses?: number | 'any'
   /** The number of deliveries that may leave a duplicate in flight. Default: 0. */
   readonly duplicates?: number
+  /** Lets one node lose durable records, once. Default: no node does. */
+  readonly damage?: Damage<P>
+  /**
+   * Events that never happen after `System.before`. A list of strings selects every event whose text contains them all.
+   * A message whose delivery is excluded is lost.
+   */
+  readonly excluded?: readonly (readonly string[])[]
   /** Client calls. Each may happen once, on any node that is up. */
   readonly inputs?: readonly Input<P>[]
   /** The total number of times that each named timer may fire, across all nodes. */
@@ -118,6 +134,18 @@ export interface Bounds<P extends Participant> {
   readonly within?: (state: StateOf<P>) => boolean
   /** Describes the limit that `within` sets, for the list of what was not explored. */
   readonly withinText?: string
+}
+
+/**
+ * A damaged disk. The node may restart without any number of its newest records, and notices the loss. The records from
+ * `System.bootstrap` always survive. This restart does not count toward `Bounds.crashes`.
+ */
+export interface Damage<P> {
+  readonly node: NodeId
+  /** Tells the node that records are missing. It is called in their place, between the calls of `restore`. */
+  readonly report: (node: P) => void
+  /** If true, the node may instead lose consecutive records in the middle, and keep the later ones. Default: false. */
+  readonly gaps?: boolean
 }
 
 /** A client call that the model checker may make on a node. */
@@ -148,6 +176,8 @@ export interface SituationNode<State> {
   readonly state: State
   /** The state that would survive a power failure: the result of passing the synced records to `restore`. */
   readonly durable: State
+  /** If the node has lost records (`Bounds.damage`), the value that `durable` had just before. */
+  readonly beforeDamage?: State
 }
 
 /** The view of a system state that properties receive: all nodes and the history, but not the messages in flight. */

@@ -7,7 +7,7 @@ import { Pool } from '../pool.ts'
 import { permutations } from '../symmetry.ts'
 import { Budget, type Cost } from './budget.ts'
 import { Directory } from './directory.ts'
-import type { Image, NodeEvent } from './image.ts'
+import type { Image, LostRecords, NodeEvent } from './image.ts'
 import { Names, NamesMatter, outcomesText, underAllRenamings } from './names.ts'
 import { HandlerRunner } from './handler-runner.ts'
 import type {
@@ -57,6 +57,8 @@ export interface LocalEvent<Message> {
 export interface Happening {
   readonly number: number
   readonly cost: Cost | undefined
+  /** Whether the event ends the node's process. */
+  readonly isCrash: boolean
   transitions: readonly Transition[] | undefined
 }
 
@@ -235,7 +237,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
 
   private eventsAt(component: number): Happening[] {
     const { slot, image } = this.components.value(component)
-    const { inputs = [] } = this.system.bounds ?? {}
+    const { inputs = [], damage } = this.system.bounds ?? {}
     const { recovers = true, byzantine = {} } = this.system
     const { budget } = this
     const events: Omit<LocalEvent<MessageOf<P>>, 'slot'>[] = []
@@ -247,12 +249,16 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
           events.push({ event: { type: 'timeout', timer }, cost: budget.timer(timer) })
       for (const input of inputs.keys()) events.push({ event: { type: 'input', input }, cost: budget.input(input) })
       if (budget.crash !== undefined) events.push({ event: { type: 'crash' }, cost: budget.crash })
+      if (image.journal !== undefined)
+        for (const lost of possibleLosses(image.journal.length, damage?.gaps === true))
+          events.push({ event: { type: 'damage', ...lost }, cost: undefined })
       for (const [from, messages] of Object.entries(byzantine))
         for (const message of messages) events.push({ event: { type: 'deliver', from, message }, cost: undefined })
     }
     return events.map(({ event, cost }) => ({
       number: this.localEventId(slot, event, cost),
       cost,
+      isCrash: event.type === 'crash' || event.type === 'damage',
       transitions: undefined,
     }))
   }
@@ -266,4 +272,15 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   private node(slot: number): NodeId {
     return this.system.nodes[slot] ?? ''
   }
+}
+
+/** The records that a journal of this length can lose. A node may also be told of a loss when nothing is missing. */
+function possibleLosses(length: number, gaps: boolean): LostRecords[] {
+  const losses: LostRecords[] = []
+  for (let count = 0; count <= length; count++) losses.push({ count, later: 0 })
+  if (!gaps) return losses
+
+  for (let later = 1; later < length; later++)
+    for (let count = 1; count + later <= length; count++) losses.push({ count, later })
+  return losses
 }

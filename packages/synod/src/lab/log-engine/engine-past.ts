@@ -1,4 +1,4 @@
-import { present, type Command, type Index, type NodeId, type ReadId } from '../../core/index.ts'
+import { present, type Command, type Index, type NodeId, type ReadId, type Term } from '../../core/index.ts'
 import type { HistoryFold, Output } from '../../explorer/index.ts'
 
 /** The history that a log engine's safety properties need: each term's leader, all decisions, and each read's index. */
@@ -7,13 +7,25 @@ export interface EnginePast {
   readonly decided: Readonly<Record<Index, string>>
   /** For each read in flight, the last index that was decided when it began. */
   readonly reads?: Readonly<Record<ReadId, Index>>
+  /** The requests that followers have sent for their reads. Each may reach its leader at any later time. */
+  readonly followerReads?: readonly FollowerRead[]
   /** Two nodes led one term, two commands were decided at one index, or a read was answered too early. */
   readonly broken?: { readonly what: 'safety' | 'reads'; readonly text: string; readonly by: readonly NodeId[] }
 }
 
-/** An extra output with which the model records the start of a read. */
+/** A follower's request for a read index. */
+export interface FollowerRead {
+  readonly follower: NodeId
+  readonly leader: NodeId
+  readonly term: Term
+  /** The last index that was decided when the read began. */
+  readonly least: Index
+}
+
+/** Extra outputs with which the model records the start of a read. */
 export interface AsksReads {
   asked(id: ReadId): void
+  askedLeader?(leader: NodeId, term: Term): void
 }
 
 export const enginePast: HistoryFold<EnginePast> = {
@@ -26,6 +38,8 @@ export const enginePast: HistoryFold<EnginePast> = {
         return decided(history, output)
       case 'asked':
         return { ...history, reads: { ...history.reads, [Number(output.arguments[0])]: lastDecided(history) } }
+      case 'askedLeader':
+        return askedLeader(history, output)
       case 'readable':
         return readable(history, output)
       case 'unreadable':
@@ -49,6 +63,11 @@ function decided(history: EnginePast, { arguments: [index, term, what] }: Output
   const before = history.decided[Number(index)] ?? entry
   if (before !== entry) return broken(history, 'safety', `${before} and ${entry} are both decided at ${String(index)}`)
   return { ...history, decided: { ...history.decided, [Number(index)]: entry } }
+}
+
+function askedLeader(history: EnginePast, { node, arguments: [leader, term] }: Output): EnginePast {
+  const read = { follower: node, leader: String(leader), term: Number(term), least: lastDecided(history) }
+  return { ...history, followerReads: [...(history.followerReads ?? []), read] }
 }
 
 /**

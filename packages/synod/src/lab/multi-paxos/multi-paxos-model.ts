@@ -1,30 +1,23 @@
-import { simpleMembership, type Invariant, type NodeId, type TimerName } from '../../core/index.ts'
-import {
-  ActorSpace,
-  describeModel,
-  integer,
-  toggle,
-  type Explorable,
-  type Situation,
-  type System,
-} from '../../explorer/index.ts'
+import { simpleMembership, type NodeId, type TimerName } from '../../core/index.ts'
+import { ActorSpace, describeModel, integer, toggle, type Explorable, type System } from '../../explorer/index.ts'
 import {
   defaultMultiPaxosOptions,
   isIrrelevant,
   MultiPaxos,
-  multiPaxosInvariants,
   type Message,
   type MultiPaxosEnvironment,
-  type MultiPaxosNode,
   type MultiPaxosOptions,
-  type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
-import { anyNode, betweenTwo, inOneSituation } from '../model-checking/properties.ts'
-import { violationOf, commandNumbered, enginePast, type EnginePast } from '../log-engine/engine-past.ts'
+import { changeBound, featureBounds, damageOf, withLinks, type EngineFeatures } from '../log-engine/engine-bounds.ts'
+import { engineInputs } from '../log-engine/engine-inputs.ts'
+import { enginePast, type AsksReads, type EnginePast } from '../log-engine/engine-past.ts'
+import { engineProperties } from '../log-engine/engine-properties.ts'
+import { beginnings } from './multi-paxos-beginnings.ts'
+import { multiPaxosProperties, multiPaxosSteps } from './multi-paxos-properties.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 
 /** The bounds for exploring Multi-Paxos. */
-export interface MultiPaxosBounds {
+export interface MultiPaxosBounds extends EngineFeatures {
   readonly servers: number
   /** The highest ballot round that a member may start or canvass for. */
   readonly ballots: number
@@ -49,61 +42,49 @@ export interface MultiPaxosBounds {
   readonly checkQuorum: boolean
   /** If true, a sync is a separate event. Otherwise records are durable immediately. */
   readonly lateDisk: boolean
+  /** The number of reads at a leader. Each takes a round. Default: 0. */
+  readonly reads?: number
+  /** The position of a membership change in `changes`, counting from 1. Default: 0, for none. */
+  readonly change?: number
+  /** The position of a prefix in `beginnings`, counting from 1. Default: 0, to start from the initial state. */
+  readonly begin?: number
 }
 
-type MultiPaxosSituation = Situation<MultiPaxosState, EnginePast>
+type Env = MultiPaxosEnvironment & Partial<AsksReads>
 
-/** The production class as a server runs it, except for reads, snapshots and membership changes. */
-export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, MultiPaxosEnvironment, EnginePast> {
+/** The production class as a server runs it, except for snapshots and the forwarding of commands. */
+export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, Env, EnginePast> {
   const nodes = nodeNames(bounds.servers)
-  const { ballots, rounds, alpha, elections, proposals, transfers } = bounds
+  const { ballots, rounds, alpha, elections, begin = 0 } = bounds
   const { crashes, duplicates, canvass, checkQuorum, lateDisk } = bounds
   const options: MultiPaxosOptions = { ...defaultMultiPaxosOptions, alpha }
   const membership = simpleMembership(nodes)
-  const invariants = multiPaxosInvariants.map((invariant) => withAlpha(invariant, alpha))
+  const { events: before = [], excluded } = beginnings[begin - 1] ?? {}
+  const damage = damageOf(nodes, bounds)
+
+  const make = (env: MultiPaxosEnvironment): MultiPaxos => {
+    const linked = withLinks(env, bounds)
+    const heard = rounds > 0 ? linked : withoutHeartbeats(linked)
+    return canvass ? new MultiPaxos(heard, options) : new WithoutCanvass(heard, options, nodes)
+  }
+
   return {
     nodes,
-    make(env) {
-      const heard = rounds > 0 ? env : withoutHeartbeats(env)
-      return canvass ? new MultiPaxos(heard, options) : new WithoutCanvass(heard, options, nodes)
-    },
-    abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install'],
+    make,
+    abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install', 'asked', 'askedLeader'],
     bootstrap: (paxos) => [paxos.bootstrap(membership)],
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
     history: enginePast,
-    properties: [
-      { kind: 'always', name: 'one leader a round, one value a slot', brokenHistory: violationOf('safety') },
-      ...invariants
-        .filter(({ name }) => name !== stepwise)
-        .map((invariant) => inOneSituation<MultiPaxosState, EnginePast>(invariant)),
-      { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },
-      { kind: 'sometimes', name: 'a slot is decided', seen: anyNode(({ decided }) => decided > 0) },
-      { kind: 'sometimes', name: 'a command is decided', seen: ({ history }) => says(history, 'command') },
-      { kind: 'sometimes', name: 'leaders of two ballots', seen: twoLeaders },
-      {
-        kind: 'sometimes',
-        name: 'a later slot is accepted first',
-        seen: anyNode(({ log }) => log.includes(undefined)),
-      },
-      { kind: 'sometimes', name: 'what an older ballot proposed is proposed again', seen: anyNode(proposesAgain) },
-      { kind: 'sometimes', name: 'a hole is filled', seen: anyNode(fillsHole) },
-    ],
-    steps: invariants.filter(({ name }) => name === stepwise).map(betweenTwo<MultiPaxosState>),
+    properties: [...multiPaxosProperties(alpha), ...engineProperties(make, bounds)],
+    steps: multiPaxosSteps(alpha),
     bounds: {
       crashes,
       duplicates,
-      timeouts: { election: elections },
-      inputs: [
-        ...Array.from({ length: proposals }, (_, i) => ({
-          name: `propose ${i + 1}`,
-          call: (paxos: MultiPaxos) => void paxos.propose(commandNumbered(i + 1)),
-        })),
-        ...Array.from({ length: transfers }, () => ({
-          name: 'hand over',
-          call: (paxos: MultiPaxos) => void paxos.transfer(),
-        })),
-      ],
+      ...(damage && { damage }),
+      ...(excluded && { excluded }),
+      timeouts: { election: elections, repair: bounds.retries ?? 0 },
+      inputs: engineInputs(nodes, bounds),
       within: ({ promised, round, role, highestRoundSeen }) =>
         promised.round <= ballots &&
         round <= Math.max(1, rounds) &&
@@ -115,6 +96,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, Mu
       },
       firesText: checkQuorum ? lastLeaseText : `${lastLeaseText}; a leader that looks whether it still has a quorum`,
     },
+    before,
     dead: (message, from, state) => isIrrelevant(message, from, state),
   }
 }
@@ -148,43 +130,6 @@ class WithoutCanvass extends MultiPaxos {
   }
 }
 
-/** This invariant compares the states of one member before and after an event. */
-const stepwise = 'monotonicity'
-
-function withAlpha(
-  { name, watch }: Invariant<MultiPaxosNode>,
-  alpha: number,
-): Invariant<Omit<MultiPaxosNode, 'alpha'>> {
-  return {
-    name,
-    watch: () => {
-      const look = watch()
-      return (node, nodes) =>
-        look(
-          { ...node, alpha },
-          nodes.map((other) => ({ ...other, alpha })),
-        )
-    },
-  }
-}
-
-function says({ decided }: EnginePast, what: string): boolean {
-  return Object.values(decided).some((text) => text.startsWith(what))
-}
-
-function twoLeaders({ history: { leaders } }: MultiPaxosSituation): boolean {
-  return Object.keys(leaders).length > 1
-}
-
-function proposesAgain({ role, promised, log }: MultiPaxosState): boolean {
-  const isOlder = (term: number): boolean => term > 0 && term < promised.round
-  return role === 'leader' && log.some((one) => one?.ballot.round === promised.round && isOlder(one.value.term))
-}
-
-function fillsHole({ role, log }: MultiPaxosState): boolean {
-  return role === 'leader' && log.some((one) => one?.value.term === 0)
-}
-
 /** The model for `synod explore`. */
 export const explorableMultiPaxos: Explorable = describeModel({
   name: 'multi-paxos',
@@ -207,6 +152,15 @@ export const explorableMultiPaxos: Explorable = describeModel({
     canvass: toggle('1: canvass for support before starting a ballot, like Pre-Vote'),
     checkQuorum: toggle('1: a leader without a quorum steps down'),
     lateDisk: toggle('1: disk syncs may complete late or never'),
+    reads: integer('Number of reads, each requested once; each takes a round', 0, 0, 4),
+    change: changeBound,
+    begin: integer(
+      'Start after a predefined run from lab/multi-paxos/multi-paxos-beginnings.ts; 0: from the initial state',
+      0,
+      0,
+      beginnings.length,
+    ),
+    ...featureBounds,
   },
   space: (bounds) => new ActorSpace(multiPaxosModel(bounds)),
 })

@@ -1,26 +1,8 @@
 import type { NodeId } from '../../core/index.ts'
 import type { Message } from '../../protocols/raft/index.ts'
+import { asked, exchange, fires, loseAll, receives, type Beginning, type Words } from '../log-engine/beginning.ts'
 
-/** Substrings that identify an event. */
-type Words = readonly string[]
-
-/** A fixed prefix of events, which lets a search start close to a distant state. */
-interface Beginning {
-  readonly what: string
-  readonly events: readonly Words[]
-}
-
-function fires(node: NodeId, timer: 'election' | 'heartbeat' = 'election'): Words {
-  return [`${node}: the timer ${timer} fires`]
-}
-
-function gets(node: NodeId, type: Message['type'], from: NodeId, ...more: Words): Words {
-  return [`${node} receives `, `"type":"${type}"`, `from ${from}`, ...more]
-}
-
-function asked(node: NodeId, what: string): Words {
-  return [`${node} is asked to ${what}`]
-}
+const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
 
 function synced(node: NodeId): Words {
   return [`${node}: what was written is durable`]
@@ -123,5 +105,9 @@ export const beginnings: readonly Beginning[] = [
       gets('c', 'appendEntries', 'a', '"round":1,'),
       gets('a', 'appended', 'c'),
     ],
+  },
+  {
+    what: 'a leads term 1, all have decided its first entry, and no message is in flight',
+    events: [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll],
   },
 ]

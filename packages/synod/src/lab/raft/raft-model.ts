@@ -1,22 +1,25 @@
-import { simpleMembership } from '../../core/index.ts'
+import { simpleMembership, type NodeId } from '../../core/index.ts'
 import { ActorSpace, describeModel, integer, toggle, type Explorable, type System } from '../../explorer/index.ts'
 import {
   defaultRaftOptions,
   isIrrelevant,
   Raft,
   type Durable,
+  type Message,
   type RaftEnvironment,
   type RaftOptions,
   type RaftState,
 } from '../../protocols/raft/index.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 import { beginnings } from './raft-beginnings.ts'
-import { changes, raftInputs, type RaftInputs } from './raft-inputs.ts'
+import { raftInputs, type RaftInputs } from './raft-inputs.ts'
+import { changeBound, featureBounds, damageOf, withLinks, type EngineFeatures } from '../log-engine/engine-bounds.ts'
+import { engineProperties } from '../log-engine/engine-properties.ts'
 import { enginePast, type AsksReads, type EnginePast } from '../log-engine/engine-past.ts'
 import { raftProperties, raftSteps } from './raft-properties.ts'
 
 /** The bounds for exploring Raft. */
-export interface RaftBounds extends RaftInputs {
+export interface RaftBounds extends RaftInputs, EngineFeatures {
   readonly servers: number
   /** The highest term. */
   readonly terms: number
@@ -41,6 +44,8 @@ export interface RaftBounds extends RaftInputs {
   readonly dead: boolean
   /** The position of a prefix in `beginnings`, counting from 1, or 0 to start from the initial state. */
   readonly begin: number
+  /** If true, the rejection of an earlier term's request repeats that request's round, as in earlier releases. */
+  readonly oldRejections?: boolean
 }
 
 /** The defaults of most searches. */
@@ -60,29 +65,34 @@ export const plainRaft: Omit<RaftBounds, 'servers' | 'terms' | 'rounds' | 'elect
   begin: 0,
 }
 
-/** The production class as a server runs it, except for repair, forwarding and the transfer of leadership. */
+/** The production class as a server runs it, except for the forwarding of commands. */
 export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & AsksReads, EnginePast> {
   const nodes = nodeNames(bounds.servers)
   const { preVote, checkQuorum, terms, rounds, elections, crashes, duplicates, lateDisk, symmetric } = bounds
   const maxMessageBytes = bounds.oneEntry ? 1 : defaultRaftOptions.maxMessageBytes
   const options: RaftOptions = { ...defaultRaftOptions, preVote, checkQuorum, maxMessageBytes }
-  const { events: before } = beginnings[bounds.begin - 1] ?? { events: [] }
+  const { events: before = [], excluded } = beginnings[bounds.begin - 1] ?? {}
+  const damage = damageOf(nodes, bounds)
+  const Engine = bounds.oldRejections === true ? RaftWithOldRejections : Raft
+  const make = (env: RaftEnvironment): Raft => new Engine(withLinks(env, bounds), options)
   return {
     nodes,
-    make: (env) => new Raft(env, options),
-    abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install', 'asked'],
+    make,
+    abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install', 'asked', 'askedLeader'],
     bootstrap: (raft) => bootstrap(raft, nodes, bounds.behind),
     network: 'set',
     symmetric,
     sets: ['voters', 'outgoing', 'learners', 'learnersNext'],
     sync: lateDisk ? 'event' : 'at once',
     history: enginePast,
-    properties: raftProperties,
+    properties: [...raftProperties, ...engineProperties(make, bounds)],
     steps: raftSteps,
     bounds: {
       crashes,
       duplicates,
-      timeouts: { election: elections },
+      ...(damage && { damage }),
+      ...(excluded && { excluded }),
+      timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: raftInputs(nodes, bounds),
       within: ({ currentTerm, round }) => currentTerm <= terms && round <= rounds,
       ...(!checkQuorum && {
@@ -93,6 +103,18 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
     },
     before,
     ...(!bounds.dead && { dead: (message, from, state) => isIrrelevant(message, from, state) }),
+  }
+}
+
+/** Rejects the requests of earlier terms as earlier releases do. A leader must be safe beside such followers. */
+class RaftWithOldRejections extends Raft {
+  override receive(message: Message, from: NodeId): void {
+    const { currentTerm: term } = this.state
+    const isFromLeader = message.type === 'appendEntries' || message.type === 'installSnapshot'
+    if (!isFromLeader || message.term >= term || this.status.repairing) return super.receive(message, from)
+
+    const rejection = { prevLogIndex: 0, conflictTerm: undefined, conflictIndex: 1 }
+    this.env.send(from, { type: 'appended', term, matchIndex: 0, rejection, round: message.round })
   }
 }
 
@@ -127,12 +149,7 @@ export const explorableRaft: Explorable = describeModel({
     elections: integer('Total number of election timeouts', 2, 1, 15),
     proposals: integer('Number of commands, each proposed once', 1, 0, 8),
     reads: integer('Number of reads, each requested once', 0, 0, 4),
-    change: integer(
-      `Membership change. 0: none; ${changes.map(({ what }, i) => `${i + 1}: ${what}`).join('; ')}`,
-      0,
-      0,
-      changes.length,
-    ),
+    change: changeBound,
     snapshots: integer('Total number of snapshots', 0, 0, 4),
     crashes: integer('Total number of crashes', 0, 0, 15),
     duplicates: integer('Number of messages that may arrive twice', 0, 0, 15),
@@ -149,6 +166,9 @@ export const explorableRaft: Explorable = describeModel({
       0,
       beginnings.length,
     ),
+    transfers: integer('Number of leadership transfer requests', 0, 0, 4),
+    ...featureBounds,
+    oldRejections: toggle("1: reject an earlier term's request with its round, as earlier releases do"),
   },
   space: ({ symmetry, ...bounds }) => new ActorSpace(raftModel({ ...bounds, symmetric: symmetry })),
 })

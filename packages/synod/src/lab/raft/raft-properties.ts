@@ -2,6 +2,7 @@ import type { Membership, NodeId } from '../../core/index.ts'
 import type { Situation, SituationNode, StepProperty, SystemProperty } from '../../explorer/index.ts'
 import { raftInvariants, type Message, type RaftState } from '../../protocols/raft/index.ts'
 import { anyNode, betweenTwo, inOneSituation, watchedNodes, type WatchedNode } from '../model-checking/properties.ts'
+import { onEitherDisk } from '../log-engine/engine-properties.ts'
 import { violationOf, type EnginePast } from '../log-engine/engine-past.ts'
 
 type RaftInvariant = (typeof raftInvariants)[number]
@@ -45,9 +46,10 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
   { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
   ...raftInvariants
     .filter(({ name }) => situational.has(name))
-    .map((invariant) => inOneSituation(byEitherMembership(invariant), inOrder)),
-  { kind: 'always', name: 'elected by a quorum', broken: minorityElected },
-  { kind: 'always', name: 'durable membership', broken: minorityChanged },
+    .map((invariant) => inOneSituation(byEitherMembership(invariant), inOrder))
+    .map((property) => (property.name === 'durable quorum' ? onEitherDisk(property) : property)),
+  onEitherDisk({ name: 'elected by a quorum', broken: minorityElected }),
+  onEitherDisk({ name: 'durable membership', broken: minorityChanged }),
   { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },
   { kind: 'sometimes', name: 'an entry is decided', seen: anyNode(({ commitIndex }) => commitIndex > 0) },
   { kind: 'sometimes', name: 'a command is decided', seen: anyNode(({ commitIndex }) => commitIndex > 1) },

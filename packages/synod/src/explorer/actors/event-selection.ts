@@ -1,0 +1,81 @@
+import { present } from '../../core/index.ts'
+import type { Space } from '../space.ts'
+import type { RepeatedEvents } from './system.ts'
+
+/** Selects the events whose text contains all of these strings. */
+type Words = readonly string[]
+
+type Step = Words | RepeatedEvents
+type Events = Pick<Space, 'successors' | 'eventText'>
+
+/** A repeated step that takes this many events would probably never end, like one that matches a heartbeat timer. */
+const repeatsMax = 10_000
+
+function matches(text: string, words: Words): boolean {
+  return words.every((word) => text.includes(word))
+}
+
+export function describeStep(step: Step): string {
+  if (!('each' in step)) return step.join(' … ')
+
+  const exceptions = (step.except ?? []).map((words) => `, except ${describeStep(words)}`)
+  return `every ${describeStep(step.each)}${exceptions.join('')}`
+}
+
+/** Returns the state after the steps of `System.before`. */
+export function followSteps(start: Int32Array, steps: readonly Step[], events: Events): Int32Array {
+  let state = start
+  for (const step of steps) state = 'each' in step ? afterAll(state, step, events) : afterOne(state, step, events)
+  return state
+}
+
+function afterOne(state: Int32Array, words: Words, events: Events): Int32Array {
+  const next = firstSuccessor(state, events, (text) => matches(text, words))
+  return present(next, `\`before\`: no possible event matches ${describeStep(words)}`)
+}
+
+function afterAll(start: Int32Array, step: RepeatedEvents, events: Events): Int32Array {
+  const { each, except = [] } = step
+  const isSelected = (text: string): boolean => matches(text, each) && !except.some((words) => matches(text, words))
+
+  let state = start
+  for (let taken = 0; taken < repeatsMax; taken++) {
+    const next = firstSuccessor(state, events, isSelected)
+    if (next === undefined) return state
+    state = next
+  }
+  throw new RangeError(`\`before\`: the step "${describeStep(step)}" has not ended after ${repeatsMax} events`)
+}
+
+function firstSuccessor(
+  state: Int32Array,
+  events: Events,
+  isSelected: (text: string) => boolean,
+): Int32Array | undefined {
+  let found: Int32Array | undefined
+  events.successors(state, (next, event) => {
+    if (found === undefined && isSelected(events.eventText(event))) found = next.slice()
+  })
+  return found
+}
+
+/** The events that `Bounds.excluded` selects. Each event's text is compared only once. */
+export class ExcludedEvents {
+  private readonly patterns: readonly Words[]
+  private readonly eventText: (event: number) => string
+  private readonly known: boolean[] = []
+
+  constructor(patterns: readonly Words[], eventText: (event: number) => string) {
+    this.patterns = patterns
+    this.eventText = eventText
+  }
+
+  has(event: number): boolean {
+    return (this.known[event] ??= this.isSelected(event))
+  }
+
+  private isSelected(event: number): boolean {
+    const text = this.eventText(event)
+    return this.patterns.some((words) => matches(text, words))
+  }
+}
