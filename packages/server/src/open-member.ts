@@ -4,7 +4,7 @@ import type { Engine, MemberIdentity } from 'synod/internal/assembly'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Halt, Logger, Membership, NodeId } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
-import type { ClusterHealth, Member, MemberCounters, MemberHooks, Replica } from 'synod/internal/member'
+import type { ClusterHealth, CommitRecorded, Member, MemberCounters, MemberHooks, Replica } from 'synod/internal/member'
 import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, withResolvers } from 'synod/internal/runtime'
 import type { DiskCounters, PeerTls, ProcessParts, RunningMember } from 'synod/internal/runtime'
 import { Budget, budgetLimits, ReplicatedStore, type LeaseQueryLink, type StoreContext } from 'synod/internal/store'
@@ -12,6 +12,7 @@ import type { ServerConfig } from './config/server-config.ts'
 import { pendingLimits } from './client-limits.ts'
 import { CommandError, exitCodes } from './config/exit.ts'
 import { listenHost } from './config/listen-host.ts'
+import { mayLackUsersChange } from './etcd/auth/restored-permissions.ts'
 import { failedCheckIn } from './etcd/maintenance/failed-check.ts'
 import { forcedWithoutQuorum, forceNewClusterIfAsked } from './force-new-cluster.ts'
 import { handOver } from './hand-over.ts'
@@ -47,10 +48,14 @@ export interface OpenedMember {
   readonly replica: Replica<StoreContext> & {
     readonly health: { view(): ClusterHealth }
     readonly leaseQueries?: LeaseQueryLink
+    /** Calls `done` once a restart without peers would replay everything that is applied now. */
+    recordCommitIndex(done: CommitRecorded): void
   }
   readonly machine: ReplicatedStore
   /** The index up to which the store has applied the log. */
   readonly applied: () => number
+  /** Whether the permissions restored at startup may be older than a change that this member has acknowledged. */
+  readonly mayLackUsersChange?: boolean
   /** The φ suspicion level of each peer. */
   readonly peers: PeerWatch
   readonly meters: MemberMeters
@@ -107,13 +112,13 @@ export async function openMember(
     keys: (identity) => config.signing && keysOf(config.signing, config, identity),
     assemble: async (parts) => {
       self.resolve(parts.settings.self)
-      return { member: await assemble(config, parts, machine, hooks) }
+      return assemble(config, parts, machine, hooks)
     },
     check: (identity, membership) => checkDirectory(config, identity, membership, log),
   }).catch(async (error: unknown) => {
     throw await explainFailedStart(error, config, explained)
   })
-  const { member } = running.assembled
+  const { member, restored } = running.assembled
   // Accept clients only after the member has recovered the data that it had before the restart.
   await new Promise<void>((resolve) => member.replay.whenSettled(resolve))
   if (start.ignoresForce && !(await awaitQuorum(member, config)) && !start.hasHalted) {
@@ -125,6 +130,7 @@ export async function openMember(
     replica: member,
     machine,
     applied: () => member.applied,
+    mayLackUsersChange: restored.mayLackUsersChange,
     peers,
     needResponsiveness,
     meters: metersOf(member, applyMeters, running),
@@ -166,17 +172,35 @@ function metersOf(
 /** A store with a budget can fill it regardless of this member's quota, and a snapshot is larger than its data. */
 const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
 
+interface Assembled {
+  readonly member: MemberWithLeases<unknown, unknown, StoreContext>
+  /** Set when the engine starts. */
+  readonly restored: { readonly mayLackUsersChange: boolean }
+}
+
 async function assemble(
   config: ServerConfig,
   parts: ProcessParts,
   machine: ReplicatedStore,
   hooks: MemberHooks<StoreContext>,
-): Promise<MemberWithLeases<unknown, unknown, StoreContext>> {
+): Promise<Assembled> {
+  const engine = await engineOf(config)
+  const restored = { mayLackUsersChange: false }
+  const started = (): void => {
+    const undecided = engine.undecided(member.engine.state)
+    restored.mayLackUsersChange = mayLackUsersChange(member.status.repairing, undecided)
+  }
+
   const memberParts = memberPartsOf({
     ...parts,
-    engine: await engineOf(config),
+    engine,
     machine,
-    hooks: { ...hooks, sizeBytes: () => machine.store.sizeInUseBytes, isDiverged: failedCheckIn(config.directory) },
+    hooks: {
+      ...hooks,
+      started,
+      sizeBytes: () => machine.store.sizeInUseBytes,
+      isDiverged: failedCheckIn(config.directory),
+    },
     timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },
     settings: {
       ...parts.settings,
@@ -188,7 +212,9 @@ async function assemble(
       proposals: pendingLimits(config.engine),
     },
   })
-  return new MemberWithLeases(memberParts)
+  const member = new MemberWithLeases(memberParts)
+
+  return { member, restored }
 }
 
 async function engineOf({ engine, attack }: ServerConfig): Promise<Engine> {

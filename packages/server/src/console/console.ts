@@ -111,11 +111,12 @@ class Console implements ConsolePages {
   private cluster(exchange: Exchange): void {
     const { etcd, backups } = this.sources
     const call = askingOf(exchange)
-    const refused = etcd.access.refusalOf(call, 'user')
+    const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.refusalOf(call, 'user')
     if (refused !== undefined) {
       // Without a quorum, the page must ask for another kind of login.
       const { readsLocally } = this.report
-      return answerJson(exchange, 401, { code: refused.code, message: refused.message, readsLocally })
+      const status = etcd.member.knowsPermissions ? 401 : statusOf(refused.code)
+      return answerJson(exchange, status, { code: refused.code, message: refused.message, readsLocally })
     }
     const caller = etcd.access.callerOf(call)
     answerJson(exchange, 200, {

@@ -19,6 +19,10 @@ const internal = 13
 /** Errors that the server itself raises, with etcd's messages. */
 export const requestTooLarge: Status = { code: 3, message: 'etcdserver: request is too large' }
 export const noLeader: Status = { code: unavailable, message: 'etcdserver: no leader' }
+export const beingRepaired: Status = {
+  code: unavailable,
+  message: 'etcdserver: the log of this member is being repaired from its peers',
+}
 
 export const invalidUrls: Status = { code: 3, message: 'etcdserver: given member URLs are invalid' }
 export const badKey: Status = { code: 3, message: 'etcdserver: the new member needs a public key of its own' }
@@ -49,7 +53,7 @@ const rejections: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
   'too-large': requestTooLarge,
   'no-space': errors.noSpace,
   'no-leader': noLeader,
-  repairing: { code: unavailable, message: 'etcdserver: the log of this member is being repaired from its peers' },
+  repairing: beingRepaired,
   stopping: serverStopped,
   pending: timedOut,
   'too-early': timedOut,

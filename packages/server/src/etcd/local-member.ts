@@ -10,7 +10,7 @@ import type { OpenedMember } from '../open-member.ts'
 import type { Member } from '../proto/message-types.ts'
 import { features, membersWithout } from './cluster/features.ts'
 
-export type Replicated = Pick<OpenedMember, 'identity' | 'replica' | 'machine' | 'applied'>
+export type Replicated = Pick<OpenedMember, 'identity' | 'replica' | 'machine' | 'applied' | 'mayLackUsersChange'>
 
 /** The member that this process runs. Gives access to its replicated state, and proposes operations. */
 export class LocalMember {
@@ -19,15 +19,17 @@ export class LocalMember {
   readonly replica: Replicated['replica']
   readonly machine: Replicated['machine']
   readonly applied: Replicated['applied']
+  readonly mayLackUsersChange: boolean
   readonly faultModel: FaultModel
   /** One buffer for all operations: the replica copies what it is given. */
   private readonly operation = new Writer()
 
-  constructor({ identity, replica, machine, applied }: Replicated, engine: EngineName) {
+  constructor({ identity, replica, machine, applied, mayLackUsersChange = false }: Replicated, engine: EngineName) {
     this.identity = identity
     this.replica = replica
     this.machine = machine
     this.applied = applied
+    this.mayLackUsersChange = mayLackUsersChange
     this.faultModel = faultModels[engine]
   }
 
@@ -39,6 +41,11 @@ export class LocalMember {
   /** Whether a repair has discarded the store and it has not caught up yet. No decision may depend on it then. */
   get isRolledBack(): boolean {
     return !this.machine.hasCaughtUp && this.faultModel.isByzantine && this.replica.status.repairing
+  }
+
+  /** Whether the store has every change to the permissions that this member has acknowledged, in any of its runs. */
+  get knowsPermissions(): boolean {
+    return this.machine.hasCaughtUp || !(this.mayLackUsersChange || this.replica.status.repairing)
   }
 
   /**

@@ -21,8 +21,8 @@ export function etcdRoutes(etcd: EtcdParts): Map<string, Route> {
 }
 
 function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
-  const { kind, right, check, servedBy, handler } = rpc
-  const admission = { kind, right, check }
+  const { kind, right, check, reportsRepair, servedBy, handler } = rpc
+  const admission = { kind, right, check, reportsRepair }
   const handle = (call: Unary, message: Uint8Array): void => {
     try {
       handler(etcd, call, message)
@@ -49,8 +49,9 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
       return { message: () => {} }
     }
     etcd.access.keepTokenAlive(call)
-    catchUp(etcd, call, right)
     const handler = new Handler(etcd, call)
+    // A handler that waits for a read of its own must learn of a failure first, so that it can end the stream.
+    catchUp(etcd, call, right)
     if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler))
     return {
       message: (message) => {

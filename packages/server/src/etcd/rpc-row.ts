@@ -32,13 +32,15 @@ export interface UnaryRow<Request> extends Row<Request> {
   readonly kind: 'read' | 'write'
   /**
    * How the member decides that authentication is disabled, and so admits everyone. Its own state may be too old to
-   * tell, above all after a restart.
+   * tell. It always has the changes that the member has acknowledged itself, or else the member catches up first.
    *
    * - `confirmed`: it asks the leader first. This is always safe, and costs a round trip.
    * - `local`: it trusts its own state. Choose this only if the caller is checked again later, by the store when it
    *   applies the operation or by the handler after its read, or if the call is as harmless as Status.
    */
   readonly check: 'confirmed' | 'local'
+  /** Operators follow a repair with this call. See `Access.showsRepairToAnybody`. */
+  readonly reportsRepair?: true
   /** `message` is valid only until the handler returns. */
   readonly handler: (etcd: EtcdParts, call: Unary, message: Uint8Array) => void
   /** Reads the response's field 2, a number or a flag, for the audit log. `field` is undefined if it is absent. */

@@ -232,6 +232,7 @@ const table: Table = {
       right: 'user',
       servedBy: 'all',
       check: 'local',
+      reportsRepair: true,
       handler: maintenance.status,
       json: ['maintenance/status'],
       summary: methodOnly,

@@ -1,5 +1,6 @@
 import type {
   Codec,
+  Command,
   Digest,
   Digests,
   FaultModel,
@@ -13,7 +14,7 @@ import type {
 import type { EngineEnvironment, RestoredMember } from '../member/index.ts'
 
 /** Everything that a host needs to know about a log engine. */
-export interface Engine<Message = unknown, Durable = unknown> {
+export interface Engine<Message = unknown, Durable = unknown, State = unknown> {
   readonly faultModel: FaultModel
   readonly codec: Codec<Message, Durable>
   /** How long a member waits before it proposes a declined command again, if not the default. */
@@ -22,7 +23,9 @@ export interface Engine<Message = unknown, Durable = unknown> {
     this: void,
     env: EngineEnvironment<Message, Durable> & TakesSnapshots,
     settings: EngineSettings,
-  ): LogEngine<unknown, Message, Durable>
+  ): LogEngine<State, Message, Durable>
+  /** Returns the commands that a started engine has stored, but does not know to be decided. */
+  undecided(this: void, state: State): readonly Command[]
   /** Returns the snapshot ID and the first journal record of a member whose cluster starts from a restored state. */
   restored(
     this: void,

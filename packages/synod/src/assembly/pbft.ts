@@ -1,19 +1,19 @@
-import { assert, overlay } from '../core/index.ts'
+import { assert, overlay, type Command } from '../core/index.ts'
 import { consentIn, mayReplaceContact } from '../member/index.ts'
-import { defaultPbftOptions, Pbft, pbftCodec, restoredHead } from '../protocols/pbft/index.ts'
-import type { Durable, Message, PbftEnvironment, PbftOptions } from '../protocols/pbft/index.ts'
+import { decidedOf, defaultPbftOptions, Pbft, pbftCodec, restoredHead } from '../protocols/pbft/index.ts'
+import type { Durable, Message, PbftEnvironment, PbftOptions, PbftState } from '../protocols/pbft/index.ts'
 import type { Engine } from './engine.ts'
 import { faultModels } from './names/index.ts'
 
 /** PBFT's defaults, with the rules for the contacts that members publish. */
 export const memberPbftOptions: PbftOptions = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
 
-export const pbftEngine: Engine<Message, Durable> = pbftEngineWith((env, options) => new Pbft(env, options))
+export const pbftEngine: Engine<Message, Durable, PbftState> = pbftEngineWith((env, options) => new Pbft(env, options))
 
 /** Describes PBFT with another replica class, such as a Byzantine one. */
 export function pbftEngineWith(
   replica: (env: PbftEnvironment, options: PbftOptions) => Pbft,
-): Engine<Message, Durable> {
+): Engine<Message, Durable, PbftState> {
   return {
     faultModel: faultModels.pbft,
     codec: pbftCodec,
@@ -38,10 +38,18 @@ export function pbftEngineWith(
         introduced: voters,
       })
     },
+    undecided: undecidedCommands,
     restored: (id, stateDigest) => {
       // A member verifies a snapshot from a peer against this digest.
       const snapshot = { ...id, term: 0, digest: stateDigest() }
       return { snapshot, checkpoint: restoredHead(snapshot) }
     },
   }
+}
+
+function undecidedCommands(state: PbftState): Command[] {
+  const decided = decidedOf(state)
+  const open = Object.entries(state.slots).filter(([sequence]) => Number(sequence) > decided)
+  const requests = open.flatMap(([, slot]) => Object.values(slot.requests))
+  return requests.filter(({ content }) => content === 'operations').map(({ command }) => command)
 }

@@ -1,11 +1,14 @@
-import { defaultRaftOptions, Raft, raftCodec, type Durable, type Message } from '../protocols/raft/index.ts'
+import { defaultRaftOptions, Raft, raftCodec } from '../protocols/raft/index.ts'
+import type { Durable, Message, RaftState } from '../protocols/raft/index.ts'
 import type { Engine } from './engine.ts'
 import { faultModels } from './names/index.ts'
 
-export const raftEngine: Engine<Message, Durable> = {
+export const raftEngine: Engine<Message, Durable, RaftState> = {
   faultModel: faultModels.raft,
   codec: raftCodec,
   create: (env, { timing }) => new Raft(env, { ...defaultRaftOptions, ...timing }),
+  undecided: ({ log, commitIndex, compacted }) =>
+    log.slice(commitIndex - compacted.index).flatMap(({ command }) => command ?? []),
   restored: (snapshot) => {
     const { index, term, membership } = snapshot
     const log = { snapshot, memberships: [{ index, membership }], last: { index, term }, repair: undefined }

@@ -36,6 +36,8 @@ export interface MemberHooks<Context> {
   prepare?(done: (outcome: { readonly isSetAside: boolean } | Halt) => void): void
   /** Called when the directory is open, before the engine starts. */
   opened?(): void
+  /** Called when the engine has started, before it receives a message. */
+  started?(): void
   /** Called as soon as the engine decides a command, even while the state machine is blocked on an earlier one. */
   decided?(index: Index, command: Command): void
   /** Returns an operation with which a new command begins, for data that its other operations share. */

@@ -5,6 +5,7 @@ import type { Journal } from '../journal/index.ts'
 import { ApplyLoop } from './apply-loop.ts'
 import { DiskManager } from './disk/disk-manager.ts'
 import { DiskSpace, noSpace } from './disk/disk-space.ts'
+import { DurableCommits, type CommitRecorded } from './disk/durable-commits.ts'
 import { openMember, StartupSlices, type Opened, type Recovered } from './disk/opening.ts'
 import { Replay } from './disk/replay.ts'
 import { SyncWatch } from './disk/sync-watch.ts'
@@ -62,6 +63,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** @internal */
   protected readonly requests: Requests
   readonly applyLoop: ApplyLoop<Context>
+  private readonly durableCommits: DurableCommits
   private readonly failover: Failover
   private readonly startup: StartupSlices
   readonly replay: Replay = new Replay()
@@ -117,6 +119,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const { changes } = this.membership
     const requests = (this.requests = new Requests(core))
     for (const tracker of [proposals, reads, changes]) requests.track(tracker)
+    this.durableCommits = requests.track(new DurableCommits(core, space))
     const { compaction } = snapshots
     const waiting = { requests, proposals, reads, changes }
     this.applyLoop = new ApplyLoop(core, { ...waiting, journal, snapshots, compaction, leadership })
@@ -214,6 +217,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     assert(this.journal.durable > 0, 'the engine starts only after everything that it restored is durable')
     this.state.enter({ type: 'running' })
     this.engine.start()
+    this.core.hooks.started?.()
     this.health.begin()
     this.leadership.update()
     this.replay.started(this.status)
@@ -312,6 +316,14 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   private accepted(context: Context, refused: Rejected | undefined): void {
     if (refused !== undefined) this.requests.rejectLater(() => this.core.fail(context, refused))
+    this.scheduleFlush()
+  }
+
+  /** @internal */
+  recordCommitIndex(done: CommitRecorded): void {
+    this.durableCommits.request(done)
+    // An earlier operation of the same command may have halted the member, which has then failed its other requests.
+    if (!this.state.runsEngine) this.durableCommits.stop()
     this.scheduleFlush()
   }
 
@@ -517,6 +529,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     if (state.runsEngine) {
       this.replay.advance(this.status, this.applied)
       this.disk.followDecided()
+      this.durableCommits.flush()
     }
     // The write comes last, so that one sync covers all records of this tick.
     this.disk.flush()

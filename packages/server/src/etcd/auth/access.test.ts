@@ -295,7 +295,7 @@ function alone(jwt?: AuthSettings['jwt']): {
   const proposed: Operation[] = []
   const member = {
     store,
-    isRolledBack: false,
+    knowsPermissions: true,
     read: (readable: () => void) => readable(),
     replica: node.replica,
     submit: (operation: Operation, context: StoreContext) => {
@@ -371,7 +371,7 @@ test('a simple token in use outlasts a loss of quorum, and the other members the
   clock.hasQuorum = true
   pass(100)
   const other = new Access(
-    { store, replica: node.replica, isRolledBack: false, read: () => {}, submit: () => {} },
+    { store, replica: node.replica, knowsPermissions: true, read: () => {}, submit: () => {} },
     settings,
     () => clock.now,
   )

@@ -13,13 +13,13 @@ import type {
 } from 'synod/internal/store'
 import type { AuthSettings } from '../../config/auth-settings.ts'
 import { Jwt } from '../../users/jwt.ts'
-import { failCall, refuse } from '../failures.ts'
+import { beingRepaired, failCall, noLeader, refuse } from '../failures.ts'
 import { isLocalToken, LocalTokens } from './local-tokens.ts'
 import type { LocalMember } from '../local-member.ts'
 import { SessionTokens } from './session-tokens.ts'
 import { acceptsStale, tryToCatchUp } from '../reads.ts'
 
-type Member = Pick<LocalMember, 'store' | 'submit' | 'read' | 'replica' | 'isRolledBack'>
+type Member = Pick<LocalMember, 'store' | 'submit' | 'read' | 'replica' | 'knowsPermissions'>
 
 /** Returns why the caller is refused in this state. */
 export type Rule = (store: Store, caller: Caller | undefined) => StoreError | undefined
@@ -42,6 +42,7 @@ interface Admission {
   readonly right: Right
   readonly kind: 'read' | 'write'
   readonly check: 'local' | 'confirmed'
+  readonly reportsRepair?: true | undefined
 }
 
 type Handler = (call: Unary, message: Uint8Array) => void
@@ -111,6 +112,7 @@ export class Access {
 
   /** Checks the caller against a rule, in the store's current state. */
   refusal(call: Asking, rule: Rule): StoreError | undefined {
+    if (!this.member.knowsPermissions) return this.unknownPermissions()
     const caller = this.callerOf(call)
     return caller !== undefined && 'type' in caller ? caller : rule(this.member.store, caller)
   }
@@ -118,7 +120,7 @@ export class Access {
   /** Returns the reason if this member would refuse the call, based on its possibly stale state. */
   refusalOf(call: Asking, right: Right): StoreError | undefined {
     const { users } = this.member.store
-    if (!users.enabled || right === 'anybody') return undefined
+    if (right === 'anybody' || (!users.enabled && this.member.knowsPermissions)) return undefined
     return this.refusal(call, (store, caller) => {
       if (right === 'root') return refuseRoot(store, caller)
       const refused = refuseCaller(store, caller)
@@ -128,20 +130,34 @@ export class Access {
     })
   }
 
+  /** The refusal of a member that may have forgotten a change to the permissions. Clients then try another member. */
+  unknownPermissions(): StoreError {
+    const status = this.member.replica.status.repairing ? beingRepaired : { ...noLeader, reason: mustCatchUp }
+    return { type: 'error', ...status }
+  }
+
+  /**
+   * Whether anybody may see this member's status during a repair, although it cannot tell who may. Operators need it to
+   * follow the repair, and `/metrics` gives the same figures without a login. Any trace of users on the disk forbids it.
+   */
+  get showsRepairToAnybody(): boolean {
+    return this.member.replica.status.repairing && this.member.store.users.isUntouched
+  }
+
   /**
    * Passes an authorized call to its handler. This member may not yet know that a user, token or role was added or
    * removed. So it catches up with a linearizable read before it refuses a call or allows a root-only one. A member
    * that has just started does not even know whether authentication is enabled.
    */
-  admit(call: Unary, message: Uint8Array, { right, kind, check }: Admission, handle: Handler): void {
+  admit(call: Unary, message: Uint8Array, { right, kind, check, reportsRepair }: Admission, handle: Handler): void {
     const { member } = this
-    if (right === 'anybody') return handle(call, message)
+    if (right === 'anybody' || (reportsRepair === true && this.showsRepairToAnybody)) return handle(call, message)
     if (kind === 'write' && member.store.users.enabled && isLocalToken(tokenOf(call)))
       return refuse(call, errors.invalidToken, readOnlyToken)
     const isCertain = member.store.users.enabled
       ? right !== 'root' && this.refusalOf(call, right) === undefined
       : check === 'local'
-    if (isCertain && !(kind === 'write' && member.isRolledBack)) return handle(call, message)
+    if (isCertain && member.knowsPermissions) return handle(call, message)
     const kept = message.slice()
     const judge = (): void => {
       if (call.cancelled) return
@@ -187,4 +203,5 @@ function tokenOf(call: Asking): string | undefined {
 
 const readOnlyToken = 'a token from a login without a quorum is only valid for reads'
 const needsUser = 'authentication is enabled: log in, for example with --user NAME:PASSWORD'
+const mustCatchUp = 'the permissions were being changed when this member stopped: it needs a quorum to catch up'
 const noSigningKey = { code: 2, message: 'auth: token signing attempted with verify-only key' }

@@ -1,6 +1,6 @@
 import type { Unary } from 'synod/internal/grpc'
 import { errors, permissionTypes, refuseRoot, rootName } from 'synod/internal/store'
-import type { Permission, Store, UsersChange } from 'synod/internal/store'
+import type { OperationResult, Permission, Store, StoreContext, UsersChange } from 'synod/internal/store'
 import { noBytes } from 'synod/internal/wire'
 import { decode } from '../../proto/codec.ts'
 import { isPasswordHash, passwordBytesMax, PasswordsClosed } from '../../users/passwords.ts'
@@ -8,7 +8,7 @@ import type { Needs } from '../parts.ts'
 import { notForLearners, refuse, serverStopped, tooManyRequests } from '../failures.ts'
 import type { Status } from '../failures.ts'
 import { acceptsStale, readLinearizable, tryToCatchUp } from '../reads.ts'
-import { propose } from '../writes.ts'
+import { WriteCall } from '../writes.ts'
 import type { Rule } from './access.ts'
 
 type Parts = Needs<'member' | 'responses' | 'access' | 'passwords'>
@@ -33,6 +33,7 @@ export function authenticate(etcd: Parts, call: Unary, message: Uint8Array): voi
   const { name, password } = decode('AuthenticateRequest', message)
   const check = (): void => {
     if (call.cancelled) return
+    if (!etcd.member.knowsPermissions) return refuse(call, etcd.access.unknownPermissions())
     const { users } = etcd.member.store
     if (!users.enabled) return refuse(call, errors.authOff)
     const user = users.users.get(name)
@@ -209,8 +210,23 @@ export function roleList(etcd: Parts, call: Unary, message: Uint8Array): void {
 
 // Shared by users and roles
 
+/** Responds only once this member would replay the change after a crash, even if it then finds no quorum. */
 function proposeChange(etcd: Parts, call: Unary, change: UsersChange): void {
-  propose(etcd, call, { type: 'users', change })
+  const write = new WriteCall(etcd.responses, call)
+
+  // An error waits too: "permission is not granted" tells a client that its earlier revocation has taken effect.
+  const applied = (result: OperationResult): void =>
+    etcd.member.replica.recordCommitIndex((failure) => {
+      if (failure === undefined) write.applied(result)
+      else write.failed(failure)
+    })
+
+  const context: StoreContext = {
+    applied,
+    readable: () => write.readable(),
+    failed: (failure) => write.failed(failure),
+  }
+  etcd.access.submitFor(call, { type: 'users', change }, context)
 }
 
 /** Reads linearizably, and calls `respond` if the rule allows the caller in that state. */

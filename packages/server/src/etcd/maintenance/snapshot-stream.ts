@@ -4,7 +4,7 @@ import { startTimeout } from 'synod/internal/runtime'
 import { decode, write } from '../../proto/codec.ts'
 import { StoreDatabase } from '../../snapshots/store-database.ts'
 import type { Needs } from '../parts.ts'
-import { noLeader, refuse } from '../failures.ts'
+import { refuse } from '../failures.ts'
 import type { Status } from '../failures.ts'
 import { acceptsStale, tryToCatchUp } from '../reads.ts'
 import { etcdClusterVersion } from '../../config/version.ts'
@@ -76,7 +76,6 @@ export class SnapshotStream implements StreamHandler {
   private open(): void {
     const { etcd, call } = this
     if (call.isOver) return this.close()
-    if (etcd.member.isRolledBack) return this.refuse(noLeader, 'this member is being repaired: use another one')
     // The user may have lost the permission while the call waited.
     const refused = etcd.access.refusalOf(call, 'root')
     if (refused !== undefined) return this.refuse(refused)

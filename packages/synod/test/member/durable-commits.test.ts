@@ -1,0 +1,87 @@
+import { describe, expect, test } from 'vitest'
+import { engines } from '../../src/assembly/index.ts'
+import { Unknown, type NodeId } from '../../src/core/index.ts'
+import { tallyOperation } from '../../src/testing/tally-machine.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
+
+// Goal: a member that restarts alone either has an operation for which it has recorded the commit index, or can tell
+// that the operation may be committed. Method: members of each engine that lose power at the instant of a response.
+
+const nothing = (): void => undefined
+
+/** Submits an operation, and asks for a durable commit index when it is applied. Returns the outcomes so far. */
+function putDurably(cluster: TallyCluster, id: NodeId, whenApplied: () => void = nothing): (Unknown | undefined)[] {
+  const outcomes: (Unknown | undefined)[] = []
+  const member = cluster.present(id)
+  const applied = (): void => {
+    whenApplied()
+    member.recordCommitIndex((failure) => outcomes.push(failure))
+  }
+
+  cluster.act(id, () => member.submit(tallyOperation(7), { applied, failed: nothing, readable: nothing }))
+  return outcomes
+}
+
+function restartAlone(cluster: TallyCluster, id: NodeId): void {
+  for (const each of cluster.members) cluster.powerCut(each)
+  cluster.start(id)
+  cluster.run(100)
+}
+
+describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
+  const started = (role: 'leader' | 'follower'): { cluster: TallyCluster; id: NodeId } => {
+    const cluster = new TallyCluster({ engine })
+    cluster.startAll()
+    cluster.puts(1, 1)
+    cluster.run(200)
+    return { cluster, id: (role === 'leader' ? cluster.leader() : cluster.followers()[0]) ?? '' }
+  }
+
+  test.each(['leader', 'follower'] as const)('a %s that has recorded the commit index replays up to it', (role) => {
+    const { cluster, id } = started(role)
+    const outcomes = putDurably(cluster, id)
+    cluster.run(1000, () => outcomes.length > 0)
+
+    restartAlone(cluster, id)
+
+    expect(outcomes).toEqual([undefined])
+    expect(cluster.machines.get(id)?.operations).toEqual([1, 7])
+    expect(engines[engine].undecided(cluster.present(id).engine.state)).toEqual([])
+  })
+
+  test('a commit that was not recorded is among the undecided commands after a restart', () => {
+    const { cluster, id } = started('leader')
+    cluster.put(id, 7)
+
+    restartAlone(cluster, id)
+
+    expect(cluster.machines.get(id)?.operations).toEqual([1])
+    expect(engines[engine].undecided(cluster.present(id).engine.state)).toMatchObject([{ origin: id }])
+  })
+})
+
+test('the outcome is unknown if the disk does not take the commit index in time', () => {
+  const cluster = new TallyCluster()
+  cluster.startAll()
+  const [id = ''] = cluster.followers()
+  const { space } = cluster.present(id).disk
+
+  const outcomes = putDurably(cluster, id, () => Object.defineProperty(space, 'hasSpaceHere', { value: false }))
+  cluster.run(20_000, () => outcomes.length > 0)
+
+  expect(outcomes).toEqual([expect.any(Unknown)])
+})
+
+test('the outcome is unknown if the member halts before the commit index is durable', () => {
+  const cluster = new TallyCluster()
+  cluster.startAll()
+  const member = cluster.present('a')
+  const outcomes: (Unknown | undefined)[] = []
+
+  cluster.act('a', () => {
+    member.recordCommitIndex((failure) => outcomes.push(failure))
+    member.halt({ code: 'corrupt', message: 'halted by the test' })
+  })
+
+  expect(outcomes).toEqual([expect.any(Unknown)])
+})
