@@ -28,16 +28,26 @@ export class LocalEvent<Simulated extends SimulatedNode> extends NodeEvent<Simul
 export class FrameArrival<Simulated extends SimulatedNode> extends NodeEvent<Simulated> {
   private readonly from: NodeId
   private readonly frame: Uint8Array
+  /** The number of the event in which the frame was sent. */
+  private readonly sent: number
 
-  constructor(target: NodeEventTarget<Simulated>, node: VirtualNode<Simulated>, from: NodeId, frame: Uint8Array) {
+  constructor(
+    target: NodeEventTarget<Simulated>,
+    node: VirtualNode<Simulated>,
+    from: NodeId,
+    frame: Uint8Array,
+    sent: number,
+  ) {
     super(target, node, node.life, traced.frame, checksumOf(frame))
     this.from = from
     this.frame = frame
+    this.sent = sent
   }
 
   override call(): void {
     const { received } = this.node
     received.set(this.from, (received.get(this.from) ?? 0) + 1)
+    this.node.lastFrameSent = this.sent
     this.node.member?.arrived(this.from, this.frame)
   }
 }

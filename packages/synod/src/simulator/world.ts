@@ -135,7 +135,7 @@ export class World<Simulated extends SimulatedNode> {
     const link: VirtualLink = new VirtualLink(from, to, this.options.latency ?? usual.latency, this.draws, {
       arrives: (at, frame) => {
         this.sending?.arrivals.push(at)
-        this.schedule.add(at, new FrameArrival(this, this.node(to), from, frame))
+        this.schedule.add(at, new FrameArrival(this, this.node(to), from, frame, this.trace.count))
       },
       faultOccurred: (fault, fate) => {
         this.count(fault)

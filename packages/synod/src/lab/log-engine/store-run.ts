@@ -1,4 +1,4 @@
-import { memberPartsOf, MemberWithLeases, type Engine, type MemberIdentity } from '../../assembly/index.ts'
+import { memberPartsOf, type Engine, type MemberIdentity, type MemberWithLeases } from '../../assembly/index.ts'
 import {
   isJoint,
   membersOf,
@@ -6,6 +6,7 @@ import {
   random,
   simpleMembership,
   Rejected,
+  type Electorate,
   type Invariant,
   type LogEngine,
   type Membership,
@@ -28,6 +29,8 @@ import { removedStopped } from '../raft/situations.ts'
 import { environmentOf, settingsOf } from './old-replay-files.ts'
 import { PlacementCheck } from './placement-check.ts'
 import { QuorumAfterChange } from './quorum-after-change.ts'
+import { ReadCheckedMember } from './read-checked-member.ts'
+import { ReadChecks } from './read-checks.ts'
 import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
 import { checkNames, declareStoreChecks } from './store-checks.ts'
@@ -48,6 +51,8 @@ export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   readonly membershipSituations: readonly Situation<Node>[]
   /** The Byzantine members. Nothing is promised about them, or to their clients. */
   readonly liars?: readonly NodeId[]
+  /** The voters whose quorum confirms a read at this node. Default: those of the membership in force. */
+  electorate?(node: Node): Electorate
   /** Creates the observer for one member, with the plan's settings. */
   observe(id: NodeId, settings: unknown): ObservedEngine<Message, Durable, Node>
 }
@@ -165,6 +170,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private probes = new Map<NodeId, 'pending' | 'ok'>()
   private readonly liars: ReadonlySet<NodeId>
   private readonly reverts: Reverts
+  private readonly readChecks: ReadChecks
 
   constructor(
     tested: TestedEngine<Message, Durable, Node>,
@@ -200,6 +206,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       }
     }
     this.stage = stage
+    this.readChecks = this.createReadChecks()
     this.judgeHistory = judgeHistory
     this.clients = new StoreClients(stage.now)
     if (this.settings.watchesAndLocks === true) {
@@ -211,6 +218,32 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const stopped = { name: removedStopped, watch: () => isStopped }
     const { situations, membershipSituations } = tested
     this.situations = plan.errands.length === 0 ? situations : [...situations, ...membershipSituations, stopped]
+  }
+
+  private createReadChecks(): ReadChecks {
+    const { stage, tested, liars } = this
+    const { world } = stage
+    const { faultModel } = tested.engine
+    // With more Byzantine members than the protocol tolerates, only what the clients see is checked.
+    const isTolerated = liars.size < faultModel.witnesses(this.plan.nodes.length)
+
+    return new ReadChecks({
+      faultModel,
+      liars,
+      event: () => world.trace.count,
+      status: (id) => {
+        const { member } = world.node(id)
+        return member?.state.runsEngine === true ? member.status : undefined
+      },
+      electorate: (id) => {
+        const { node } = present(this.observed.get(id), `${id} has started`)
+        const member = present(world.node(id).member, `${id} is running`)
+        return tested.electorate?.(node) ?? member.status.membership
+      },
+      violation: (check, message) => {
+        if (isTolerated) stage.violation(check, message)
+      },
+    })
   }
 
   member(id: NodeId, ports: Ports, diskId: string): StoreMember<Message, Durable> {
@@ -249,7 +282,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         diskId: this.namedDisk(id) ?? diskId,
       },
     })
-    const member: StoreMember<Message, Durable> = new MemberWithLeases(parts)
+    const frameSent = (): number => this.stage.world.node(id).lastFrameSent
+    const member: StoreMember<Message, Durable> = new ReadCheckedMember(parts, this.readChecks, frameSent)
     machine.observe(agreement, ...(this.extraClients?.began(id, member, machine) ?? []))
     this.reverts.started(id, member)
     return member
@@ -284,6 +318,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
   changed(id: NodeId): boolean {
     this.reverts.changed(id)
+    this.readChecks.observe(id)
     const observed = this.observed.get(id)
     if (observed?.changed() === false) return false
     if (observed !== undefined && this.plan.errands.length > 0) this.checkMemberships(observed.known)

@@ -2,6 +2,7 @@ import { failoverTiming, multiPaxosEngine } from '../../assembly/index.ts'
 import { random, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultMultiPaxosOptions,
+  electorateAt,
   multiPaxosInvariants,
   type Durable,
   type Message,
@@ -26,6 +27,7 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   invariants: multiPaxosInvariants,
   situations: multiPaxosSituations,
   membershipSituations,
+  electorate: ({ state, alpha }) => electorateAt(state, state.decided + 1, alpha),
   observe: (id, settings) =>
     new ObservedMultiPaxos(
       id,

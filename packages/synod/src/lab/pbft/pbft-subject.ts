@@ -23,6 +23,7 @@ import {
 import { attacks, liarsMax, type Attack } from './attacks.ts'
 import { ConsentRun, newestOf, pbftAdministration } from './member-changes.ts'
 import { ObservedPbft } from './observed-pbft.ts'
+import { reportCoversCommits } from './read-invariants.ts'
 import { pbftSituations } from './situations.ts'
 
 /** The randomly generated settings for PBFT and its members, which are stored in the plan. */
@@ -41,9 +42,10 @@ function testedPbft(plan: Plan, replicas: Map<NodeId, ObservedPbft>): TestedEngi
     engine: pbftEngine,
     // With more than f faulty replicas nothing is guaranteed. Check only client-visible behavior, and that the views
     // stay together.
-    invariants: tooMany ? [viewsStayTogether] : pbftInvariants,
+    invariants: tooMany ? [viewsStayTogether] : [...pbftInvariants, reportCoversCommits],
     situations: pbftSituations,
     membershipSituations: [],
+    electorate: ({ state }) => ({ voters: state.replicas, outgoing: [] }),
     liars: Object.keys(liars),
     observe: (id, settings) => {
       const { member, pbft } = settings as PbftSettings

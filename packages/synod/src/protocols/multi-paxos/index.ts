@@ -4,6 +4,7 @@
  * @module
  */
 export { multiPaxosCodec } from './codec.ts'
+export { electorateAt } from './configuration.ts'
 export { isIrrelevant } from './irrelevant-messages.ts'
 export { durablePart, restore } from './durable.ts'
 export { multiPaxosInvariants } from './invariants.ts'

@@ -25,6 +25,8 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   syncs = 0
   /** The number of frames that the machine has handled from each peer, in all incarnations. */
   readonly received: Map<NodeId, number> = new Map()
+  /** @internal The number of the event in which the frame that the machine handled last was sent. */
+  lastFrameSent = 0
   /** The peers that have accepted this incarnation's handshake. */
   readonly welcomedBy: Set<NodeId> = new Set()
   /** The peers to connect to, with their metadata. Undefined while the process is reading its disk. */
