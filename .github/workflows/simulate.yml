@@ -1,4 +1,5 @@
-# Runs the simulated hours that a release needs, with new seeds every night.
+# Runs the simulated hours that a release needs, and checks that the campaigns still find the planted bugs. Both use new
+# seeds every night.
 name: Simulate
 
 on:
@@ -35,3 +36,20 @@ jobs:
         with:
           name: replay-${{ matrix.subject }}
           path: synod-*.json
+
+  mutants:
+    name: mutants of ${{ matrix.campaign }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        campaign: [raft, multi-paxos, pbft, server]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npm run mutants:campaigns -- --campaign ${{ matrix.campaign }} --seed ${{ github.run_number }}00000

@@ -8,7 +8,10 @@ import { modules } from '../../../scripts/modules.ts'
  * The mutants that `words` select; all, if there are no words. A word is a file in `verify/mutants`, by its name or
  * its path, or else a part of a mutant's name. Throws `UsageError` for a word without a match.
  */
-export function ofNames(mutants: readonly Mutant[], words: readonly string[]): readonly Mutant[] {
+export function ofNames<Entry extends Pick<Mutant, 'name' | 'file'>>(
+  mutants: readonly Entry[],
+  words: readonly string[],
+): readonly Entry[] {
   const selected = words.flatMap((word) => {
     const inFile = mutants.filter(({ file }) => basename(file, '.txt') === basename(word, '.txt'))
     const found = inFile.length > 0 ? inFile : mutants.filter(({ name }) => name.includes(word))

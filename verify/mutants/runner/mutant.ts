@@ -11,51 +11,92 @@ export interface Mutation {
   readonly new: string
 }
 
-/** A known bug, and the test that must fail when it is reintroduced. ../README.md describes the file format. */
-export interface Mutant extends Mutation {
+/** The campaigns of `synod simulate` that a mutant can name. */
+export const campaigns: readonly string[] = ['raft', 'multi-paxos', 'pbft', 'server']
+
+/** A campaign that must find a bug. */
+export interface Expectation {
+  readonly campaign: string
+  /** The check that must find it. Without it, any check may. */
+  readonly check?: string | undefined
+}
+
+/** A known bug, and what must fail when it is reintroduced. ../README.md describes the file format. */
+export interface MutantEntry extends Mutation {
   readonly name: string
   /** The file that defines it: `verify/mutants/MODULE.txt`. */
   readonly file: string
   readonly description: string
-  readonly test: string
+  readonly test?: string | undefined
   /** Part of the failing test's title. Without it, the whole test file runs. */
   readonly case?: string | undefined
+  readonly campaigns: readonly Expectation[]
+}
+
+/** An entry that names a test. */
+export interface Mutant extends Omit<MutantEntry, 'campaigns'> {
+  readonly test: string
+}
+
+export function readEntries(): MutantEntry[] {
+  return globSync('verify/mutants/*.txt')
+    .toSorted()
+    .flatMap((file) => parseEntries(file, readFileSync(file, 'utf8')))
 }
 
 export function readMutants(): Mutant[] {
-  return globSync('verify/mutants/*.txt')
-    .toSorted()
-    .flatMap((file) => parseMutants(file, readFileSync(file, 'utf8')))
+  return readEntries().filter((entry): entry is MutantEntry & Mutant => entry.test !== undefined)
 }
 
-export function mutantNamed(name: string): Mutant {
-  const mutant = readMutants().find((one) => one.name === name)
+export function mutantNamed(name: string): MutantEntry {
+  const mutant = readEntries().find((one) => one.name === name)
   if (mutant === undefined) throw new Error(`no mutant is called ${name}: see the files in verify/mutants`)
   return mutant
 }
 
 const entryPattern =
-  /^## (\S+)\n(.+)\nmodule: (.+)\ntest: (.+)\n(?:case: (.+)\n)?--- old\n([^]+?)\n--- new(?:\n([^]*?))?\n*$/
+  /^## (\S+)\n(.+)\nmodule: (.+)\n(?:test: (.+)\n(?:case: (.+)\n)?)?((?:campaign: .+\n)*)--- old\n([^]+?)\n--- new(?:\n([^]*?))?\n*$/
 
-export function parseMutants(file: string, text: string): Mutant[] {
+export function parseEntries(file: string, text: string): MutantEntry[] {
   return text.split(/^(?=## )/m).map((entry) => {
     const match = entryPattern.exec(entry)
     // A second "--- old" belongs to an entry that has lost its heading.
     if (match === null || entry.split('\n--- old\n').length > 2)
       throw new Error(`${file}: the entry "${entry.split('\n')[0]}" is malformed: see verify/mutants/README.md`)
-    const [, name = '', description = '', module = '', test = '', title, old = '', replacement = ''] = match
-    return { name, file, description, module, test, case: title, old, new: replacement }
+
+    const [, name = '', description = '', module = '', test, title, lines = '', old = '', replacement = ''] = match
+    return {
+      name,
+      file,
+      description,
+      module,
+      test,
+      case: title,
+      campaigns: parseCampaigns(file, lines),
+      old,
+      new: replacement,
+    }
+  })
+}
+
+function parseCampaigns(file: string, lines: string): Expectation[] {
+  return [...lines.matchAll(/^campaign: (.+?)(?:, check: (.+))?$/gm)].map(([, campaign = '', check]) => {
+    if (!campaigns.includes(campaign))
+      throw new Error(`${file}: "${campaign}" is not a campaign: use one of ${campaigns.join(', ')}`)
+    return { campaign, check }
   })
 }
 
 /** Explains why a mutant no longer matches its source or its test. Returns undefined if it matches. */
-export function whyStale({ module, test, case: title, old }: Mutant): string | undefined {
-  const missing = [module, test].find((path) => !existsSync(path))
+export function whyStale({ module, test, case: title, old }: Omit<MutantEntry, 'campaigns'>): string | undefined {
+  const missing = [module, test].find((path) => path !== undefined && !existsSync(path))
   if (missing !== undefined) return `${missing} does not exist`
+
   const times = readFileSync(module, 'utf8').split(old).length - 1
   if (times !== 1) return `the old text occurs ${times} times in ${module}, not once`
-  if (title !== undefined && !hasTitle(sourceWithSuites(test), title)) return `${test} has no title with "${title}"`
-  return undefined
+
+  if (test === undefined || title === undefined || hasTitle(sourceWithSuites(test), title)) return undefined
+  return `${test} has no title with "${title}"`
 }
 
 /** A test may take its titles from a shared suite that it imports. */

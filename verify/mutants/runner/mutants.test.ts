@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ofChangedModules, ofNames } from './mutant-selection.ts'
-import { headOf, readSwarm, rowOf } from './mutant-table.ts'
+import { headOf, rowOf } from './mutant-table.ts'
 import { tryAll } from './mutant-trials.ts'
-import { hasTitle, parseMutants, readMutants, whyStale, type Mutant } from './mutant.ts'
+import { hasTitle, parseEntries, readEntries, readMutants, whyStale, type Mutant } from './mutant.ts'
 import { pitfallList, pitfallOf } from './pitfalls-page.ts'
 import { thorough } from '../../../scripts/thorough.ts'
 
@@ -13,7 +13,7 @@ import { thorough } from '../../../scripts/thorough.ts'
 // that run selects the right mutants and judges them correctly.
 
 const mutants = readMutants()
-const names = new Set(mutants.map(({ name }) => name))
+const entries = readEntries()
 
 /** Each protocol, each other module of the library, and each other package has a file. */
 function fileFor(module: string): string {
@@ -35,22 +35,23 @@ function mutant(name: string, module = 'packages/synod/src/core/quorum.ts', test
 describe('the mutants', () => {
   test('match their source text and their tests', () => {
     expect(mutants.length).toBeGreaterThan(30)
-    const stale = mutants.filter((one) => whyStale(one) !== undefined)
+    const stale = entries.filter((one) => whyStale(one) !== undefined)
     expect(stale.map((one) => `${one.file}, ${one.name}: ${whyStale(one)}`)).toEqual([])
-    expect(mutants.filter((one) => one.old === one.new)).toEqual([])
+    expect(entries.filter((one) => one.old === one.new)).toEqual([])
   })
 
   test("are in their module's file, and have unique names", () => {
     expect(mutants.filter(({ file, module }) => file !== fileFor(module))).toEqual([])
     expect(globSync('verify/mutants/*/*.txt')).toEqual([])
-    expect(names.size).toBe(mutants.length)
+    expect(new Set(entries.map(({ name }) => name)).size).toBe(entries.length)
   })
 
   test('are rejected if an entry is malformed', () => {
     const body = 'a bug\nmodule: m\ntest: t\n--- old\nx\n--- new\n'
-    expect(parseMutants('f', `## a\n${body}\n## b\n${body}y\n`).map((one) => one.new)).toEqual(['', 'y'])
-    expect(() => parseMutants('f', `## a\n${body}\n${body}`)).toThrow('f: the entry "## a" is malformed')
-    expect(() => parseMutants('f', body)).toThrow('malformed')
+    expect(parseEntries('f', `## a\n${body}\n## b\n${body}y\n`).map((one) => one.new)).toEqual(['', 'y'])
+    expect(() => parseEntries('f', `## a\n${body}\n${body}`)).toThrow('f: the entry "## a" is malformed')
+    expect(() => parseEntries('f', body)).toThrow('malformed')
+    expect(() => parseEntries('f', `## a\n${body.replace('test', 'campaign')}`)).toThrow('"t" is not a campaign')
   })
 
   test('are stale if a title was reworded, even a generated one', () => {
@@ -59,8 +60,8 @@ describe('the mutants', () => {
     expect(titles.filter((title) => hasTitle(source, title))).toEqual(['a leader', 'raft elects'])
   })
 
-  test('include every name in swarm.json', () => {
-    expect(Object.keys(readSwarm()).filter((name) => !names.has(name))).toEqual([])
+  test('name a test or a campaign', () => {
+    expect(entries.filter((one) => one.test === undefined && one.campaigns.length === 0)).toEqual([])
   })
 })
 
@@ -228,10 +229,6 @@ describe('a trial', () => {
 })
 
 describe('the table', () => {
-  const swarm = {
-    'b1-commit': { seeds: 12, events: 9, invariant: 'leader completeness', seconds: 4 },
-    'b6-quorum': { seeds: null, events: null, invariant: null, seconds: null },
-  }
   const by = {
     file: 'packages/synod/src/protocols/raft/raft.test.ts',
     id: '1',
@@ -240,16 +237,16 @@ describe('the table', () => {
     meta: {},
   }
 
-  test('aligns its columns, and shows "-" for unknown values', () => {
-    expect(headOf(9)).toBe('mutant       time   seeds  events  caught by')
+  test('aligns its columns', () => {
+    expect(headOf(9)).toBe('mutant       time  caught by')
     expect([
-      rowOf(mutant('b1-commit'), { outcome: 'caught', by, milliseconds: 1234 }, swarm, 9),
-      rowOf(mutant('b6-quorum'), { outcome: 'caught', by, milliseconds: 700 }, swarm, 9),
-      rowOf(mutant('g7'), { outcome: 'survived', why: 'the tests pass', milliseconds: 60 }, swarm, 9),
+      rowOf(mutant('b1-commit'), { outcome: 'caught', by, milliseconds: 1234 }, 9),
+      rowOf(mutant('b6-quorum'), { outcome: 'caught', by, milliseconds: 700 }, 9),
+      rowOf(mutant('g7'), { outcome: 'survived', why: 'the tests pass', milliseconds: 60 }, 9),
     ]).toEqual([
-      'b1-commit   1.2 s      12       9  protocols/raft/raft: a leader commits',
-      'b6-quorum   0.7 s       -       -  protocols/raft/raft: a leader commits',
-      'g7          0.1 s       -       -  SURVIVED: the tests pass',
+      'b1-commit   1.2 s  protocols/raft/raft: a leader commits',
+      'b6-quorum   0.7 s  protocols/raft/raft: a leader commits',
+      'g7          0.1 s  SURVIVED: the tests pass',
     ])
   })
 })

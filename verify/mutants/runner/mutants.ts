@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { runCommand } from './command.ts'
 import { changedFiles, ofChangedModules, ofNames } from './mutant-selection.ts'
-import { headOf, readSwarm, rowOf } from './mutant-table.ts'
+import { headOf, rowOf } from './mutant-table.ts'
 import { tryAll } from './mutant-trials.ts'
 import { readMutants, whyStale } from './mutant.ts'
 
@@ -21,7 +21,6 @@ const usage = `Reintroduces each bug in verify/mutants, and runs the test that m
   --jobs N        the number of parallel processes (default: ${defaults.jobs})
 
 A mutant is caught if a test fails with it, and passes in a control run without it. A timeout is not a catch.
-The columns "seeds" and "events" are recorded results of "npm run mutants:swarm", which may be out of date.
 
 Exit codes: 0 all were caught, 1 some were not, 2 invalid command line.
 `
@@ -29,12 +28,11 @@ Exit codes: 0 all were caught, 1 some were not, 2 invalid command line.
 await runCommand(usage, defaults, async ({ changed, jobs }, names) => {
   const named = ofNames(readMutants(), names)
   const mutants = changed === '' ? named : ofChangedModules(named, changedFiles(changed))
-  const swarm = readSwarm()
   const width = Math.max(0, ...mutants.map(({ name }) => name.length))
   console.log(headOf(width))
   const current = mutants.filter((mutant) => whyStale(mutant) === undefined)
   const verdicts = await tryAll(current, { jobs, cpuSeconds }, ({ mutant, verdict, milliseconds }) =>
-    console.log(rowOf(mutant, { ...verdict, milliseconds }, swarm, width)),
+    console.log(rowOf(mutant, { ...verdict, milliseconds }, width)),
   )
   let failed = 0
   for (const mutant of mutants) {

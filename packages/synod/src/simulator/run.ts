@@ -68,6 +68,8 @@ export interface Outcome {
 export interface RunOptions {
   /** Skips the final checks, such as linearizability. Default: false. */
   readonly unjudged?: boolean
+  /** Ignores the violations of all checks but the one with this name. An exception in a node still ends the run. */
+  readonly onlyCheck?: string | undefined
   /** Records every event in `trace.steps`, for `firstDifference`. Default: false. */
   readonly keepSteps?: boolean
   /** Called after each event and during the final checks, so that a caller can detect a hang. */
@@ -130,7 +132,9 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly checks = new Map<string, boolean>()
   private readonly checkContext: CheckContext = {
     checks: this.checks,
-    violation: (invariant, message) => this.fail(invariant, message),
+    violation: (invariant, message) => {
+      if (this.isEnabled(invariant)) this.fail(invariant, message)
+    },
   }
   private readonly haltCheck: Check = declareCheck(this.checkContext, 'no halt without a cause')
   private readonly progressCheck: Check = declareCheck(this.checkContext, 'progress')
@@ -141,6 +145,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly deviations: Deviation[] = []
   private readonly nodes: Node[] = []
   private readonly unjudged: boolean
+  private readonly onlyCheck: string | undefined
   private readonly beat: RunOptions['beat']
   private readonly observer: Partial<RunObserver<Node>>
   /** Whether the run has stopped at a violation. */
@@ -159,6 +164,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.observer = observer
     const { log, unjudged = false } = options
     this.unjudged = unjudged
+    this.onlyCheck = options.onlyCheck
     this.beat = options.beat
     this.world = new World<Simulated>({
       ...plan,
@@ -177,8 +183,9 @@ export class Run<Simulated extends SimulatedNode, Node> {
     })
     if (subject.outages === true) declareOutageChecks(this.checkContext)
     for (const { name } of this.play.invariants) declareCheck(this.checkContext, name)
-    this.dormant = this.play.invariants
-    this.watches = this.play.invariants.map(({ name, watch }) => ({ name, watch: watch() }))
+    const invariants = this.play.invariants.filter(({ name }) => this.isEnabled(name))
+    this.dormant = invariants
+    this.watches = invariants.map(({ name, watch }) => ({ name, watch: watch() }))
     this.unreached = this.play.situations.map(({ name, watch }) => ({ name, watch: watch() }))
     this.faultInjector = new FaultInjector(this.world, plan.duration, this.play)
     this.clients = new Clients(this.world, this.play, subject.pace * 20, observer)
@@ -321,6 +328,10 @@ export class Run<Simulated extends SimulatedNode, Node> {
       const [claim = message] = message.split(/[:\d]/, 1)
       this.fail(`assertion: ${claim.trim()}`, message)
     }
+  }
+
+  private isEnabled(check: string): boolean {
+    return this.onlyCheck === undefined || this.onlyCheck === check
   }
 
   private fail(invariant: string, message: string): void {

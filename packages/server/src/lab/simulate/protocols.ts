@@ -26,8 +26,8 @@ export interface TimelineEntry {
 /** Receives each line of the timeline. */
 export type OnEntry = (entry: TimelineEntry) => void
 
-/** Callbacks for a run in progress. */
-export interface Listener extends Pick<RunOptions, 'beat'> {
+/** The options and callbacks for one run. */
+export interface Listener extends Pick<RunOptions, 'beat' | 'onlyCheck'> {
   readonly onEntry?: OnEntry | undefined
 }
 
@@ -90,10 +90,13 @@ export function protocolOf<Simulated extends SimulatedNode, Node>(
     name: subject.name,
     describeAdminOperation: (operation) => subject.administration?.describe(operation) ?? valueText(operation),
     draw: (seed, options) => drawPlan(subject, seed, options),
-    run(plan, { onEntry, beat } = {}) {
+    run(plan, { onEntry, ...options } = {}) {
       const situations: string[] = []
       const observed = instrumented(subject, situations, words.describe, onEntry)
-      return { ...simulate(observed, plan, { ...(onEntry === undefined ? {} : logOf(onEntry)), beat }), situations }
+      return {
+        ...simulate(observed, plan, { ...(onEntry === undefined ? {} : logOf(onEntry)), ...options }),
+        situations,
+      }
     },
     shrink: (plan, invariant, options) => shrink(subject, plan, invariant, options),
   }

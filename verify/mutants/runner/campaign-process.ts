@@ -1,0 +1,70 @@
+/**
+ * Plants a bug, and runs the seeds of a campaign until one finds it. It reads a `CampaignJob` from standard input, and
+ * writes one `SeedResult` per line.
+ */
+import { readFileSync, writeSync } from 'node:fs'
+import { enableCompileCache } from 'node:module'
+import { resolveSourceDirectly } from './direct-resolve.ts'
+import { mutate } from './mutant.ts'
+import type { CampaignJob, SeedResult } from './campaign-search.ts'
+
+type Violation = SeedResult['violation']
+type Play = (seed: number) => Promise<Violation>
+
+/** The JavaScript engine's own errors. They show that a mutant is broken, not that a check works. */
+const crashPattern = /is not (defined|a function|iterable)|Cannot (read|set|destructure) propert|before initialization/
+
+const job = JSON.parse(readFileSync(0, 'utf8')) as CampaignJob
+
+enableCompileCache('node_modules/.cache/campaigns')
+resolveSourceDirectly()
+const planted = job.mutations.map((mutation) => ({ module: mutation.module, isLoaded: mutate(mutation) }))
+const play = job.campaign === 'server' ? await loadServer() : await loadProtocol()
+
+for (let seed = job.firstSeed; seed <= (job.lastSeed ?? Infinity); seed++) {
+  const violation = await play(seed)
+
+  // Some modules are loaded only during a run.
+  const unused = planted.find(({ isLoaded }) => !isLoaded())
+  if (unused !== undefined) throw new Error(`the campaign "${job.campaign}" does not load ${unused.module}`)
+
+  const isFind = violation !== undefined && isWanted(violation)
+  const { user, system } = process.cpuUsage()
+  const result: SeedResult = { seed, violation, isFind, cpuSeconds: (user + system) / 1e6 }
+  writeSync(1, `${JSON.stringify(result)}\n`)
+  if (isFind) break
+}
+
+function isWanted({ check, message }: NonNullable<Violation>): boolean {
+  return job.check === undefined ? !crashPattern.test(message) : check === job.check
+}
+
+// The product is imported only here, because a mutation has no effect on a module that is already loaded.
+
+async function loadProtocol(): Promise<Play> {
+  const { protocolNamed } = await import('../../../packages/server/src/lab/simulate/protocols.ts')
+  const { planOf } = await import('../../../packages/server/src/lab/simulate/scenario.ts')
+  const protocol = protocolNamed(job.campaign)
+
+  return async (seed) => {
+    const { violation } = protocol.run(planOf(protocol, seed, {}), { onlyCheck: job.check })
+    return violation && { check: violation.invariant, message: violation.message }
+  }
+}
+
+async function loadServer(): Promise<Play> {
+  const { planOf } = await import('../../../packages/server/src/simulation/campaign/plan.ts')
+  const { campaignSetup } = await import('../../../packages/server/src/simulation/campaign/scenario.ts')
+  const { intercept } = await import('../../../packages/server/src/simulation/node/interception.ts')
+  const { runSeed } = await import('../../../packages/server/src/simulation/run.ts')
+  intercept()
+
+  return async (seed) => {
+    const { failure } = await runSeed(campaignSetup(planOf(seed), new Map()), seed)
+    if (failure === undefined) return undefined
+
+    const message = failure.error instanceof Error ? failure.error.message : String(failure.error)
+    const [headline = ''] = message.split('\n')
+    return { check: headline.replace(/^violated: /, ''), message }
+  }
+}

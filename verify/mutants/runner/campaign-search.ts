@@ -1,0 +1,126 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
+import type { Expectation, Mutation } from './mutant.ts'
+
+/** A bug that a campaign must find. */
+export interface Search extends Expectation {
+  readonly name: string
+  readonly mutations: readonly Mutation[]
+}
+
+/** The input of campaign-process.ts. */
+export interface CampaignJob extends Omit<Search, 'name'> {
+  readonly firstSeed: number
+  /** Without it, the process runs until it finds the bug or has used up its CPU time. */
+  readonly lastSeed?: number
+}
+
+/** One line of the output of campaign-process.ts. */
+export interface SeedResult {
+  readonly seed: number
+  readonly violation?: { readonly check: string; readonly message: string } | undefined
+  /** False if there is no violation, or it is a crash, or comes from another check than the expected one. */
+  readonly isFind: boolean
+  /** The CPU time of the process so far, including its startup. */
+  readonly cpuSeconds: number
+}
+
+/** Runs a job until it ends or has used this much CPU time. Rejects if its process fails. */
+export type RunJob = (job: CampaignJob, cpuSeconds: number) => Promise<readonly SeedResult[]>
+
+export interface SearchResult {
+  readonly outcome: 'found' | 'missed' | 'error'
+  /** The seed that found the bug. */
+  readonly seed?: number
+  readonly runs: number
+  readonly cpuSeconds: number
+  /** The check that found the bug, or the reason why none did. */
+  readonly detail: string
+}
+
+/** Searches for bugs with the campaigns, each from the same seed and with the same CPU time. */
+export class Searcher {
+  private readonly firstSeed: number
+  private readonly budgetSeconds: number
+  private readonly run: RunJob
+  /** Many bugs are found by the same seed, which then needs only one control run. */
+  private readonly controls = new Map<string, Promise<SeedResult['violation']>>()
+  /** Describes the seeds that fail without any mutant. */
+  readonly failingSeeds: string[] = []
+
+  constructor(firstSeed: number, budgetSeconds: number, run: RunJob = runInProcess) {
+    this.firstSeed = firstSeed
+    this.budgetSeconds = budgetSeconds
+    this.run = run
+  }
+
+  async search(search: Search): Promise<SearchResult> {
+    try {
+      return await this.runSeeds(search)
+    } catch (error) {
+      return { outcome: 'error', runs: 0, cpuSeconds: 0, detail: (error as Error).message }
+    }
+  }
+
+  private async runSeeds({ campaign, check, mutations }: Search): Promise<SearchResult> {
+    const seen: SeedResult[] = []
+    let cpuSeconds = 0
+
+    while (cpuSeconds < this.budgetSeconds) {
+      const job = { campaign, check, mutations, firstSeed: this.firstSeed + seen.length }
+      const results = await this.run(job, this.budgetSeconds - cpuSeconds)
+      seen.push(...results)
+      const last = results.at(-1)
+      if (last?.violation === undefined || !last.isFind) break
+      cpuSeconds += last.cpuSeconds
+
+      // A seed that fails anyway says nothing about the mutant, so the search continues after it.
+      if ((await this.control(campaign, last.seed)) !== undefined) continue
+      return { outcome: 'found', seed: last.seed, runs: seen.length, cpuSeconds, detail: last.violation.check }
+    }
+
+    const others = new Set(seen.flatMap(({ violation }) => violation?.check ?? []))
+    const detail = others.size === 0 ? 'no violation' : `not counted: ${[...others].join('; ')}`
+    return { outcome: 'missed', runs: seen.length, cpuSeconds: this.budgetSeconds, detail }
+  }
+
+  /** Returns the violation that a seed has without a mutant, if any. */
+  private control(campaign: string, seed: number): Promise<SeedResult['violation']> {
+    const key = `${campaign} ${seed}`
+    const control = this.controls.get(key) ?? this.runControl(campaign, seed)
+    this.controls.set(key, control)
+    return control
+  }
+
+  private async runControl(campaign: string, seed: number): Promise<SeedResult['violation']> {
+    const [result] = await this.run({ campaign, mutations: [], firstSeed: seed, lastSeed: seed }, controlSeconds)
+    if (result === undefined) throw new Error(`seed ${seed} does not end without the mutant`)
+
+    const { violation } = result
+    if (violation !== undefined) this.failingSeeds.push(`${campaign} --seed ${seed}: ${violation.check}`)
+    return violation
+  }
+}
+
+/** Far more than the longest run needs. */
+const controlSeconds = 300
+
+const program = fileURLToPath(new URL('campaign-process.ts', import.meta.url))
+
+/** The kernel enforces the limit, so that it also ends a mutant that loops. */
+export async function runInProcess(job: CampaignJob, cpuSeconds: number): Promise<readonly SeedResult[]> {
+  const limited = `ulimit -c 0 && ulimit -S -t ${Math.ceil(cpuSeconds)} && exec "$@"`
+  const child = spawn('sh', ['-c', limited, 'sh', process.execPath, '-C', '@synod/source', program])
+  child.stdin.end(JSON.stringify(job))
+  const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
+
+  if (child.exitCode !== 0 && child.signalCode !== 'SIGXCPU') {
+    const reason = /^\w*Error\b.*/m.exec(stderr)?.[0] ?? stderr.trim()
+    throw new Error(`its process ended with ${child.exitCode ?? child.signalCode}: ${reason}`)
+  }
+
+  const lines = stdout.split('\n').filter((line) => line !== '')
+  return lines.map((line) => JSON.parse(line) as SeedResult)
+}

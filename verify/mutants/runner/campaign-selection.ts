@@ -1,0 +1,60 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { basename, dirname, extname, resolve } from 'node:path'
+import type { Search } from './campaign-search.ts'
+import { UsageError } from './command.ts'
+import { ofNames } from './mutant-selection.ts'
+import { campaigns, parseEntries, readEntries, whyStale } from './mutant.ts'
+import type { Expectation, MutantEntry } from './mutant.ts'
+import { readPatch } from './patch.ts'
+
+/** The command's `--campaign` and `--check`. An empty string means that the option was not given. */
+interface Wanted {
+  readonly campaign: string
+  readonly check: string
+}
+
+/** The searches for these names, modules, patches and files of mutants; all, if there are none. Throws `UsageError`. */
+export function selectSearches(words: readonly string[], wanted: Wanted): Search[] {
+  if (wanted.campaign !== '' && !campaigns.includes(wanted.campaign))
+    throw new UsageError(`--campaign must be one of ${campaigns.join(', ')}`)
+
+  const searches =
+    words.length === 0 ? declaredSearches(readEntries(), wanted) : words.flatMap((word) => searchesOf(word, wanted))
+  if (searches.length === 0) throw new UsageError('no selected mutant has a matching "campaign:" line')
+  return searches
+}
+
+function searchesOf(word: string, wanted: Wanted): Search[] {
+  if (['.patch', '.diff'].includes(extname(word)))
+    return [{ name: basename(word, extname(word)), mutations: readPatch(word), ...expectationFor(word, wanted) }]
+
+  const isExtraFile =
+    extname(word) === '.txt' && existsSync(word) && resolve(dirname(word)) !== resolve('verify/mutants')
+  const entries = isExtraFile ? parseEntries(word, readFileSync(word, 'utf8')) : ofNames(readEntries(), [word])
+
+  return entries.flatMap((entry) => {
+    // A whole module is searched only for the mutants that name a campaign.
+    const needsOptions = entry.campaigns.length === 0 && (isExtraFile || entry.name === word)
+    return needsOptions ? [searchFor(entry, expectationFor(entry.name, wanted))] : declaredSearches([entry], wanted)
+  })
+}
+
+function expectationFor(name: string, { campaign, check }: Wanted): Expectation {
+  if (campaign === '') throw new UsageError(`${name} names no campaign: add --campaign`)
+  return { campaign, check: check === '' ? undefined : check }
+}
+
+function declaredSearches(entries: readonly MutantEntry[], wanted: Wanted): Search[] {
+  return entries.flatMap((entry) =>
+    entry.campaigns
+      .filter(({ campaign }) => wanted.campaign === '' || campaign === wanted.campaign)
+      .filter(({ check }) => wanted.check === '' || check === wanted.check)
+      .map((expectation) => searchFor(entry, expectation)),
+  )
+}
+
+function searchFor(entry: MutantEntry, expectation: Expectation): Search {
+  const reason = whyStale(entry)
+  if (reason !== undefined) throw new UsageError(`${entry.file}, ${entry.name}: ${reason}`)
+  return { name: entry.name, mutations: [entry], ...expectation }
+}

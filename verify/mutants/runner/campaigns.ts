@@ -1,0 +1,57 @@
+import { randomInt } from 'node:crypto'
+import { availableParallelism } from 'node:os'
+import { sideBySide } from '../../side-by-side.ts'
+import { Searcher, type Search, type SearchResult } from './campaign-search.ts'
+import { selectSearches } from './campaign-selection.ts'
+import { runCommand } from './command.ts'
+import { campaigns } from './mutant.ts'
+
+const defaults = { campaign: '', check: '', seed: randomInt(1, 2e9), seconds: 120, jobs: availableParallelism() }
+
+const usage = `Plants each mutant that names a campaign, and runs that campaign of "synod simulate" until it finds the bug.
+
+  npm run mutants:campaigns [-- OPTIONS] [MODULE | NAME | FILE...]
+
+  MODULE, NAME     select mutants, as for "npm run mutants"
+  FILE             a patch (.patch or .diff), or a file of mutants (.txt) outside verify/mutants
+  --campaign NAME  ${campaigns.join(', ')}: select its mutants, and use it for bugs that name no campaign
+  --check NAME     the same for one check. Violations of other checks are then ignored.
+  --seed N         the first seed (default: a random one)
+  --seconds N      the CPU time for each mutant (default: ${defaults.seconds})
+  --jobs N         the number of parallel processes (default: ${defaults.jobs})
+
+Exit codes: 0 all were found, 1 some were not or a seed fails without a mutant, 2 invalid command line.
+`
+
+await runCommand(usage, defaults, async ({ seed, seconds, jobs, ...wanted }, words) => {
+  const searches = selectSearches(words, wanted)
+  const searcher = new Searcher(seed, seconds)
+  const width = Math.max('mutant'.length, ...searches.map(({ name }) => name.length))
+  console.log(`From seed ${seed}, with ${seconds} s of CPU time for each mutant.\n`)
+  console.log(line(width, ['mutant', 'campaign', 'seed', 'runs', 'CPU', 'found by']))
+
+  let found = 0
+  const report = (search: Search, result: SearchResult): void => {
+    if (result.outcome === 'found') found++
+    console.log(line(width, cellsOf(search, result)))
+  }
+  await sideBySide(searches, jobs, (search) => searcher.search(search), report)
+
+  console.log(`\n${found} of ${searches.length} found`)
+  for (const failure of searcher.failingSeeds) console.log(`Fails without a mutant: npx synod simulate ${failure}`)
+  return found === searches.length && searcher.failingSeeds.length === 0 ? 0 : 1
+})
+
+type Cells = readonly [name: string, campaign: string, seed: string, runs: string, cpu: string, verdict: string]
+
+function cellsOf({ name, campaign, check }: Search, { outcome, seed, runs, cpuSeconds, detail }: SearchResult): Cells {
+  const expected = check === undefined ? '' : ` (${check})`
+  const verdict = outcome === 'found' ? detail : `${outcome.toUpperCase()}${expected}: ${detail}`
+  return [name, campaign, `${seed ?? '-'}`, `${runs}`, `${Math.round(cpuSeconds)} s`, verdict]
+}
+
+function line(width: number, [name, campaign, seed, runs, cpu, verdict]: Cells): string {
+  return [name.padEnd(width), campaign.padEnd(11), seed.padStart(10), runs.padStart(4), cpu.padStart(5), verdict].join(
+    '  ',
+  )
+}
