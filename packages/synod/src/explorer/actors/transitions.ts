@@ -274,10 +274,10 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   }
 }
 
-/** The records that a journal of this length can lose. A node may also be told of a loss when nothing is missing. */
+/** The records that a journal of this length can lose. */
 function possibleLosses(length: number, gaps: boolean): LostRecords[] {
   const losses: LostRecords[] = []
-  for (let count = 0; count <= length; count++) losses.push({ count, later: 0 })
+  for (let count = 1; count <= length; count++) losses.push({ count, later: 0 })
   if (!gaps) return losses
 
   for (let later = 1; later < length; later++)

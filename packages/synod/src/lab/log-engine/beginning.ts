@@ -34,3 +34,37 @@ export function exchange(...nodes: readonly NodeId[]): Step {
 
 /** Loses all messages in flight. */
 export const loseAll: Step = { each: [' is lost'] }
+
+/** Loses all messages in flight, except those of this type from one node to another. */
+export function loseAllBut(type: string, from: NodeId, to: NodeId): Step {
+  return { each: [' is lost'], except: [[`"type":"${type}"`, `from ${from} to ${to} `]] }
+}
+
+export function crashes(node: NodeId): Words {
+  return [`${node} crashes`]
+}
+
+export function starts(node: NodeId): Words {
+  return [`${node} starts`]
+}
+
+/** The deliveries between two nodes, in both directions. */
+export function link(one: NodeId, other: NodeId): Words[] {
+  return [
+    [`${one} receives `, `from ${other}`],
+    [`${other} receives `, `from ${one}`],
+  ]
+}
+
+/** The timeouts of this timer, on any node. */
+export function timeouts(timer: TimerName): Words {
+  return [`the timer ${timer} fires`]
+}
+
+/** The events of a node that has failed. */
+export function silent(node: NodeId): Words[] {
+  return [[`${node} receives `], [`${node}: the timer`], [`${node} is asked`]]
+}
+
+/** The timeouts that would start further elections or rounds. */
+export const noElections: readonly Words[] = [timeouts('election'), timeouts('lease'), timeouts('heartbeat')]

@@ -1,9 +1,117 @@
-import { exchange, fires, loseAll, type Beginning } from '../log-engine/beginning.ts'
+import type { NodeId } from '../../core/index.ts'
+import type { Message } from '../../protocols/multi-paxos/index.ts'
+import {
+  asked,
+  crashes,
+  exchange,
+  fires,
+  link,
+  loseAll,
+  loseAllBut,
+  noElections,
+  receives,
+  silent,
+  starts,
+  timeouts,
+  type Beginning,
+  type Step,
+  type Words,
+} from '../log-engine/beginning.ts'
 
-/** The `begin` bound selects one of these, counting from 1. */
+const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
+
+/** The voters stop waiting for their leader, and give their support. The candidate then promises its own ballot. */
+function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
+  return [
+    ...voters.map((voter) => fires(voter, 'lease')),
+    fires(candidate),
+    ...voters.map((voter) => gets(voter, 'canvass', candidate)),
+    { each: [`${candidate} receives `, '"type":"support"'] },
+    gets(candidate, 'promise', candidate),
+    { each: [' is lost', '"type":"canvass"'] },
+  ]
+}
+
+/** a leads ballot 1, and all servers have decided its first slot. */
+const aLeads = [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll]
+
+/** a then decides a command with b, which does not learn that. */
+const decidedWithB = [
+  ...aLeads,
+  asked('a', 'propose 1'),
+  gets('a', 'accepted', 'a'),
+  gets('b', 'accept', 'a'),
+  gets('a', 'accepted', 'b'),
+  loseAll,
+]
+
+/** The leader of ballot 1 has sent a heartbeat of round 2, which is still on its way to c, and has restarted. */
+const aRestarted = [...aLeads, fires('a', 'heartbeat'), loseAllBut('accept', 'a', 'c'), crashes('a'), starts('a')]
+
+/** d prepares ballot 2, and has the promise of b. Its request to c is still in flight. */
+const dHasPromiseOfB = [
+  ...campaigns('d', 'b', 'c'),
+  gets('b', 'prepare', 'd'),
+  gets('d', 'promise', 'b'),
+  loseAllBut('prepare', 'd', 'c'),
+]
+
+/** The accepts without values that announce a new leader and its decisions. Those of reads have later rounds. */
+const announcements: Words = [' receives ', '"proposals":[],"round":1,']
+
+/** The `begin` bound selects one of these, counting from 1. All need `canvass`, and at least one round. */
 export const beginnings: readonly Beginning[] = [
+  { what: 'a leads ballot 1, all have decided its first slot, and no message is in flight', events: aLeads },
   {
-    what: 'a leads ballot 1, all have decided its first slot, and no message is in flight',
-    events: [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll],
+    what: 'deposed leader: a leads ballot 1, and b may replace it',
+    events: aLeads,
+    excluded: [fires('c'), timeouts('heartbeat'), timeouts('learn'), announcements],
+  },
+  {
+    what: 'new leader: a has decided a command with b, which does not know that, and has failed',
+    events: decidedWithB,
+    excluded: [...silent('a'), timeouts('heartbeat')],
+  },
+  {
+    what: 'restarted leader: a prepares ballot 2 with a heartbeat of ballot 1 still in flight, and c may replace it',
+    events: [...aRestarted, fires('b', 'lease'), ...campaigns('a', 'c')],
+    excluded: [fires('a'), fires('b'), timeouts('heartbeat'), timeouts('learn'), announcements, ...link('a', 'b')],
+  },
+  {
+    what: 'transfer: a leads ballot 1, and only a transfer starts an election',
+    events: aLeads,
+    excluded: [...noElections, timeouts('learn'), announcements],
+  },
+  {
+    what: 'lost value: a has decided a command with b, and c, which lacks it, may campaign',
+    events: decidedWithB,
+    excluded: [fires('a'), fires('b'), timeouts('learn'), announcements],
+  },
+  {
+    what: 'lost promise: a leads ballot 1, and cannot reach c, to which the promise of b for ballot 2 is on its way',
+    events: [...aLeads, ...campaigns('c', 'b'), gets('b', 'prepare', 'c'), loseAllBut('promise', 'b', 'c')],
+    excluded: [...noElections, timeouts('learn'), ...link('a', 'c'), ['c is asked']],
+  },
+  {
+    what: 'damaged leader: a has decided a command with b, and any server may campaign when a restarts',
+    events: decidedWithB,
+    excluded: [timeouts('heartbeat'), timeouts('learn'), announcements],
+  },
+  {
+    what: 'removed candidate: of four servers, d is removed, does not know that, and has the promise of b',
+    events: [...aLeads, asked('a', 'remove d'), exchange('a', 'b', 'c'), loseAll, ...dHasPromiseOfB],
+    excluded: [...noElections, timeouts('learn'), ...link('a', 'd'), ['d is asked']],
+  },
+  {
+    what: 'silent candidate: of five servers, d has the promise of b, and can now reach only c',
+    events: [...aLeads, ...dHasPromiseOfB],
+    excluded: [
+      ...noElections,
+      timeouts('learn'),
+      ...link('a', 'd'),
+      ...link('b', 'd'),
+      ...link('e', 'd'),
+      ['d is asked'],
+    ],
   },
 ]

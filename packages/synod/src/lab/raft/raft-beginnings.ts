@@ -1,6 +1,22 @@
 import type { NodeId } from '../../core/index.ts'
 import type { Message } from '../../protocols/raft/index.ts'
-import { asked, exchange, fires, loseAll, receives, type Beginning, type Words } from '../log-engine/beginning.ts'
+import {
+  asked,
+  crashes,
+  exchange,
+  fires,
+  link,
+  loseAll,
+  loseAllBut,
+  noElections,
+  silent,
+  starts,
+  timeouts,
+  receives,
+  type Beginning,
+  type Step,
+  type Words,
+} from '../log-engine/beginning.ts'
 
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
 
@@ -28,6 +44,52 @@ const oneEntryDecided = [...elected('a', 1, 'b'), ...decided('a', 'b')]
 
 /** c loses the election in term 1, and wins in term 2. */
 const cInTerm2 = [fires('c'), ...elected('c', 2, 'b')]
+
+/** a leads term 1, and all servers have decided its first entry. */
+const aLeads = [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll]
+
+/** The voters stop waiting for their leader, and grant their pre-votes. The candidate then votes for itself. */
+function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
+  return [
+    ...voters.map((voter) => fires(voter, 'lease')),
+    fires(candidate),
+    ...voters.map((voter) => gets(voter, 'requestVote', candidate)),
+    { each: [`${candidate} receives `, '"type":"vote"'] },
+    { each: [' is lost', '"preVote":true'] },
+  ]
+}
+
+/** a then decides a command with b, which does not learn that. */
+const decidedWithB = [...aLeads, asked('a', 'propose 1'), ...decided('a', 'b'), loseAll]
+
+/** The leader of term 1 has sent a heartbeat of round 2, which is still on its way to c, and has restarted. */
+const aRestarted = [
+  ...aLeads,
+  fires('a', 'heartbeat'),
+  loseAllBut('appendEntries', 'a', 'c'),
+  crashes('a'),
+  starts('a'),
+]
+
+/** d requests votes in term 2, and has the vote of b. Its request to c is still in flight. */
+const dHasVoteOfB = [
+  ...campaigns('d', 'b', 'c'),
+  gets('b', 'requestVote', 'd'),
+  gets('d', 'vote', 'b'),
+  loseAllBut('requestVote', 'd', 'c'),
+]
+
+/** a commits the removal of d, which the other three have but do not know to be committed. */
+const dRemoved = [
+  asked('a', 'remove d'),
+  gets('b', 'appendEntries', 'a'),
+  gets('c', 'appendEntries', 'a'),
+  gets('d', 'appendEntries', 'a'),
+  gets('a', 'appended', 'a'),
+  gets('a', 'appended', 'b'),
+  gets('a', 'appended', 'c'),
+  loseAll,
+]
 
 /** The `begin` bound selects one of these, counting from 1. */
 export const beginnings: readonly Beginning[] = [
@@ -108,6 +170,51 @@ export const beginnings: readonly Beginning[] = [
   },
   {
     what: 'a leads term 1, all have decided its first entry, and no message is in flight',
-    events: [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll],
+    events: aLeads,
+  },
+  {
+    what: 'deposed leader: a leads term 1, and b may replace it',
+    events: aLeads,
+    excluded: [fires('c'), timeouts('heartbeat')],
+  },
+  {
+    what: 'new leader: a has decided a command with b, which does not know that, and has failed',
+    events: decidedWithB,
+    excluded: [...silent('a'), timeouts('heartbeat')],
+  },
+  {
+    what: 'restarted leader: a campaigns for term 2 with a heartbeat of term 1 still in flight, and c may replace it',
+    events: [...aRestarted, fires('b', 'lease'), ...campaigns('a', 'c')],
+    excluded: [fires('a'), fires('b'), timeouts('heartbeat'), ...link('a', 'b')],
+  },
+  {
+    what: 'transfer: a leads term 1, and only a transfer starts an election',
+    events: aLeads,
+    excluded: noElections,
+  },
+  {
+    what: 'lost entry: a has decided a command with b, and c, which lacks it, may campaign',
+    events: decidedWithB,
+    excluded: [fires('a'), fires('b')],
+  },
+  {
+    what: 'lost vote: a leads term 1, and cannot reach c, to which the vote of b for term 2 is on its way',
+    events: [...aLeads, ...campaigns('c', 'b'), gets('b', 'requestVote', 'c'), loseAllBut('vote', 'b', 'c')],
+    excluded: [...noElections, ...link('a', 'c'), ['c is asked']],
+  },
+  {
+    what: 'damaged leader: a has decided a command with b, and any server may campaign when a restarts',
+    events: decidedWithB,
+    excluded: [timeouts('heartbeat')],
+  },
+  {
+    what: 'removed candidate: of four servers, d is removed, does not know that this is committed, and has the vote of b',
+    events: [...aLeads, ...dRemoved, ...dHasVoteOfB],
+    excluded: [...noElections, ...link('a', 'd'), ['d is asked']],
+  },
+  {
+    what: 'silent candidate: of five servers, d has the vote of b, and can now reach only c',
+    events: [...aLeads, ...dHasVoteOfB],
+    excluded: [...noElections, ...link('a', 'd'), ...link('b', 'd'), ...link('e', 'd'), ['d is asked']],
   },
 ]

@@ -56,7 +56,8 @@ describe('an exhaustive search', () => {
   })
 })
 
-test.each(beginnings.map(({ what }, i) => [what, i + 1] as const))(
+// `prepared-searches.test.ts` covers the later prefixes, which need production's options.
+test.each(beginnings.slice(0, 9).map(({ what }, i) => [what, i + 1] as const))(
   'each predefined prefix can be replayed, and violates no property: %s',
   (_, begin) => {
     const roomy = { terms: 4, rounds: 4, elections: 6, proposals: 1, change: 2, snapshots: 2, begin }
