@@ -17,6 +17,8 @@ export const guarantees = [
   'each holder of a lock has its own token',
   'a lock has one holder at a time',
   'a revoked permission gives no further access',
+  'no call is served under permissions older than an acknowledged change',
+  'a member that restarts alone serves serializable reads',
   'a link without faults carries a value once',
   'every member catches up and serves reads',
   'nothing is left open after close',

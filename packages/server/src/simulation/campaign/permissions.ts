@@ -1,5 +1,6 @@
 import { Compacted, Rejected } from '@synod/client'
 import type { Client, Credentials } from '@synod/client'
+import type { Cluster } from '@synod/client/internal/cluster'
 import { rpc } from '../../proto/codec.ts'
 import { isFailure, root, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
@@ -10,13 +11,16 @@ const guarantee = 'a revoked permission gives no further access'
 const isDenied = (error: Error): boolean => error.message.includes('permission denied')
 const isNotGranted = (error: Error): boolean => error.message.includes('permission is not granted')
 
+/** Adds a user with a role of the same name. */
+export async function addUser(admin: Cluster, { name, password }: Credentials): Promise<void> {
+  await admin.change(...rpc('/etcdserverpb.Auth/UserAdd', { name, password }))
+  await admin.change(...rpc('/etcdserverpb.Auth/RoleAdd', { name }))
+  await admin.change(...rpc('/etcdserverpb.Auth/UserGrantRole', { user: name, role: name }))
+}
+
 export async function enableAuthentication(trial: Trial): Promise<void> {
   const admin = trial.connectAdmin()
-  for (const { name, password } of [root, guest]) {
-    await admin.change(...rpc('/etcdserverpb.Auth/UserAdd', { name, password }))
-    await admin.change(...rpc('/etcdserverpb.Auth/RoleAdd', { name }))
-    await admin.change(...rpc('/etcdserverpb.Auth/UserGrantRole', { user: name, role: name }))
-  }
+  for (const user of [root, guest]) await addUser(admin, user)
   await admin.change(...rpc('/etcdserverpb.Auth/AuthEnable'))
   admin.close()
 }

@@ -5,6 +5,7 @@ import { memberConfigs } from '../member-program.ts'
 import type { Setup } from '../run.ts'
 import type { SimulatedWorld } from '../simulated-world.ts'
 import type { Guarantee } from './guarantees.ts'
+import { checkAcknowledgedChange } from './acknowledged-change.ts'
 import { settleMs } from './health.ts'
 import { holdLease, Locks } from './leases.ts'
 import { checkCatchUp, checkCopies, checkEveryMember, writeLargeValues } from './links.ts'
@@ -73,6 +74,7 @@ async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes }: P
   await follower.check()
   await checkManyStreams(trial, await world.leader())
   await checkCatchUp(trial)
+  await checkAcknowledgedChange(trial)
   await stopMembers(trial)
 }
 

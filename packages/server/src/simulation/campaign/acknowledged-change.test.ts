@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest'
+import { memberConfigs } from '../member-program.ts'
+import { intercept } from '../node/interception.ts'
+import { runSeed } from '../run.ts'
+import type { SimulatedWorld } from '../simulated-world.ts'
+import { checkAcknowledgedChange } from './acknowledged-change.ts'
+import { enableAuthentication } from './permissions.ts'
+import { Trial } from './trial.ts'
+
+// Goal: a crash never takes back a change to the permissions at the member that acknowledged it. Method: the campaign's
+// check alone, on an idle cluster.
+
+test.each([
+  { engine: 'raft', hasUsers: false },
+  { engine: 'multi-paxos', hasUsers: true },
+] as const)(
+  'a lone member enforces the change that it acknowledged last, with $engine',
+  async ({ engine, hasUsers }) => {
+    const counts = new Map<string, number>()
+    const scenario = async (world: SimulatedWorld): Promise<void> => {
+      const trial = new Trial(world, hasUsers, counts)
+      if (hasUsers) await enableAuthentication(trial)
+      await checkAcknowledgedChange(trial)
+    }
+    const setup = { configs: memberConfigs(3, engine), faults: [], timeLimit: 100_000, scenario }
+
+    const restore = intercept()
+    const { failure } = await runSeed(setup, 1).finally(restore)
+
+    expect(failure).toBeUndefined()
+    expect(counts.get('lone members that had to enforce an acknowledged change')).toBe(1)
+  },
+)
