@@ -30,6 +30,31 @@ for (const type of lastingFaultTypes) {
   thorough(`PBFT ${title}`, () => expectSurvival(pbftSubject, 4, outage))
 }
 
+test.each([
+  ['short delays', { kind: 'uniform', min: 0.1, max: 5 }],
+  ['delays that can depose the leader', { kind: 'stragglers', min: 0.1, max: 5, straggle: 400 }],
+] as const)('a bare majority that reports a problem a quarter of the time fails with %s', (_, latency) => {
+  const falseAlarms: typeof raftSubject = {
+    ...raftSubject,
+    play(plan, stage) {
+      const play = raftSubject.play(plan, stage)
+      const service = play.service?.bind(play)
+      const problem = (): string | undefined => (stage.now() % 4000 < 1000 ? 'isolated' : undefined)
+      play.service = () => {
+        const honest = service?.()
+        return honest && { ...honest, problem }
+      }
+      return play
+    },
+  }
+  const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 1000, without: 'all' })
+  const outage = [{ type: 'mute', role: 'follower' }] as const
+
+  const { violation } = simulate(falseAlarms, { ...quiet, settings: { member: {} }, latency, outage, patience: 12_000 })
+
+  expect(violation?.message).toMatch(/^a healthy member reports a problem/)
+})
+
 thorough('a follower that cannot send reports a problem', () => {
   expectSurvival(raftSubject, 3, [{ type: 'mute', role: 'follower' }])
 })

@@ -34,7 +34,8 @@ export interface OutageContext<Simulated extends SimulatedNode> {
  * processes stay alive, and clients keep writing at the other members. Three things must hold:
  *
  * - The healthy majority keeps acknowledging writes.
- * - Exactly the members that cannot serve report a problem.
+ * - Exactly the members that cannot serve report a problem. A healthy member is excused only if the plan's delays or a
+ *   partial partition can cut it off from the leader, and only while its own writes do not confirm one.
  * - After the faults are removed, every member recovers without a restart.
  *
  * Returns the minority. It is empty if earlier faults have left the cluster without a member to spare.
@@ -62,8 +63,10 @@ class Outage<Simulated extends SimulatedNode> {
   /** The healthy members may follow a leader that only one of them can reach (Ongaro §9.6). Then only that one serves. */
   private readonly isPartial: boolean
   private readonly acknowledgedAt = new Map<NodeId, Milliseconds>()
-  /** For each of the recent checks, the healthy members that reported a problem. */
-  private alarms: (readonly NodeId[])[] = []
+  /** The members whose last write was acknowledged within the longest supported round trip. */
+  private readonly wroteLastPromptly = new Set<NodeId>()
+  /** Whether the failover is over, and the faults are still in place. */
+  private demandsHealth = false
   private isWriting = true
   private isChecking = true
 
@@ -89,18 +92,28 @@ class Outage<Simulated extends SimulatedNode> {
     for (const id of this.healthy) this.acknowledgedAt.set(id, world.now)
     for (const id of this.healthy) this.keepWriting(id)
     this.keepChecking()
-    if (this.demandWrites(2 * third)) {
-      const earlier = this.appliedByMajority
-      this.alarms = []
-      if (this.demandWrites(third) && this.checkReports(earlier)) {
-        this.isWriting = false
-        for (const remove of removals) remove()
-        this.demandRecovery()
-      }
-    }
+
+    const hasServed = this.demandWrites(2 * third) && this.demandTrueHealth(third)
     this.isWriting = false
+    if (hasServed) {
+      for (const remove of removals) remove()
+      this.demandRecovery()
+    }
+
     this.isChecking = false
     return [...this.faulty.keys()]
+  }
+
+  /** Checks all members' reports while the clients go on writing. Returns false if the majority made no progress. */
+  private demandTrueHealth(duration: Milliseconds): boolean {
+    const earlier = this.appliedByMajority
+
+    this.demandsHealth = true
+    const hasServed = this.demandWrites(duration)
+    this.demandsHealth = false
+
+    if (hasServed) this.demandReports(earlier)
+    return hasServed
   }
 
   /** Returns a function that removes the fault. A disk that hangs responds again at `end`. */
@@ -140,9 +153,11 @@ class Outage<Simulated extends SimulatedNode> {
   private keepWriting(id: NodeId): void {
     const { world, pace } = this.context
     if (!this.isWriting) return
+    const sentAt = world.now
     world.act(id, () =>
       this.service.write(id, (isAcknowledged) => {
         if (isAcknowledged) this.acknowledgedAt.set(id, world.now)
+        this.noteWrite(id, isAcknowledged && world.now - sentAt <= this.roundTripMax)
         world.schedule.after((pace * this.healthy.length) / 4, () => this.keepWriting(id))
       }),
     )
@@ -152,7 +167,6 @@ class Outage<Simulated extends SimulatedNode> {
     const { world, pace } = this.context
     if (!this.isChecking) return
     for (const id of this.service.members) world.act(id, () => this.service.checkHealth(id))
-    this.alarms.push(this.healthy.filter((id) => this.service.problem(id) !== undefined))
     world.schedule.after(pace, () => this.keepChecking())
   }
 
@@ -163,40 +177,60 @@ class Outage<Simulated extends SimulatedNode> {
   /** Returns false if the majority made no progress for too long. */
   private demandWrites(duration: Milliseconds): boolean {
     const { world, patience, checks } = this.context
-    checks.progress.inForce()
     const limit = patience / 2
     const oldest = this.isPartial ? Math.max : Math.min
-    const isStuck = (): boolean => world.now - oldest(...this.acknowledgedAt.values()) > limit
-    if (!this.context.advance(duration, isStuck)) return true
-    this.fail(checks.progress, `a client had no write acknowledged for ${limit} ms`, this.healthy)
-    return false
+    const afterEvent = (): boolean => {
+      if (this.isLeaderCertain) for (const id of this.healthy) this.demandNoProblem(id)
+      return world.now - oldest(...this.acknowledgedAt.values()) > limit
+    }
+
+    checks.progress.inForce()
+    const isStuck = this.context.advance(duration, afterEvent)
+    if (isStuck) this.fail(checks.progress, `a client had no write acknowledged for ${limit} ms`, this.healthy)
+    return !isStuck
+  }
+
+  /**
+   * Whether every healthy member must be in touch with a leader all the time, once the failover is over. A straggler holds
+   * up its whole connection, and several long ones can depose the leader.
+   */
+  private get isLeaderCertain(): boolean {
+    const { latency } = this.context
+    const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.roundTripMax
+    return !hasLongDelays && !this.isPartial
+  }
+
+  private get roundTripMax(): Milliseconds {
+    return this.context.play.roundTripMax ?? Infinity
+  }
+
+  /**
+   * A member whose writes are acknowledged promptly has a leader with a quorum, whatever the delays are. One such write
+   * is not enough: just after an election, the member may not have asked the new leader for a read index yet.
+   */
+  private noteWrite(id: NodeId, isPrompt: boolean): void {
+    const isLeaderConfirmed = isPrompt && this.wroteLastPromptly.has(id)
+    if (isLeaderConfirmed) this.demandNoProblem(id)
+
+    if (isPrompt) this.wroteLastPromptly.add(id)
+    else this.wroteLastPromptly.delete(id)
+  }
+
+  private demandNoProblem(id: NodeId): void {
+    if (!this.demandsHealth) return
+    const { health } = this.context.checks
+    health.inForce()
+    if (this.service.problem(id) !== undefined) this.fail(health, 'a healthy member reports a problem', [id])
   }
 
   /** `earlier` is an index that the majority applied long enough ago for every member to have noticed. */
-  private checkReports(earlier: number): boolean {
-    const { service } = this
-    const { health } = this.context.checks
-    if (!this.isPartial && !this.mayLoseQuorum) health.inForce()
+  private demandReports(earlier: number): void {
+    const { service, context } = this
     const silent = [...this.faulty].flatMap(([id, { type }]) => {
       const cannotServe = type === 'deaf' || type === 'mute' || service.applied(id) < earlier
       return cannotServe && service.problem(id) === undefined && service.hasLeader(id) ? [id] : []
     })
-    const tolerated = this.mayLoseQuorum ? this.alarms.length / 2 : 0
-    const isAlarmed = (id: NodeId): boolean => this.alarms.filter((members) => members.includes(id)).length > tolerated
-    const alarmed = this.isPartial ? [] : this.healthy.filter(isAlarmed)
-    if (silent.length > 0) this.fail(health, 'a member that cannot serve reports no problem', silent)
-    if (alarmed.length > 0) this.fail(health, 'a healthy member reports a problem', alarmed)
-    return silent.length + alarmed.length === 0
-  }
-
-  /**
-   * Whether the healthy members may briefly have no quorum, and be right to report it. A bare majority waits for its
-   * slowest message. A straggler holds up its whole connection, and several at once can depose the leader.
-   */
-  private get mayLoseQuorum(): boolean {
-    const { latency, play } = this.context
-    if (this.faulty.size === this.service.spare) return true
-    return latency.kind === 'stragglers' && latency.straggle > (play.roundTripMax ?? Infinity)
+    if (silent.length > 0) this.fail(context.checks.health, 'a member that cannot serve reports no problem', silent)
   }
 
   private demandRecovery(): void {
