@@ -24,8 +24,8 @@ export async function writeLargeValues(trial: Trial, valueBytes: number): Promis
 /** Checks that a burst of large values crosses each link only once. There must be no faults and no other writes. */
 export async function checkCopies(trial: Trial, valueBytes: number, priorities: readonly number[] = []): Promise<void> {
   const { members, site } = trial.world
-  const leaderPriority = async (): Promise<number> => priorities[members.indexOf(await trial.world.leader())] ?? 0
-  const firstPriority = await leaderPriority()
+  const priorityOf = (member: string): number => priorities[members.indexOf(member)] ?? 0
+  const firstLeader = await trial.world.leader()
   const links = members.flatMap((from) =>
     members.map((to) => ({ from, to, before: site.network.link(from, to).carried })),
   )
@@ -34,14 +34,16 @@ export async function checkCopies(trial: Trial, valueBytes: number, priorities: 
   // Copies would be queued behind the values.
   await sleep(2000)
   trial.inForce('a link without faults carries a value once')
-  // A member may forward the values, take over because of its priority, and then replicate them over the same link.
-  const handovers = (await leaderPriority()) > firstPriority ? 1 : 0
+  const lastLeader = await trial.world.leader()
+  const hadHandover = priorityOf(lastLeader) > priorityOf(firstLeader)
   for (const { from, to, before } of links) {
     const copies = (site.network.link(from, to).carried - before) / burstBytes
-    if (copies > copiesMax + handovers)
+    // A member may forward the values to the leader, take over because of its priority, and replicate them to it.
+    const mayCarryTwice = hadHandover && from === lastLeader && to === firstLeader
+    if (copies > copiesMax + (mayCarryTwice ? 1 : 0))
       throw violation('a link without faults carries a value once', `${from} sent ${to} ${copies.toFixed(1)} copies`)
   }
-  trial.count(handovers === 0 ? 'bursts that crossed each link once' : 'bursts during a handover')
+  trial.count(hadHandover ? 'bursts during a handover' : 'bursts that crossed each link once')
 }
 
 /** Checks that a restarted follower catches up, although no later write reveals what it has missed. */
