@@ -3,7 +3,7 @@ import type { Member } from '../../member/index.ts'
 import { declareCheck, roundTripWithProgress } from '../../simulator/index.ts'
 import type { Check, Duration, Plan, RunContext, SimulatedNode } from '../../simulator/index.ts'
 import { checkNames } from './store-checks.ts'
-import { isFaultless } from './tolerance-check.ts'
+import { hasFault } from './tolerance-check.ts'
 
 type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'health' | 'leadership'>
 
@@ -31,7 +31,7 @@ export class PlacementCheck<Simulated extends Checked> {
   private readonly cluster: Cluster
   private readonly settles: Check
   private readonly transfers: readonly Milliseconds[]
-  /** Connection resets and clock jumps can cause an election, but `isFaultless` cannot see them. */
+  /** Connection resets, clock jumps and transfers can cause an election, but `hasFault` cannot see them. */
   private readonly transients: readonly { readonly at: Milliseconds; readonly for: Milliseconds }[]
   /** The longest delay of a message and a sync, without faults or bottlenecks. */
   private readonly jitter: Milliseconds
@@ -46,16 +46,17 @@ export class PlacementCheck<Simulated extends Checked> {
     this.cluster = cluster
     this.settles = declareCheck(stage, checkNames.placement)
     this.jitter = longest(plan.latency) + longest(plan.syncTime)
-    this.transients = plan.faults.flatMap((fault) => {
+    this.transfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => at)
+    const faults = plan.faults.flatMap((fault) => {
       if (fault.type === 'jump') return { at: fault.at, for: 0 }
       return fault.type === 'flapping' ? fault : []
     })
-    this.transfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => at)
+    this.transients = [...faults, ...this.transfers.map((at) => ({ at, for: 0 }))]
   }
 
-  /** Enough for the recovery and a first probation. An operator's choice lasts too long to wait for its end. */
+  /** Enough for the recovery and a first probation. */
   get calmTime(): Milliseconds {
-    return this.transfers.length > 0 ? 0 : 2.5 * timeouts.recovery * this.cluster.electionTimeout
+    return 2.5 * timeouts.recovery * this.cluster.electionTimeout
   }
 
   /** Checks now, and then periodically. */
@@ -77,20 +78,27 @@ export class PlacementCheck<Simulated extends Checked> {
   private isCalm({ status: { membership } }: Simulated): boolean {
     const { world } = this.stage
     const { electionTimeout } = this.cluster
-    const hold = (timeouts.choice + timeouts.recovery) * electionTimeout
-    if (isJoint(membership) || this.transfers.some((at) => at <= world.now && world.now < at + hold)) return false
+    if (isJoint(membership)) return false
     if (this.transients.some((one) => one.at <= world.now && world.now < one.at + one.for + electionTimeout))
       return false
     if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(electionTimeout)) return false
     return membership.voters.every((id) => {
       const { member } = world.node(id)
-      if (member === undefined || !isFaultless(world, id, membership.voters)) return false
+      // Earlier damage to its disk does not matter once it is repaired and healthy again.
+      if (member === undefined || hasFault(world, id, membership.voters)) return false
       // Such delays cause ordinary elections. An entry may take several steps to apply.
       const delay = this.jitter + world.bottlenecks.syncTime(id) + 4 * world.bottlenecks.applyTime(id)
       if (delay > electionTimeout / 3) return false
       const isWilling = member.health.condition === 'healthy' && !member.leadership.candidacy.declines
       return isWilling && member.applied >= this.committed
     })
+  }
+
+  /** After a transfer, a member with a lower priority may keep leading for a long time. */
+  private get isOperatorsChoice(): boolean {
+    const { now } = this.stage.world
+    const hold = (timeouts.choice + timeouts.recovery) * this.cluster.electionTimeout
+    return this.transfers.some((at) => at <= now && now < at + hold)
   }
 
   private check(leader: NodeId): void {
@@ -108,7 +116,7 @@ export class PlacementCheck<Simulated extends Checked> {
     const { member } = this.stage.world.node(leader)
     const voters = member?.status.membership.voters ?? []
     const highest = Math.max(...voters.map(priorityOf))
-    if (member === undefined || priorityOf(leader) >= highest) return
+    if (member === undefined || priorityOf(leader) >= highest || this.isOperatorsChoice) return
     const overdue = voters.find(
       (id) => priorityOf(id) === highest && this.calm > timeouts.recovery + member.health.candidates.of(id).probation,
     )

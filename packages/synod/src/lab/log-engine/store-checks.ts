@@ -15,11 +15,12 @@ export const checkNames = {
   fence: 'one holder of a lock passes the fence',
 } as const
 
+/** PBFT has no leader priorities, and each of its members counts a lease's time by its own clock, whoever leads. */
+const crashTolerantOnly: ReadonlySet<string> = new Set([checkNames.placement, checkNames.leaseExpiry])
+
 /** Declares all checks that apply to an engine, including those that this run's settings leave out. */
 export function declareStoreChecks(context: CheckContext, { isByzantine }: FaultModel): void {
   for (const name of Object.values(checkNames)) {
-    // With PBFT, each member counts a lease's time by its own clock, whoever leads.
-    if (isByzantine && name === checkNames.leaseExpiry) continue
-    declareCheck(context, name)
+    if (!isByzantine || !crashTolerantOnly.has(name)) declareCheck(context, name)
   }
 }

@@ -100,10 +100,11 @@ export class ToleranceCheck<Simulated extends Checked> {
   private areHealthy(voters: readonly NodeId[]): boolean {
     const { world, cluster } = this
     if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(cluster.electionTimeout)) return false
-    return voters.every(
-      (id) =>
-        !cluster.liars.has(id) && isFaultless(world, id, voters) && world.node(id).member?.applied === this.committed,
-    )
+    return voters.every((id) => {
+      const { member, disk } = world.node(id)
+      const isFaulty = cluster.liars.has(id) || disk.isDamaged || hasFault(world, id, voters)
+      return !isFaulty && member?.applied === this.committed
+    })
   }
 
   private spare({ voters, outgoing }: Membership, works: (id: NodeId) => boolean): number {
@@ -112,17 +113,17 @@ export class ToleranceCheck<Simulated extends Checked> {
   }
 }
 
-/** Whether a machine is running, and no fault affects it, its disk or its links to these peers. */
-export function isFaultless<Simulated extends SimulatedNode>(
+/** Whether a machine is down, or a fault is affecting it, its disk or its links to these peers right now. */
+export function hasFault<Simulated extends SimulatedNode>(
   world: World<Simulated>,
   id: NodeId,
   peers: readonly NodeId[],
 ): boolean {
   const { disk, links, diskStalledUntil, turnTime, stalled } = world.node(id)
   const { capacity, syncTime, noDescriptors } = disk.faults
-  if (!world.isUp(id) || stalled || turnTime > 0) return false
-  if (disk.isDamaged || diskStalledUntil > world.now || noDescriptors === true) return false
-  return capacity === undefined && syncTime === undefined && peers.every((peer) => links.get(peer)?.isImpaired !== true)
+  if (!world.isUp(id) || stalled || turnTime > 0) return true
+  if (diskStalledUntil > world.now || noDescriptors === true) return true
+  return capacity !== undefined || syncTime !== undefined || peers.some((peer) => links.get(peer)?.isImpaired === true)
 }
 
 /** The facts that hold at one check, each with the number of consecutive checks at which it has held. */
