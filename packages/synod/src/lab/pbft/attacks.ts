@@ -4,6 +4,7 @@ import {
   faultsOf,
   inheritanceOf,
   initialState,
+  primaryOf,
   type Checkpoint,
   type Commit,
   type Message,
@@ -17,6 +18,8 @@ import {
   type ViewChange,
   type Vouch,
 } from '../../protocols/pbft/index.ts'
+import type { Status } from '../../protocols/pbft/messages.ts'
+import { freeBytes } from '../../protocols/pbft/request-bytes.ts'
 import {
   checkpointStatement,
   newViewStatement,
@@ -46,6 +49,8 @@ export const attacks = [
   'wrong-state',
   /** Runs two instances, each of which talks to a different half of the replicas. */
   'twins',
+  /** Sends each replica different requests of its own, and so withholds most of them from the primary. */
+  'withhold',
 ] as const
 
 export type Attack = (typeof attacks)[number]
@@ -56,6 +61,8 @@ export interface Attacker {
   readonly replicas: readonly NodeId[]
   readonly options: PbftOptions
   readonly received: Message[]
+  /** The number of its own last request that was executed. */
+  readonly lastExecuted: number
   /** Sends the message after a delay. */
   later(delay: Milliseconds, to: NodeId, message: Message): void
 }
@@ -84,6 +91,8 @@ export function distorted(attacker: Attacker, attack: Attack, to: NodeId, messag
       return [corrupted(attacker, message)]
     case 'twins':
       return [message]
+    case 'withhold':
+      return message.type === 'status' ? [message, ...requestsForOne(attacker, to, message)] : [message]
   }
 }
 
@@ -103,11 +112,34 @@ function otherProposal(attacker: Attacker, { view, sequence }: PrePrepare): read
   return [request, signedPhase(attacker, 'prePrepare', { view, sequence, digest })]
 }
 
-function ownRequest({ env, options }: Attacker, sequence: number): Request {
-  const bytes = encodeUtf8('"a lie"')
-  const command = { origin: env.self, sequence: 2 ** 50 + sequence, checksum: crc32(bytes), bytes }
+/** Forged requests have numbers above this one, which the attacker's member never reaches. */
+const forgedFrom = 2 ** 50
+
+function ownRequest({ env, options }: Attacker, sequence: number, text = 'a lie'): Request {
+  const bytes = encodeUtf8(JSON.stringify(text))
+  const command = { origin: env.self, sequence: forgedFrom + sequence, checksum: crc32(bytes), bytes }
   const signature = env.sign(requestStatement(options.instance, digestOf(env, command)))
   return { type: 'request', command, content: 'operations', signature }
+}
+
+/**
+ * Requests that only `to` gets. The primary gets the next number, which keeps it busy with this member. A backup now and
+ * then gets any number, which may be the primary's with other content, or may replace the backup's waiting request.
+ */
+function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): readonly Request[] {
+  const { env, lastExecuted } = attacker
+  const isPrimary = to === primaryOf(attacker, view)
+  if (env.choose(isPrimary ? 2 : 8) > 0) return []
+
+  const last = Math.max(0, lastExecuted - forgedFrom)
+  const sequence = last + 1 + (isPrimary ? 0 : env.choose(10))
+  // A busy link delays the forwarding of a large request.
+  const isLarge = !isPrimary && env.choose(8) === 0
+  const request = ownRequest(attacker, sequence, isLarge ? to.padEnd(freeBytes) : to)
+
+  // The predecessor of a pipelined request may never be sent.
+  const isPipelined = env.choose(4) === 0
+  return [isPipelined ? { ...request, after: request.command.sequence - 1 } : request]
 }
 
 const initialCheckpoint = initialState([]).stable

@@ -55,3 +55,13 @@ thorough('a damaged member fetches 700 decisions, one per message, within the fi
   expect(violation).toBe(undefined)
   expect(progress?.took).toBeLessThan(40_000)
 })
+
+test('on healthy links, a backup that withholds its requests from the primary causes no view change', () => {
+  const plan = drawPlan(pbftSubject, 1, { nodes: 4, without: 'all', duration: 3000, load: 2 })
+  const pbft = { viewChangeTimeout: 500, statusInterval: 100 }
+
+  const run = simulate(pbftSubject, { ...plan, errands: [], settings: { pbft, liars: { d: 'withhold' } } })
+
+  expect(run.violation).toBe(undefined)
+  expect(run.reached).not.toContain('a view after the first')
+})

@@ -1,5 +1,5 @@
 import { memberPbftOptions, pbftEngine } from '../../assembly/index.ts'
-import { choose, type NodeId, type RandomState } from '../../core/index.ts'
+import { choose, overlay, type NodeId, type RandomState } from '../../core/index.ts'
 import { defaultMemberOptions } from '../../member/index.ts'
 import {
   pbftInvariants,
@@ -8,7 +8,7 @@ import {
   type Message,
   type PbftOptions,
 } from '../../protocols/pbft/index.ts'
-import { VirtualSignatures, type Plan, type Subject } from '../../simulator/index.ts'
+import { declareCheck, VirtualSignatures, type Check, type Plan, type Subject } from '../../simulator/index.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
 import { memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
@@ -21,6 +21,7 @@ import {
   type TestedEngine,
 } from '../log-engine/store-run.ts'
 import { attacks, liarsMax, type Attack } from './attacks.ts'
+import { BlameCheck, blameCheckName } from './blame-check.ts'
 import { ConsentRun, newestOf, pbftAdministration } from './member-changes.ts'
 import { ObservedPbft } from './observed-pbft.ts'
 import { reportCoversCommits } from './read-invariants.ts'
@@ -34,7 +35,11 @@ export interface PbftSettings extends StoreSettings {
 }
 
 /** Creates the engine for one run, with its own signature table. Every honest replica is added to `replicas`. */
-function testedPbft(plan: Plan, replicas: Map<NodeId, ObservedPbft>): TestedEngine<Message, Durable, ObservedPbft> {
+function testedPbft(
+  plan: Plan,
+  replicas: Map<NodeId, ObservedPbft>,
+  blame: Check,
+): TestedEngine<Message, Durable, ObservedPbft> {
   const signatures = new VirtualSignatures()
   const { liars } = plan.settings as PbftSettings
   const tooMany = Object.keys(liars).length > liarsMax(plan.nodes)
@@ -58,8 +63,12 @@ function testedPbft(plan: Plan, replicas: Map<NodeId, ObservedPbft>): TestedEngi
         return voters.length === 0 ? plan.nodes : voters
       }
       const replica = new ObservedPbft(id, options, signatures, liars[id], votersNow)
-      if (liars[id] === undefined) replicas.set(id, replica)
-      return replica
+      if (liars[id] !== undefined) return replica
+
+      replicas.set(id, replica)
+      const engine: ObservedPbft['engine'] = (env, count) =>
+        new BlameCheck(blame).watch(env, (watched) => replica.engine(watched, count))
+      return overlay(replica, { engine })
     },
   }
 }
@@ -87,13 +96,16 @@ export function pbftJudgedBy(
     outages: true,
     play: (plan, stage) => {
       const replicas = new Map<NodeId, ObservedPbft>()
-      const tested = testedPbft(plan, replicas)
+      const tested = testedPbft(plan, replicas, declareCheck(stage, blameCheckName))
       return plan.errands.length === 0
         ? new StoreRun(tested, plan, stage, judge, ExtraClients)
         : new ConsentRun(tested, plan, stage, judge, ExtraClients, replicas)
     },
   }
 }
+
+/** Only `withhold` makes a faulty member act as a client throughout a run, so it is drawn more often. */
+const weightedAttacks = [...attacks, 'withhold', 'withhold'] as const
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettings {
   const among = <T>(choices: readonly [T, ...T[]]): T => choices[choose(stream, choices.length)] ?? choices[0]
@@ -102,7 +114,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettin
   const first = choose(stream, nodes.length)
   const liars = Array.from(
     { length: lying },
-    (_, i) => [nodes[(first + i) % nodes.length] ?? '', among(attacks)] as const,
+    (_, i) => [nodes[(first + i) % nodes.length] ?? '', among(weightedAttacks)] as const,
   )
   const snapshotInterval = among([10, 40, 200, 100_000])
   const drawn = {

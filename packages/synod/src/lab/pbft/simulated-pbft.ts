@@ -67,10 +67,14 @@ export class LyingPbft extends StartedPbft {
       if (held.push({ to, message }) === 1) env.setTimer('liar', delay, delay)
     }
     const replicas = (): readonly NodeId[] => this.state.replicas
+    const lastExecuted = (): number => this.state.lastExecuted[env.self] ?? 0
     const attacker: Attacker = {
       env,
       get replicas() {
         return replicas()
+      },
+      get lastExecuted() {
+        return lastExecuted()
       },
       options,
       received: [],

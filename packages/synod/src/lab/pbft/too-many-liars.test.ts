@@ -118,8 +118,9 @@ function deliverUnder(world: PbftWorld, attack: Attack, liars: string): (() => v
     world.lose(next)
     const { env, options } = world.node(from)
     const later = (_: number, id: string, late: Message): void => void delayed.push(() => tell(world, from, id, late))
+    const attacker = { env, options, replicas: world.ids, received: [], lastExecuted: 0, later }
     for (const one of message.type === 'bundle' ? message.messages : [message])
-      tell(world, from, to, ...distorted({ env, options, replicas: world.ids, received: [], later }, attack, to, one))
+      tell(world, from, to, ...distorted(attacker, attack, to, one))
   }
   return delayed
 }

@@ -60,13 +60,9 @@ function order(pbft: PbftContext, digest: Digest, request: Request | undefined, 
   if (state.replicas.length === 1) proceedWithPrepares(pbft, sequence, slotAt(state, sequence))
 }
 
-/**
- * Whether a backup need not forward this waiting request: it or a newer one is ordered, or the primary is finishing the
- * member's previous request. A pipeline of older requests is no such reason, because it may never drain.
- */
+/** Whether this request, or a newer one that makes it obsolete, is ordered in this view. */
 export function isOrdered(state: PbftState, { command }: Request): boolean {
-  const ordered = orderedOf(state, command.origin)
-  return ordered.length === 1 || ordered.some((sequence) => sequence >= command.sequence)
+  return orderedOf(state, command.origin).some((sequence) => sequence >= command.sequence)
 }
 
 /** The numbers of this member's requests that are ordered in this view, but not executed. */

@@ -22,9 +22,11 @@ const allowance = 3
 export function isPrimarySlow(pbft: PbftContext, decided: number): boolean {
   const { state, env } = pbft
   const { pace } = state
-  // Skip our own requests: our uplink, not the primary, may be delaying them.
-  for (const [id, { ageOfOrigin, request }] of Object.entries(state.waiting))
-    if (id !== env.self && ageOfOrigin >= transitIntervals(pbft, request)) pace.waited++
+  for (const [id, { ageAtPrimary, request }] of Object.entries(state.waiting)) {
+    // Our uplink may be delaying our own requests, and a faulty member may withhold its request from the primary.
+    if (id === env.self || ageAtPrimary === undefined) continue
+    if (ageAtPrimary >= transitIntervals(pbft, request)) pace.waited++
+  }
   pace.decided += decided
   if (pace.decided < sample) return false
   const wait = pace.waited / pace.decided

@@ -81,6 +81,8 @@ function followConfiguration({ state, env }: PbftContext, former: Membership): v
   Object.assign(state, { failedViews: 0, crossed: [], viewChanges: {}, checkpoints: {}, missing: [], claims: {} })
   state.lastOrdered = decided
   for (const origin of Object.keys(state.waiting)) if (!isMember(state, origin)) delete state.waiting[origin]
+  // The new configuration may have another primary.
+  for (const waiting of Object.values(state.waiting)) waiting.ageAtPrimary = undefined
   for (const pending of state.reads) pending.answers = {}
   env.reconfigured(state.membership, decided)
 }

@@ -45,7 +45,7 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   const digest = digestOf(env, command, content)
   const signature = env.sign(requestStatement(options.instance, digest))
   const own: Request = { type: 'request', command, content, signature }
-  if (after === undefined) state.waiting[env.self] = { request: own, digest, age: 0, ageOfOrigin: 0 }
+  if (after === undefined) state.waiting[env.self] = { request: own, digest, age: 0, ageOfOrigin: 0, ageAtPrimary: 0 }
   else enqueue(state, { request: own, digest, after, age: 0 })
   state.firstSigned = Math.min(state.firstSigned, command.sequence)
   for (const pending of state.reads) pending.request ??= command.sequence
@@ -84,7 +84,7 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   if (!isNewer && named.length === 0) return []
   if (!isVoid && !env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
   if (isNewer && after !== undefined) enqueue(state, { request: message, digest, after, age: 0 })
-  else if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin: known?.ageOfOrigin ?? 0 }
+  else if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin: 0 }
   for (const missing of named) {
     const slot = state.slots[missing]
     if (slot !== undefined) slot.arrived = { digest, request: message }

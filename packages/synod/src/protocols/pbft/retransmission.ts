@@ -1,26 +1,19 @@
 import { present, type NodeId } from '../../core/index.ts'
 import { repeatCheckpointVote } from './checkpoints.ts'
 import { configurationOf, isJoining, isVoter, mayVote } from './configuration.ts'
+import { handOnRequests, isOverdue } from './forwarding.ts'
 import type { Entry, Fetch, FetchRequest, Sequence, Status } from './messages.ts'
 import { stopWaitingForOthers } from './new-view.ts'
-import { isOrdered, repeatVotes } from './ordering.ts'
+import { repeatVotes } from './ordering.ts'
 import { forgetPace, isPrimarySlow } from './pace.ts'
 import { followersOf, multicast, writeRecords, type PbftContext } from './pbft-context.ts'
-import { agePipeline, pausePipeline, queueOf } from './pipelining.ts'
+import { agePipeline, queueOf } from './pipelining.ts'
 import { primaryOf, quorumOf, weakQuorumOf } from './quorums.ts'
 import { repeatReads } from './reads.ts'
 import { isLastExecuted } from './reconfiguration.ts'
 import { mayHandOn } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
-import {
-  ageResponses,
-  graceIntervals,
-  isResponseInTransit,
-  noteResponse,
-  resendRequest,
-  transferIntervals,
-  transitIntervals,
-} from './slow-links.ts'
+import { ageResponses, isResponseInTransit, noteResponse, resendRequest } from './slow-links.ts'
 import { offerSnapshot } from './snapshots.ts'
 import { decidedOf, entryAt, type PbftState } from './state.ts'
 import { noteWantedView, statusOf, watchSilence } from './suspicion.ts'
@@ -71,28 +64,6 @@ export function onStatusTimer(pbft: PbftContext): void {
   ageResponses(pbft)
   agePipeline(pbft)
   env.setTimer('status', options.statusInterval, options.statusInterval)
-}
-
-/**
- * Resends our own requests to all replicas until they are executed. Forwards other members' requests to the primary,
- * which may not have received them.
- */
-function handOnRequests(pbft: PbftContext): void {
-  const { state, env } = pbft
-  const primary = primaryOf(state, state.view)
-  for (const [origin, waiting] of Object.entries(state.waiting)) {
-    waiting.age++
-    // Use the age per member, not per request. A faulty member could keep replacing its request before it is forwarded,
-    // which would make the primary appear slow.
-    const transfer = origin === env.self ? transferIntervals(pbft, waiting.request) : 0
-    if (++waiting.ageOfOrigin < 2 + transfer + transitIntervals(pbft, waiting.request)) continue
-    if (origin === env.self) {
-      for (const id of state.replicas) if (id !== env.self) resendRequest(pbft, id, waiting.request)
-      for (const { request, after } of queueOf(state, origin))
-        for (const id of state.replicas) if (id !== env.self) resendRequest(pbft, id, { ...request, after })
-      pausePipeline(pbft)
-    } else if (primary !== env.self && !isOrdered(state, waiting.request)) resendRequest(pbft, primary, waiting.request)
-  }
 }
 
 /**
@@ -147,9 +118,8 @@ function hasLagged(state: PbftState): boolean {
 }
 
 /**
- * §4.5.2: a backup runs a timer while it waits for a request. It forwards the request to the primary first, because a
- * member could otherwise get the primary replaced by withholding the request from it. The timer covers one request at a
- * time, oldest first.
+ * §4.5.2: a backup runs a timer while it waits for a request that the primary has been sent (`forwarding.ts`). The timer
+ * covers one request at a time, oldest first.
  */
 function watchPrimary(pbft: PbftContext): void {
   const { state, env } = pbft
@@ -157,7 +127,7 @@ function watchPrimary(pbft: PbftContext): void {
   if (primaryOf(state, state.view) === env.self || !mayVote(state, env.self)) return
   const [oldest] = Object.values(state.waiting).toSorted((a, b) => b.age - a.age)
   const decided = decidedOf(state)
-  if (oldest !== undefined && oldest.age >= 2 + graceIntervals(pbft, oldest.request) && !isLastExecuted(state)) {
+  if (oldest !== undefined && isOverdue(pbft, oldest) && !isLastExecuted(state)) {
     const { origin, sequence } = oldest.request.command
     state.awaited = { origin, sequence }
   } else if (decided < state.filled) state.awaited = { decided: decided + 1 }

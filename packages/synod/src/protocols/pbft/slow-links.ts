@@ -34,9 +34,13 @@ export function graceIntervals(pbft: PbftContext, request: Request): number {
   return Math.max(2 * transitIntervals(pbft, request), transferIntervals(pbft, request))
 }
 
-/** Sends a request again, unless it is large and the link may still be carrying it. */
-export function resendRequest({ env }: PbftContext, to: NodeId, request: Request): void {
-  if (request.command.bytes.length <= freeBytes || !isInTransit(env, to)) env.sendAhead(to, request)
+/** Whether a request may be sent again now. A large one may not while the link may still be carrying it. */
+export function mayResend({ env }: PbftContext, to: NodeId, request: Request): boolean {
+  return request.command.bytes.length <= freeBytes || !isInTransit(env, to)
+}
+
+export function resendRequest(pbft: PbftContext, to: NodeId, request: Request): void {
+  if (mayResend(pbft, to, request)) pbft.env.sendAhead(to, request)
 }
 
 /** Whether this request, or an earlier response with it, may still be on its way. A lagging replica asks again each interval. */

@@ -71,8 +71,13 @@ export interface Waiting {
   readonly digest: Digest
   /** Number of status intervals since the request arrived or the view started. */
   age: number
-  /** Like `age`, but including the same member's earlier requests that this one replaced. */
+  /** Like `age`, but for this replica's own request it includes the time in its queue. */
   ageOfOrigin: number
+  /**
+   * Number of status intervals since the request was sent to this view's primary, or was seen to be ordered. Undefined
+   * while the primary may not have it. See `forwarding.ts`.
+   */
+  ageAtPrimary?: number | undefined
 }
 
 /** A request that follows its member's waiting request. See `pipelining.ts`. */

@@ -40,9 +40,8 @@ export function leaveView({ state, env }: PbftContext): void {
   state.silentIntervals = undefined
   forgetPace(state)
   for (const slot of Object.values(state.slots)) slot.proposed = undefined
-  state.waiting = Object.fromEntries(
-    Object.entries(state.waiting).map(([origin, waiting]) => [origin, { ...waiting, age: 0, ageOfOrigin: 0 }]),
-  )
+  for (const [origin, { request, digest }] of Object.entries(state.waiting))
+    state.waiting[origin] = { request, digest, age: 0, ageOfOrigin: 0 }
 }
 
 /** Keeps only each replica's latest message, so that a faulty one cannot exhaust memory with views that never start. */

@@ -1,0 +1,112 @@
+import { overlay, present, type NodeId, type TimerName } from '../../core/index.ts'
+import {
+  primaryOf,
+  type Durable,
+  type Message,
+  type Pbft,
+  type PbftState,
+  type Request,
+} from '../../protocols/pbft/index.ts'
+import { requestOf } from '../../protocols/pbft/requests.ts'
+import type { Check } from '../../simulator/index.ts'
+import type { MemberEnvironment } from '../log-engine/engine-observer.ts'
+
+type Environment = MemberEnvironment<Message, Durable>
+
+export const blameCheckName = 'a backup blames the primary only for a request that the primary was sent'
+
+/**
+ * Watches one incarnation of an honest replica. A request may start its view-change timer, or count toward a slow
+ * primary, only if the replica has sent it to the primary or has seen it ordered. Otherwise a faulty member could
+ * depose an honest primary by withholding a request from it.
+ */
+export class BlameCheck {
+  private readonly check: Check
+  private pbft: Pbft | undefined
+  /** For each replica and origin, the highest request number that the replica was sent or has ordered. */
+  private readonly given = new Map<string, number>()
+  /** The value of `pace.waited` after the previous status interval. */
+  private waitedBefore = 0
+
+  constructor(check: Check) {
+    this.check = check
+  }
+
+  /** Creates the replica with an environment that shows its messages and timers to this check. */
+  watch(env: Environment, create: (env: Environment) => Pbft): Pbft {
+    const watched = overlay(env, {
+      send: (to: NodeId, message: Message): void => {
+        this.noteSent(to, message)
+        env.send(to, message)
+      },
+      sendAhead: (to: NodeId, message: Message): void => {
+        this.noteSent(to, message)
+        env.sendAhead(to, message)
+      },
+      setTimer: (timer: TimerName, min: number, max: number): void => {
+        this.timerSet(timer)
+        env.setTimer(timer, min, max)
+      },
+    })
+
+    this.pbft = create(watched)
+    return this.pbft
+  }
+
+  private noteSent(to: NodeId, message: Message): void {
+    if (message.type === 'bundle') for (const one of message.messages) this.noteSent(to, one)
+    if (message.type === 'request') this.noteGiven(to, message)
+  }
+
+  private noteOrdered(state: PbftState, primary: NodeId): void {
+    for (const { proposed, accepted } of Object.values(state.slots)) {
+      const prePrepare = proposed ?? accepted
+      if (prePrepare?.view !== state.view) continue
+
+      const request = requestOf(state, prePrepare.sequence, prePrepare.digest)
+      if (request !== undefined) this.noteGiven(primary, request)
+    }
+  }
+
+  private noteGiven(replica: NodeId, { command }: Request): void {
+    const key = `${replica} ${command.origin}`
+    this.given.set(key, Math.max(this.given.get(key) ?? 0, command.sequence))
+  }
+
+  private wasGiven(replica: NodeId, { origin, sequence }: { origin: NodeId; sequence: number }): boolean {
+    return sequence <= (this.given.get(`${replica} ${origin}`) ?? 0)
+  }
+
+  /** A replica sets its status timer at the end of each status interval. */
+  private timerSet(timer: TimerName): void {
+    const { state, env } = present(this.pbft, 'a replica sets no timer in its constructor')
+    const newWaits = state.pace.waited - this.waitedBefore
+    if (timer === 'status') this.waitedBefore = state.pace.waited
+
+    if (timer === 'commits' || Object.keys(state.waiting).length === 0) return
+    const primary = primaryOf(state, state.view)
+    if (primary === env.self) return
+    this.noteOrdered(state, primary)
+
+    if (timer === 'viewChange') this.checkAwaited(env.self, state, primary)
+    else if (newWaits > 0) this.checkPace(env.self, state, primary, newWaits)
+  }
+
+  private checkAwaited(self: NodeId, { awaited }: PbftState, primary: NodeId): void {
+    if (typeof awaited !== 'object' || !('origin' in awaited)) return
+    this.check.inForce()
+
+    if (this.wasGiven(primary, awaited)) return
+    this.check.fail(`${self} times request ${awaited.sequence} of ${awaited.origin}, but has not sent it to ${primary}`)
+  }
+
+  private checkPace(self: NodeId, state: PbftState, primary: NodeId, counted: number): void {
+    this.check.inForce()
+
+    const given = Object.values(state.waiting).filter(({ request }) => this.wasGiven(primary, request.command))
+    if (counted <= given.length) return
+    this.check.fail(
+      `${self} counts ${counted} waiting requests against ${primary}, which was sent only ${given.length}`,
+    )
+  }
+}

@@ -1,0 +1,89 @@
+import { expect, test } from 'vitest'
+import { loseAll, pbftWorld, propose, requestOf, said, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
+import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
+
+// Goal: a backup blames the primary only for a request that the primary has been sent, and does blame it for those.
+// Method: the faulty member d sends requests to single replicas. The test fires the status timers. a is the primary.
+
+/** Needs two status intervals of 100 ms for its transfer and its repetition on the narrowest link. */
+const largeText = 'x'.repeat(125_000)
+
+/** Fires b's status timer until it starts its view-change timer. Returns the interval of each event, from 1. */
+function watchBackup(world: PbftWorld): { forwarded: number[]; timed: number | undefined } {
+  const forwarded: number[] = []
+  for (let interval = 1; interval <= 10; interval++) {
+    loseAll(world)
+    world.fire('b', 'status')
+
+    if (said(world, 'request').length > 0) forwarded.push(interval)
+    if (world.timers('b').includes('viewChange')) return { forwarded, timed: interval }
+  }
+  return { forwarded, timed: undefined }
+}
+
+test('a backup forwards a request although an older one of the same member is ordered', () => {
+  const world = pbftWorld('abcd')
+  propose(world, 'd', 'ordinary')
+  world.deliverAll(({ message }) => message.type === 'request' || message.type === 'prePrepare')
+
+  tell(world, 'd', 'b', requestOf(world, 'd', 'withheld', 100))
+
+  expect(watchBackup(world)).toEqual({ forwarded: [2], timed: 2 })
+})
+
+test('a backup times an ordered request without forwarding it', () => {
+  const world = pbftWorld('abcd')
+
+  propose(world, 'd', 'ordinary')
+  world.deliverAll(({ message }) => message.type === 'request' || message.type === 'prePrepare')
+
+  expect(watchBackup(world)).toEqual({ forwarded: [], timed: 2 })
+})
+
+test('a large request is forwarded once over a link that stays busy, and is timed only after its transfer', () => {
+  const world = pbftWorld('abcd')
+  world.node('b').env.backlog = () => 1
+
+  tell(world, 'd', 'b', requestOf(world, 'd', largeText))
+
+  expect(watchBackup(world)).toEqual({ forwarded: [4], timed: 6 })
+})
+
+test('a request that was sent to one primary is sent to the next before it is timed again', () => {
+  const world = pbftWorld('abcd')
+  world.node('c').env.backlog = () => 1
+  tell(world, 'd', 'c', requestOf(world, 'd', largeText))
+  for (let i = 0; i < 4; i++) world.fire('c', 'status')
+  loseAll(world)
+
+  for (const id of ['a', 'b']) world.ask(id, (pbft) => pbft.resign())
+  world.deliverAll()
+  for (let i = 0; i < 4; i++) world.fire('c', 'status')
+
+  expect(world.node('c').state.view).toBe(1)
+  expect(world.underWay.filter(({ message }) => message.type === 'request')).toMatchObject([{ to: 'b' }])
+  expect(world.timers('c')).not.toContain('viewChange')
+})
+
+test('a request that is withheld or has no predecessor does not make the primary appear slow', () => {
+  const world = pbftWorld('abcd')
+  world.node('b').env.backlog = () => 1
+
+  tell(world, 'd', 'b', requestOf(world, 'd', largeText))
+  tell(world, 'c', 'b', { ...requestOf(world, 'c', 'x', 2), after: 1 })
+  for (let i = 0; i < 3; i++) world.fire('b', 'status')
+
+  expect(world.node('b').state.pace.waited).toBe(0)
+})
+
+test('a backup stops timing a request once another one with the same number is executed', () => {
+  const world = pbftWorld('abcd')
+  tell(world, 'd', 'b', requestOf(world, 'd', 'one'))
+  tell(world, 'd', 'a', requestOf(world, 'd', 'another'))
+  for (let i = 0; i < 2; i++) world.fire('b', 'status')
+  expect(world.timers('b')).toContain('viewChange')
+
+  world.deliverAll()
+
+  expect(world.timers('b')).not.toContain('viewChange')
+})
