@@ -12,6 +12,7 @@ import { Sessions, type Outcome, type Thrown } from './sessions.ts'
 import type { Head } from './snapshot.ts'
 import { StorageFailure, type CommandContext, type Storage, type StorageOptions } from './storage.ts'
 import { storedOutcomes } from './stored-outcomes.ts'
+import { callDigestOf } from './system/call-digest.ts'
 import { clockMax, systemLimits, type SystemLimits } from './system/limits.ts'
 import type { Attempt } from './system/outcome-text.ts'
 import { Requests } from './system/requests.ts'
@@ -52,7 +53,7 @@ export interface StateParts {
   readonly observer?: MachineObserver
   /** See `TimedTable`. */
   readonly indexSeed?: number
-  readonly limits?: SystemLimits
+  readonly limits?: SystemLimits | undefined
   /** Runs `apply` or a migration. */
   readonly withInputs?: (inputs: CommandInputs, change: () => unknown) => unknown
 }
@@ -180,13 +181,28 @@ export class MachineState {
   }
 
   /** Applies a command, unless its client or its key already has an outcome. */
-  private call(entry: Entry, { text, time, key, client }: CommandOperation): Outcome {
+  private call(entry: Entry, operation: CommandOperation): Outcome {
+    const { text, time, key, client } = operation
     if (key === undefined && client === undefined) return this.command(entry, text, time)
+
     const { keys, clients } = this.system
     const conclude = (outcome: Outcome): Outcome => this.conclude(entry, outcome)
     const plain: Attempt = { apply: () => this.command(entry, text, time), conclude }
     const keyed = key === undefined ? plain : { apply: () => keys.once(key, text, this.clock, plain), conclude }
-    return client === undefined ? keyed.apply() : clients.once(client, this.commands, keyed)
+    if (client === undefined) return keyed.apply()
+
+    const digest = this.parts.options.isByzantine ? callDigestOf(operation) : undefined
+    return clients.once(client, this.commands, keyed, digest)
+  }
+
+  /**
+   * Whether the outcome that `perform` has returned may be reported to the operation's caller. A Byzantine member cannot
+   * use another member's session, but it can use any client's ID.
+   */
+  mayReport(operation: Operation, outcome: Outcome | undefined): boolean {
+    if (!this.parts.options.isByzantine || outcome === undefined) return true
+    if (operation.type !== 'command' || operation.client === undefined) return true
+    return this.system.clients.isVerified(outcome)
   }
 
   /** A known outcome counts as a command too, so that a majority confirms a repeated rejection like the first one. */

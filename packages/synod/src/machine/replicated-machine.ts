@@ -196,7 +196,9 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
         if (operation.type === 'performed' && state.effects.has(operation.effect))
           this.saved.records.effectPerformed(operation.effect)
         const outcome = state.perform(operation, entry)
-        contexts?.[entry.done]?.applied(outcome, state.sessions.newest)
+        const context = contexts?.[entry.done]
+        if (state.mayReport(operation, outcome)) context?.applied(outcome, state.sessions.newest)
+        else context?.failed(unverified())
         entry.done++
         entry.offset = end
         if (end < operations.length && control?.isSliceOver === true) break
@@ -336,6 +338,11 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 const stopped = (): Failure => new Unknown('this member has stopped', { code: 'stopping' })
 const alreadyApplied = (): Failure =>
   new Unknown('the command was applied before this member’s state was replaced', { code: 'timeout' })
+const unverified = (): Failure =>
+  new Unknown(
+    'the command may have been applied: this member no longer knows its outcome, or a faulty member has used the client’s ID',
+    { code: 'forgotten' },
+  )
 const refused = (): Failure =>
   new Rejected('this member has too many sessions, or another member does not support its operation', {
     code: 'overloaded',

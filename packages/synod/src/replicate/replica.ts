@@ -3,7 +3,7 @@ import type { EngineName } from '../assembly/names/index.ts'
 import { isByzantineEngine, Writer, type Command, type Halt, type Index, type Logger } from '../core/index.ts'
 import { clockMax, hashOf, notesIn, OutcomeGuard, ReplicatedMachine } from '../machine/index.ts'
 import { rejectionOf } from '../machine/index.ts'
-import type { MachineCode, MachineContext, Thrown } from '../machine/index.ts'
+import type { MachineCode, MachineContext, SystemLimits, Thrown } from '../machine/index.ts'
 import { isHealthy, Member, type MemberDescription } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { watchingInputs, withInputs } from './ambient/command-scope.ts'
@@ -41,6 +41,8 @@ interface ReplicaParts extends Omit<AssemblyParts<unknown, unknown, MachineConte
   readonly effectTimeout?: number | undefined
   readonly keyRetention?: number | undefined
   readonly holdUpgrade?: boolean | undefined
+  /** Lower limits, which a simulation can reach. */
+  readonly limits?: SystemLimits | undefined
   readonly log: Logger
   /** How long a call waits for its outcome, in milliseconds. */
   readonly timeout: number
@@ -212,6 +214,7 @@ export class Replica {
       options: { directory, isByzantine, log, checksum: ports.checksum },
       guard: this.guard,
       filter: this.filter,
+      limits: this.parts.limits,
       withInputs: this.parts.holdUpgrade === true ? watchingInputs(() => this.finalization.inputsUsed()) : withInputs,
       loadsInSteps: this.parts.loadsInSteps,
       indexSeed: hashOf(0, host.seed()),

@@ -22,6 +22,8 @@ interface Client {
   latest: number
   lowest: number
   readonly outcomes: Map<number, string>
+  /** In Byzantine mode, the digest of the call behind each outcome that this process has computed. Not replicated. */
+  digests?: Map<number, string>
   /** The record as a page, unless it has changed since that was needed. */
   text: string | undefined
 }
@@ -55,6 +57,8 @@ export class Clients implements Paged {
   private readonly limits: SystemLimits
   /** The ID under which each changed client was last saved, or 0. */
   private readonly unsaved: Map<Client, number> | undefined
+  /** See `isVerified`. */
+  private readonly verified = new WeakSet<Outcome>()
 
   constructor(isSaved: boolean, limits: SystemLimits) {
     this.limits = limits
@@ -65,20 +69,44 @@ export class Clients implements Paged {
     return this.latestSum ^ this.horizon
   }
 
-  /** `commands` is the count before this call. Nothing changes if `attempt` throws. */
-  once({ id, sequence, lowest, since }: ClientCall, commands: number, attempt: Attempt): Outcome {
-    const found = this.clients.get(id)
-    const client = found ?? { id, floor: this.horizon, latest: 0, lowest: 0, outcomes: new Map(), text: undefined }
-    const known = found?.outcomes.get(sequence)
-    if (known !== undefined) return attempt.conclude(parseOutcome(known))
+  /**
+   * `commands` is the count before this call. Nothing changes if `attempt` throws. In Byzantine mode, pass the result of
+   * `callDigestOf`. It affects neither the replicated state nor the outcome, only `isVerified`.
+   */
+  once({ id, sequence, lowest, since }: ClientCall, commands: number, attempt: Attempt, digest?: string): Outcome {
+    const client = this.clients.get(id) ?? newClient(id, this.horizon)
+
+    const known = client.outcomes.get(sequence)
+    if (known !== undefined) {
+      const repeated = attempt.conclude(parseOutcome(known))
+      if (digest !== undefined && client.digests?.get(sequence) === digest) this.verified.add(repeated)
+      return repeated
+    }
     if (sequence < client.lowest || since < client.floor || since > commands) return expired
+
     const outcome = attempt.apply()
     this.changed(client)
     this.use(client, commands + 1)
     if (lowest > client.lowest) this.forgetBelow(client, lowest)
     this.remember(client, sequence, outcomeText(outcome))
+
+    if (digest !== undefined) {
+      client.digests ??= new Map()
+      client.digests.set(sequence, digest)
+      this.verified.add(outcome)
+    }
+
     if (this.isOverLimit) this.evict()
     return outcome
+  }
+
+  /**
+   * Whether this process has seen that an outcome of `once` is the one and only outcome of the call that got it. It has
+   * not if another command had the call's number, or if the outcome came in a snapshot. Nor is `expired` verified: a
+   * Byzantine member can have a call applied, and then make the table forget it.
+   */
+  isVerified(outcome: Outcome): boolean {
+    return this.verified.has(outcome)
   }
 
   private get isOverLimit(): boolean {
@@ -110,6 +138,7 @@ export class Clients implements Paged {
     for (const [sequence, text] of client.outcomes) {
       if (sequence >= lowest) break
       client.outcomes.delete(sequence)
+      client.digests?.delete(sequence)
       this.length -= text.length + outcomeOverhead
     }
   }
@@ -155,6 +184,10 @@ export class Clients implements Paged {
     this.unsaved?.clear()
     return changes
   }
+}
+
+function newClient(id: string, floor: number): Client {
+  return { id, floor, latest: 0, lowest: 0, outcomes: new Map(), text: undefined }
 }
 
 function textOf(client: Client): string {

@@ -14,7 +14,7 @@ import { defaultMemberOptions, writeContact } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import type { Perform } from '../../replicate/effects.ts'
 import type { MachineMember, MemberHost } from '../../replicate/local-member.ts'
-import type { MachineApi } from '../../machine/index.ts'
+import type { MachineApi, SystemLimits } from '../../machine/index.ts'
 import { Replica } from '../../replicate/replica.ts'
 import { Replicated } from '../../replicate/replicated.ts'
 import { drawBottlenecks, Draws, VirtualSignatures, World } from '../../simulator/index.ts'
@@ -43,6 +43,8 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly disturbances?: boolean
   /** @internal The members that have the option `holdUpgrade` at their next start. */
   readonly holding?: ReadonlySet<string>
+  /** @internal The limits on keys, clients, timers and events. */
+  readonly limits?: SystemLimits
 }
 
 type Deployed = Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
@@ -142,6 +144,7 @@ export class SimulatedReplicas<
       host: this.hostOf(self, ports),
       perform,
       holdUpgrade: this.options.holding?.has(self),
+      limits: this.options.limits,
       effectTimeout,
       keyRetention,
       log: { debug: nothing, info: nothing, warn: nothing, error },

@@ -1,0 +1,18 @@
+import { encodeUtf8, sha256 } from '../../core/index.ts'
+import type { CommandOperation } from '../operations.ts'
+
+/**
+ * Hashes what all attempts of one client's call have in common, apart from the client's ID and the call's number. A
+ * Byzantine member may propose anything under those two, so only this digest shows whose outcome the table holds. It is
+ * not replicated or stored, and may change between releases.
+ *
+ * It includes `since`, because an operation is recorded only if the client's record covers everything after `since`. An
+ * outcome with the call's own `since` is therefore its first one, and no attempt is applied after the record's eviction.
+ */
+export function callDigestOf({ text, key, client }: CommandOperation): string {
+  const identity = JSON.stringify([client?.since, key?.name, key?.fingerprint])
+  // The marks of a command are white space, and may differ between its attempts.
+  const command = text.trim()
+
+  return sha256(encodeUtf8(identity + command))
+}
