@@ -192,8 +192,9 @@ test('a Byzantine member cannot finalize an upgrade that is held, or that a vote
 
 test('keys and clients are refused before the upgrade is finalized, and if they are malformed', () => {
   const log = new Log()
+  let sequence = 0
   const accepts = (fields: object): boolean =>
-    log.decide('a', bytesOf({ type: 'command', session: 1, sequence: 1, lowest: 1, text: '1', ...fields }))
+    log.decide('a', bytesOf({ type: 'command', session: 1, sequence: ++sequence, lowest: 1, text: '1', ...fields }))
   const withName = (name: string): boolean[] => [
     accepts({ key: { name, fingerprint: 0, time: 0, retention: 1 } }),
     accepts({ client: { id: name, sequence: 1, lowest: 1, since: 0 } }),

@@ -7,23 +7,25 @@ import { pbftSubject, type PbftSettings } from './index.ts'
 // replicas execute the same commands, and make progress once they can reach each other.
 // Method: random simulator runs.
 
-/** `npm run test:thorough` runs more seeds. */
-const seeds = isThorough ? 30 : 3
+/** `npm run test:thorough` runs more seeds. Further seeds follow only while a goal has not been reached. */
+const seeds = { min: isThorough ? 30 : 3, max: 30 }
+
+const goals = [
+  'a new view with requests of the old one',
+  'a view change goes on after a restart',
+  'behind the stable checkpoint',
+]
 
 test('random runs violate no invariant and reach the coverage goals', () => {
-  const reached = new Set<string>()
-  for (let seed = 1; seed <= seeds; seed++) {
+  const unreached = new Set(goals)
+
+  for (let seed = 1; seed <= (unreached.size > 0 ? seeds.max : seeds.min); seed++) {
     const run = simulate(pbftSubject, drawPlan(pbftSubject, seed, { duration: 3000 }))
     expect(run.violation, `seed ${seed}`).toBe(undefined)
-    for (const situation of run.reached) reached.add(situation)
+    for (const situation of run.reached) unreached.delete(situation)
   }
-  expect([...reached]).toEqual(
-    expect.arrayContaining([
-      'a new view with requests of the old one',
-      'a view change goes on after a restart',
-      'behind the stable checkpoint',
-    ]),
-  )
+
+  expect([...unreached]).toEqual([])
 })
 
 test('a replica that runs twice under one identity is harmless', () => {
