@@ -87,3 +87,12 @@ test('a backup stops timing a request once another one with the same number is e
 
   expect(world.timers('b')).not.toContain('viewChange')
 })
+
+test('a faulty primary gains no time with a long round trip', () => {
+  const world = pbftWorld('abcd')
+  world.node('b').env.roundTrip = (id) => (id === 'a' ? 60_000 : 0)
+
+  tell(world, 'd', 'b', requestOf(world, 'd', 'x'))
+
+  expect(watchBackup(world)).toEqual({ forwarded: [2], timed: 2 })
+})
