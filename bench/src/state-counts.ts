@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parentPort, Worker, workerData } from 'node:worker_threads'
-import { publishedSpace, search, type Published, type Space } from 'synod/internal/explorer'
+import { publishedSpace, search, type Published, type SearchReport, type Space } from 'synod/internal/explorer'
 import { ownModels, publishedCounts } from 'synod/internal/lab'
 import { sideBySide } from '../../verify/side-by-side.ts'
 
@@ -18,6 +18,8 @@ interface Row {
   readonly states: number
   readonly transitions: number | undefined
   readonly levels: number | undefined
+  /** Whether the search must end without a violation. Some other models violate a property on purpose. */
+  readonly mustComplete?: boolean
 }
 
 /** The result of searching one row. */
@@ -27,10 +29,13 @@ interface Counts {
   readonly transitions: number
   readonly levels: number
   readonly isExpected: boolean
+  /** Why the search has failed, whatever its counts are. */
+  readonly problem: string | undefined
 }
 
 const root = join(import.meta.dirname, '../..')
 const page = join(root, 'verify/state-counts.md')
+const logEngines: ReadonlySet<string> = new Set(['raft', 'multi-paxos'])
 const giant = 20_000_000
 const ownThreadFrom = 500_000
 /** This published count comes from a search that merges distinct states. A separate test covers it. */
@@ -58,27 +63,46 @@ function own(): Row[] {
       states,
       transitions,
       levels,
+      mustComplete: logEngines.has(model.name),
     })),
   )
 }
 
-/** Searches per row's state space, and prints the result. */
+/** The goals that a search must reach if its model has them. Without a repair that ends, safety would be trivial. */
+const requiredGoals: ReadonlySet<string> = new Set(['a repair ends', "a follower's read is confirmed at once"])
+
+function problemOf({ properties }: Space, { complete, findings }: SearchReport): string | undefined {
+  const violation = findings.find(({ kind }) => kind === 'always')
+  if (violation !== undefined) return `"${violation.property}" is violated: ${violation.text}`
+  if (!complete) return 'the search is incomplete'
+
+  const reached = new Set(findings.map(({ property }) => property))
+  const missed = properties.find(({ name }) => requiredGoals.has(name) && !reached.has(name))
+  return missed === undefined ? undefined : `"${missed.name}" is never reached`
+}
+
+/** Searches a row's state space, and prints the result. */
 function check(row: Row): Counts {
   const { space, options } = row.space()
   const began = performance.now()
-  const { states, generated, depth, bytes } = search(space, options)
+  const report = search(space, options)
+  const { states, generated, depth, bytes } = report
   const { id, levels = depth, transitions = generated } = row
   const seconds = (performance.now() - began) / 1000
-  const isRight = states === row.states && depth === levels && generated === transitions
+  const problem = row.mustComplete === true ? problemOf(space, report) : undefined
+  const isRight = problem === undefined && states === row.states && depth === levels && generated === transitions
   console.log(
     `${isRight ? '✓' : '✗'} ${id}: ${states} states (${row.states}), ${generated} transitions, ${depth} levels (${levels}), ` +
       `${seconds.toFixed(1)} s, ${Math.round(states / seconds)}/s, table ${Math.round(bytes / 1e6)} MB`,
   )
-  return { id, states, transitions: generated, levels: depth, isExpected: isRight }
+  if (problem !== undefined) console.log(`  ${problem}`)
+  return { id, states, transitions: generated, levels: depth, isExpected: isRight, problem }
 }
 
-/** Writes the counts into their row of the page. Returns false for a published model, whose counts are not ours. */
-function record({ id, states, transitions, levels }: Counts): boolean {
+/** Writes the counts into their row of the page. Returns false for a failed search, and for a published model. */
+function record({ id, states, transitions, levels, problem }: Counts): boolean {
+  if (problem !== undefined) return false
+
   const [, model, bounds] = /^(\S+) (--.+)$/.exec(id) ?? []
   if (model === undefined || bounds === undefined) return false
   const text = readFileSync(page, 'utf8')

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
 import { readExploredMutants } from './explored-mutants.ts'
-import { readMutants } from './mutant.ts'
+import { readEntries, readMutants } from './mutant.ts'
 import { thorough } from '../../../scripts/thorough.ts'
 
 // Goal: explorer.json says for every engine mutant whether the model checker finds it. Method: compare the file with the
@@ -20,7 +20,7 @@ describe('every mutant of a log engine', () => {
   })
 
   test('in explorer.json exists, and is listed once', () => {
-    const known = new Set(readMutants().map(({ name }) => name))
+    const known = new Set(readEntries().map(({ name }) => name))
     const names = [...Object.keys(caught), ...Object.values(outside).flat()]
     expect(names.filter((name, i) => !known.has(name) || names.indexOf(name) !== i)).toEqual([])
   })

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { search } from '../../src/explorer/index.ts'
+import { search, type Chosen } from '../../src/explorer/index.ts'
 import { ownModels } from '../../src/lab/registry.ts'
 import { publishedCounts } from '../../src/lab/model-checking/published-counts.ts'
 
@@ -38,3 +38,22 @@ for (const model of ownModels) {
     expect([states, generated, depth]).toEqual([published.states, published.transitions, published.levels])
   })
 }
+
+test('each prepared search on the page finds a planted bug within the same bounds', () => {
+  const file = join(import.meta.dirname, '../../../../verify/mutants/explorer.json')
+  const { caught } = JSON.parse(readFileSync(file, 'utf8')) as {
+    caught: Record<string, { model: string; bounds: Chosen }>
+  }
+  const commands = Object.values(caught).map(({ model, bounds }) => {
+    const flags = Object.entries(bounds).map(([name, value]) => `--${name} ${value}`)
+    return `${model} ${flags.join(' ')}`
+  })
+
+  const withPlantedBug = new Set(commands)
+
+  const rows = ownModels.flatMap((model) => publishedCounts(page, model).map(({ bounds }) => `${model.name} ${bounds}`))
+  const prepared = rows.filter((row) => row.includes('--begin'))
+
+  expect(prepared).not.toEqual([])
+  expect(prepared.filter((row) => !withPlantedBug.has(row))).toEqual([])
+})

@@ -55,6 +55,13 @@ function broken({ findings }: SearchReport): readonly string[] | undefined {
   return findings.find(({ kind }) => kind === 'always')?.path.map(({ event }) => event)
 }
 
+/** The events that are possible in the initial state. */
+function firstEvents(space: ActorSpace<Talker, Env, null>): string[] {
+  const events: string[] = []
+  space.starts((state) => space.successors(state.slice(), (_, event) => events.push(space.eventText(event))))
+  return events
+}
+
 const heardOnce: System<Talker, Env>['properties'] = [
   {
     kind: 'always',
@@ -145,6 +152,14 @@ describe('a search with a fixed prefix of events', () => {
     expect(all.leftOut().join()).not.toContain('runs that begin')
   })
 
+  test('repeats a step until no event matches, and may lose messages that the search could not', () => {
+    const before = [{ each: ['is lost'], except: [['again']] }]
+    const space = talking('b', ['hello', 'there', 'again'], { sync: 'at once', before })
+
+    expect(firstEvents(space)).toEqual(['b receives "again" from a'])
+    expect(space.leftOut()).toContain('runs that begin otherwise than: every is lost, except again')
+  })
+
   test('rejects an impossible prefix', () => {
     const space = talking('b', words, {
       before: [
@@ -153,5 +168,23 @@ describe('a search with a fixed prefix of events', () => {
       ],
     })
     expect(() => search(space)).toThrow('no possible event matches b receives … again')
+  })
+})
+
+describe('an excluded event', () => {
+  const excluded = [['b receives', 'hello'], ['a crashes']]
+
+  test('never happens, and is reported', () => {
+    const space = talking('b', ['hello', 'again'], { sync: 'at once', bounds: { crashes: 1, excluded } })
+
+    expect(firstEvents(space)).toEqual(['b receives "again" from a', 'b crashes'])
+    expect(space.leftOut()).toContain('these events: b receives … hello; a crashes')
+  })
+
+  test('may still be part of the prefix', () => {
+    const before = [['b receives', 'hello']]
+    const space = talking('b', ['hello', 'again'], { bounds: { excluded }, before, properties: heardOnce })
+
+    expect(broken(search(space))).toEqual(['b receives "again" from a'])
   })
 })

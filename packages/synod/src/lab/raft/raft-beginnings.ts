@@ -217,4 +217,9 @@ export const beginnings: readonly Beginning[] = [
     events: [...aLeads, ...dHasVoteOfB],
     excluded: [...noElections, ...link('a', 'd'), ...link('b', 'd'), ...link('e', 'd'), ['d is asked']],
   },
+  {
+    what: 'learner: of four servers, d is a learner; a leads term 1 and reaches only d, and b may replace it',
+    events: [...aLeads, asked('a', 'demote d'), exchange('a', 'b', 'c', 'd'), loseAll],
+    excluded: [fires('c'), fires('d'), timeouts('heartbeat'), ...link('a', 'b'), ...link('a', 'c')],
+  },
 ]

@@ -56,7 +56,7 @@ describe('an exhaustive search', () => {
   })
 })
 
-// `prepared-searches.test.ts` covers the later prefixes, which need production's options.
+// The later prefixes need their own bounds. Each has a row in verify/state-counts.md.
 test.each(beginnings.slice(0, 9).map(({ what }, i) => [what, i + 1] as const))(
   'each predefined prefix can be replayed, and violates no property: %s',
   (_, begin) => {

@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest'
+import { World } from '../../../test/fixtures/raft/world.ts'
+
+// Goal: a transfer skips only the pre-vote, because the old leader may have resumed by the time that its successor starts.
+// Method: a voter with two entries gets the request of a successor that has one.
+test('a successor whose log is behind gets no vote', () => {
+  const world = new World({ members: ['a', 'b', 'c'] })
+  const voter = world.member('a')
+  const entries = [{ term: 1 }, { term: 1 }]
+  voter.journal.push({ type: 'entries', currentTerm: 1, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
+  voter.synced = voter.journal.length
+  world.startAll()
+
+  const request = {
+    type: 'requestVote',
+    term: 2,
+    lastLogIndex: 1,
+    lastLogTerm: 1,
+    preVote: false,
+    transfer: true,
+  } as const
+  world.raft('a').receive(request, 'b')
+  world.deliver()
+
+  expect(world.sent('vote')).toMatchObject([{ granted: false }])
+})
