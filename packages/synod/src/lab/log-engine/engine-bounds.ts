@@ -1,4 +1,4 @@
-import { overlay, type LinkDelays, type NodeId } from '../../core/index.ts'
+import { overlay, type Index, type LinkDelays, type NodeId } from '../../core/index.ts'
 import { integer, toggle, type Bound, type Damage } from '../../explorer/index.ts'
 import { changes, type ModeledEngine } from './engine-inputs.ts'
 
@@ -14,6 +14,8 @@ export interface EngineFeatures {
   readonly gaps?: boolean
   /** How often a server under repair may repeat its requests. */
   readonly retries?: number
+  /** The highest index in any log, or 0 for no limit. A repair needs one, because its requests can make a leader append. */
+  readonly entries?: number
 }
 
 type Flags<Values> = { readonly [Key in keyof Values]-?: Bound<NonNullable<Values[Key]>> }
@@ -25,6 +27,7 @@ export const featureBounds: Flags<EngineFeatures> = {
   damaged: integer('The server that may once restart without its newest records. 0: none; 1: a; 2: b', 0, 0, 5),
   gaps: toggle('1: the damaged server may instead lose records in the middle of its journal'),
   retries: integer('Number of times that the damaged server may repeat its requests', 0, 0, 7),
+  entries: integer('Highest index in any log, which a search with --damaged needs; 0: no limit', 0, 0, 99),
 }
 
 const changeNames = changes.map(({ what }, i) => `${i + 1}: ${what}`)
@@ -52,4 +55,13 @@ export function damageOf(
 /** The model has no clock, so any positive round trip has the same effect. */
 export function withLinks<Env extends LinkDelays>(env: Env, { distant = false }: EngineFeatures): Env {
   return distant ? (overlay(env, { roundTrip: () => 50 }) as LinkDelays as Env) : env
+}
+
+export function isWithinEntries(lastIndex: Index, { entries = 0 }: EngineFeatures): boolean {
+  return entries === 0 || lastIndex <= entries
+}
+
+/** Continues a list of the bounds on a server's state. */
+export function entriesText({ entries = 0 }: EngineFeatures): string {
+  return entries === 0 ? '' : ` or ${entries} entries`
 }

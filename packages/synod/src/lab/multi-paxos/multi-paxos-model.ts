@@ -8,7 +8,15 @@ import {
   type MultiPaxosEnvironment,
   type MultiPaxosOptions,
 } from '../../protocols/multi-paxos/index.ts'
-import { changeBound, featureBounds, damageOf, withLinks, type EngineFeatures } from '../log-engine/engine-bounds.ts'
+import {
+  changeBound,
+  featureBounds,
+  damageOf,
+  entriesText,
+  isWithinEntries,
+  withLinks,
+  type EngineFeatures,
+} from '../log-engine/engine-bounds.ts'
 import { engineInputs } from '../log-engine/engine-inputs.ts'
 import { enginePast, type AsksReads, type EnginePast } from '../log-engine/engine-past.ts'
 import { engineProperties } from '../log-engine/engine-properties.ts'
@@ -85,11 +93,12 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
       ...(excluded && { excluded }),
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: engineInputs(nodes, bounds),
-      within: ({ promised, round, role, highestRoundSeen }) =>
+      within: ({ promised, round, role, highestRoundSeen, compacted, log }) =>
+        isWithinEntries(compacted + log.length, bounds) &&
         promised.round <= ballots &&
         round <= Math.max(1, rounds) &&
         (role !== 'canvasser' || highestRoundSeen < ballots),
-      withinText: `round ${ballots} of ballots or ${rounds} rounds of heartbeats`,
+      withinText: `round ${ballots} of ballots or ${rounds} rounds of heartbeats${entriesText(bounds)}`,
       fires: (timer, { role, promised }) => {
         if (timer === 'lease') return promised.round < ballots
         return timer !== 'election' || role !== 'leader' || checkQuorum

@@ -13,7 +13,15 @@ import {
 import { nodeNames } from '../simulation/node-names.ts'
 import { beginnings } from './raft-beginnings.ts'
 import { raftInputs, type RaftInputs } from './raft-inputs.ts'
-import { changeBound, featureBounds, damageOf, withLinks, type EngineFeatures } from '../log-engine/engine-bounds.ts'
+import {
+  changeBound,
+  featureBounds,
+  damageOf,
+  entriesText,
+  isWithinEntries,
+  withLinks,
+  type EngineFeatures,
+} from '../log-engine/engine-bounds.ts'
 import { engineProperties } from '../log-engine/engine-properties.ts'
 import { enginePast, type AsksReads, type EnginePast } from '../log-engine/engine-past.ts'
 import { raftProperties, raftSteps } from './raft-properties.ts'
@@ -94,12 +102,13 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
       ...(excluded && { excluded }),
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: raftInputs(nodes, bounds),
-      within: ({ currentTerm, round }) => currentTerm <= terms && round <= rounds,
+      within: ({ currentTerm, round, compacted, log }) =>
+        currentTerm <= terms && round <= rounds && isWithinEntries(compacted.index + log.length, bounds),
       ...(!checkQuorum && {
         fires: (timer: string, { role }: RaftState) => timer !== 'election' || role !== 'leader',
         firesText: 'a leader that looks whether it still has a quorum: nothing comes of it',
       }),
-      withinText: `term ${terms} or ${rounds} rounds`,
+      withinText: `term ${terms} or ${rounds} rounds${entriesText(bounds)}`,
     },
     before,
     ...(!bounds.dead && { dead: (message, from, state) => isIrrelevant(message, from, state) }),
