@@ -64,6 +64,11 @@ export class Clients<Simulated extends SimulatedNode, Node> {
     })
   }
 
+  /** Submits an operation now, or never if its client is busy. */
+  offer(operation: ClientOperation): void {
+    if (!this.busy.has(operation.client)) this.send(operation)
+  }
+
   private ask(operation: ClientOperation): void {
     if (!this.busy.has(operation.client)) return this.send(operation)
     const queue = this.queues.get(operation.client)

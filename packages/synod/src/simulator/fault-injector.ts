@@ -44,7 +44,8 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     if (fault.at < this.end) this.world.schedule.at(fault.at, () => this.begin(fault))
   }
 
-  private begin(fault: Fault): void {
+  /** Injects a fault now. */
+  begin(fault: Fault): void {
     const { world } = this
     if ('node' in fault) {
       const node = world.nodes.get(fault.node)
@@ -243,7 +244,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   }
 
   /** A node is down until the last fault that keeps it down is over. */
-  private down(id: NodeId, fault: { at: Milliseconds; for: Milliseconds }, stop: () => void): void {
+  down(id: NodeId, fault: { at: Milliseconds; for: Milliseconds }, stop: () => void): void {
     const { world } = this
     if (world.node(id).disk.unwitnessed !== undefined && !this.isDown(id)) {
       // A misdirected write with no later write looks like a torn write during recovery, although the node may have

@@ -128,6 +128,6 @@ test('a replay file keeps the outage, and one of version 2 is read without it', 
   const outage = [{ type: 'mute', role: 'leader' }] as const
   const written = writeArtefact({ plan: { ...plan, outage }, violation: undefined, trace: '' })
   expect(readArtefact(written).plan.outage).toEqual(outage)
-  const released = writeArtefact({ plan, violation: undefined, trace: '' }).replace('"version":4', '"version":2')
+  const released = writeArtefact({ plan, violation: undefined, trace: '' }).replace(/"version":\d+/, '"version":2')
   expect(readArtefact(released)).toMatchObject({ version: 2, plan })
 })

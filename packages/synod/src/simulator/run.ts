@@ -1,4 +1,12 @@
-import { notPromise, violationOf, type Invariant, type Milliseconds, type NodeId, type Watch } from '../core/index.ts'
+import {
+  notPromise,
+  present,
+  violationOf,
+  type Invariant,
+  type Milliseconds,
+  type NodeId,
+  type Watch,
+} from '../core/index.ts'
 import { Administrator } from './administrator.ts'
 import { declareCheck, type Check, type CheckContext } from './check.ts'
 import { Clients, type ClientObserver, type OutcomeCounts } from './clients.ts'
@@ -7,6 +15,8 @@ import { checkProgress } from './liveness.ts'
 import { declareOutageChecks, runOutage } from './outage.ts'
 import type { Plan } from './plan/plan.ts'
 import { EndlessInstant } from './plan/schedule.ts'
+import { frailNodesOf } from './plan/strikes.ts'
+import { Striker } from './strikes/striker.ts'
 import type { Figure, Situation, Subject, SubjectRun } from './subject.ts'
 import { Trace } from './trace.ts'
 import type { Deviation } from './virtual/virtual-link.ts'
@@ -126,6 +136,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly world: World<Simulated>
   private readonly play: SubjectRun<Simulated, Node>
   private readonly faultInjector: FaultInjector<Simulated>
+  private readonly striker: Striker<Simulated> | undefined
   private readonly clients: Clients<Simulated, Node>
   private readonly administrator: Administrator<Simulated, Node>
   private readonly watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
@@ -190,6 +201,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.faultInjector = new FaultInjector(this.world, plan.duration, this.play)
     this.clients = new Clients(this.world, this.play, subject.pace * 20, observer)
     this.administrator = new Administrator(this.world, this.play, plan)
+    this.striker = this.createStriker(subject)
     this.world.onEvent = (node) => this.check(node)
     if (observer.sent !== undefined) this.world.onSent = (frame) => observer.sent?.(frame)
     this.world.onDeviation = (deviation) => this.deviations.push(deviation)
@@ -198,12 +210,28 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.begin()
   }
 
+  private createStriker(subject: Subject<Simulated, Node>): Striker<Simulated> | undefined {
+    const { world, plan, play, faultInjector, clients } = this
+    if (plan.strikes === undefined) return undefined
+
+    return new Striker({
+      world,
+      target: present(play.strikeTarget, `${subject.name} supports strikes`),
+      faultInjector,
+      end: plan.duration,
+      frail: frailNodesOf(plan),
+      request: (client, node, stream) =>
+        clients.offer({ at: world.now, client, node, operation: subject.operation(stream) }),
+    })
+  }
+
   private begin(): void {
     const { world, plan } = this
     this.guarded(() => {
       for (const id of plan.nodes) world.start(id)
     })
     for (const fault of plan.faults) this.faultInjector.schedule(fault)
+    for (const strike of plan.strikes ?? []) this.striker?.expect(strike)
     for (const operation of plan.errands) this.administrator.expect(operation)
     this.clients.expect(plan.operations)
   }
@@ -234,7 +262,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     if (progress !== undefined) this.calm()
     const judged = this.violation === undefined && !this.unjudged
     if (judged) this.guarded(() => this.play.judge())
-    const fired = new Map<string, number>([...faults, ...this.administrator.done])
+    const fired = new Map<string, number>([...faults, ...(this.striker?.fired ?? []), ...this.administrator.done])
     const configured = new Set<string>([...plan.faults, ...plan.errands].map(({ type }) => type))
     return {
       violation: this.violation,

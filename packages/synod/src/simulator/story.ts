@@ -1,6 +1,7 @@
 import type { Milliseconds } from '../core/index.ts'
 import { adminOperationText, bottleneckText, deviationText, faultText, lastingFaultText } from './plan/plan-text.ts'
 import type { Plan } from './plan/plan.ts'
+import { strikeText } from './plan/strike-text.ts'
 import { simulate } from './run.ts'
 import type { Administration, Subject } from './subject.ts'
 import type { SimulatedNode } from './simulated-node.ts'
@@ -16,6 +17,7 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
 ): string[] {
   const events: { readonly at: Milliseconds; readonly text: string }[] = [
     ...plan.faults.map((fault) => ({ at: fault.at, text: `fault: ${faultText(fault, plan.nodes)}` })),
+    ...(plan.strikes ?? []).map((strike) => ({ at: strike.at, text: strikeText(strike) })),
     ...plan.errands.map((admin) => ({
       at: admin.at,
       text: `administrator ${adminOperationText(admin, (operation) => described(subject.administration, operation))}`,

@@ -1,6 +1,7 @@
 import type { Invariant, Milliseconds, NodeId, Ports, RandomState } from '../core/index.ts'
 import type { FaultType } from './plan/faults.ts'
 import type { AdminOperation, Plan } from './plan/plan.ts'
+import type { StrikeTarget } from './strikes/strike-target.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
@@ -61,6 +62,8 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   readonly administration?: Administration
   /** Whether some plans end with a lasting outage of a minority. If true, `SubjectRun.service` is required. */
   readonly outages?: boolean
+  /** @internal Whether some plans have strikes. If true, `SubjectRun.strikeTarget` is required. */
+  readonly strikes?: boolean
   /** Creates the state and callbacks for one run. */
   play(plan: Plan, stage: RunContext<Simulated>): SubjectRun<Simulated, Node>
 }
@@ -79,6 +82,8 @@ export interface AdministrationContext {
   readonly nodes: readonly NodeId[]
   /** Nodes that must not be removed, so that the disk losses on other nodes stay within what the protocol tolerates. */
   readonly lasting: readonly NodeId[]
+  /** @internal Whether the operations accompany strikes, which need them to take effect and to leave several voters. */
+  readonly hasStrikes?: boolean
   /** The subject's time scale, in milliseconds. */
   readonly pace: Milliseconds
 }
@@ -117,6 +122,8 @@ export interface Service {
 export interface SubjectRun<Simulated extends SimulatedNode, Node> {
   readonly invariants: readonly Invariant<Node>[]
   readonly situations: readonly Situation<Node>[]
+  /** @internal Required if the plan has strikes. */
+  readonly strikeTarget?: StrikeTarget | undefined
   /** Creates a node's process on the given ports. Called at each start of the node. */
   member(id: NodeId, ports: Ports, diskId: string): Simulated
   /**

@@ -1,18 +1,25 @@
 import { choose, random, type Milliseconds, type NodeId, type RandomState } from '../core/index.ts'
-import { addedNodesOf, drawAdminOperations, drawClientOfAddedNodes, type AddedNode } from './plan/admin-operations.ts'
+import {
+  addedNodesOf,
+  drawAdminOperations,
+  drawAdminOperationsAt,
+  drawClientOfAddedNodes,
+  type AddedNode,
+} from './plan/admin-operations.ts'
 import { drawBottlenecks } from './plan/bottlenecks.ts'
+import { drawStrikes, strikesWithout, type DrawnStrikes } from './plan/draw-strikes.ts'
 import { between, chance, Draws, exponential, pick, shuffled, within, type Duration } from './plan/draws.ts'
 import {
   destructiveFaults,
   lastingFaultTypes,
-  lossyNodes,
   partitionShapes,
   type Fault,
   type FaultType,
   type LastingFault,
   type PartitionShape,
 } from './plan/faults.ts'
-import type { ClientOperation, Plan } from './plan/plan.ts'
+import type { AdminOperation, ClientOperation, Plan } from './plan/plan.ts'
+import { frailNodesOf } from './plan/strikes.ts'
 import type { Subject } from './subject.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
@@ -20,12 +27,12 @@ import type { SimulatedNode } from './simulated-node.ts'
 export interface SwarmOptions {
   /** The number of nodes. Default: one of the subject's `sizes`. */
   readonly nodes?: number
-  /** How long faults and clients are active, in milliseconds. Default: 30 to 120 times the subject's `pace`. */
+  /** How long faults and clients are active, in milliseconds. Default: 30 to 120 times the subject's `pace`, or less in a run with strikes. */
   readonly duration?: Milliseconds
   /** Operations per second, from all clients together. */
   readonly load?: number
-  /** Fault types to leave out. It may also list `errands` (admin operations) and `bottlenecks`, or be `all`. */
-  readonly without?: readonly (FaultType | 'errands' | 'bottlenecks')[] | 'all'
+  /** Fault types to leave out. It may also list `errands` (admin operations), `bottlenecks` and `strikes`, or be `all`. */
+  readonly without?: readonly (FaultType | 'errands' | 'bottlenecks' | 'strikes')[] | 'all'
   /** @deprecated Members always fail over as in production. This affects only subjects with `withFastFailover`. */
   readonly fastFailover?: boolean
 }
@@ -95,47 +102,46 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const shape = draws.for('swarm: the cluster')
   const size = options.nodes ?? pick(shape, subject.sizes)
   const nodes = Array.from({ length: size }, (_, i) => names[i] ?? `n${i}`)
-  const duration = options.duration ?? Math.round(subject.pace * between(shape, 30, 120))
-  const times = draws.for('swarm: times')
   const { without = [] } = options
+  const isAimed = size > 1 && hasStrikes(subject, draws, without)
+  const paces = isAimed ? between(shape, 15, 45) : between(shape, 30, 120)
+  const duration = options.duration ?? Math.round(subject.pace * paces)
+
   const settings = subject.settings(draws.for('swarm: settings'), nodes)
   const fastSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
   const { runsMembers = false } = subject
-  const drawn = without === 'all' ? [] : drawFaults(subject, draws, nodes, duration)
+
+  const mix = draws.for('swarm: mix of faults')
+  const frail = shuffled(mix, nodes).slice(0, subject.frail(nodes.length))
+  // Strikes need a cluster that works most of the time, so their runs have few other faults.
+  const typeShare = isAimed ? pick(shape, [0, 0.05, 0.15]) : 0.4
+  const drawn = without === 'all' ? [] : drawFaults(subject, draws, { mix, nodes, frail, duration, typeShare })
+  const aimed = isAimed ? drawStrikes(draws, { pace: subject.pace, duration, frail }) : undefined
   const applicable = drawn.filter(
     ({ type }) => runsMembers || !needsMembers.has(type) || (type === 'flapping' && fastSettings !== undefined),
   )
+
   // The administrator's operations are the same whichever faults are left out.
   const errands =
     without === 'all' || without.includes('errands')
       ? []
-      : drawAdminOperations(subject, draws, nodes, duration, lossyNodes(applicable))
+      : drawErrands(subject, draws, { nodes, duration, faults: applicable }, aimed)
   const addedNodes = addedNodesOf(errands)
   const faults = [
     ...applicable,
     ...drawFaultsOfAddedNodes(draws, applicable, nodes, addedNodes, { pace: subject.pace, duration }),
   ]
+
   const outage = subject.outages === true && without !== 'all' ? drawOutage(draws, size, without) : []
   const hasBottlenecks = runsMembers && without !== 'all' && !without.includes('bottlenecks')
   const added = addedNodes.map(({ id }) => id)
+
   const plan: Plan = {
     protocol: subject.name,
     seed,
     nodes,
     settings: fastSettings ?? settings,
-    latency: pick<Duration>(times, [
-      { kind: 'uniform', min: 0.1, max: rounded(subject.pace * between(times, 0.001, 0.02)) },
-      { kind: 'exponential', min: 0.1, mean: rounded(subject.pace * between(times, 0.001, 0.01)) },
-      { kind: 'stragglers', min: 0.1, max: rounded(subject.pace / 200), straggle: rounded(subject.pace * 0.2) },
-    ]),
-    diskTime: { kind: 'uniform', min: 0.05, max: 0.5 },
-    syncTime: pick<Duration>(times, [
-      { kind: 'uniform', min: 0.1, max: 2 },
-      { kind: 'exponential', min: 0.2, mean: rounded(subject.pace / 200) },
-    ]),
-    skew: Object.fromEntries(
-      chance(times, 0.5) ? nodes.map((id) => [id, Math.round(between(times, 0, 1e7))] as const) : [],
-    ),
+    ...drawTimes(draws, nodes, subject.pace),
     operations: byTime([
       ...drawOperations(subject, draws, nodes, duration, options.load),
       ...drawClientOfAddedNodes(subject, draws, addedNodes, duration),
@@ -143,6 +149,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     faults: byTime(
       faults.filter(({ type }) => !without.includes(type) && (subject.faults ?? faultTypes).includes(type)),
     ),
+    ...(aimed !== undefined && without !== 'all' && { strikes: strikesWithout(aimed.strikes, without) }),
     errands,
     deviations: [],
     ...(hasBottlenecks && { bottlenecks: drawBottlenecks(draws, nodes, { added }) }),
@@ -151,6 +158,51 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     ...(outage.length > 0 && { outage }),
   }
   return subject.decidesOnce === true ? { ...plan, operations: closeToAFault(draws, plan, subject.pace) } : plan
+}
+
+function drawTimes(
+  draws: Draws,
+  nodes: readonly NodeId[],
+  pace: Milliseconds,
+): Pick<Plan, 'latency' | 'diskTime' | 'syncTime' | 'skew'> {
+  const times = draws.for('swarm: times')
+
+  return {
+    latency: pick<Duration>(times, [
+      { kind: 'uniform', min: 0.1, max: rounded(pace * between(times, 0.001, 0.02)) },
+      { kind: 'exponential', min: 0.1, mean: rounded(pace * between(times, 0.001, 0.01)) },
+      { kind: 'stragglers', min: 0.1, max: rounded(pace / 200), straggle: rounded(pace * 0.2) },
+    ]),
+    diskTime: { kind: 'uniform', min: 0.05, max: 0.5 },
+    syncTime: pick<Duration>(times, [
+      { kind: 'uniform', min: 0.1, max: 2 },
+      { kind: 'exponential', min: 0.2, mean: rounded(pace / 200) },
+    ]),
+    skew: Object.fromEntries(
+      chance(times, 0.5) ? nodes.map((id) => [id, Math.round(between(times, 0, 1e7))] as const) : [],
+    ),
+  }
+}
+
+/** Two runs in three have strikes, if the subject supports them. */
+function hasStrikes<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  draws: Draws,
+  without: NonNullable<SwarmOptions['without']>,
+): boolean {
+  if (subject.strikes !== true || without === 'all' || without.includes('strikes')) return false
+  return chance(draws.for('swarm: aim'), 2 / 3)
+}
+
+function drawErrands<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  draws: Draws,
+  { nodes, duration, faults }: Pick<Plan, 'nodes' | 'duration' | 'faults'>,
+  aimed: DrawnStrikes | undefined,
+): readonly AdminOperation[] {
+  const lossy = frailNodesOf({ faults, strikes: aimed?.strikes ?? [] })
+  if (aimed === undefined) return drawAdminOperations(subject, draws, nodes, duration, lossy)
+  return drawAdminOperationsAt(subject, draws, nodes, aimed.adminTimes, lossy)
 }
 
 /**
@@ -206,20 +258,28 @@ function drawOperations<Simulated extends SimulatedNode, Node>(
   return operations
 }
 
+interface FaultMix {
+  /** The stream that chooses the types and their frequency. */
+  readonly mix: RandomState
+  readonly nodes: readonly NodeId[]
+  /** The nodes that may lose durable data. */
+  readonly frail: readonly NodeId[]
+  readonly duration: Milliseconds
+  /** The probability that the run has any one type of fault. */
+  readonly typeShare: number
+}
+
 function drawFaults<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
-  nodes: readonly NodeId[],
-  duration: Milliseconds,
+  { mix, nodes, frail, duration, typeShare }: FaultMix,
 ): Fault[] {
-  const mix = draws.for('swarm: mix of faults')
-  const frail = shuffled(mix, nodes).slice(0, subject.frail(nodes.length))
   const intensity = between(mix, 0.3, 2)
   const others = nodes.filter((id) => !frail.includes(id))
   const faults: Fault[] = []
   for (const type of faultTypes) {
     // Drawn for each kind, even if there is no node that it could hit.
-    const wanted = chance(mix, 0.4)
+    const wanted = chance(mix, typeShare)
     const candidates = destructiveFaults.has(type) ? frail : needsPower.has(type) ? others : nodes
     if (!wanted || candidates.length === 0 || (diskFaults.has(type) && !subject.durable)) continue
     const stream = draws.for(`swarm: ${type}`)

@@ -13,9 +13,10 @@ export function until(plan: Plan, at: number): Plan {
     .map((fault) => (holds(fault, at) ? lasting(fault, longest) : fault))
   const operations = plan.operations.filter((operation) => operation.at <= at)
   const errands = plan.errands.filter((errand) => errand.at <= at)
+  const strikes = plan.strikes && { strikes: plan.strikes.filter((strike) => strike.at <= at) }
   const nodes = machinesAt(plan, at)
   const slow = plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, nodes) }
-  return { ...plan, ...slow, faults, operations, errands, duration: longest, patience: 0 }
+  return { ...plan, ...slow, ...strikes, faults, operations, errands, duration: longest, patience: 0 }
 }
 
 /** Crashes a member, or restarts it. */

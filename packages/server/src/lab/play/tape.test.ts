@@ -17,7 +17,7 @@ test('a replay file with a recording is accepted without its module, and still h
   expect(tape?.trace).toBe(trace)
   expect(() => checkRun('run.json', text)).toThrow('--protocol')
   expect(() => checkRun('run.json', withTape(text, tape))).not.toThrow()
-  expect(readArtefact(withTape(text, tape))).toMatchObject({ version: 4, plan, trace })
+  expect(readArtefact(withTape(text, tape))).toMatchObject({ version: 5, plan, trace })
 })
 
 test('a run that is too long to record needs its module', () => {

@@ -4,6 +4,7 @@ import { distribution, faultsOn, linkBetween, longest, time } from './fault-shap
 import { integer, isObject, like, list, number, object, oneOf, parse } from './json-shape.ts'
 import type { Shape } from './json-shape.ts'
 import type { Protocol } from './protocols.ts'
+import { strikesOn } from './strike-shapes.ts'
 
 export const dayMs = 86_400_000
 
@@ -56,6 +57,7 @@ export function checkPlan(
     duration: number(1, dayMs),
     patience: number(0, dayMs),
     faults: faultsOn(all),
+    strikes: v.optional(strikesOn(all)),
     operations: list(object({ at: time, client: text, node: oneOf(all), operation })),
     deviations: list(object({ link: linkBetween(all), frame: count, fate: oneOf(['lost', 'doubled', 'damaged']) })),
     outage: v.optional(list(object({ type: oneOf(lastingFaultTypes), role: oneOf(['leader', 'follower']) }))),

@@ -21,7 +21,7 @@ export interface Scenario {
 }
 
 const nodesMax = 26
-const leftOut = list(oneOf([...faultTypes, 'errands', 'bottlenecks']))
+const leftOut = list(oneOf([...faultTypes, 'errands', 'bottlenecks', 'strikes']))
 const shape = object({
   nodes: v.exactOptional(integer(1, nodesMax)),
   duration: v.exactOptional(number(1, dayMs)),

@@ -7,6 +7,7 @@ import {
   faultText,
   grouped,
   lastingFaultText,
+  strikeText,
   valueText,
 } from 'synod/internal/simulator'
 import type { Bottleneck, Plan } from 'synod/internal/simulator'
@@ -58,7 +59,7 @@ function rangeText(values: readonly number[]): string {
 
 /** Lists the plan's faults and operations in time order, one per line. */
 export function eventsText(plan: Plan, protocol: Protocol): string {
-  const { nodes, faults, errands, operations, deviations } = plan
+  const { nodes, faults, strikes = [], errands, operations, deviations } = plan
   const asked = operations.map(({ at, client, node, operation }) => ({
     at,
     text: `${client} asks ${node}: ${protocol.describe(operation)}`,
@@ -66,6 +67,7 @@ export function eventsText(plan: Plan, protocol: Protocol): string {
   const tooMany = asked.length + faults.length + errands.length > readable
   const events = [
     ...faults.map((fault) => ({ at: fault.at, text: faultText(fault, nodes) })),
+    ...strikes.map((strike) => ({ at: strike.at, text: strikeText(strike) })),
     ...errands.map((adminOperation) => ({
       at: adminOperation.at,
       text: `administrator ${adminOperationText(adminOperation, protocol.describeAdminOperation)}`,

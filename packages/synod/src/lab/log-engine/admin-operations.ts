@@ -8,7 +8,13 @@ import {
   type NodeId,
   type RandomState,
 } from '../../core/index.ts'
-import type { Administration, AdministrationContext, AdminOperation } from '../../simulator/index.ts'
+import {
+  chance,
+  pick,
+  type Administration,
+  type AdministrationContext,
+  type AdminOperation,
+} from '../../simulator/index.ts'
 
 /**
  * An admin operation. It lists candidates, and applies to the first one that is valid as far as the receiving member
@@ -63,6 +69,13 @@ const kinds: readonly Kind[] = [
   'transfer',
 ]
 
+/** The kinds for runs with strikes, by whether the cluster can spare a voter. A learner is usually promoted next. */
+const kindsWithStrikes = {
+  few: ['addVoter', 'addVoter', 'addLearner', 'addLearner', 'demote', 'replace', 'remove'],
+  many: ['remove', 'remove', 'demote', 'demote', 'removeLeader', 'replace', 'replace', 'addVoter'],
+  withLearner: ['promote', 'promote', 'replace'],
+} as const satisfies Record<string, readonly Kind[]>
+
 /** All names under which operations are counted. */
 export const adminOperationTypes: readonly Kind[] = [...new Set(kinds)]
 
@@ -89,20 +102,49 @@ class OperationGenerator {
   private readonly known: NodeId[]
   private fresh = 0
   private replacedAt = -Infinity
+  /** The size of the cluster if all operations so far have taken effect. Used only in runs with strikes. */
+  private readonly expected: { voters: number; learners: number }
 
   constructor(stream: RandomState, context: AdministrationContext) {
     this.stream = stream
     this.context = context
     this.known = [...context.nodes]
+    this.expected = { voters: context.nodes.length, learners: 0 }
   }
 
   adminOperation(at: number): AdminOperation {
-    const type = this.kind(at)
-    const nodes = this.shuffled(this.known).slice(0, contactedMax)
+    const hasStrikes = this.context.hasStrikes === true
+    const type = hasStrikes ? this.effectiveKind() : this.kind(at)
+    // An added node may not have joined yet, and would reject the operation.
+    const nodes = this.shuffled(hasStrikes ? this.context.nodes : this.known).slice(0, contactedMax)
     const before = new Set(this.known)
     const operation = this.operation(type)
     const fresh = this.known.filter((id) => !before.has(id))
+    this.expect(operation)
     return { at, nodes, type, newcomers: fresh.map((id) => ({ id, after: this.startDelay() })), operation }
+  }
+
+  /** Returns a kind that is likely to take effect, and to keep the cluster near its size. */
+  private effectiveKind(): Kind {
+    const { stream, expected } = this
+    if (expected.learners > 0 && chance(stream, 0.7)) return pick(stream, kindsWithStrikes.withLearner)
+    return pick(stream, expected.voters > 3 ? kindsWithStrikes.many : kindsWithStrikes.few)
+  }
+
+  private expect(operation: EngineAdminOperation): void {
+    const { expected } = this
+    const { type } = operation
+
+    if (type === 'addVoter' || type === 'promote') expected.voters++
+    if (type === 'demote' || type === 'remove') expected.voters--
+    if (type === 'addLearner' || type === 'demote') expected.learners++
+    if (type === 'promote') expected.learners--
+    if (type !== 'replace') return
+
+    const leaving = Math.min(operation.count, expected.voters - 1)
+    const promoted = operation.promoted.length === 0 ? 0 : expected.learners
+    expected.voters += operation.added.length + promoted - leaving
+    expected.learners += (operation.demoted ? leaving : 0) - promoted
   }
 
   /** If leadership is transferred just after a joint phase begins, the next leader must complete it. */

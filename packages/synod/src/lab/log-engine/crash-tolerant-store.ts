@@ -3,7 +3,16 @@ import { pick, type Subject } from '../../simulator/index.ts'
 import { engineAdministration } from './admin-operations.ts'
 import { drawOperation, pace } from './store-run.ts'
 
-type Conditions = 'sizes' | 'pace' | 'durable' | 'frail' | 'runsMembers' | 'operation' | 'administration' | 'outages'
+type Conditions =
+  | 'sizes'
+  | 'pace'
+  | 'durable'
+  | 'frail'
+  | 'runsMembers'
+  | 'operation'
+  | 'administration'
+  | 'outages'
+  | 'strikes'
 
 /** The cluster sizes, workload and faults with which both Raft and Multi-Paxos are simulated. */
 export const crashTolerantStore: Pick<Subject, Conditions> = {
@@ -16,6 +25,7 @@ export const crashTolerantStore: Pick<Subject, Conditions> = {
   operation: drawOperation,
   administration: engineAdministration,
   outages: true,
+  strikes: true,
 }
 
 /** Usually returns production's timeout. Shorter ones cost many more events per hour, without adding new kinds. */

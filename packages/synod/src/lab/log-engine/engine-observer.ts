@@ -31,7 +31,7 @@ export abstract class EngineObserver<State, Durable> {
   state: State
   incarnation = 0
   /** The number of records persisted, in all incarnations. */
-  protected persisted = 0
+  persisted = 0
   /** Increases whenever the durable state changes. */
   protected diskChanges = 0
   private disk: State

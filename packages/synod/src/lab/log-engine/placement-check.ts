@@ -46,12 +46,14 @@ export class PlacementCheck<Simulated extends Checked> {
     this.cluster = cluster
     this.settles = declareCheck(stage, checkNames.placement)
     this.jitter = longest(plan.latency) + longest(plan.syncTime)
-    this.transfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => at)
+    const requested = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => ({ at, for: 0 }))
+    const struck = (plan.strikes ?? []).filter(({ steps }) => steps.some(({ type }) => type === 'transfer'))
+    this.transfers = [...requested, ...struck].map(({ at }) => at)
     const faults = plan.faults.flatMap((fault) => {
       if (fault.type === 'jump') return { at: fault.at, for: 0 }
       return fault.type === 'flapping' ? fault : []
     })
-    this.transients = [...faults, ...this.transfers.map((at) => ({ at, for: 0 }))]
+    this.transients = [...faults, ...requested, ...struck]
   }
 
   /** Enough for the recovery and a first probation. */

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
 import { byzantineFaults, crashFaults, type EngineStatus, type FaultModel, type NodeId } from '../../core/index.ts'
-import { quorumHeard, ReadChecks, readIndexCovers } from './read-checks.ts'
+import { ReadChecks } from './read-checks.ts'
+import { checkNames } from './store-checks.ts'
+
+const { readIndex: readIndexCovers, readQuorum: quorumHeard } = checkNames
 
 /** Voters in term 1, of which `a` leads. The test plays the simulator's part. */
 class Cluster {

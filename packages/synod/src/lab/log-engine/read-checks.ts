@@ -1,12 +1,11 @@
 import { voteResult, type Electorate, type EngineStatus, type FaultModel } from '../../core/index.ts'
 import type { Index, NodeId, Term } from '../../core/index.ts'
+import { declareCheck, type Check, type CheckContext } from '../../simulator/index.ts'
 import { ReadWitnesses } from './read-witnesses.ts'
-
-export const readIndexCovers = 'a read covers what was decided when it arrived'
-export const quorumHeard = 'a quorum was heard after the read arrived'
+import { checkNames } from './store-checks.ts'
 
 /** What the checks need from their run. */
-export interface ReadChecksContext {
+export interface ReadChecksContext extends CheckContext {
   readonly faultModel: FaultModel
   /** The Byzantine members. Their reads and decisions are not checked, and they may respond before they are asked. */
   readonly liars: ReadonlySet<NodeId>
@@ -16,7 +15,6 @@ export interface ReadChecksContext {
   status(id: NodeId): EngineStatus | undefined
   /** The voters whose quorum confirms a read at this member now. */
   electorate(id: NodeId): Electorate
-  violation(check: string, message: string): void
 }
 
 /** A read that a member has accepted, and has neither served nor failed. */
@@ -45,12 +43,16 @@ export interface Serving {
  */
 export class ReadChecks {
   private readonly context: ReadChecksContext
+  private readonly indexCheck: Check
+  private readonly quorumCheck: Check
   private readonly open = new Set<OpenRead>()
   /** The highest index that any honest member has ever decided. */
   private decided: Index = 0
 
   constructor(context: ReadChecksContext) {
     this.context = context
+    this.indexCheck = declareCheck(context, checkNames.readIndex)
+    this.quorumCheck = declareCheck(context, checkNames.readQuorum)
   }
 
   /** A new process has none of the reads of the previous one. */
@@ -102,15 +104,17 @@ export class ReadChecks {
     this.open.delete(read)
     if (this.context.liars.has(member)) return
 
+    this.indexCheck.inForce()
     if (Math.min(readIndex, applied) < decided) {
       const served = `${member} served a read with read index ${readIndex}, after applying ${applied}`
-      return this.context.violation(readIndexCovers, `${served}, but ${decided} was decided before the read arrived`)
+      return this.indexCheck.fail(`${served}, but ${decided} was decided before the read arrived`)
     }
 
+    if (this.context.electorate(member).voters.length > 1) this.quorumCheck.inForce()
     if (!witnesses.isConfirmedAt(member)) {
       const heard = witnesses.knownTo(member).join(', ')
       const served = `${member} served a read that no quorum had confirmed`
-      this.context.violation(quorumHeard, `${served}: since it arrived, ${member} has heard only of ${heard}`)
+      this.quorumCheck.fail(`${served}: since it arrived, ${member} has heard only of ${heard}`)
     }
   }
 

@@ -4,6 +4,9 @@ import { declareCheck, type CheckContext } from '../../simulator/index.ts'
 /** The names of the checks that a run of a log engine has besides its invariants and those of the simulator. */
 export const checkNames = {
   linearizability: 'linearizability',
+  readIndex: 'a read covers what was decided when it arrived',
+  readQuorum: 'a quorum was heard after the read arrived',
+  reverts: 'a reverted member accepts no witness',
   stores: 'stores agree',
   changes: 'changes are answered truly',
   quorumAfterChange: 'a membership change leaves a working quorum',

@@ -35,6 +35,7 @@ import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
 import { checkNames, declareStoreChecks } from './store-checks.ts'
 import { StoreClients } from './store-client.ts'
+import { StruckStore } from './struck-store.ts'
 import { storeService } from './store-service.ts'
 import { countingDurable, type MemberEnvironment } from './engine-observer.ts'
 import { ToleranceCheck } from './tolerance-check.ts'
@@ -61,6 +62,8 @@ export interface TestedEngine<Message, Durable, Node extends MayRepair> {
 export interface ObservedEngine<Message, Durable, Node> {
   readonly node: Node
   readonly incarnation: number
+  /** The number of records that it has persisted, in all incarnations. */
+  readonly persisted: number
   /** The memberships that it knows, and how many of them are decided. */
   readonly known: KnownMemberships
   /** Describes the requests that it has outstanding, for violation messages. */
@@ -153,6 +156,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   readonly situations: readonly Situation<Node>[]
   readonly roundTripMax: Milliseconds
   readonly calmTime: Milliseconds = 0
+  /** Undefined if the plan has no strikes. */
+  readonly strikeTarget: StruckStore<Message, Durable> | undefined
   /** Undefined if the members do not share their health, as in older replay files. */
   protected readonly quorum: QuorumAfterChange<StoreMember<Message, Durable>> | undefined
   private readonly tested: TestedEngine<Message, Durable, Node>
@@ -190,7 +195,13 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     ]
     this.invariants = this.liars.size === 0 ? invariants : invariants.map((one) => amongHonest(one, this.liars))
     this.plan = plan
-    this.reverts = new Reverts(stage.world)
+    this.reverts = new Reverts({
+      world: stage.world,
+      check: declareCheck(stage, checkNames.reverts),
+      isByzantine: tested.engine.faultModel.isByzantine,
+      persisted: (id) => this.observed.get(id)?.persisted ?? 0,
+    })
+    this.strikeTarget = plan.strikes && new StruckStore(stage.world, this.reverts, this.liars)
     this.settings = settingsOf(plan) as StoreSettings
     const { electionTimeout, watermarks } = { ...defaultMemberOptions, ...this.settings.member }
     this.roundTripMax = roundTripWithProgress(electionTimeout)
@@ -228,6 +239,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const isTolerated = liars.size < faultModel.witnesses(this.plan.nodes.length)
 
     return new ReadChecks({
+      ...(isTolerated ? stage : { violation: () => undefined }),
       faultModel,
       liars,
       event: () => world.trace.count,
@@ -240,9 +252,6 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         const member = present(world.node(id).member, `${id} is running`)
         return tested.electorate?.(node) ?? member.status.membership
       },
-      violation: (check, message) => {
-        if (isTolerated) stage.violation(check, message)
-      },
     })
   }
 
@@ -250,7 +259,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const observed = this.observed.get(id) ?? this.tested.observe(id, this.settings)
     this.observed.set(id, observed)
     // The invariants would report what the fault itself has removed, so they keep their last view of such a member.
-    const running = this.reverts.isUnnoticed(id) ? this.tested.observe(id, this.settings) : observed
+    const running = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
     const { engine } = this.tested
     const machine = new SimulatedStore(
       () => this.stage.world.spendApplyTime(id),
@@ -286,6 +295,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const member: StoreMember<Message, Durable> = new ReadCheckedMember(parts, this.readChecks, frameSent)
     machine.observe(agreement, ...(this.extraClients?.began(id, member, machine) ?? []))
     this.reverts.started(id, member)
+    this.strikeTarget?.started(id, member)
     return member
   }
 
@@ -319,6 +329,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   changed(id: NodeId): boolean {
     this.reverts.changed(id)
     this.readChecks.observe(id)
+    this.strikeTarget?.observe(id)
     const observed = this.observed.get(id)
     if (observed?.changed() === false) return false
     if (observed !== undefined && this.plan.errands.length > 0) this.checkMemberships(observed.known)
@@ -335,7 +346,12 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const machine = present(this.machines.get(id), `${id} has a store`)
     if (member === undefined) return
     if (this.liars.has(id)) return answer('rejected', 'it lies')
-    this.clients.submit(member, machine, client, operation as StoreOperation, answer)
+
+    const request = operation as StoreOperation
+    this.clients.submit(member, machine, client, request, (how, response) => {
+      if (how === 'ok' && request.type !== 'get') this.strikeTarget?.moments.report('acknowledged', id)
+      answer(how, response)
+    })
   }
 
   administer(id: NodeId, operation: unknown, answer: (how: Answer) => void): void {

@@ -57,6 +57,6 @@ for (const subject of [raftSubject, multiPaxosSubject, pbftSubject] as unknown a
 }
 
 test('a new leader does not renew a lease that its predecessor is about to expire', () => {
-  const plan = withClients(drawPlan(raftSubject, 2342))
+  const plan = withClients(drawPlan(raftSubject, 2342, { without: ['strikes'] }))
   expect(simulate(raftSubject, { ...plan, duration: 23_000, patience: 0 }).violation).toBeUndefined()
 })

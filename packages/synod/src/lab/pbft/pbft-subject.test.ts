@@ -16,11 +16,14 @@ const goals = [
   'behind the stable checkpoint',
 ]
 
+/** These seeds were chosen for their faults at random times. */
+const unaimed = { without: ['strikes'] } as const
+
 test('random runs violate no invariant and reach the coverage goals', () => {
   const unreached = new Set(goals)
 
   for (let seed = 1; seed <= (unreached.size > 0 ? seeds.max : seeds.min); seed++) {
-    const run = simulate(pbftSubject, drawPlan(pbftSubject, seed, { duration: 3000 }))
+    const run = simulate(pbftSubject, drawPlan(pbftSubject, seed, { duration: 3000, ...unaimed }))
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) unreached.delete(situation)
   }
@@ -35,25 +38,25 @@ test('a replica that runs twice under one identity is harmless', () => {
 })
 
 test('a member can be added before the initial members have connected', () => {
-  const plan = drawPlan(pbftSubject, 1_331_000_344)
+  const plan = drawPlan(pbftSubject, 1_331_000_344, unaimed)
   const early = { ...plan, duration: 3000, patience: 0 }
   expect(plan.errands[0]).toMatchObject({ newcomers: [{ id: 'n1' }] })
   expect(simulate(pbftSubject, early).violation).toBe(undefined)
 })
 
 test('progress is not required of initial members that have not connected', () => {
-  const plan = drawPlan(pbftSubject, 1_660_180_028)
+  const plan = drawPlan(pbftSubject, 1_660_180_028, unaimed)
   const faults = [{ type: 'fullDisk', at: 0, for: 1900, node: 'd', spare: 0 }] as const
   const run = simulate(pbftSubject, { ...plan, faults, errands: plan.errands.slice(0, 1), operations: [] })
   expect([run.violation, run.progress]).toEqual([undefined, undefined])
 })
 
 thorough('progress is not required of a learner that is removed after the faults end', () => {
-  expect(simulate(pbftSubject, drawPlan(pbftSubject, 1_311_000_189)).violation).toBe(undefined)
+  expect(simulate(pbftSubject, drawPlan(pbftSubject, 1_311_000_189, unaimed)).violation).toBe(undefined)
 })
 
 thorough('a damaged member fetches 700 decisions, one per message, within the fixed time limit', () => {
-  const { violation, progress } = simulate(pbftSubject, drawPlan(pbftSubject, 1_450_300_421))
+  const { violation, progress } = simulate(pbftSubject, drawPlan(pbftSubject, 1_450_300_421, unaimed))
   expect(violation).toBe(undefined)
   expect(progress?.took).toBeLessThan(40_000)
 })

@@ -94,6 +94,7 @@ export function pbftJudgedBy(
     operation: drawOperation,
     administration: pbftAdministration,
     outages: true,
+    strikes: true,
     play: (plan, stage) => {
       const replicas = new Map<NodeId, ObservedPbft>()
       const tested = testedPbft(plan, replicas, declareCheck(stage, blameCheckName))

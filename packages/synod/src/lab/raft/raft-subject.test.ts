@@ -68,7 +68,7 @@ describe('random runs of Raft with the store', () => {
   // These runs are short: use `synod simulate` for a campaign. Thorough runs also check coverage. Seeds 87 and 183
   // reach rare goals and complete rare admin operations.
   const outcomes = (isThorough ? [...seeds(60), 87, 183] : seeds(10)).map((seed) => {
-    const outcome = simulate(raftSubject, drawPlan(raftSubject, seed, { duration: 20_000 }))
+    const outcome = simulate(raftSubject, drawPlan(raftSubject, seed, { duration: 20_000, without: ['strikes'] }))
     return { seed, outcome }
   })
 
@@ -162,11 +162,11 @@ describe('a plan', () => {
   })
 
   test('keeps its other faults when one kind is disabled', () => {
-    const whole = drawPlan(raftSubject, seed)
+    const whole = drawPlan(raftSubject, seed, { without: ['strikes'] })
     const kinds = new Set(whole.faults.map(({ type }) => type))
     expect(kinds.size).toBeGreaterThan(2)
     for (const kind of kinds) {
-      const without = drawPlan(raftSubject, seed, { without: [kind] })
+      const without = drawPlan(raftSubject, seed, { without: [kind, 'strikes'] })
       expect(without.faults).toEqual(whole.faults.filter(({ type }) => type !== kind))
       expect(without.operations).toEqual(whole.operations)
     }
@@ -175,8 +175,8 @@ describe('a plan', () => {
   test('loses only the events of added members when admin operations are disabled', () => {
     let changed = 0
     for (const one of seeds(20)) {
-      const whole = drawPlan(raftSubject, one)
-      const without = drawPlan(raftSubject, one, { without: ['errands'] })
+      const whole = drawPlan(raftSubject, one, { without: ['strikes'] })
+      const without = drawPlan(raftSubject, one, { without: ['errands', 'strikes'] })
       expect(without.errands).toEqual([])
       if (whole.errands.length > 0) changed++
       const { faults, operations, bottlenecks } = whole
@@ -192,7 +192,7 @@ describe('a plan', () => {
   test('has more permanent members with intact disks than members that may lose data', () => {
     let lossyPlans = 0
     for (const one of seeds(200)) {
-      const { nodes, faults, errands } = drawPlan(raftSubject, one)
+      const { nodes, faults, strikes = [], errands } = drawPlan(raftSubject, one)
       const lossy = new Set(
         faults.flatMap((fault) =>
           fault.type === 'wipe' ||
@@ -203,6 +203,7 @@ describe('a plan', () => {
             : [],
         ),
       )
+      for (const { frail } of strikes) if (frail !== undefined) lossy.add(frail)
       if (lossy.size === 0 || errands.length === 0) continue
       lossyPlans++
       const removable = new Set(
@@ -435,7 +436,7 @@ describe('a failing run', () => {
   const subject = altered([planted])
   const failing = ((): Plan => {
     for (const seed of seeds(50)) {
-      const plan = drawPlan(subject, seed, { nodes: 5, duration: 20_000 })
+      const plan = drawPlan(subject, seed, { nodes: 5, duration: 20_000, without: ['strikes'] })
       if (simulate(subject, plan).violation?.invariant === planted.name) return plan
     }
     throw new Error('no seed violates the planted invariant')

@@ -43,6 +43,18 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   return administration.draw(draws.for('swarm: errands'), times, { nodes, lasting, pace })
 }
 
+/** Generates the admin operations of a run with strikes, which determine their times. */
+export function drawAdminOperationsAt<Simulated extends SimulatedNode, Node>(
+  { administration, pace }: Subject<Simulated, Node>,
+  draws: Draws,
+  nodes: readonly NodeId[],
+  times: readonly Milliseconds[],
+  lossy: readonly NodeId[],
+): readonly AdminOperation[] {
+  const lasting = drawPermanentNodes(draws, nodes, lossy)
+  return administration?.draw(draws.for('swarm: errands'), times, { nodes, lasting, pace, hasStrikes: true }) ?? []
+}
+
 /**
  * Chooses the nodes that are never removed. In every membership, nodes with reliable disks must outnumber those whose
  * disks lose data, so at least one more than the latter must stay. If no disk loses data, any node may be removed.

@@ -2,6 +2,7 @@ import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
 import type { Fault, LastingFault } from './faults.ts'
+import type { Strike } from './strikes.ts'
 import type { Deviation } from '../virtual/virtual-link.ts'
 
 /** A value that can be written as JSON. */
@@ -53,6 +54,8 @@ export interface Plan {
   readonly skew: Readonly<Record<NodeId, Milliseconds>>
   readonly operations: readonly ClientOperation[]
   readonly faults: readonly Fault[]
+  /** @internal Faults that are triggered by events and aimed by role. Default: none. */
+  readonly strikes?: readonly Strike[]
   /** The admin operations. */
   readonly errands: readonly AdminOperation[]
   /** Individual messages that are lost, duplicated or corrupted. Empty unless the plan was shrunk or edited. */
@@ -77,13 +80,13 @@ export interface Plan {
 }
 
 /** The replay file format's version. Increase it whenever an older reader would misread a file. */
-export const artefactVersion = 4
+export const artefactVersion = 5
 
 /** The contents of a replay file: the plan of a failed run, and the result that a replay should reproduce. */
 export interface Artefact {
   readonly synod: 'artefact'
-  /** Version 2 has no `outage` in its plan, and version 3 has no `bottlenecks`. */
-  readonly version: 2 | 3 | typeof artefactVersion
+  /** Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, and version 4 has no `strikes`. */
+  readonly version: 2 | 3 | 4 | typeof artefactVersion
   readonly plan: Plan
   /** The violation that the run ended with. */
   readonly violation: { readonly invariant: string; readonly message: string } | undefined
@@ -100,14 +103,15 @@ export class ArtefactUnreadable extends Error {
 export function writeArtefact(artefact: Omit<Artefact, 'synod' | 'version'>): string {
   const { plan, violation, trace } = artefact
   const whole = { synod: 'artefact', version: artefactVersion, violation, trace, plan: { ...plan } }
-  const { operations, faults, errands, deviations, bottlenecks, ...rest } = whole.plan
+  const { operations, faults, errands, deviations, bottlenecks, strikes, ...rest } = whole.plan
   // One event per line, for readers and for diff tools.
   const lines = (items: readonly unknown[]): string =>
     items.length === 0 ? '[]' : `[\n${items.map((item) => `    ${JSON.stringify(item)}`).join(',\n')}\n  ]`
   const head = JSON.stringify({ synod: whole.synod, version: whole.version, violation, trace }).slice(1, -1)
   const settings = JSON.stringify(rest).slice(1, -1)
   const slow = bottlenecks === undefined ? '' : `\n  "bottlenecks":${lines(bottlenecks)},`
-  return `{${head},"plan":{${settings},${slow}
+  const aimed = strikes === undefined ? '' : `\n  "strikes":${lines(strikes)},`
+  return `{${head},"plan":{${settings},${slow}${aimed}
   "faults":${lines(faults)},
   "errands":${lines(errands)},
   "operations":${lines(operations)},
@@ -127,7 +131,7 @@ export function readArtefact(text: string): Artefact {
   if (found['synod'] !== 'artefact')
     throw new ArtefactUnreadable('not a replay file: it does not begin with {"synod":"artefact", …')
   const { version } = found
-  if (version !== artefactVersion && version !== 2 && version !== 3) {
+  if (version !== artefactVersion && version !== 2 && version !== 3 && version !== 4) {
     throw new ArtefactUnreadable(
       `the file has format version ${JSON.stringify(version)}, but this release uses version ${artefactVersion}: ` +
         'replay it with the release that wrote it',
@@ -146,7 +150,8 @@ export function readArtefact(text: string): Artefact {
     if (is !== kind) throw new ArtefactUnreadable(`plan.${name} should be of type ${kind}, not ${is}`)
   }
   const read = artefact as Artefact
-  return version === artefactVersion ? read : { ...read, plan: { ...read.plan, fromVersion: version } }
+  const hasOldBehavior = version === 2 || version === 3
+  return hasOldBehavior ? { ...read, plan: { ...read.plan, fromVersion: version } } : read
 }
 
 const shape = {

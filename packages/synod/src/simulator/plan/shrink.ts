@@ -1,7 +1,8 @@
-import type { Milliseconds, NodeId } from '../../core/index.ts'
+import { present, type Milliseconds, type NodeId } from '../../core/index.ts'
 import { bottlenecksAmong } from './bottlenecks.ts'
-import { lossyNodes, type Fault } from './faults.ts'
+import type { Fault } from './faults.ts'
 import type { Plan } from './plan.ts'
+import { frailNodesOf, type Strike } from './strikes.ts'
 import { simulate, type Outcome, type Violation } from '../run.ts'
 import type { Subject } from '../subject.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
@@ -25,7 +26,7 @@ export interface Shrunk {
   readonly stoppedEarly: boolean
 }
 
-/** Returns the number of operations, faults, deviations and bottlenecks in a plan, which `shrink` minimizes. */
+/** Returns the number of operations, faults, strikes, deviations and bottlenecks in a plan, which `shrink` minimizes. */
 export function sizeOf(plan: Plan): number {
   return lists.reduce((size, name) => size + (plan[name]?.length ?? 0), 0)
 }
@@ -53,9 +54,9 @@ export function shrink<Simulated extends SimulatedNode, Node>(
 }
 
 /** The lists of a plan from which single events may be removed. */
-const lists = ['operations', 'faults', 'errands', 'deviations', 'bottlenecks'] as const
+const lists = ['operations', 'faults', 'strikes', 'errands', 'deviations', 'bottlenecks'] as const
 /** The lists whose events have a time. */
-const timed = ['operations', 'faults', 'errands'] as const
+const timed = ['operations', 'faults', 'strikes', 'errands'] as const
 type Timed = Pick<Plan, (typeof timed)[number]>
 
 class Shrinker<Simulated extends SimulatedNode, Node> {
@@ -96,6 +97,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
         if (parts === 8) this.fixDeviations()
       }
       this.fixDeviations()
+      this.withoutSteps()
       this.closeGaps()
       this.truncate()
     }
@@ -133,11 +135,11 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
   /** Whether the subject tolerates the plan's settings, and the number of disks that lose durable data. */
   private isSurvivable(plan: Plan): boolean {
-    const { faults, nodes } = plan
+    const { nodes } = plan
     // In a cluster that it was not written for, a protocol may stall for another reason: a lone node waits for votes.
     if (this.invariant === 'progress' && nodes.length < Math.min(...this.subject.sizes)) return false
     if (this.subject.tolerates?.(plan) === false) return false
-    return lossyNodes(faults).length <= this.subject.frail(nodes.length)
+    return frailNodesOf(plan).length <= this.subject.frail(nodes.length)
   }
 
   private violates(plan: Plan): boolean {
@@ -211,7 +213,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
       const [from, to] = [part * length, (part + 1) * length]
       const outside = ({ at }: { at: Milliseconds }): boolean => at < from || at >= to
       const left = selectEvents(this.plan, outside)
-      if (timed.some((name) => left[name].length < this.plan[name].length)) this.with(left)
+      if (timed.some((name) => (left[name]?.length ?? 0) < (this.plan[name]?.length ?? 0))) this.with(left)
     }
   }
 
@@ -226,12 +228,21 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     }
   }
 
+  /** Removes single steps from the strikes, the last first. */
+  private withoutSteps(): void {
+    for (const step of (this.plan.strikes ?? []).flatMap(({ steps }) => steps).toReversed()) {
+      const without = (strike: Strike): Strike => ({ ...strike, steps: strike.steps.filter((other) => other !== step) })
+      this.with({ strikes: (this.plan.strikes ?? []).map(without) })
+    }
+  }
+
   /** Shortens long gaps between planned events, the longest first. */
   private closeGaps(): void {
     const { pace } = this.subject
     for (let tries = 0; tries < 20 && !this.enough(); tries++) {
-      const { operations, faults, errands } = this.plan
-      const times = [0, ...[...operations, ...faults, ...errands].map(({ at }) => at).toSorted((a, b) => a - b)]
+      const { operations, faults, strikes, errands } = this.plan
+      const events = [...operations, ...faults, ...(strikes ?? []), ...errands]
+      const times = [0, ...events.map(({ at }) => at).toSorted((a, b) => a - b)]
       const gaps = times.slice(1).map((at, i) => ({ from: times[i] ?? 0, length: at - (times[i] ?? 0) }))
       const longest = gaps.toSorted((a, b) => b.length - a.length)[tries]
       if (longest === undefined || longest.length < 4 * pace) return
@@ -240,7 +251,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
         event.at > longest.from ? { ...event, at: event.at - by } : event
       const duration = this.plan.duration - by
       const all = { operations: operations.map(earlier), faults: faults.map(earlier), errands: errands.map(earlier) }
-      this.with({ ...all, duration })
+      this.with({ ...all, ...(strikes && { strikes: strikes.map(earlier) }), duration })
     }
   }
 
@@ -269,8 +280,10 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   /** Rounds times to tenths of a second if the run still fails. */
   private round(): void {
     for (const name of timed) {
-      for (let i = 0; i < this.plan[name].length && !this.enough(); i++) {
-        const rounded = this.plan[name].map((event, j) => (i === j ? { ...event, ...roundTimes(event) } : event))
+      for (let i = 0; i < (this.plan[name]?.length ?? 0) && !this.enough(); i++) {
+        const events: readonly { at: Milliseconds }[] = this.plan[name] ?? []
+        const event = present(events[i], 'rounding removes no event')
+        const rounded = events.with(i, { ...event, ...roundTimes(event) })
         this.with({ [name]: rounded.toSorted((a, b) => a.at - b.at) })
       }
     }
@@ -278,8 +291,13 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 }
 
 function selectEvents(plan: Plan, wanted: (event: { readonly at: Milliseconds }) => boolean): Timed {
-  const { operations, faults, errands } = plan
-  return { operations: operations.filter(wanted), faults: faults.filter(wanted), errands: errands.filter(wanted) }
+  const { operations, faults, strikes, errands } = plan
+  return {
+    operations: operations.filter(wanted),
+    faults: faults.filter(wanted),
+    ...(strikes && { strikes: strikes.filter(wanted) }),
+    errands: errands.filter(wanted),
+  }
 }
 
 function roundTimes(event: { at: Milliseconds; for?: Milliseconds }): { at: Milliseconds; for?: Milliseconds } {
@@ -317,6 +335,7 @@ function withoutNode(plan: Plan, gone: NodeId): Plan {
     nodes: plan.nodes.filter((id) => id !== gone),
     skew: Object.fromEntries(Object.entries(plan.skew).filter(([id]) => id !== gone)),
     faults,
+    ...(plan.strikes && { strikes: plan.strikes.filter(({ frail }) => frail !== gone) }),
     operations: plan.operations.filter(({ node }) => node !== gone),
     errands: plan.errands.flatMap((operation) => {
       const nodes = operation.nodes.filter((id) => id !== gone)

@@ -1,0 +1,65 @@
+import type { Milliseconds, NodeId } from '../../core/index.ts'
+import { chance, pick, type Draws } from './draws.ts'
+import { patterns } from './strike-patterns.ts'
+import { StepGenerator } from './strike-steps.ts'
+import type { Step, Strike } from './strikes.ts'
+
+interface StrikeOptions {
+  readonly pace: Milliseconds
+  readonly duration: Milliseconds
+  /** The nodes that may lose durable data. */
+  readonly frail: readonly NodeId[]
+}
+
+/** The strikes of a run, and the times of the admin operations that go with them. */
+export interface DrawnStrikes {
+  readonly strikes: readonly Strike[]
+  readonly adminTimes: readonly Milliseconds[]
+}
+
+/**
+ * Generates strikes that follow each other, so that most find a working cluster and reach their moments. Admin
+ * operations come between them, where they can take effect, or at the beginning of a strike that waits for a change.
+ */
+export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptions): DrawnStrikes {
+  const stream = draws.for('swarm: strikes')
+  const generator = new StepGenerator(stream, pace)
+
+  // As with the types of faults, each run has only some of the patterns.
+  const hasChanges = chance(stream, 0.6)
+  const hasDamage = frail.length > 0 && chance(stream, 0.7)
+  const possible = patterns.filter(({ damages, changes }) => (hasDamage || !damages) && (hasChanges || !changes))
+  const chosen = [pick(stream, possible), ...possible.filter(({ changes }) => changes || chance(stream, 0.5))]
+
+  const strikes: Strike[] = []
+  const adminTimes: Milliseconds[] = []
+  for (let at = generator.time(1, 2); at < duration; at += generator.time(1.5, 4)) {
+    if (hasChanges && chance(stream, 0.3)) {
+      adminTimes.push(at)
+      at += generator.time(0.3, 1.5)
+    }
+
+    const { pattern, damages, changes } = pick(stream, chosen)
+    if (changes) adminTimes.push(at + 1)
+
+    const reads: Step[] = chance(stream, 0.6) ? [{ type: 'reads', for: generator.long() }] : []
+    const steps = [...reads, ...pattern(generator)]
+    strikes.push({ at, for: 4 * pace, ...(damages && { frail: pick(stream, frail) }), steps })
+  }
+
+  return { strikes: strikes.filter(({ at }) => at < duration), adminTimes: adminTimes.filter((at) => at < duration) }
+}
+
+/** Drops the strikes with a step that amounts to one of these types of faults, or to an admin operation (`errands`). */
+export function strikesWithout(strikes: readonly Strike[], types: readonly string[]): Strike[] {
+  const isLeftOut = (step: Step): boolean => faultTypesOf(step).some((type) => types.includes(type))
+  return strikes.filter(({ steps }) => !steps.some(isLeftOut))
+}
+
+function faultTypesOf(step: Step): readonly string[] {
+  if (step.type === 'transfer') return ['errands']
+  if (step.type === 'powerCut') return ['powerCut', 'crash']
+  if (step.type === 'partition' && step.resets) return ['partition', 'flapping']
+  if (step.type === 'hold') return ['latency', 'reordering', 'duplication']
+  return [step.type]
+}

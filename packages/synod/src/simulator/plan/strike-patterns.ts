@@ -1,0 +1,223 @@
+import { chance, pick } from './draws.ts'
+import type { StepGenerator } from './strike-steps.ts'
+import type { Moment, Role, Step } from './strikes.ts'
+
+/** Generates the steps of one kind of strike. */
+export type Pattern = (generator: StepGenerator) => Step[]
+
+/** Faults at one or two of these moments, each aimed at the member concerned or at the leader. */
+function faultsAt(generator: StepGenerator, moments: readonly Moment[]): Step[] {
+  const { stream } = generator
+  const fault = (): Step => {
+    const target = pick<Role>(stream, ['actor', 'actor', 'leader', 'follower'])
+    return { on: pick(stream, moments), after: generator.instant(), ...generator.fault(target) }
+  }
+
+  return chance(stream, 0.5) ? [fault()] : [fault(), fault()]
+}
+
+const duringElection: Pattern = (generator) => [
+  generator.requests('leader'),
+  { after: generator.brief(), ...generator.election() },
+  ...faultsAt(generator, ['campaign', 'vote', 'elected', 'elected']),
+  generator.requests('leader'),
+]
+
+const duringHandover: Pattern = (generator) => [
+  generator.requests(pick<Role>(generator.stream, ['leader', 'follower'])),
+  { after: generator.brief(), type: 'transfer', target: 'follower' },
+  ...faultsAt(generator, ['handover', 'campaign', 'deposed']),
+]
+
+const duringWrites: Pattern = (generator) => [
+  generator.requests(pick<Role>(generator.stream, ['leader', 'follower', 'learner'])),
+  ...faultsAt(generator, ['stored', 'decided', 'acknowledged']),
+  { on: 'elected', ...generator.requests('follower') },
+]
+
+/** A member falls behind, and is struck while it starts or catches up. */
+const duringCatchUp: Pattern = (generator) => [
+  generator.restart('follower', generator.long()),
+  { type: 'requests', target: 'leader', count: 30, every: generator.time(0.01, 0.04) },
+  ...faultsAt(generator, ['started', 'snapshot']),
+]
+
+/** The leader keeps a companion, and both get requests while the others elect a new leader. */
+const leaderInMinority: Pattern = (generator) => [
+  generator.partition({ group: ['leader', 'learner'], direction: 'both' }),
+  generator.requests(pick<Role>(generator.stream, ['firstLeader', 'learner'])),
+  { on: 'elected', ...generator.requests('actor') },
+]
+
+/** Successive leaders each get their entries to one follower at most, so the logs diverge (Raft's Figure 8). */
+const divergingLogs: Pattern = (generator) => {
+  const reign = (): Step[] => [
+    generator.partition({
+      group: ['leader'],
+      direction: 'out',
+      ...(chance(generator.stream, 0.5) && { except: 'follower' }),
+    }),
+    generator.requests('leader'),
+    { after: generator.brief(), type: 'crash', target: 'leader', for: generator.brief() },
+  ]
+
+  return [
+    ...reign(),
+    { on: 'elected', type: 'heal' },
+    ...reign(),
+    { on: 'elected', type: 'heal' },
+    ...faultsAt(generator, ['stored', 'decided']),
+  ]
+}
+
+/** Messages from or to the leader arrive after it has restarted or been replaced, and often leads again. */
+const messagesFromThePast: Pattern = (generator) => {
+  const { stream, pace } = generator
+  const direction = pick(stream, ['both', 'both', 'in', 'out'] as const)
+  const window = generator.time(0.12, 0.3)
+  const interruption = chance(stream, 0.7) ? generator.restart('leader', generator.brief()) : generator.election()
+
+  return [
+    generator.requests(pick<Role>(stream, ['leader', 'follower'])),
+    { type: 'hold', group: ['leader'], direction, window, copies: chance(stream, 0.5), for: 4 * pace },
+    { after: window, ...interruption },
+    { on: 'elected', after: generator.time(0.3, 0.6), type: 'transfer', target: 'firstLeader' },
+    { after: generator.time(0.01, 0.5), type: 'release' },
+    generator.requests('leader'),
+  ]
+}
+
+/** A follower's messages arrive after it has restarted, and so do the responses to them. */
+const followerFromThePast: Pattern = (generator) => [
+  generator.hold({ group: ['follower'], direction: pick(generator.stream, ['both', 'in', 'out'] as const) }),
+  generator.requests('follower'),
+  { after: generator.brief(), ...generator.restart('follower', generator.brief()) },
+  { on: 'started', of: 'follower', ...generator.requests('follower') },
+  { after: generator.brief(), type: 'release' },
+]
+
+/** The frail member forgets a vote of which only the candidate knows. The candidate is then silent for a while. */
+function forgetVote(generator: StepGenerator): Step[] {
+  const period = generator.time(2, 4)
+
+  return [
+    {
+      on: 'campaign',
+      type: 'hold',
+      group: ['actor'],
+      direction: 'out',
+      except: 'frail',
+      window: period,
+      copies: false,
+      for: period,
+    },
+    { on: 'vote', of: 'frail', ...generator.truncation() },
+    { type: 'heal' },
+    { type: 'partition', group: ['candidate'], direction: 'both', resets: false, for: generator.briefOrLong() },
+    generator.requests('firstLeader'),
+    { on: 'repaired', ...generator.requests('firstLeader') },
+  ]
+}
+
+const forgottenVote: Pattern = (generator) => [generator.election(), ...forgetVote(generator)]
+
+/** The frail member forgets entries that only the leader shares with it. */
+const forgottenEntries: Pattern = (generator) => [
+  { type: 'partition', group: ['leader'], direction: 'out', except: 'frail', resets: false, for: generator.long() },
+  generator.requests('leader'),
+  { on: 'stored', of: 'frail', after: generator.instant(), ...generator.truncation() },
+  { on: pick<Moment>(generator.stream, ['repairBegan', 'repaired', 'repaired']), ...generator.fault('firstLeader') },
+]
+
+/** The frail member is damaged at any moment, and the repair is disturbed. */
+const duringRepair: Pattern = (generator) => {
+  const { stream } = generator
+  const damage: Step[] = chance(stream, 0.5)
+    ? [generator.election(), { on: pick<Moment>(stream, ['vote', 'elected']), ...generator.truncation() }]
+    : [
+        generator.requests('frail'),
+        { on: pick<Moment>(stream, ['decided', 'acknowledged']), ...generator.truncation() },
+      ]
+
+  const again: Step[] = chance(stream, 0.3) ? [{ after: generator.brief(), ...generator.truncation() }] : []
+  return [...damage, ...faultsAt(generator, ['repairBegan', 'repaired']), ...again]
+}
+
+/** Only one peer sees the run that the revert undoes. The frail member then writes a lot before it meets that witness. */
+const lateWitness: Pattern = (generator) => {
+  const lostRun = generator.time(0.6, 1.2)
+
+  return [
+    { type: 'partition', group: ['frail'], direction: 'both', except: 'follower', resets: false, for: lostRun },
+    { type: 'copy', for: 1 },
+    { after: lostRun, type: 'revert', for: 1 },
+    { type: 'partition', group: ['frail'], direction: 'both', only: 'follower', resets: false, for: generator.long() },
+    generator.requests('leader'),
+  ]
+}
+
+const duringChange: Pattern = (generator) => [
+  ...faultsAt(generator, ['changeLogged', 'changeLogged', 'changeCommitted']),
+  generator.requests('leader'),
+]
+
+/** Some members do not learn of a change, and hold an election with the old voters. */
+const changeOfAFew: Pattern = (generator) => [
+  {
+    on: 'changeLogged',
+    ...generator.partition({
+      group: pick<Role[]>(generator.stream, [['actor'], ['leaving'], ['actor', 'follower'], ['actor', 'learner']]),
+      direction: 'both',
+    }),
+  },
+  generator.requests('firstLeader'),
+  ...faultsAt(generator, ['campaign', 'elected', 'changeCommitted']),
+]
+
+const damageDuringChange: Pattern = (generator) => [
+  {
+    on: pick<Moment>(generator.stream, ['changeLogged', 'changeCommitted']),
+    after: generator.instant(),
+    ...generator.truncation(),
+  },
+  ...faultsAt(generator, ['repairBegan', 'repaired']),
+]
+
+/** The voter that a change removes is the candidate whose vote is forgotten. */
+const forgottenVoteDuringChange: Pattern = (generator) => {
+  const election: Step[] = chance(generator.stream, 0.5)
+    ? [
+        {
+          on: 'changeLogged',
+          type: 'partition',
+          group: ['actor'],
+          direction: 'out',
+          resets: true,
+          for: generator.long(),
+        },
+      ]
+    : [{ on: 'changeLogged', type: 'transfer', target: 'leaving' }]
+
+  return [...election, ...forgetVote(generator)]
+}
+
+/** The patterns, by whether they need a frail member and whether they accompany an admin operation. */
+export const patterns: readonly { readonly pattern: Pattern; readonly damages: boolean; readonly changes: boolean }[] =
+  [
+    { pattern: duringElection, damages: false, changes: false },
+    { pattern: duringHandover, damages: false, changes: false },
+    { pattern: duringWrites, damages: false, changes: false },
+    { pattern: duringCatchUp, damages: false, changes: false },
+    { pattern: leaderInMinority, damages: false, changes: false },
+    { pattern: divergingLogs, damages: false, changes: false },
+    { pattern: messagesFromThePast, damages: false, changes: false },
+    { pattern: followerFromThePast, damages: false, changes: false },
+    { pattern: forgottenVote, damages: true, changes: false },
+    { pattern: forgottenEntries, damages: true, changes: false },
+    { pattern: duringRepair, damages: true, changes: false },
+    { pattern: lateWitness, damages: true, changes: false },
+    { pattern: duringChange, damages: false, changes: true },
+    { pattern: changeOfAFew, damages: false, changes: true },
+    { pattern: damageDuringChange, damages: true, changes: true },
+    { pattern: forgottenVoteDuringChange, damages: true, changes: true },
+  ]

@@ -1,0 +1,93 @@
+import type { Milliseconds, RandomState } from '../../core/index.ts'
+import { between, chance, pick, within } from './draws.ts'
+import type { Action, AimedLinks, Role, Step } from './strikes.ts'
+
+/** Generates the single steps from which strikes are built. */
+export class StepGenerator {
+  readonly stream: RandomState
+  readonly pace: Milliseconds
+
+  constructor(stream: RandomState, pace: Milliseconds) {
+    this.stream = stream
+    this.pace = pace
+  }
+
+  /** A time within a round trip or a sync. Half of them are 0. */
+  instant(): Milliseconds {
+    return chance(this.stream, 0.5) ? 0 : this.time(0, pick(this.stream, [0.003, 0.03]))
+  }
+
+  /** A time that is too short for a timeout. */
+  brief(): Milliseconds {
+    return this.time(0.001, pick(this.stream, [0.02, 0.3]))
+  }
+
+  /** A time that is long enough for an election. */
+  long(): Milliseconds {
+    return this.time(1.2, 3)
+  }
+
+  briefOrLong(): Milliseconds {
+    return chance(this.stream, 0.5) ? this.brief() : this.long()
+  }
+
+  /** A time between these multiples of the pace. */
+  time(min: number, max: number): Milliseconds {
+    return Math.round(this.pace * between(this.stream, min, max))
+  }
+
+  /** Any fault that destroys no durable data. */
+  fault(target: Role): Action {
+    const direction = pick<AimedLinks['direction']>(this.stream, ['both', 'in', 'out'])
+    const spared = chance(this.stream, 0.3) && { except: 'follower' as const }
+    const links: AimedLinks = { group: [target], direction, ...spared }
+
+    const generate = pick<() => Action>(this.stream, [
+      () => this.restart(target, this.brief()),
+      () => this.restart(target, this.briefOrLong()),
+      () => ({ type: 'stall', target, for: this.briefOrLong() }),
+      () => ({ type: 'stalledDisk', target, for: this.briefOrLong() }),
+      () => this.partition({ group: [target], direction: 'both' }),
+      () => this.partition(links),
+      () => this.hold(links),
+    ])
+    return generate()
+  }
+
+  restart(target: Role, downTime: Milliseconds): Action {
+    return { type: pick(this.stream, ['crash', 'powerCut'] as const), target, for: downTime }
+  }
+
+  partition(links: AimedLinks): Action {
+    return { type: 'partition', ...links, resets: chance(this.stream, 0.7), for: this.long() }
+  }
+
+  /** Holds messages in order, as TCP would, or lets later ones overtake them. */
+  hold(links: AimedLinks): Action {
+    const period = this.long()
+    if (chance(this.stream, 0.5)) return { type: 'hold', ...links, window: period, copies: false, for: period }
+
+    return { type: 'hold', ...links, window: this.time(0.1, 0.5), copies: chance(this.stream, 0.5), for: period }
+  }
+
+  truncation(): Action {
+    return { type: 'truncation', syncs: pick(this.stream, [1, 1, 2, 3, 8]), for: this.brief() }
+  }
+
+  requests(target: Role): Action {
+    const every = pick(this.stream, [this.time(0.001, 0.02), this.time(0.02, 0.2)])
+    return { type: 'requests', target, count: within(this.stream, 3, 12), every }
+  }
+
+  /** A step that usually causes an election. */
+  election(): Step {
+    const generate = pick<() => Action>(this.stream, [
+      () => ({ type: 'transfer', target: 'follower' }),
+      () => ({ type: 'crash', target: 'leader', for: this.briefOrLong() }),
+      () => ({ type: 'partition', group: ['leader'], direction: 'both', resets: true, for: this.long() }),
+      () => ({ type: 'partition', group: ['leader'], direction: 'out', resets: true, for: this.long() }),
+      () => this.fault('leader'),
+    ])
+    return generate()
+  }
+}

@@ -1,0 +1,71 @@
+import type { Milliseconds, NodeId } from '../../core/index.ts'
+import { FrameArrival } from '../node-event.ts'
+import type { SimulatedNode } from '../simulated-node.ts'
+import type { World } from '../world.ts'
+
+interface HeldFrame {
+  readonly from: NodeId
+  readonly to: NodeId
+  readonly bytes: Uint8Array
+  /** The number of the event in which it was sent. */
+  readonly sent: number
+  /** The receiver's incarnation at that time. */
+  readonly life: number
+}
+
+interface Hold {
+  /** The links, written `from>to`. */
+  readonly links: ReadonlySet<string>
+  /** Frames that are sent after this time pass. */
+  readonly until: Milliseconds
+  readonly copies: boolean
+  readonly frames: HeldFrame[]
+}
+
+/** Takes frames off their links, and delivers them later. */
+export class HeldFrames<Simulated extends SimulatedNode> {
+  private readonly world: World<Simulated>
+  private readonly holds = new Set<Hold>()
+
+  constructor(world: World<Simulated>) {
+    this.world = world
+    world.onFrame = (from, to, bytes) => this.holds.size === 0 || this.passes(from, to, bytes)
+  }
+
+  /** Holds the frames that these links carry within `window`. Returns a function that releases them. */
+  hold(links: readonly string[], window: Milliseconds, copies: boolean): () => void {
+    const hold: Hold = { links: new Set(links), until: this.world.now + window, copies, frames: [] }
+    this.holds.add(hold)
+
+    return () => {
+      this.holds.delete(hold)
+      for (const frame of hold.frames.splice(0)) this.deliver(frame)
+    }
+  }
+
+  private passes(from: NodeId, to: NodeId, bytes: Uint8Array): boolean {
+    const { world } = this
+    const link = `${from}>${to}`
+
+    for (const { links, until, copies, frames } of this.holds) {
+      if (world.now > until || !links.has(link) || world.link(link).isCut) continue
+
+      world.count(copies ? 'duplication' : 'latency')
+      frames.push({ from, to, bytes: bytes.slice(), sent: world.trace.count, life: world.node(to).life })
+      if (!copies) return false
+    }
+    return true
+  }
+
+  /**
+   * A frame may reach a later incarnation of its receiver, as it would if it had waited for the sender's disk. That
+   * requires a new connection, so the receiver must have accepted the sender's handshake.
+   */
+  private deliver({ from, to, bytes, sent, life }: HeldFrame): void {
+    const { world } = this
+    const receiver = world.node(to)
+    if (receiver.life !== life && !world.node(from).welcomedBy.has(to)) return
+
+    world.schedule.add(world.now, new FrameArrival(world, receiver, from, bytes, sent))
+  }
+}
