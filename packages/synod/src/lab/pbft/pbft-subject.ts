@@ -55,7 +55,9 @@ function testedPbft(
     observe: (id, settings) => {
       const { member, pbft } = settings as PbftSettings
       const { fastFailover } = { ...defaultMemberOptions, ...member }
-      const options = { ...memberPbftOptions, fastFailover: fastFailover === true, ...pbft }
+      // Older replay files keep their recorded events.
+      const blamesUnforwarded = plan.fromVersion !== undefined
+      const options = { ...memberPbftOptions, fastFailover: fastFailover === true, blamesUnforwarded, ...pbft }
       const votersNow = (): readonly NodeId[] => {
         if (plan.nodes.includes(id)) return []
         const { replicas: voters } = newestOf(replicas.values())
@@ -66,6 +68,8 @@ function testedPbft(
       if (liars[id] !== undefined) return replica
 
       replicas.set(id, replica)
+      if (blamesUnforwarded) return replica
+
       const engine: ObservedPbft['engine'] = (env, count) =>
         new BlameCheck(blame).watch(env, (watched) => replica.engine(watched, count))
       return overlay(replica, { engine })

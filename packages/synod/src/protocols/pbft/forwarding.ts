@@ -1,4 +1,4 @@
-import { isOrdered } from './ordering.ts'
+import { isOrdered, orderedOf } from './ordering.ts'
 import type { PbftContext } from './pbft-context.ts'
 import { pausePipeline, queueOf } from './pipelining.ts'
 import { primaryOf } from './quorums.ts'
@@ -14,18 +14,22 @@ const lateIntervals = 2
 
 /** Called each status interval. Ages the waiting requests, and sends the late ones again. */
 export function handOnRequests(pbft: PbftContext): void {
-  const { state, env } = pbft
+  const { state, env, options } = pbft
   const isPrimary = primaryOf(state, state.view) === env.self
 
   for (const [origin, waiting] of Object.entries(state.waiting)) {
     waiting.age++
     waiting.ageOfOrigin++
 
-    const primaryHasIt = isPrimary || isOrdered(state, waiting.request)
+    let primaryHasIt = isPrimary || isOrdered(state, waiting.request)
+    if (options.blamesUnforwarded === true) {
+      primaryHasIt ||= orderedOf(state, origin).length === 1
+      waiting.ageAtPrimary = waiting.ageOfOrigin - 1
+    }
     if (primaryHasIt) waiting.ageAtPrimary ??= 0
 
     if (origin === env.self) resendOwnIfLate(pbft, waiting)
-    else if (!primaryHasIt && waiting.age >= lateIntervals + transitIntervals(pbft, waiting.request))
+    else if (!primaryHasIt && waiting.ageOfOrigin >= lateIntervals + transitIntervals(pbft, waiting.request))
       sendToPrimary(pbft, waiting)
 
     if (waiting.ageAtPrimary !== undefined) waiting.ageAtPrimary++

@@ -73,6 +73,11 @@ export interface PbftOptions {
   readonly consentIn?: (contact: string) => MembershipChange | undefined
   /** The current voters, for a replica that is joining a running cluster. They are stored at bootstrap. */
   readonly introduced?: readonly NodeId[]
+  /**
+   * @internal Only for the simulator's replay files of versions 2 and 3. Backups then blame the primary for requests
+   * that they have not forwarded, as those releases did, so a faulty member can depose honest primaries.
+   */
+  readonly blamesUnforwarded?: boolean
 }
 
 /** Default options, suitable for replicas in one data center. */

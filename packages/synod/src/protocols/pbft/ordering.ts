@@ -66,7 +66,7 @@ export function isOrdered(state: PbftState, { command }: Request): boolean {
 }
 
 /** The numbers of this member's requests that are ordered in this view, but not executed. */
-function orderedOf(state: PbftState, origin: NodeId): number[] {
+export function orderedOf(state: PbftState, origin: NodeId): number[] {
   const ordered: number[] = []
   for (let sequence = decidedOf(state) + 1; sequence <= state.lastOrdered; sequence++) {
     const slot = state.slots[sequence]

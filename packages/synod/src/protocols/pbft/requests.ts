@@ -83,8 +83,9 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   )
   if (!isNewer && named.length === 0) return []
   if (!isVoid && !env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
+  const ageOfOrigin = options.blamesUnforwarded === true ? (known?.ageOfOrigin ?? 0) : 0
   if (isNewer && after !== undefined) enqueue(state, { request: message, digest, after, age: 0 })
-  else if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin: 0 }
+  else if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin }
   for (const missing of named) {
     const slot = state.slots[missing]
     if (slot !== undefined) slot.arrived = { digest, request: message }
