@@ -46,8 +46,10 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
   { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
   ...raftInvariants
     .filter(({ name }) => situational.has(name))
-    .map((invariant) => inOneSituation(byEitherMembership(invariant), inOrder))
-    .map((property) => (property.name === 'durable quorum' ? onEitherDisk(property) : property)),
+    .map((invariant) => {
+      if (invariant.name !== 'durable quorum') return inOneSituation(invariant, inOrder)
+      return onEitherDisk(inOneSituation(byEitherMembership(invariant), inOrder))
+    }),
   onEitherDisk({ name: 'elected by a quorum', broken: minorityElected }),
   onEitherDisk({ name: 'durable membership', broken: minorityChanged }),
   { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },
@@ -59,7 +61,7 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
 
 /**
  * If a leader has appended an uncommitted membership, a single state does not show whether its last commit used that
- * membership or the previous one. So an invariant is violated only if it fails under both.
+ * membership or the previous one. So an invariant about quorums is violated only if it fails under both.
  */
 function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
   return {
@@ -67,10 +69,13 @@ function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
     watch: () => {
       const [byNewest, byCommitted] = [watch(), watch()]
       return (node, nodes) => {
-        const broken = byNewest(node, nodes)
         const { state } = node
         const memberships = state.memberships.filter(({ index }) => index <= state.commitIndex)
-        return broken === undefined ? undefined : byCommitted({ ...node, state: { ...state, memberships } }, nodes)
+
+        // Both must see every node, because an invariant compares a node with those that it has seen before.
+        const underNewest = byNewest(node, nodes)
+        const underCommitted = byCommitted({ ...node, state: { ...state, memberships } }, nodes)
+        return underNewest === undefined ? undefined : underCommitted
       }
     },
   }
