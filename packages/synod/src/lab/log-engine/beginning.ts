@@ -48,12 +48,12 @@ export function starts(node: NodeId): Words {
   return [`${node} starts`]
 }
 
-/** The deliveries between two nodes, in both directions. */
-export function link(one: NodeId, other: NodeId): Words[] {
-  return [
-    [`${one} receives `, `from ${other}`],
-    [`${other} receives `, `from ${one}`],
-  ]
+/** The deliveries between a node and each of the others, in both directions. */
+export function links(node: NodeId, ...others: readonly NodeId[]): Words[] {
+  return others.flatMap((other) => [
+    [`${node} receives `, `from ${other}`],
+    [`${other} receives `, `from ${node}`],
+  ])
 }
 
 /** The timeouts of this timer, on any node. */
@@ -68,3 +68,7 @@ export function silent(node: NodeId): Words[] {
 
 /** The timeouts that would start further elections or rounds. */
 export const noElections: readonly Words[] = [timeouts('election'), timeouts('lease'), timeouts('heartbeat')]
+
+export function losesNewest(node: NodeId, records: number): Words {
+  return [`${node} restarts without its newest ${records} records`]
+}

@@ -5,9 +5,10 @@ import {
   crashes,
   exchange,
   fires,
-  link,
+  links,
   loseAll,
   loseAllBut,
+  losesNewest,
   noElections,
   receives,
   silent,
@@ -49,11 +50,25 @@ const decidedWithB = [
 const aRestarted = [...aLeads, fires('a', 'heartbeat'), loseAllBut('accept', 'a', 'c'), crashes('a'), starts('a')]
 
 /** d prepares ballot 2, and has the promise of b. Its request to c is still in flight. */
-const dHasPromiseOfB = [
-  ...campaigns('d', 'b', 'c'),
-  gets('b', 'prepare', 'd'),
-  gets('d', 'promise', 'b'),
-  loseAllBut('prepare', 'd', 'c'),
+const dHasPromiseOfB = [...campaigns('d', 'b', 'c'), gets('b', 'prepare', 'd'), gets('d', 'promise', 'b')]
+
+/** a decides the removal of d with b and c, which have not learned that yet. */
+const dRemoved = [
+  asked('a', 'remove d'),
+  gets('b', 'accept', 'a'),
+  gets('c', 'accept', 'a'),
+  gets('a', 'accepted', 'a'),
+  gets('a', 'accepted', 'b'),
+  gets('a', 'accepted', 'c'),
+]
+
+/** b gets reports from all peers but d, and waits for d until it gives up. */
+const bGivesUpOnD = [
+  exchange('a', 'b', 'c', 'e'),
+  fires('b', 'repair'),
+  exchange('a', 'b', 'c', 'e'),
+  fires('b', 'repair'),
+  { each: [' is lost', 'Promise"'] },
 ]
 
 /** The accepts without values that announce a new leader and its decisions. Those of reads have later rounds. */
@@ -75,7 +90,7 @@ export const beginnings: readonly Beginning[] = [
   {
     what: 'restarted leader: a prepares ballot 2 with a heartbeat of ballot 1 still in flight, and c may replace it',
     events: [...aRestarted, fires('b', 'lease'), ...campaigns('a', 'c')],
-    excluded: [fires('a'), fires('b'), timeouts('heartbeat'), timeouts('learn'), announcements, ...link('a', 'b')],
+    excluded: [fires('a'), fires('b'), timeouts('heartbeat'), timeouts('learn'), announcements, ...links('a', 'b')],
   },
   {
     what: 'transfer: a leads ballot 1, and only a transfer starts an election',
@@ -90,7 +105,7 @@ export const beginnings: readonly Beginning[] = [
   {
     what: 'lost promise: a leads ballot 1, and cannot reach c, to which the promise of b for ballot 2 is on its way',
     events: [...aLeads, ...campaigns('c', 'b'), gets('b', 'prepare', 'c'), loseAllBut('promise', 'b', 'c')],
-    excluded: [...noElections, timeouts('learn'), ...link('a', 'c'), ['c is asked']],
+    excluded: [...noElections, timeouts('learn'), ...links('a', 'c'), ['c is asked']],
   },
   {
     what: 'damaged leader: a has decided a command with b, and any server may campaign when a restarts',
@@ -98,20 +113,29 @@ export const beginnings: readonly Beginning[] = [
     excluded: [timeouts('heartbeat'), timeouts('learn'), announcements],
   },
   {
-    what: 'removed candidate: of four servers, d is removed, does not know that, and has the promise of b',
-    events: [...aLeads, asked('a', 'remove d'), exchange('a', 'b', 'c'), loseAll, ...dHasPromiseOfB],
-    excluded: [...noElections, timeouts('learn'), ...link('a', 'd'), ['d is asked']],
+    what: 'removed candidate: of four servers, d is removed, which only a knows; b has forgotten its promise to d',
+    events: [...aLeads, ...dRemoved, ...dHasPromiseOfB, losesNewest('b', 1)],
+    excluded: [
+      timeouts('election'),
+      timeouts('heartbeat'),
+      timeouts('learn'),
+      fires('b', 'lease'),
+      announcements,
+      ...links('a', 'd'),
+      ['d is asked'],
+    ],
   },
   {
-    what: 'silent candidate: of five servers, d has the promise of b, and can now reach only c',
-    events: [...aLeads, ...dHasPromiseOfB],
+    what: 'silent candidate: of five servers, d can reach only c; b has forgotten its promise to d, and demands a later ballot',
+    events: [...aLeads, ...dHasPromiseOfB, losesNewest('b', 1), ...bGivesUpOnD],
     excluded: [
       ...noElections,
       timeouts('learn'),
-      ...link('a', 'd'),
-      ...link('b', 'd'),
-      ...link('e', 'd'),
+      ...links('d', 'a', 'b', 'e'),
+      ...links('b', 'c', 'e'),
       ['d is asked'],
+      gets('c', 'accept', 'd'),
+      ...['c', 'e'].map((id) => [`${id} receives `, ...announcements]),
     ],
   },
 ]

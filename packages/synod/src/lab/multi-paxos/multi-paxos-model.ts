@@ -145,7 +145,7 @@ export const explorableMultiPaxos: Explorable = describeModel({
   description: "Multi-Paxos, as Synod's servers run it",
   bounds: {
     servers: integer('Number of servers', 3, 1, 5),
-    ballots: integer('Highest ballot round', 2, 1, 9),
+    ballots: integer('Highest ballot round', 2, 1, 9999),
     rounds: integer(
       'Heartbeat rounds per leader, the first at the start of its ballot; 0: all heartbeats are lost',
       0,

@@ -5,9 +5,10 @@ import {
   crashes,
   exchange,
   fires,
-  link,
+  links,
   loseAll,
   loseAllBut,
+  losesNewest,
   noElections,
   silent,
   starts,
@@ -72,12 +73,7 @@ const aRestarted = [
 ]
 
 /** d requests votes in term 2, and has the vote of b. Its request to c is still in flight. */
-const dHasVoteOfB = [
-  ...campaigns('d', 'b', 'c'),
-  gets('b', 'requestVote', 'd'),
-  gets('d', 'vote', 'b'),
-  loseAllBut('requestVote', 'd', 'c'),
-]
+const dHasVoteOfB = [...campaigns('d', 'b', 'c'), gets('b', 'requestVote', 'd'), gets('d', 'vote', 'b')]
 
 /** a commits the removal of d, which the other three have but do not know to be committed. */
 const dRemoved = [
@@ -88,7 +84,14 @@ const dRemoved = [
   gets('a', 'appended', 'a'),
   gets('a', 'appended', 'b'),
   gets('a', 'appended', 'c'),
-  loseAll,
+]
+
+/** What d does as a leader. Its election alone shows whether it lacks a committed entry. */
+const dLeads = [
+  ['d is asked'],
+  fires('d', 'heartbeat'),
+  gets('d', 'appended', 'd'),
+  [' receives ', '"type":"appendEntries"', 'from d'],
 ]
 
 /** The `begin` bound selects one of these, counting from 1. */
@@ -185,7 +188,7 @@ export const beginnings: readonly Beginning[] = [
   {
     what: 'restarted leader: a campaigns for term 2 with a heartbeat of term 1 still in flight, and c may replace it',
     events: [...aRestarted, fires('b', 'lease'), ...campaigns('a', 'c')],
-    excluded: [fires('a'), fires('b'), timeouts('heartbeat'), ...link('a', 'b')],
+    excluded: [fires('a'), fires('b'), timeouts('heartbeat'), ...links('a', 'b')],
   },
   {
     what: 'transfer: a leads term 1, and only a transfer starts an election',
@@ -195,12 +198,12 @@ export const beginnings: readonly Beginning[] = [
   {
     what: 'lost entry: a has decided a command with b, and c, which lacks it, may campaign',
     events: decidedWithB,
-    excluded: [fires('a'), fires('b')],
+    excluded: [fires('a'), fires('b'), ...links('a', 'c')],
   },
   {
     what: 'lost vote: a leads term 1, and cannot reach c, to which the vote of b for term 2 is on its way',
     events: [...aLeads, ...campaigns('c', 'b'), gets('b', 'requestVote', 'c'), loseAllBut('vote', 'b', 'c')],
-    excluded: [...noElections, ...link('a', 'c'), ['c is asked']],
+    excluded: [...noElections, ...links('a', 'c'), ['c is asked']],
   },
   {
     what: 'damaged leader: a has decided a command with b, and any server may campaign when a restarts',
@@ -208,18 +211,26 @@ export const beginnings: readonly Beginning[] = [
     excluded: [timeouts('heartbeat')],
   },
   {
-    what: 'removed candidate: of four servers, d is removed, does not know that this is committed, and has the vote of b',
-    events: [...aLeads, ...dRemoved, ...dHasVoteOfB],
-    excluded: [...noElections, ...link('a', 'd'), ['d is asked']],
+    what: 'removed candidate: of four servers, d is removed, which only a knows to be committed; b has forgotten its vote for d',
+    events: [...aLeads, ...dRemoved, ...dHasVoteOfB, losesNewest('b', 2)],
+    excluded: [timeouts('election'), timeouts('heartbeat'), fires('b', 'lease'), ...links('a', 'd'), ...dLeads],
   },
   {
-    what: 'silent candidate: of five servers, d has the vote of b, and can now reach only c',
-    events: [...aLeads, ...dHasVoteOfB],
-    excluded: [...noElections, ...link('a', 'd'), ...link('b', 'd'), ...link('e', 'd'), ['d is asked']],
+    what: 'silent candidate: of five servers, d can reach only c, and b only a; b has forgotten its vote for d',
+    events: [...aLeads, ...dHasVoteOfB, losesNewest('b', 2)],
+    excluded: [
+      timeouts('election'),
+      fires('b', 'lease'),
+      fires('e', 'lease'),
+      ...links('d', 'a', 'b', 'e'),
+      ...links('b', 'c', 'e'),
+      ...dLeads,
+      ...['c', 'e'].map((id) => gets(id, 'appendEntries', 'a', '"entries":[]')),
+    ],
   },
   {
     what: 'learner: of four servers, d is a learner; a leads term 1 and reaches only d, and b may replace it',
     events: [...aLeads, asked('a', 'demote d'), exchange('a', 'b', 'c', 'd'), loseAll],
-    excluded: [fires('c'), fires('d'), timeouts('heartbeat'), ...link('a', 'b'), ...link('a', 'c')],
+    excluded: [fires('c'), fires('d'), timeouts('heartbeat'), ...links('a', 'b', 'c')],
   },
 ]
