@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest'
+import { simpleMembership, type NodeId } from '../../core/index.ts'
+import type { SituationNode } from '../../explorer/index.ts'
+import { initialState, type RaftState } from '../../protocols/raft/state.ts'
+import { enginePast } from '../log-engine/engine-past.ts'
+import { raftProperties } from './raft-properties.ts'
+
+// Goal: the properties that compare servers fail when they should. Method: states that are written by hand.
+
+const memberships = [{ index: 0, membership: simpleMembership(['a', 'b', 'c']) }]
+
+function server(id: NodeId, fields: Partial<RaftState>): SituationNode<RaftState> {
+  const state = { ...initialState(), memberships, ...fields }
+  return { id, up: true, state, durable: state }
+}
+
+function violated(nodes: readonly SituationNode<RaftState>[]): string[] {
+  const situation = { nodes, history: enginePast.initial }
+  const broken = raftProperties.filter((property) => 'broken' in property && property.broken(situation) !== undefined)
+  return broken.map(({ name }) => name)
+}
+
+test('a leader that lacks a committed entry violates leader completeness', () => {
+  const follower = server('a', { currentTerm: 1, log: [{ term: 1 }], commitIndex: 1 })
+  const leader = server('b', { currentTerm: 2, role: 'leader', log: [{ term: 2 }] })
+
+  expect(violated([follower, leader])).toContain('leader completeness')
+})
+
+test('logs that share an entry but differ before it violate log matching', () => {
+  const one = server('a', { currentTerm: 3, log: [{ term: 1 }, { term: 3 }] })
+  const other = server('b', { currentTerm: 3, log: [{ term: 2 }, { term: 3 }] })
+
+  expect(violated([one, other])).toEqual(['log matching'])
+})
+
+test('a damaged server counts for a quorum only with what it had before', () => {
+  const committed = { currentTerm: 1, votedFor: 'a', log: [{ term: 1 }] }
+  const leader = server('a', { ...committed, role: 'leader', termStart: 1, commitIndex: 1 })
+  const damaged = server('b', {})
+  const hadEntry = { ...damaged, beforeDamage: server('b', committed).durable }
+  const hadOnlyVote = { ...damaged, beforeDamage: server('b', { ...committed, log: [] }).durable }
+
+  expect(violated([leader, hadEntry])).toEqual([])
+  expect(violated([leader, hadOnlyVote])).toEqual(['durable quorum'])
+})
