@@ -135,7 +135,8 @@ export const beginnings: readonly Beginning[] = [
       ...links('b', 'c', 'e'),
       ['d is asked'],
       gets('c', 'accept', 'd'),
-      ...['c', 'e'].map((id) => [`${id} receives `, ...announcements]),
+      ['c receives ', ...announcements],
+      ['e receives ', ...announcements],
     ],
   },
 ]
