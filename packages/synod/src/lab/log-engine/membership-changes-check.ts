@@ -57,7 +57,7 @@ export class MembershipChangesCheck {
       if (outcome === 'rejected' && members.includes(id)) return `${id} was certainly not added, but the ${are}`
       if (outcome === 'ok' && this.removals(id) === 0 && !members.includes(id)) return `${id} was added, but the ${are}`
     }
-    // A change is acknowledged when its joint phase is committed. Removed voters are listed until that phase ends.
+    // Whether an outgoing voter may still be listed is up to `checkReleasedVoters`.
     const staying = new Set([...decided.voters, ...decided.learners, ...decided.learnersNext])
     for (const id of this.removed) if (staying.has(id)) return `${id} was removed, but the ${are}`
     for (const id of this.requestedRemovals.keys()) {

@@ -10,6 +10,7 @@ export const checkNames = {
   stores: 'stores agree',
   changes: 'changes are answered truly',
   quorumAfterChange: 'a membership change leaves a working quorum',
+  releasedVoters: 'an acknowledged change no longer needs the old voters',
   tolerance: 'the reported tolerance is true',
   placement: 'leadership settles',
   watches: 'watches miss nothing and repeat nothing',

@@ -31,6 +31,7 @@ import { PlacementCheck } from './placement-check.ts'
 import { QuorumAfterChange } from './quorum-after-change.ts'
 import { ReadCheckedMember } from './read-checked-member.ts'
 import { ReadChecks } from './read-checks.ts'
+import { checkReleasedVoters } from './released-voters.ts'
 import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
 import { checkNames, declareStoreChecks } from './store-checks.ts'
@@ -370,6 +371,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const answered = this.quorum?.requested(changes)
     member.change(changes, (outcome) => {
       const how = 'membership' in outcome ? 'ok' : outcome instanceof Rejected ? 'rejected' : 'unknown'
+      if ('membership' in outcome) checkReleasedVoters(this.stage, changes, outcome.index)
       this.changes.answered(changes, how)
       answered?.(how)
       answer(how)

@@ -1,8 +1,8 @@
-import { Rejected, Unknown } from '../../core/index.ts'
+import { isJoint, Rejected, Unknown } from '../../core/index.ts'
 import type { Failure, Membership, MembershipChange, Milliseconds } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import { writeConsent } from './consent.ts'
-import type { ChangeAnswer, MembershipChanges } from './membership-changes.ts'
+import { changesVoters, notInForce, type ChangeAnswer, type MembershipChanges } from './membership-changes.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status'>
 
@@ -14,7 +14,7 @@ interface Awaited {
 
 /**
  * Membership changes in a Byzantine cluster. When its administrator requests one, a member publishes its consent. It
- * responds once enough other members have consented too and the change is made.
+ * responds once enough other members have consented too and the change is in force.
  */
 export class Consents {
   private readonly core: Core
@@ -51,22 +51,33 @@ export class Consents {
     if (this.awaited.length === 0) return
     const { committedMembership: membership, decided: index } = this.core.status
     const now = this.core.ports.clock.now()
-    const waiting = this.awaited
-    this.awaited = waiting.filter(({ change, deadline }) => !isMade(change, membership) && deadline > now)
-    for (const one of waiting)
-      if (!this.awaited.includes(one))
-        one.answer(isMade(one.change, membership) ? { index, membership } : waitsForOthers('timeout'))
+
+    const due = this.awaited.filter(({ change, deadline }) => isInForce(change, membership) || deadline <= now)
+    this.awaited = this.awaited.filter((one) => !due.includes(one))
+
+    for (const { change, answer } of due)
+      answer(isInForce(change, membership) ? { index, membership } : unfinished(change, membership, 'timeout'))
   }
 
   /** A member that stops does not wait for the other administrators. */
   stop(): void {
     const { awaited } = this
     this.awaited = []
-    for (const { answer } of awaited) answer(waitsForOthers('stopping'))
+    for (const { change, answer } of awaited)
+      answer(unfinished(change, this.core.status.committedMembership, 'stopping'))
   }
 }
 
-/** Whether the change is committed. An outgoing voter may still be needed briefly. */
+/** Whether the change is committed, and the old voters are no longer needed. */
+function isInForce(change: MembershipChange, membership: Membership): boolean {
+  return isMade(change, membership) && !(changesVoters(change) && isJoint(membership))
+}
+
+function unfinished(change: MembershipChange, membership: Membership, code: 'timeout' | 'stopping'): Failure {
+  return isMade(change, membership) ? notInForce(code) : waitsForOthers(code)
+}
+
+/** Whether the change is committed. */
 function isMade({ type, id }: MembershipChange, { voters, learners }: Membership): boolean {
   if (type === 'promote') return voters.includes(id)
   return (voters.includes(id) || learners.includes(id)) === (type !== 'remove')

@@ -1,6 +1,7 @@
 import {
   assert,
   isByzantineEngine,
+  isJoint,
   Rejected,
   Unknown,
   type ByzantineEngine,
@@ -23,7 +24,7 @@ import type { PeerMessage } from '../peer-messages.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'timers' | 'sequences' | 'transmit'>
 
-/** The result of a committed membership change. */
+/** The result of a membership change that is committed and in force. */
 export interface MembershipChanged {
   readonly index: Index
   /** The committed membership when the response was made. It may include later changes. */
@@ -36,6 +37,8 @@ export type ChangeAnswer = (outcome: MembershipChanged | Failure) => void
 /**
  * In state `asked`, the request `id` was sent to the leader of `term`, which has not responded yet. `seen` lists the
  * indexes of internal entries committed in that term since then. One of them may be this change.
+ *
+ * In state `committed`, the change waits to take effect.
  */
 type State =
   | { readonly type: 'waiting'; readonly until: Milliseconds; readonly why: Rejected | undefined }
@@ -49,6 +52,7 @@ type State =
       at: Milliseconds
     }
   | { readonly type: 'appended'; readonly index: Index; readonly term: Term }
+  | { readonly type: 'committed'; readonly index: Index }
   | { readonly type: 'published'; readonly contact: string }
 
 interface Pending {
@@ -127,6 +131,7 @@ export class MembershipChanges {
 
   /** Called once per tick. Continues the leader's checks, and sends the first waiting change to the leader. */
   flush(): void {
+    this.answerIfInForce()
     for (const [from, request] of this.received) if (request.outcome === undefined) this.respond(from, request)
     const [first] = this.queue
     if (first?.state.type !== 'waiting') return
@@ -259,7 +264,7 @@ export class MembershipChanges {
   /** Called for each applied entry. `own` is true for an internal entry of the protocol, such as a membership. */
   decided(index: Index, term: Term, own: boolean): void {
     const [first] = this.queue
-    if (first === undefined || first.state.type === 'waiting') return
+    if (first === undefined || first.state.type === 'waiting' || first.state.type === 'committed') return
     const { state } = first
     if (state.type === 'published') {
       const { contacts } = this.core.status.committedMembership
@@ -284,14 +289,25 @@ export class MembershipChanges {
   /** Called when a snapshot has replaced the state. The snapshot may include the change in flight. */
   stateReplaced(): void {
     const [first] = this.queue
-    if (first === undefined || first.state.type === 'waiting') return
+    if (first === undefined || first.state.type === 'waiting' || first.state.type === 'committed') return
     const message =
       'a snapshot was installed before the response arrived: list the members to see whether the change was applied'
     this.finish(first, new Unknown(message, { code: 'timeout' }))
   }
 
   private succeed(pending: Pending, index: Index): void {
-    this.finish(pending, { index, membership: this.core.status.committedMembership })
+    pending.state = { type: 'committed', index }
+    this.answerIfInForce()
+  }
+
+  /** An operator may switch off a removed voter as soon as the response arrives, so it must not be needed by then. */
+  private answerIfInForce(): void {
+    const [first] = this.queue
+    if (first?.state.type !== 'committed') return
+
+    const membership = this.core.status.committedMembership
+    if (first.changes.some(changesVoters) && isJoint(membership)) return
+    this.finish(first, { index: first.state.index, membership })
   }
 
   private finish(pending: Pending, outcome: MembershipChanged | Failure): void {
@@ -326,6 +342,7 @@ export class MembershipChanges {
     if (state.type === 'waiting') {
       return this.finish(pending, state.why ?? neverAppended(wasFirst))
     }
+    if (state.type === 'committed') return this.finish(pending, notInForce('timeout'))
     this.finish(
       pending,
       new Unknown('timed out: the membership change may have been applied, or may still be', { code: 'timeout' }),
@@ -348,6 +365,16 @@ export class MembershipChanges {
       this.finish(pending, new stopping('the member is stopping', { code: 'stopping' }))
     }
   }
+}
+
+/** An added voter starts as a learner, so its addition alone changes no quorum. */
+export function changesVoters({ type }: MembershipChange): boolean {
+  return type === 'remove' || type === 'demote' || type === 'promote'
+}
+
+export function notInForce(code: 'timeout' | 'stopping'): Unknown {
+  const message = 'the membership change is committed, but has not taken effect yet: keep the old voters running'
+  return new Unknown(message, { code })
 }
 
 function neverAppended(wasFirst: boolean): Rejected {

@@ -1,0 +1,88 @@
+import { describe, expect, test } from 'vitest'
+import type { MembershipChange, NodeId } from '../../src/core/index.ts'
+import type { ChangeAnswer } from '../../src/member/index.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
+
+// Goal: a membership change is acknowledged only when the old voters are no longer needed. Method: switch them off at
+// the instant of the acknowledgement, and then write.
+
+type Outcome = Parameters<ChangeAnswer>[0]
+
+/** Requests the changes at each of `asked`. Cuts the power of `victims` as soon as the first of them responds. */
+function changeAndSwitchOff(
+  cluster: TallyCluster,
+  asked: readonly NodeId[],
+  changes: readonly MembershipChange[],
+  victims: readonly NodeId[],
+): Outcome | undefined {
+  const outcomes: Outcome[] = []
+  for (const id of asked) cluster.act(id, () => cluster.present(id).change(changes, (one) => outcomes.push(one)))
+  cluster.run(20_000, () => outcomes.length > 0)
+
+  for (const id of victims) cluster.powerCut(id)
+  return outcomes[0]
+}
+
+function settled(cluster: TallyCluster): TallyCluster {
+  cluster.startAll()
+  cluster.puts(1, 3)
+  cluster.run(1000)
+  return cluster
+}
+
+const roles = ['leader', 'follower'] as const
+const situations = roles.flatMap((leaving) => roles.map((asked) => ({ leaving, asked })))
+
+describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
+  describe.each(['remove', 'demote'] as const)('%s', (type) => {
+    test.each(situations)('the $leaving of two can be switched off when the $asked responds', ({ leaving, asked }) => {
+      const cluster = settled(new TallyCluster({ engine, nodes: ['a', 'b'] }))
+      const ids = { leader: cluster.leader() ?? '', follower: cluster.followers()[0] ?? '' }
+      const survivor = leaving === 'leader' ? ids.follower : ids.leader
+
+      const outcome = changeAndSwitchOff(cluster, [ids[asked]], [{ type, id: ids[leaving] }], [ids[leaving]])
+
+      expect(outcome).toHaveProperty('index')
+      expect(cluster.put(survivor, 4)).toBeTypeOf('number')
+    })
+  })
+
+  test.each(situations)(
+    'a $leaving and another of three can be replaced, and switched off when the $asked responds',
+    ({ leaving, asked }) => {
+      const cluster = settled(new TallyCluster({ engine, nodes: ['a', 'b', 'c', 'd'] }))
+      const leader = cluster.leader() ?? ''
+      const [first = '', second = '', learner = ''] = cluster.followers()
+      cluster.change(leader, { type: 'demote', id: learner })
+      cluster.run(1000)
+      const victims = leaving === 'leader' ? [leader, first] : [first, second]
+      const removals = victims.map((id) => ({ type: 'remove', id }) as const)
+      const changes = [...removals, { type: 'promote', id: learner } as const]
+
+      const outcome = changeAndSwitchOff(cluster, [asked === 'leader' ? leader : first], changes, victims)
+      // The promoted learner may first need a snapshot, which would leave its write without a response.
+      cluster.run(2000)
+
+      expect(outcome).toHaveProperty('index')
+      expect(cluster.put(learner, 4)).toBeTypeOf('number')
+    },
+  )
+})
+
+test.each(roles)('with pbft, four voters tolerate a failure once the removal of a %s is acknowledged', (leaving) => {
+  const cluster = settled(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
+  const removed = leaving === 'leader' ? 'a' : 'e'
+
+  const outcome = changeAndSwitchOff(cluster, cluster.members, [{ type: 'remove', id: removed }], [removed, 'd'])
+
+  expect(outcome).toHaveProperty('index')
+  expect(cluster.put('b', 4)).toBeTypeOf('number')
+})
+
+test('with pbft, the removed member acknowledges its own removal', () => {
+  const cluster = settled(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
+  const removal = { type: 'remove', id: 'e' } as const
+  for (const id of ['a', 'b', 'c', 'd']) cluster.act(id, () => cluster.present(id).change([removal], () => undefined))
+
+  expect(cluster.change('e', removal)).toHaveProperty('index')
+})
