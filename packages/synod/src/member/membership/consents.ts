@@ -1,5 +1,5 @@
 import { isJoint, Rejected, Unknown } from '../../core/index.ts'
-import type { Failure, Membership, MembershipChange, Milliseconds } from '../../core/index.ts'
+import type { Failure, Index, Membership, MembershipChange, Milliseconds } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import { writeConsent } from './consent.ts'
 import { changesVoters, notInForce, type ChangeAnswer, type MembershipChanges } from './membership-changes.ts'
@@ -9,7 +9,7 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status'
 interface Awaited {
   readonly change: MembershipChange
   readonly answer: ChangeAnswer
-  readonly deadline: Milliseconds
+  deadline: Milliseconds
 }
 
 /**
@@ -20,6 +20,7 @@ export class Consents {
   private readonly core: Core
   private readonly changes: Pick<MembershipChanges, 'submit'>
   private awaited: readonly Awaited[] = []
+  private lastDecided: Index = 0
 
   constructor(core: Core, changes: Pick<MembershipChanges, 'submit'>) {
     this.core = core
@@ -51,6 +52,13 @@ export class Consents {
     if (this.awaited.length === 0) return
     const { committedMembership: membership, decided: index } = this.core.status
     const now = this.core.ports.clock.now()
+
+    // New voters take over only after hundreds of decisions, so a committed change may wait while these continue.
+    if (index > this.lastDecided) {
+      const committed = this.awaited.filter(({ change }) => isMade(change, membership))
+      for (const one of committed) one.deadline = now + this.core.options.changes.patience
+    }
+    this.lastDecided = index
 
     const due = this.awaited.filter(({ change, deadline }) => isInForce(change, membership) || deadline <= now)
     this.awaited = this.awaited.filter((one) => !due.includes(one))

@@ -1,0 +1,32 @@
+import { expect, test, vi } from 'vitest'
+import { simpleMembership } from '../../core/index.ts'
+import type { MemberCore } from '../member-core.ts'
+import { Consents } from './consents.ts'
+import type { ChangeAnswer } from './membership-changes.ts'
+
+test('a committed removal waits for the new voters as long as decisions are made', () => {
+  const patience = 1000
+  const joint = { ...simpleMembership(['a', 'b', 'c', 'd']), outgoing: ['a', 'b', 'c', 'd', 'e'] }
+  const status = { decided: 1, committedMembership: joint }
+  let now = 0
+  const core = {
+    status,
+    options: { self: 'a', changes: { patience } },
+    state: { runsEngine: false, lifecycle: { type: 'running' } },
+    ports: { clock: { now: () => now } },
+  }
+  const consents = new Consents(core as unknown as MemberCore, {
+    submit: (_, published) => void published({ index: 1, membership: joint }),
+  })
+  const answer = vi.fn<ChangeAnswer>()
+  consents.submit([{ type: 'remove', id: 'e' }], answer)
+
+  now += patience
+  status.decided++
+  consents.respond()
+  expect(answer).not.toHaveBeenCalled()
+
+  now += patience
+  consents.respond()
+  expect(answer.mock.calls).toMatchObject([[{ name: 'Unknown', message: expect.stringContaining('is committed') }]])
+})
