@@ -46,7 +46,7 @@ class LeaseQueries implements RequestTracker {
     // A member that has lost part of its journal may have forgotten a vote in a later term.
     if (!query.followsRead && (status.repairing || status.membership.voters.length > pairVotersMax)) return false
     // Responses to the queries from before a restart may still arrive.
-    const id = this.core.sequences.first + ++this.sent
+    const id = this.core.sequences.requestId(++this.sent)
     if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
     this.pending.set(id, { responded, until: ports.clock.now() + options.retry + this.core.links.roundTrip(leader) })
     this.core.timers.ensure('repeat', options.retry)

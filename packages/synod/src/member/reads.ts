@@ -100,9 +100,9 @@ export class Reads<Context> implements RequestTracker {
     this.limit = limits.operations
   }
 
-  /** IDs are above all those used before the restart, whose responses may still arrive. */
+  /** No ID was used before a restart, because responses from that time may still arrive. */
   private nextId(): ReadId {
-    return this.core.sequences.first + ++this.requests
+    return this.core.sequences.requestId(++this.requests)
   }
 
   get outstanding(): number {

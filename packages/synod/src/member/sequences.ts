@@ -17,10 +17,12 @@ export function epochOf(sequence: number): number {
  * which lets it recognize the commands of the run that it has forgotten.
  */
 export class Sequences {
-  first = 0
+  private first = 0
   private next = 0
   /** The numbers below this one belong to epochs that are recorded on disk. */
   private limit = perEpoch
+  /** The first count to reach this number reserves the next epoch. */
+  private reserveAt = perEpoch - margin
   private readonly reserve: (epoch: number, done: () => void) => void
 
   /** `reserve` durably records that an epoch is in use. It is called when a long run is about to exhaust its own. */
@@ -33,12 +35,26 @@ export class Sequences {
     this.first = epoch * perEpoch + Math.floor(random * margin)
     this.next = this.first
     this.limit = (epoch + 1) * perEpoch
+    this.reserveAt = this.limit - margin
   }
 
   take(): number {
-    if (this.next === this.limit - margin) this.reserve(epochOf(this.limit), () => (this.limit += perEpoch))
-    assert(this.next < this.limit, 'a sequence number belongs to an epoch that is recorded on disk')
-    return this.next++
+    return this.use(this.next++)
+  }
+
+  /** Returns the ID of this run's nth request of a kind that is counted separately. No other run has used it. */
+  requestId(n: number): number {
+    return this.use(this.first + n)
+  }
+
+  private use(number: number): number {
+    if (number === this.reserveAt) {
+      this.reserveAt += perEpoch
+      this.reserve(epochOf(this.limit), () => (this.limit += perEpoch))
+    }
+
+    assert(number < this.limit, 'a sequence number belongs to an epoch that is recorded on disk')
+    return number
   }
 
   /** Whether neither this run nor one with an earlier epoch has used the number. */

@@ -20,6 +20,7 @@ type Core = Pick<
   | 'transmit'
   | 'scheduleFlush'
   | 'hooks'
+  | 'sequences'
 >
 
 type Parts = OwnFacts & { candidacy(): Candidacy }
@@ -203,7 +204,8 @@ export class Health {
 
   handleReport(from: NodeId, report: HealthReport): void {
     const { survey = routine } = report
-    if (survey !== routine) this.surveyed.set(from, survey)
+    // After a revert, a late report for the forgotten run may have a higher number than the surveys of this one.
+    if (survey !== routine && !this.core.sequences.isForeign(survey)) this.surveyed.set(from, survey)
     this.peers.reported(from, report, this.committedAtCheck)
     // A Byzantine member could claim any priority.
     if (this.core.engine.faultModel.isByzantine) return

@@ -16,7 +16,10 @@ test('a committed removal waits for the new voters as long as decisions are made
     ports: { clock: { now: () => now } },
   }
   const consents = new Consents(core as unknown as MemberCore, {
-    submit: (_, published) => void published({ index: 1, membership: joint }),
+    submit: (_, published) => {
+      published({ index: 1, membership: joint })
+      return undefined
+    },
   })
   const answer = vi.fn<ChangeAnswer>()
   consents.submit([{ type: 'remove', id: 'e' }], answer)

@@ -1,0 +1,122 @@
+import { describe, expect, test, vi } from 'vitest'
+import type { EngineName } from '../../src/assembly/names/index.ts'
+import { present, Rejected, type NodeId } from '../../src/core/index.ts'
+import { epochOf } from '../../src/member/sequences.ts'
+import { tallyOperation } from '../../src/testing/tally-machine.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
+
+// Goal: a response to an earlier incarnation of a member completes no request of a later one. Method: record everything
+// that a follower receives. After its restart, it makes the same requests, which are lost, and receives it all again.
+
+const nothing = (): void => undefined
+
+function started(engine: EngineName): { cluster: TallyCluster; id: NodeId } {
+  const cluster = new TallyCluster({ engine, options: { watermarks: true } })
+  cluster.startAll()
+  cluster.puts(1, 1)
+  cluster.run(1000)
+  return { cluster, id: present(cluster.followers().at(-1), 'a follower') }
+}
+
+/** Records the frames that a member receives from now on. Returns a function that delivers them to its latest run. */
+function record(cluster: TallyCluster, id: NodeId): () => void {
+  const member = cluster.present(id)
+  const arrived = member.arrived.bind(member)
+  const frames: Parameters<typeof arrived>[] = []
+  member.arrived = (from, frame, version) => {
+    frames.push([from, frame.slice(), version])
+    arrived(from, frame, version)
+  }
+
+  return () => {
+    for (const frame of frames) cluster.act(id, () => cluster.present(id).arrived(...frame))
+    cluster.run(5)
+  }
+}
+
+/** Starts a read, a write and a membership change that is refused. Returns the names of those that have completed. */
+function request(cluster: TallyCluster, id: NodeId): string[] {
+  const completed: string[] = []
+  const member = cluster.present(id)
+  const context = { applied: () => completed.push('write'), readable: () => completed.push('read'), failed: nothing }
+
+  cluster.act(id, () => {
+    member.read(context)
+    member.submit(tallyOperation(2), context)
+    // With PBFT, no leader responds to a change.
+    if (member.engine.faultModel.isByzantine) return
+    member.change([{ type: 'remove', id: 'z' }], (outcome) => {
+      if (outcome instanceof Rejected && outcome.detail.code === 'unknown-member') completed.push('change')
+    })
+  })
+  return completed
+}
+
+function restart(cluster: TallyCluster, id: NodeId, meanwhile: () => void = nothing): void {
+  cluster.kill(id)
+  meanwhile()
+  cluster.start(id)
+}
+
+/** Waits until the member follows a leader, and then drops everything that it sends. */
+function silence(cluster: TallyCluster, id: NodeId): void {
+  const follows = (): boolean =>
+    cluster.present(id).phase === 'running' && cluster.present(id).status.leader !== undefined
+  expect(cluster.run(2000, follows)).toBe(true)
+  vi.spyOn(cluster.present(id).core, 'transmit').mockReturnValue(true)
+}
+
+describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
+  test.each(['a restart', 'a revert that no peer reveals'])('no response from before %s counts', (event) => {
+    const { cluster, id } = started(engine)
+    const { disk } = cluster.node(id)
+    cluster.kill(id)
+    const copy = disk.copy()
+
+    cluster.start(id)
+    const deliverAgain = record(cluster, id)
+    const earlier = request(cluster, id)
+    expect(cluster.run(2000, () => earlier.length === (engine === 'pbft' ? 2 : 3))).toBe(true)
+    // Health checks use further read IDs.
+    cluster.run(600)
+
+    if (event === 'a restart') restart(cluster, id)
+    else revertUnnoticed(cluster, id, () => disk.revert(copy))
+    silence(cluster, id)
+    const later = request(cluster, id)
+    cluster.run(5)
+    deliverAgain()
+
+    expect(later).toEqual([])
+  })
+})
+
+/** The peers behave like an earlier release, which keeps no watermarks. */
+function revertUnnoticed(cluster: TallyCluster, id: NodeId, revert: () => void): void {
+  for (const peer of cluster.members) vi.spyOn(cluster.present(peer), 'lastSeen').mockReturnValue(undefined)
+  restart(cluster, id, revert)
+}
+
+test('a report for a forgotten run does not answer a survey with a lower number', () => {
+  const { cluster, id } = started('raft')
+  const leader = cluster.present(present(cluster.leader(), 'a leader'))
+  const report = present(leader.health.peers.reportOf(id), 'the follower has reported')
+  const survey = leader.nextSequence()
+
+  leader.health.handleReport(id, { ...report, survey: survey + 1000 })
+
+  expect(leader.health.awaits(id, survey)).toBe(true)
+})
+
+test('read IDs use up the epoch, so that a long run never reaches those of the next one', () => {
+  const { cluster, id } = started('raft')
+  const member = cluster.present(id)
+  const epoch = epochOf(member.nextSequence())
+  const reserveEpoch = vi.spyOn(member.disk, 'reserveEpoch')
+  const untilReservation = (epoch + 0.75) * 2 ** 32 - member.core.sequences.requestId(0)
+  Object.assign(member.reads, { requests: untilReservation - 1 })
+
+  cluster.read(id)
+
+  expect(reserveEpoch).toHaveBeenCalledWith(epoch + 1, expect.any(Function))
+})
