@@ -4,6 +4,7 @@ import { thorough } from '../../../../../scripts/thorough.ts'
 import { run, runHere } from '../../../test/fixtures/processes.ts'
 import { intercept } from '../node/interception.ts'
 import { runSeed } from '../run.ts'
+import { guarantees, type Guarantee } from './guarantees.ts'
 import { planOf } from './plan.ts'
 import type { Outage } from './plan.ts'
 import { campaignSetup } from './scenario.ts'
@@ -61,6 +62,20 @@ thorough('a value may cross a link twice if a member with a higher priority take
   const { failure } = await runSeed(setup, seed).finally(restore)
   expect(failure).toBeUndefined()
   expect(counts.get('bursts during a handover')).toBe(1)
+})
+
+thorough('every guarantee is in force in some run', async () => {
+  const seeds = Array.from({ length: 200 }, (_, seed) => seed)
+  const promising = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
+  const inForce = new Set<Guarantee>()
+
+  for (const seed of promising.slice(0, 8)) {
+    const restore = intercept()
+    await runSeed(campaignSetup(planOf(seed), new Map(), inForce), seed).finally(restore)
+    if (inForce.size === guarantees.length) break
+  }
+
+  expect(guarantees.filter((guarantee) => !inForce.has(guarantee))).toEqual([])
 })
 
 describe('synod simulate server', () => {

@@ -70,8 +70,9 @@ async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes }: P
     const open = [...world.machine(name).process.handles].map(({ description }) => description)
     if (open.length > 0) throw violation('nothing is left open after close', `${name} has ${open.join(', ')}`)
   }
-  registers.check()
+  // A lost or a rejected write also breaks linearizability, but the follower's checks name the cause.
   await follower.check()
+  registers.check()
   await checkManyStreams(trial, await world.leader())
   await checkCatchUp(trial)
   await checkAcknowledgedChange(trial)

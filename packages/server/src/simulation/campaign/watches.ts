@@ -62,6 +62,7 @@ export class Follower {
         for await (const batch of client.watch({ prefix: 'kv/' }, { from: this.revision + 1, signal: stop.signal })) {
           this.seen.push(...batch.changes.map(writeOf))
           this.revision = batch.revision
+          trial.inForce('a watch fails as Compacted only if its changes are gone')
         }
       } catch (error) {
         if (error instanceof Compacted) this.skipTo(error)
@@ -73,7 +74,6 @@ export class Follower {
   }
 
   private skipTo({ oldest, message }: Compacted): void {
-    this.trial.inForce('a watch fails as Compacted only if its changes are gone')
     if (!this.trial.mayBeCompacted || oldest <= this.revision)
       throw violation('a watch fails as Compacted only if its changes are gone', `after ${this.revision}: ${message}`)
     this.trial.count('watches that missed a compaction')

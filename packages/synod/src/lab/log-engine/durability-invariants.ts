@@ -3,6 +3,8 @@ import type { Invariant, NodeId } from '../../core/index.ts'
 /** The part of a node that these invariants read, for any engine. */
 export interface MayRepair {
   readonly id: NodeId
+  /** How often the member was started. */
+  readonly incarnation?: number
   readonly state: { readonly repair: unknown }
   readonly durable: { readonly repair: unknown }
   /** Describes state that the node has in memory but not on disk, although all its records are durable. */
@@ -16,6 +18,7 @@ export interface MayRepair {
 export function noHoleWithoutDamage(isDamaged: (id: NodeId) => boolean): Invariant<MayRepair> {
   return {
     name: 'no hole on a disk that was never damaged',
+    precondition: ({ id, incarnation = 1 }) => incarnation > 1 && !isDamaged(id),
     watch:
       () =>
       ({ id, state, durable }) => {

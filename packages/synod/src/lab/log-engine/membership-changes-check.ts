@@ -1,5 +1,6 @@
 import { membersOf, type Membership, type MembershipChange, type NodeId } from '../../core/index.ts'
-import type { Answer, Check } from '../../simulator/index.ts'
+import { declareCheck, type Answer, type CheckContext } from '../../simulator/index.ts'
+import { checkNames } from './store-checks.ts'
 
 /**
  * Compares the responses to membership changes with their actual effects. Each ID is added and removed at most once, so
@@ -42,8 +43,11 @@ export class MembershipChangesCheck {
   }
 
   /** Checks all responses against the final membership. */
-  judge(decided: Membership | undefined, check: Check): void {
-    if (this.added.size + this.requestedRemovals.size > 0) check.inForce()
+  judge(decided: Membership | undefined, context: CheckContext): void {
+    if (this.added.size + this.requestedRemovals.size === 0) return
+
+    const check = declareCheck(context, checkNames.changes)
+    check.inForce()
     const broken = this.verdict(decided)
     if (broken !== undefined) check.fail(broken)
   }

@@ -19,8 +19,15 @@ export const checkNames = {
   fence: 'one holder of a lock passes the fence',
 } as const
 
-/** PBFT has no leader priorities, and each of its members counts a lease's time by its own clock, whoever leads. */
-const crashTolerantOnly: ReadonlySet<string> = new Set([checkNames.placement, checkNames.leaseExpiry])
+/**
+ * PBFT has no leader priorities. Each of its members counts a lease's time by its own clock, whoever leads. The response
+ * to a member's consent does not say whether the membership will change.
+ */
+const crashTolerantOnly: ReadonlySet<string> = new Set([
+  checkNames.placement,
+  checkNames.leaseExpiry,
+  checkNames.changes,
+])
 
 /** Declares all checks that apply to an engine, including those that this run's settings leave out. */
 export function declareStoreChecks(context: CheckContext, { isByzantine }: FaultModel): void {

@@ -553,7 +553,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   judge(): void {
     this.checkStores()
     this.extraClients?.judge()
-    this.changes.judge(this.decided.newest, declareCheck(this.stage, checkNames.changes))
+    this.changes.judge(this.decided.newest, this.stage)
     this.judgeHistory(this.clients.recorder.history(), this.stage)
   }
 

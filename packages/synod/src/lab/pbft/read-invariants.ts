@@ -14,6 +14,7 @@ interface Preparation {
  */
 export const reportCoversCommits: Invariant<PbftNode> = {
   name: 'a replica reports what it has helped to commit',
+  precondition: ({ state }) => decidedOf(state) > 0,
   watch: () => {
     const preparations = new Map<string, Preparation>()
     const seen = new WeakSet<object>()

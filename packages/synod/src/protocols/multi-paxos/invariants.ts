@@ -65,6 +65,7 @@ function newlyAccepted(
 /** A ballot proposes one value in a slot. */
 export const oneValuePerBallot: Invariant<MultiPaxosNode> = {
   name: 'one value a slot and ballot',
+  precondition: ({ state }) => state.role === 'follower' && state.decided > 0,
   watch: () => {
     const slots = new Map<Index, Map<string, { readonly id: NodeId; readonly value: Value }>>()
     const visitNew = newlyAccepted(({ state }) => state)
@@ -87,6 +88,7 @@ export const oneValuePerBallot: Invariant<MultiPaxosNode> = {
  */
 export const p2c: Invariant<MultiPaxosNode> = {
   name: 'P2c',
+  precondition: ({ state }) => state.role === 'leader' && state.termStart > 1,
   watch: () => {
     interface Slot {
       readonly ballots: Map<string, { readonly ballot: Ballot; readonly value: Value; readonly by: Set<NodeId> }>
@@ -123,6 +125,7 @@ export const p2c: Invariant<MultiPaxosNode> = {
 /** No two members decide differently in a slot. */
 export const oneValueASlot: Invariant<MultiPaxosNode> = {
   name: 'one value a slot',
+  precondition: ({ state }) => state.role === 'follower' && state.decided > 0,
   watch: () => {
     const decided = new Map<Index, Value>()
     const seen = new Map<NodeId, { incarnation: number; decided: Index }>()
@@ -170,6 +173,7 @@ export const monotonicity: Invariant<MultiPaxosNode> = {
 /** Whatever a leader decides is on the disks of a quorum of the slot's electorate. */
 export const durableQuorum: Invariant<MultiPaxosNode> = {
   name: 'durable quorum',
+  precondition: ({ state }) => state.role === 'leader' && state.decided > 0,
   watch: () => {
     let checked = 0
     return ({ id, state, alpha }, nodes) => {
@@ -200,6 +204,7 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
 /** A leader has the durable promises of a quorum of every electorate that its open slots may need. */
 export const promisedByQuorum: Invariant<MultiPaxosNode> = {
   name: 'promised by a quorum',
+  precondition: ({ state }) => state.role === 'leader',
   watch: () => {
     const led = new Map<NodeId, Ballot>()
     return ({ id, state, alpha }, nodes) => {
@@ -223,6 +228,7 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
 /** Nothing is proposed more than α slots ahead of the last decided one: the electorate there would not be known. */
 export const withinAlpha: Invariant<MultiPaxosNode> = {
   name: 'no more than α slots ahead',
+  precondition: ({ state, alpha }) => state.role === 'leader' && state.nextSlot > state.decided + alpha,
   watch:
     () =>
     ({ id, state, alpha }) =>

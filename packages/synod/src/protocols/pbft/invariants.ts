@@ -26,6 +26,7 @@ class FirstWord<Key> {
 /** §4.2: prepared(m, v, n, i) and prepared(m', v, n, j) imply m = m' for all honest i and j. */
 const oneRequestPrepared: Invariant<PbftNode> = {
   name: 'one request is prepared for a view and a sequence number',
+  precondition: ({ state }) => decidedOf(state) > 0,
   watch: () => {
     const words = new FirstWord<string>()
     const seen = new WeakSet<Proposal>()
@@ -45,6 +46,7 @@ const oneRequestPrepared: Invariant<PbftNode> = {
 /** §4.2: committed-local(m, v, n, i) implies that f + 1 honest replicas have prepared m. View changes rely on this. */
 const durableQuorum: Invariant<PbftNode> = {
   name: 'what is decided is on the disks of f + 1 honest replicas',
+  precondition: ({ state }) => decidedOf(state) > 0,
   watch: () => {
     const told = new Map<NodeId, Sequence>()
     return (node, honest) => {
@@ -74,6 +76,7 @@ function holds(state: PbftState, sequence: Sequence, digest: Digest): boolean {
 /** §4.3: all honest replicas reach the same states. */
 const oneCheckpoint: Invariant<PbftNode> = {
   name: 'a stable checkpoint is one state',
+  precondition: ({ state }) => state.stable.sequence > 0,
   watch: () => {
     const words = new FirstWord<Sequence>()
     const seen = new WeakSet<StableCheckpoint>()
@@ -89,6 +92,7 @@ const oneCheckpoint: Invariant<PbftNode> = {
 /** §4.5.2: faulty replicas can neither force endless view changes nor drive the honest replicas' views apart. */
 export const viewsStayTogether: Invariant<PbftNode> = {
   name: 'no honest replica is more than one view ahead of f + 1 honest ones',
+  precondition: ({ state }) => state.view > firstViewOf(state.configuration),
   watch: () => {
     const views = new Map<NodeId, View>()
     return ({ id, state }, honest) => {

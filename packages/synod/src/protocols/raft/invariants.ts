@@ -58,6 +58,7 @@ function fullText(membership: Membership): string {
 /** At most one leader can be elected in a given term (§5.2). */
 export const electionSafety: Invariant<RaftNode> = {
   name: 'election safety',
+  precondition: ({ state }, nodes) => state.role === 'leader' && nodes.length > 1,
   watch: () => {
     const leaders = new Map<Term, NodeId>()
     return ({ id, state }) => {
@@ -74,6 +75,7 @@ export const electionSafety: Invariant<RaftNode> = {
 /** A leader never overwrites or deletes entries in its log; it only appends new ones (§5.3). */
 export const leaderAppendOnly: Invariant<RaftNode> = {
   name: 'leader append-only',
+  precondition: ({ state }) => state.role === 'leader',
   watch: () => {
     const leaders = new Map<NodeId, { incarnation: number; leaderTerm: Term; last: Index; term: Term | undefined }>()
     return ({ id, state, incarnation }) => {
@@ -124,6 +126,7 @@ function newEntries(): (
  */
 export const logMatching: Invariant<RaftNode> = {
   name: 'log matching',
+  precondition: ({ state }) => state.role === 'follower' && state.commitIndex > 0,
   watch: () => {
     const terms = new Map<Term, Map<Index, { readonly entry: Entry; readonly after: Term | undefined }>>()
     const visitNew = newEntries()
@@ -172,12 +175,14 @@ function committedEntries(): {
 /** If a server has applied an entry at an index, no other server will ever apply a different one there (§5.4.3). */
 export const stateMachineSafety: Invariant<RaftNode> = {
   name: 'state machine safety',
+  precondition: ({ state }) => state.role === 'follower' && state.commitIndex > 0,
   watch: () => committedEntries().learn,
 }
 
 /** If an entry is committed in a term, it is present in the logs of the leaders of all later terms (§5.4). */
 export const leaderCompleteness: Invariant<RaftNode> = {
   name: 'leader completeness',
+  precondition: ({ state }) => state.role === 'leader' && state.termStart > 1,
   watch: () => {
     const { known, learn } = committedEntries()
     const elected = new Map<NodeId, { incarnation: number; leaderTerm: Term }>()
@@ -236,6 +241,7 @@ export const monotonicity: Invariant<RaftNode> = {
  */
 export const oneVoteATerm: Invariant<RaftNode> = {
   name: 'one vote a term',
+  precondition: ({ durable }, nodes) => durable.votedFor !== undefined && nodes.length > 1,
   watch: () => {
     const seen = new Map<NodeId, { term: Term; readonly votes: Map<Term, NodeId> }>()
     const leaders = new Map<Term, NodeId>()
@@ -265,6 +271,7 @@ export const oneVoteATerm: Invariant<RaftNode> = {
 /** Whatever is committed is on the disks of a quorum (§5.3): the copies that a leader counts survive a loss of power. */
 export const durableQuorum: Invariant<RaftNode> = {
   name: 'durable quorum',
+  precondition: ({ state }) => state.role === 'leader' && state.commitIndex > 0,
   watch: () => {
     let checked = 0
     const inForce = new Map<NodeId, PlacedMembership>()
@@ -310,6 +317,7 @@ function isQuorum({ voters, outgoing }: Electorate, ids: readonly NodeId[]): boo
  */
 export const electedByQuorum: Invariant<RaftNode> = {
   name: 'elected by a quorum',
+  precondition: ({ state }) => state.role === 'leader',
   watch: () => {
     const votes = new Map<string, NodeId[]>()
     const last = new Map<NodeId, { readonly term: Term; readonly vote: NodeId | undefined }>()
@@ -342,6 +350,7 @@ export const electedByQuorum: Invariant<RaftNode> = {
  */
 export const onlyVotersCampaign: Invariant<RaftNode> = {
   name: 'only voters campaign',
+  precondition: ({ id, state }) => state.commitIndex > 0 && !isAnyVoter(state, id),
   watch: () => {
     const roles = new Map<NodeId, Role>()
     return ({ id, state }) => {
@@ -364,6 +373,7 @@ function isAnyVoter({ memberships, commitIndex }: WatchedState, id: NodeId): boo
 /** A leader that is no voter in the committed membership has stepped down (Ongaro §4.2.2). */
 export const removedLeaderStepsDown: Invariant<RaftNode> = {
   name: 'a removed leader goes',
+  precondition: ({ id, state }) => state.role === 'leader' && !membershipOf(state).voters.includes(id),
   watch:
     () =>
     ({ id, state }) => {
@@ -383,6 +393,7 @@ export const removedLeaderStepsDown: Invariant<RaftNode> = {
  */
 export const stepByStep: Invariant<RaftNode> = {
   name: 'memberships change step by step',
+  precondition: ({ state }) => changesVoters(state),
   watch: () => {
     const seen = new Map<NodeId, PlacedMembership>()
     return ({ id, state: { memberships } }) => {
@@ -398,6 +409,13 @@ export const stepByStep: Invariant<RaftNode> = {
       return undefined
     }
   },
+}
+
+/** Whether the newest membership has other voters than the one before it. */
+function changesVoters({ memberships }: WatchedState): boolean {
+  const before = memberships.at(-2)?.membership.voters ?? []
+  const after = memberships.at(-1)?.membership.voters ?? []
+  return before.length > 0 && before.join() !== after.join()
 }
 
 function isStep(before: Membership, after: Membership): boolean {
@@ -416,6 +434,7 @@ function isStep(before: Membership, after: Membership): boolean {
  */
 export const oneChangeAtATime: Invariant<RaftNode> = {
   name: 'one membership change at a time',
+  precondition: ({ state }) => state.role === 'leader' && placedMembership(state).index > 1,
   watch: () => {
     const seen = new Map<NodeId, Index>()
     return ({ id, state }) => {
@@ -440,6 +459,7 @@ export const oneChangeAtATime: Invariant<RaftNode> = {
  */
 export const membershipsOfTheLog: Invariant<RaftNode> = {
   name: 'memberships of the log',
+  precondition: ({ state }) => placedMembership(state).index > 1,
   watch: () => {
     const visitNew = newEntries()
     return (node) => {
@@ -461,6 +481,7 @@ export const membershipsOfTheLog: Invariant<RaftNode> = {
 /** A snapshot has the last membership that was decided up to its index, not one that its writer only had in its log. */
 export const snapshotMembership: Invariant<RaftNode> = {
   name: 'membership of a snapshot',
+  precondition: ({ state }) => state.snapshot !== undefined,
   watch: () => {
     const decided = new Map<Index, string>()
     const checked = new Map<NodeId, SnapshotId>()
@@ -488,6 +509,7 @@ export const snapshotMembership: Invariant<RaftNode> = {
  */
 export const leaderTracksMembers: Invariant<RaftNode> = {
   name: 'a leader follows its members',
+  precondition: ({ state }) => state.role === 'leader',
   watch: () => {
     const members = new WeakMap<Membership, ReadonlySet<NodeId>>()
     return ({ id, state }) => {
