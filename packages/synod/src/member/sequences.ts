@@ -17,7 +17,7 @@ export function epochOf(sequence: number): number {
  * which lets it recognize the commands of the run that it has forgotten.
  */
 export class Sequences {
-  private first = 0
+  first = 0
   private next = 0
   /** The numbers below this one belong to epochs that are recorded on disk. */
   private limit = perEpoch
