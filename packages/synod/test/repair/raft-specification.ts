@@ -1,0 +1,346 @@
+import { majority, present } from '../../src/core/index.ts'
+import type { Model, ModelState, Take } from '../../src/explorer/index.ts'
+import { interchangeable } from './interchangeable.ts'
+
+// The argument for Raft's repair (protocols/raft/README.md), without anything that it does not depend on. That is small
+// enough to search five voters completely. A request stays available forever, so it may arrive at any later time, and
+// a response counts forever, even if its sender has forgotten it.
+
+/** A rule that can be left out, to show that it is needed. */
+export type Mistake =
+  | 'a quorum of reports is enough'
+  | 'the committed entry need not be new'
+  | 'acknowledges without knowing its term'
+  | 'ends without the reported entries'
+  | 'one report excuses a removed member'
+  | 'votes for removed members'
+
+export interface Bounds {
+  readonly voters: number
+  /** Elections after the first one, and entries. */
+  readonly elections: number
+  readonly entries: number
+  /** Whether the member that loses its records is the first leader. */
+  readonly damagesLeader?: boolean
+  /** Adds a member whose removal is committed, but which never learns that. */
+  readonly hasRemoved?: boolean
+  readonly mistake?: Mistake
+}
+
+/** The terms of the entries. */
+type Log = readonly number[]
+
+interface Member {
+  readonly term: number
+  readonly log: Log
+  /** The election in which it has voted in this term, and its own election. Both are positions in `elections`. */
+  readonly vote: number | undefined
+  readonly own: number | undefined
+  readonly hasReported: boolean
+  /** It has reported that the removal is committed. */
+  readonly knowsOfRemoval: boolean
+  /** Its messages, which no loss takes back: the votes, and the acknowledged index for each election's winner. */
+  readonly sentVotes: readonly number[]
+  readonly acknowledged: readonly number[]
+}
+
+interface Election {
+  readonly term: number
+  /** The candidate's log. It grows if the election is won. */
+  readonly log: Log
+  readonly isWon: boolean
+  /** The elections of the damaged member end with its loss. */
+  readonly candidate: 'damaged' | 'removed' | 'other'
+}
+
+type Repair =
+  | { readonly stage: 'intact' | 'repaired' }
+  | { readonly stage: 'asking'; readonly through: number; readonly leader?: { election: number; lastIndex: number } }
+  | { readonly stage: 'fetching'; readonly through: number; readonly term: number }
+
+interface Shared {
+  readonly elections: readonly Election[]
+  readonly entries: number
+  readonly repair: Repair
+  /** The highest term in any report. */
+  readonly reportedTerm: number
+}
+
+type State = ModelState<Member, Shared, never>
+
+/** The arguments of every action. */
+interface Step extends State {
+  readonly bounds: Bounds
+  readonly take: Take<Member, Shared, never>
+}
+
+/** The member that loses its records. */
+const damaged = 0
+const intact: Repair = { stage: 'intact' }
+
+export function raftRepair(bounds: Bounds): Model<Member, Shared, never> {
+  const leader = bounds.damagesLeader === true ? damaged : 1
+  const count = bounds.voters + (bounds.hasRemoved === true ? 1 : 0)
+  const processes = Array.from({ length: count }, (_, id) => afterFirstElection(bounds, id === leader))
+  const first = { term: 1, log: [], isWon: true, candidate: kindOf(leader, bounds, intact) }
+  const shared: Shared = { elections: [first], entries: 0, repair: intact, reportedTerm: 0 }
+
+  return {
+    initial: [{ processes, shared, messages: [] }],
+    actions: (state, take) => takeActions({ ...state, bounds, take }),
+    symmetry: interchangeable(leader + 1, bounds.voters - leader - 1),
+    properties: [
+      { kind: 'always', name: 'election safety', broken: twoLeadersInATerm },
+      { kind: 'always', name: 'leader completeness', broken: (state) => incompleteLeader(state, bounds) },
+      { kind: 'sometimes', name: 'repaired', seen: ({ shared: { repair } }) => repair.stage === 'repaired' },
+    ],
+  }
+}
+
+function kindOf(id: number, { voters }: Bounds, { stage }: Repair): Election['candidate'] {
+  if (id === damaged && stage === 'intact') return 'damaged'
+  return id < voters ? 'other' : 'removed'
+}
+
+function afterFirstElection({ elections }: Bounds, isLeader: boolean): Member {
+  return {
+    term: 1,
+    log: [],
+    vote: 0,
+    own: isLeader ? 0 : undefined,
+    hasReported: false,
+    knowsOfRemoval: false,
+    sentVotes: [],
+    acknowledged: Array.from({ length: elections + 1 }, () => 0),
+  }
+}
+
+function takeActions(step: Step): void {
+  // Once the reports have served their purpose, dropping them before anything else saves most of the states.
+  if (step.shared.repair.stage !== 'asking' && step.processes.some(({ hasReported }) => hasReported))
+    return dropReports(step)
+
+  for (const [id, member] of step.processes.entries()) {
+    const { stage } = step.shared.repair
+    const isAsking = id === damaged && stage === 'asking'
+    const isRepairing = isAsking || (id === damaged && stage === 'fetching')
+
+    if (!isRepairing) {
+      campaign(step, id, member)
+      vote(step, id, member)
+      lead(step, id, member)
+    }
+    if (!isAsking || step.bounds.mistake === 'acknowledges without knowing its term') follow(step, id, member)
+    if (id !== damaged) report(step, id, member)
+  }
+
+  lose(step)
+  stopAsking(step)
+  endRepair(step)
+}
+
+// Raft
+
+function campaign({ shared, bounds, take }: Step, id: number, member: Member): void {
+  const number = shared.elections.length
+  if (number > bounds.elections) return
+
+  const term = member.term + 1
+  const election = { term, log: member.log, isWon: false, candidate: kindOf(id, bounds, shared.repair) }
+  const candidate = { ...member, term, vote: number, own: number, sentVotes: [...member.sentVotes, number] }
+  take(`${id} campaigns in term ${term}`, {
+    process: [id, candidate],
+    shared: { ...shared, elections: [...shared.elections, election] },
+  })
+}
+
+function vote({ shared, bounds, take }: Step, id: number, member: Member): void {
+  if (id >= bounds.voters) return
+
+  for (const [number, { term, log, isWon, candidate }] of shared.elections.entries()) {
+    const isFree = term > member.term || (term === member.term && member.vote === undefined)
+    const isRefused = candidate === 'removed' && member.knowsOfRemoval && bounds.mistake !== 'votes for removed members'
+    if (isWon || !isFree || isRefused || !isUpToDate(log, member.log)) continue
+
+    const sentVotes = [...new Set([...member.sentVotes, number])].toSorted((a, b) => a - b)
+    take(`${id} votes in term ${term}`, { process: [id, { ...member, term, vote: number, own: undefined, sentVotes }] })
+  }
+}
+
+function lead(step: Step, id: number, member: Member): void {
+  const { shared, bounds, take } = step
+  const { own } = member
+  if (own === undefined) return
+  const election = present(shared.elections[own], 'the election')
+
+  if (!election.isWon) {
+    if (!isQuorum(step, bounds, ({ sentVotes }) => sentVotes.includes(own))) return
+    const elections = shared.elections.with(own, { ...election, isWon: true })
+    return take(`${id} wins term ${election.term}`, { shared: { ...shared, elections } })
+  }
+
+  if (shared.entries === bounds.entries) return
+  const log = [...election.log, election.term]
+  take(`${id} appends entry ${log.length}`, {
+    process: [id, { ...member, log, acknowledged: member.acknowledged.with(own, log.length) }],
+    shared: { ...shared, elections: shared.elections.with(own, { ...election, log }), entries: shared.entries + 1 },
+  })
+}
+
+/** Accepts a prefix of any leader's log, unless that leader's term is over for this member. */
+function follow({ shared, take }: Step, id: number, member: Member): void {
+  for (const [number, { term, log, isWon, candidate }] of shared.elections.entries()) {
+    if (!isWon || term < member.term || member.own === number) continue
+    const isCounted = candidate !== 'damaged' || shared.repair.stage === 'intact'
+    const follower = { ...member, term, vote: term === member.term ? member.vote : undefined, own: undefined }
+
+    for (let length = matchOf(member.log, log); length <= log.length; length++) {
+      const merged = length > matchOf(member.log, log) ? log.slice(0, length) : member.log
+      const isProgress = isCounted && length > present(member.acknowledged[number], 'the election')
+      const acknowledged = isProgress ? member.acknowledged.with(number, length) : member.acknowledged
+      take(`${id} accepts ${length} entries in term ${term}`, {
+        process: [id, { ...follower, log: merged, acknowledged }],
+      })
+    }
+  }
+}
+
+// The repair
+
+function lose({ processes, shared, take }: Step): void {
+  if (shared.repair.stage !== 'intact') return
+  const member = present(processes[damaged], 'the member')
+
+  for (let kept = 0; kept <= member.log.length; kept++) {
+    const log = member.log.slice(0, kept)
+    take(`${damaged} loses its vote, and all but ${kept} entries`, {
+      process: [damaged, { ...member, term: log.at(-1) ?? 0, log, vote: undefined, own: undefined }],
+      shared: { ...shared, repair: { stage: 'asking', through: kept } },
+    })
+  }
+}
+
+function report({ shared, bounds, take }: Step, id: number, member: Member): void {
+  const { repair } = shared
+  if (repair.stage !== 'asking') return
+
+  const reportedTerm = Math.max(shared.reportedTerm, member.term)
+  if (bounds.hasRemoved === true && member.hasReported && id < bounds.voters) {
+    take(`${id} reports the removal`, {
+      process: [id, { ...member, knowsOfRemoval: true }],
+      shared: { ...shared, reportedTerm },
+    })
+  }
+
+  const isFirstInTerm = member.own !== undefined && member.own !== repair.leader?.election
+  if (member.hasReported && !isFirstInTerm) return
+
+  const through = Math.max(repair.through, member.log.length)
+  const leader = isFirstInTerm ? { election: member.own, lastIndex: member.log.length } : repair.leader
+  take(`${id} reports`, {
+    process: [id, { ...member, hasReported: true }],
+    shared: { ...shared, reportedTerm, repair: { stage: 'asking', through, ...(leader && { leader }) } },
+  })
+}
+
+function dropReports({ processes, take }: Step): void {
+  for (const [id, member] of processes.entries()) {
+    if (member.hasReported) take('a report is dropped', { process: [id, { ...member, hasReported: false }] })
+  }
+}
+
+/** The two ways in which the member learns that it may acknowledge entries again. */
+function stopAsking(step: Step): void {
+  const { processes, shared, bounds, take } = step
+  const { repair } = shared
+  if (repair.stage !== 'asking') return
+  const member = present(processes[damaged], 'the member')
+  const term = Math.max(member.term, shared.reportedTerm)
+
+  const fetch = (why: string, through: number): void =>
+    take(`${damaged} ${why}`, {
+      process: [damaged, { ...member, term }],
+      shared: { ...shared, repair: { stage: 'fetching', through, term }, reportedTerm: 0 },
+    })
+
+  if (haveAllReported(step)) fetch('has all reports', repair.through)
+
+  if (repair.leader === undefined) return
+  const { election, lastIndex } = repair.leader
+  const needed = bounds.mistake === 'the committed entry need not be new' ? lastIndex : lastIndex + 1
+  const isCurrent = shared.elections[election]?.term === term && shared.elections[election].isWon
+  if (isCurrent && commitIndexOf(step, bounds, election) >= needed) fetch('sees a new entry committed', lastIndex)
+}
+
+function haveAllReported({ processes, bounds: { voters, mistake } }: Step): boolean {
+  const peers = processes.slice(1, voters)
+  const reports = peers.filter(({ hasReported }) => hasReported).length
+  if (reports < (mistake === 'a quorum of reports is enough' ? majority(voters) : peers.length)) return false
+
+  const removed = processes[voters]
+  if (removed === undefined || removed.hasReported) return true
+  const excuses = peers.filter(({ knowsOfRemoval }) => knowsOfRemoval).length
+  return excuses >= (mistake === 'one report excuses a removed member' ? 1 : peers.length)
+}
+
+function endRepair({ processes, shared, bounds, take }: Step): void {
+  const { repair, elections } = shared
+  if (repair.stage !== 'fetching') return
+  const member = present(processes[damaged], 'the member')
+  const number = elections.findIndex(({ term, isWon }) => isWon && term === member.term)
+  const leader = elections[number]
+  if (leader === undefined || leader.candidate === 'damaged') return
+
+  const verified = matchOf(member.log, leader.log)
+  const reachesEnd = verified >= repair.through || bounds.mistake === 'ends without the reported entries'
+  const hasLaterLeader = leader.term > repair.term && member.log[verified - 1] === leader.term
+  if (!reachesEnd && !hasLaterLeader) return
+
+  take(`${damaged} is repaired`, {
+    process: [damaged, { ...member, vote: number }],
+    shared: { ...shared, repair: { stage: 'repaired' } },
+  })
+}
+
+// Properties
+
+function twoLeadersInATerm({ shared }: State): string | undefined {
+  const terms = shared.elections.filter(({ isWon }) => isWon).map(({ term }) => term)
+  return new Set(terms).size < terms.length ? 'one term has two leaders' : undefined
+}
+
+function incompleteLeader(state: State, bounds: Bounds): string | undefined {
+  const { elections } = state.shared
+
+  for (const [number, earlier] of elections.entries()) {
+    const committed = commitIndexOf(state, bounds, number)
+    const later = elections.filter(({ term, isWon }) => isWon && term > earlier.term)
+    const incomplete = later.find(({ log }) => matchOf(log, earlier.log) < committed)
+    if (incomplete !== undefined) return `the leader of term ${incomplete.term} lacks the committed entry ${committed}`
+  }
+  return undefined
+}
+
+/** The last entry of its own term that a quorum has acknowledged to the winner of an election. */
+function commitIndexOf(state: State, bounds: Bounds, number: number): number {
+  const { log, term } = present(state.shared.elections[number], 'the election')
+  const isCommitted = (index: number): boolean =>
+    isQuorum(state, bounds, ({ acknowledged }) => (acknowledged[number] ?? 0) >= index)
+
+  return 1 + log.findLastIndex((entry, position) => entry === term && isCommitted(position + 1))
+}
+
+function isQuorum({ processes }: State, { voters }: Bounds, counts: (member: Member) => boolean): boolean {
+  return processes.slice(0, voters).filter(counts).length >= majority(voters)
+}
+
+/** The length of the common prefix. */
+function matchOf(one: Log, other: Log): number {
+  const difference = one.findIndex((term, position) => term !== other[position])
+  return difference < 0 ? one.length : difference
+}
+
+function isUpToDate(candidate: Log, voter: Log): boolean {
+  const termsAhead = (candidate.at(-1) ?? 0) - (voter.at(-1) ?? 0)
+  return termsAhead > 0 || (termsAhead === 0 && candidate.length >= voter.length)
+}
