@@ -112,9 +112,11 @@ export class Health {
 
   private corruption(): Finding {
     if (this.etcd.member.alarms().includes('CORRUPT')) return 'alarm activated: CORRUPT'
-    return this.etcd.member.replica.status.repairing
-      ? 'the log of this member is being repaired from its peers'
-      : undefined
+
+    const { repairing, repairWaitsFor } = this.etcd.member.replica.status
+    if (!repairing) return undefined
+    const wait = repairWaitsFor === undefined ? '' : `, and is waiting for ${repairWaitsFor}`
+    return `the log of this member is being repaired from its peers${wait}`
   }
 
   /** A member can serve local reads as long as it runs and has not been removed. */

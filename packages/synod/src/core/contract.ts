@@ -294,8 +294,13 @@ export interface EngineStatus {
   readonly window?: { readonly low: Index; readonly high: Index }
   /** The snapshot that the engine relies on, if any. */
   readonly snapshot: SnapshotId | undefined
-  /** True while the log has a hole that the peers have not repaired yet. */
+  /**
+   * True while the log has a hole that the peers have not repaired yet. The repair may need further entries, so the
+   * host should propose empty commands while the cluster is idle.
+   */
   readonly repairing: boolean
+  /** What the repair is waiting for, as text for an operator. */
+  readonly repairWaitsFor?: string | undefined
   /**
    * True if the repair can never finish: only the peers know this member's latest promise, and its disk no longer says
    * who they are. The member checks this at startup.

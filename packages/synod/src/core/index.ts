@@ -89,6 +89,7 @@ export { subprotocolEnvironment, Subprotocol, subprotocolTimer } from './subprot
 export type { SubprotocolEnvironment } from './subprotocol.ts'
 export { committedIndex, majority, voteResult } from './quorum.ts'
 export type { Electorate, VoteResult } from './quorum.ts'
+export { awaitedPeers } from './repair-reports.ts'
 export { printable } from './printable.ts'
 export { choose, random, seeded } from './random.ts'
 export type { RandomState } from './random.ts'

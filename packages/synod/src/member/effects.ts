@@ -152,6 +152,11 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     else this.held.push({ after: records, action })
   }
 
+  /** Drops the messages to a peer that are still waiting for the disk. */
+  dropHeld(to: NodeId): void {
+    this.held = this.held.filter((held) => 'action' in held || held.to !== to)
+  }
+
   takeOutputs(): readonly Output[] {
     const { outputs } = this
     this.outputs = []

@@ -23,6 +23,7 @@ import type { MemberOptions } from './options.ts'
 import { needsTrust, type PeerMessage } from './peer-messages.ts'
 import { Proposals } from './proposals.ts'
 import { Reads } from './reads.ts'
+import { RepairProgress } from './repair-progress.ts'
 import type { Replica } from './replica.ts'
 import { Requests } from './requests.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
@@ -65,13 +66,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   readonly applyLoop: ApplyLoop<Context>
   private readonly durableCommits: DurableCommits
   private readonly failover: Failover
+  private readonly repairProgress: RepairProgress
   private readonly startup: StartupSlices
   readonly replay: Replay = new Replay()
   /** @internal Created from the directory's contents, if `MemberOptions.watermarks` is set. */
   watermarks: Watermarks | undefined
 
   private readonly stopCallbacks: (() => void)[] = []
-  private wasRepairing = false
   private isFlushScheduled = false
 
   constructor(parts: MemberParts<Message, Durable, Context>) {
@@ -124,6 +125,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const waiting = { requests, proposals, reads, changes }
     this.applyLoop = new ApplyLoop(core, { ...waiting, journal, snapshots, compaction, leadership })
     this.failover = new Failover(core)
+    this.repairProgress = new RepairProgress(core, { proposals, requests })
     this.startup = new StartupSlices(ports.clock, core.timers)
   }
 
@@ -382,6 +384,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   connected(to: NodeId): void {
     if (this.state.isHalted) return
+    // The peer may have restarted, and must not take a response to its previous process for a new one.
+    this.core.effects.dropHeld(to)
     this.membership.knownDisks.handshakeAccepted(to)
     this.watermarks?.report()
     this.health.ask(to)
@@ -543,18 +547,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.health.announce()
     this.leadership.flush()
     this.membership.changes.flush()
-    this.followRepair()
+    this.repairProgress.flush()
     this.proposals.flush()
     this.reads.flush()
     this.drainEngine()
     this.snapshots.advance()
-  }
-
-  private followRepair(): void {
-    const { repairing } = this.status
-    if (this.wasRepairing && !repairing) this.ports.log.info('repair complete: the lost data was recovered from peers')
-    this.wasRepairing = repairing
-    // A Byzantine engine's repair needs new decisions, and an idle cluster makes none.
-    if (this.core.faultModel.isByzantine && repairing) this.proposals.proposeNothing()
   }
 }

@@ -368,7 +368,9 @@ describe('pitfall A9: a member that was added', () => {
 })
 
 describe('problems that waiting cannot fix are reported', () => {
-  it('a joined member that may have voted has lost its whole journal', () => {
+  it('a joined member of Multi-Paxos that may have voted has lost its whole journal', () => {
+    cluster = new Cluster({ engine: 'multi-paxos' })
+    cluster.startAll()
     join(cluster, 'd')
     // Kill it before a mark records that its last record was synced.
     cluster.puts(6, 9)

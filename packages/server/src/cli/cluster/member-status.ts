@@ -28,8 +28,8 @@ export const lostQuorumAdvice: string =
   '(docs/operate/disaster-recovery.md)'
 
 export const stalledRepairAdvice: string =
-  'a repair needs the other members, so start any that are down. If all are running and this persists, the damaged ' +
-  'members are waiting for each other: recover from the one with the newest data (docs/operate/disaster-recovery.md)'
+  'a repair needs a quorum of the other voters, so start any that are down. If all are running and this persists, too ' +
+  'many are damaged: recover from the one with the newest data (docs/operate/disaster-recovery.md)'
 
 export async function askStatus(client: LocalClient, endpoint: Endpoint): Promise<MemberStatus> {
   const { url } = endpoint

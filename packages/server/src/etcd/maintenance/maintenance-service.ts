@@ -40,6 +40,7 @@ function sendStatus(etcd: Parts, call: Unary): void {
   const shortage = etcd.space.memoryShortage()
   const memory = shortage === undefined ? [] : [`memory: ${shortage}`]
   const repair = standing.repairing ? [repairingError] : []
+  if (standing.repairWaitsFor !== undefined) repair.push(`the repair is waiting for ${standing.repairWaitsFor}`)
   const { members, tolerance } = etcd.member.replica.health.view()
   const response = etcd.responses.encode('StatusResponse', {
     version: etcdVersion,

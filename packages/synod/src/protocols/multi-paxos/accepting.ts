@@ -6,7 +6,7 @@ import { decideThrough, isChanging, learnFrom, reportDecided } from './learning.
 import { acceptedAt, isSameValue } from './log.ts'
 import type { Accept, Placed } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
-import { mayAccept } from './repair.ts'
+import { askAgainIfUnheard, mayAccept } from './repair.ts'
 
 /**
  * Phase 2b. The acceptor checks its promise again, because it may have promised a higher ballot since phase 1. The
@@ -16,6 +16,7 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
   const { state, env } = paxos
   const { ballot, decided, round } = message
   if (!mayAccept(paxos)) {
+    if (message.proposals.length === 0) askAgainIfUnheard(paxos, from)
     if (decided > state.decided) learnFrom(paxos, from)
     return
   }

@@ -1,7 +1,19 @@
+import type { Term } from '../../core/index.ts'
 import type { Ballot } from './messages.ts'
 
 /** Lower than every ballot of a member. */
 export const noBallot: Ballot = { round: 0, id: '' }
+
+/** Rounds advance one at a time, except in a repair. A larger step than this must first be known to a quorum. */
+export const roundStepMax = 100
+
+/** A repair that cannot ask every peer skips this many rounds, to get past any promise that it has forgotten. */
+export const skippedRounds: number = 10 * roundStepMax
+
+/** A member that has promised this refuses every candidate in the round, but still follows the round's leader. */
+export function startOfRound(round: Term): Ballot {
+  return { round, id: '' }
+}
 
 /** Compares by round, then by server ID. Negative if `a` is lower. */
 export function compare(a: Ballot, b: Ballot): number {

@@ -1,9 +1,17 @@
-import { assert, earlyRetries, firstElectionDelay, longestRoundTrip, type NodeId, type Term } from '../../core/index.ts'
-import { compare, isLower, isSame } from './ballot.ts'
+import {
+  assert,
+  earlyRetries,
+  firstElectionDelay,
+  longestRoundTrip,
+  type Index,
+  type NodeId,
+  type Term,
+} from '../../core/index.ts'
+import { compare, isLower, isSame, roundStepMax, startOfRound } from './ballot.ts'
 import { electorsOf, openElectorates, voteResultOfAll } from './configuration.ts'
 import { awaitElection, becomeFollower, promise } from './following.ts'
 import { learnFrom } from './learning.ts'
-import type { Ballot, Canvass, Prepare, Promise, Support } from './messages.ts'
+import type { Ballot, Canvass, HandOver, Prepare, Promise, Support } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { adopt, promiseOf, promisers, sendPromise } from './promises.ts'
 import { becomeLeader, proceed } from './proposing.ts'
@@ -61,11 +69,35 @@ function nextRound({ state }: MultiPaxosContext): Term {
 /** Grants support if this member has no live leader and the candidate can catch up without a snapshot. */
 export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass, from: NodeId): void {
   const { state, env } = paxos
-  if (isRepairing(paxos) || hasLiveLeader(paxos)) return
+  if (isRepairing(paxos)) return
+
+  // A leader that asks for a later round has stepped down.
+  if (from === state.leader && round > state.promised.round) becomeFollower(paxos, undefined)
+  if (hasLiveLeader(paxos)) return
   // Another ballot would have to start the transfer over.
   if (state.isSendingPromise === true) return
-  const granted = round > state.promised.round && decided >= state.compacted
+
+  const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
+
+  // A repair relies on a quorum knowing roughly the highest round in use, even if the candidate is never heard again.
+  if (granted && round > state.promised.round + roundStepMax) {
+    becomeFollower(paxos, undefined)
+    promise(paxos, startOfRound(round - 1))
+  }
   env.send(from, { type: 'support', round, granted, promised: state.promised, decided: state.decided })
+}
+
+/**
+ * Whether a candidate has missed the end of its time as a voter. It might still win with a promise that another member
+ * has forgotten, and a repair does not wait for removed members (README, "Repair").
+ */
+function isFormerVoter({ state, options }: MultiPaxosContext, candidate: NodeId, itsDecided: Index): boolean {
+  return itsDecided < state.decided && !electorsOf(openElectorates(state, options.alpha)).includes(candidate)
+}
+
+/** Whether the next campaign would be too far beyond `supported`, a round that a quorum knows of. */
+function isTooFarBeyond(paxos: MultiPaxosContext, supported: Term): boolean {
+  return nextRound(paxos) > supported + roundStepMax
 }
 
 /**
@@ -82,11 +114,18 @@ export function onSupport(paxos: MultiPaxosContext, message: Support, from: Node
   state.highestRoundSeen = Math.max(state.highestRoundSeen, message.promised.round)
   if (state.role !== 'canvasser') return
   if (!message.granted && message.decided > state.decided) learnFrom(paxos, from)
-  if (message.round <= state.promised.round) return
+  if (message.round <= state.promised.round || isTooFarBeyond(paxos, message.round)) return
   state.votes[from] ??= message.granted
   const result = voteResultOfAll(openElectorates(state, options.alpha), state.votes)
   if (result === 'lost') becomeFollower(paxos, undefined)
   else if (result === 'won') campaign(paxos, false)
+}
+
+/** Leadership transfer: starts phase 1 immediately, without canvassing first. */
+export function onHandOver(paxos: MultiPaxosContext, { ballot }: HandOver, from: NodeId): void {
+  const { state } = paxos
+  const isInvited = state.role === 'follower' && isSame(ballot, state.promised) && state.leader === from
+  if (isInvited && mayCampaign(paxos) && !isTooFarBeyond(paxos, ballot.round)) campaign(paxos, true)
 }
 
 /** Phase 1a. The ballot is made durable before it is sent, so that it is never reused. */
@@ -115,12 +154,18 @@ export function onPrepare(paxos: MultiPaxosContext, { ballot, from: first, trans
   assert(ballot.id === from, 'only its own member prepares a ballot')
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
   if (isRepairing(paxos)) return
-  if (!isSame(ballot, state.promised)) {
+
+  if (isSame(ballot, state.promised)) {
+    // A repair may have adopted this ballot in place of a forgotten promise to another candidate in the same round.
+    if (state.promisedRound !== ballot.round && state.leader !== from) return
+  } else {
     if (ballot.round <= state.promised.round) return env.send(from, { type: 'refused', promised: state.promised })
-    if (!transfer && hasLiveLeader(paxos)) return
+    if (isFormerVoter(paxos, from, first - 1) || (!transfer && hasLiveLeader(paxos))) return
     becomeFollower(paxos, undefined)
     promise(paxos, ballot)
+    state.promisedRound = ballot.round
   }
+
   if (state.leader === undefined) awaitElection(paxos)
   sendPromise(paxos, from, first)
 }
@@ -176,7 +221,12 @@ export function onRefused(paxos: MultiPaxosContext, promised: Ballot): void {
   const { state } = paxos
   state.highestRoundSeen = Math.max(state.highestRoundSeen, promised.round)
   if (!isLower(state.promised, promised)) return
+
+  const led = state.role === 'leader'
   if (state.role !== 'follower') becomeFollower(paxos, undefined)
+
+  // Only a repair demands such a step. No other leader exists, so waiting for a timeout would just prolong the outage.
+  if (led && isTooFarBeyond(paxos, state.promised.round) && mayCampaign(paxos)) canvass(paxos)
 }
 
 /** A leader that did not hear from a quorum within an election timeout steps down. */

@@ -1,4 +1,4 @@
-import type { Electorate, Index, Invariant, NodeId } from '../../core/index.ts'
+import type { Electorate, Index, Invariant, NodeId, Term } from '../../core/index.ts'
 import { compare, isLower, isSame } from './ballot.ts'
 import { electorateAt, openElectorates } from './configuration.ts'
 import { acceptedAt, isSameValue, lastIndex } from './log.ts'
@@ -225,6 +225,23 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
   },
 }
 
+/** Members use the round as the leader's term, so two ballots of one round must not both win (README, "Terms"). */
+export const oneLeaderARound: Invariant<MultiPaxosNode> = {
+  name: 'one leader a round',
+  watch: () => {
+    const leaders = new Map<Term, NodeId>()
+
+    return ({ id, state }) => {
+      if (state.role !== 'leader') return undefined
+
+      const { round } = state.promised
+      const leader = leaders.get(round) ?? id
+      leaders.set(round, leader)
+      return leader === id ? undefined : `${leader} and ${id} both lead round ${round}`
+    }
+  },
+}
+
 /** Nothing is proposed more than α slots ahead of the last decided one: the electorate there would not be known. */
 export const withinAlpha: Invariant<MultiPaxosNode> = {
   name: 'no more than α slots ahead',
@@ -245,5 +262,6 @@ export const multiPaxosInvariants: readonly Invariant<MultiPaxosNode>[] = [
   monotonicity,
   durableQuorum,
   promisedByQuorum,
+  oneLeaderARound,
   withinAlpha,
 ]

@@ -95,7 +95,10 @@ export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: 
   const { state, env, options } = paxos
   if (first > state.decided) return
   // The leader's heartbeats have overtaken these values. If they are lost, the member accepts a later one and asks again.
-  if (first > (state.progress[from]?.accepted ?? Infinity) && isInTransit(env, from)) return
+  // That does not apply to a member which ignores them because it has lost records.
+  const progress = state.progress[from]
+  const isAccepting = progress !== undefined && (progress.recentActive || progress.wasActive)
+  if (isAccepting && first > progress.accepted && isInTransit(env, from)) return
   // A candidate does not back off, and the previous response may still be on its way.
   const queuedFor = (env.backlog?.(from) ?? 0) - (env.roundTrip?.(from) ?? 0)
   if (state.role !== 'leader' && queuedFor > options.heartbeatInterval) return

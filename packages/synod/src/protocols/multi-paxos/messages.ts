@@ -106,7 +106,10 @@ export interface AcceptedSlots {
   readonly round: number
 }
 
-/** Not in the paper: the receiver has promised a higher ballot. It saves the proposer a timeout. */
+/**
+ * Not in the paper: the sender has promised a higher ballot, or may have forgotten such a promise. It saves the proposer
+ * a timeout.
+ */
 export interface Refused {
   readonly type: 'refused'
   readonly promised: Ballot
@@ -191,11 +194,11 @@ export interface Repair {
    * All peers have responded, so this member promised nothing above `promised` and accepted nothing after `through`.
    */
   readonly known: boolean
-  /** While `known` was false, this member accepted nothing above this round. Undefined until all peers respond. */
+  /** This member has forgotten no promise or value above this round. Undefined until enough peers have responded. */
   readonly round: Term | undefined
   readonly awaiting: readonly NodeId[]
   readonly told: readonly NodeId[]
-  /** The members, according to the peers and this member's disk. */
+  /** The members, according to the readable records. The peers' reports name any others. */
   readonly members: readonly PlacedMembers[]
 }
 

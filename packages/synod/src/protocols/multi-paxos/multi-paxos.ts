@@ -17,7 +17,7 @@ import {
   type TimerName,
 } from '../../core/index.ts'
 import { onAccept } from './accepting.ts'
-import { isLower, isSame, noBallot } from './ballot.ts'
+import { isLower, noBallot } from './ballot.ts'
 import { activeMembership, electorsOf, openElectorates } from './configuration.ts'
 import { checkpointOf, connectLogToSnapshot, loseRecords, loseSnapshot, restore } from './durable.ts'
 import {
@@ -26,6 +26,7 @@ import {
   mayCampaign,
   onCanvass,
   onElectionTimeout,
+  onHandOver,
   onPrepare,
   onPromise,
   onRefused,
@@ -43,7 +44,7 @@ import {
   refreshMembership,
 } from './learning.ts'
 import { positionOf } from './log.ts'
-import type { Durable, HandOver, Message } from './messages.ts'
+import type { Durable, Message } from './messages.ts'
 import type { MultiPaxosContext, MultiPaxosEnvironment } from './multi-paxos-context.ts'
 import { checkOptions, type MultiPaxosOptions } from './options.ts'
 import { canPropose, onAccepted, proceed, proposeNew, sendHeartbeats, trackMembers } from './proposing.ts'
@@ -226,7 +227,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
       case 'refused':
         return onRefused(this, message.promised)
       case 'handOver':
-        return this.onHandOver(message, from)
+        return onHandOver(this, message, from)
       case 'learn':
         return onLearn(this, message, from)
       case 'chosen':
@@ -241,13 +242,6 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
       case 'tellPromise':
         return onTellPromise(this, message, from)
     }
-  }
-
-  /** Leadership transfer: starts phase 1 immediately, without canvassing first. */
-  private onHandOver({ ballot }: HandOver, from: NodeId): void {
-    const { state } = this
-    const isInvited = state.role === 'follower' && isSame(ballot, state.promised) && state.leader === from
-    if (isInvited && mayCampaign(this)) campaign(this, true)
   }
 
   /** Runs a handler, checks its postconditions, and reports changes to the member. */

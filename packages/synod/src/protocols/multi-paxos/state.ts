@@ -1,6 +1,6 @@
 import type { Index, NodeId, ReadId, SnapshotId, Term } from '../../core/index.ts'
 import { noBallot } from './ballot.ts'
-import type { Accepted, Ballot, PlacedMembership, Repair } from './messages.ts'
+import type { Accepted, Ballot, PlacedMembership, Repair, TellPromise } from './messages.ts'
 
 /**
  * Every member is acceptor and learner at all times. A canvasser asks for support, a candidate is in phase 1, and a
@@ -110,6 +110,12 @@ export interface MultiPaxosState {
   isSendingPromise?: true | undefined
   /** The last large promise that this member has sent. */
   largePromise?: { readonly round: Term; readonly first: Index }
+  /** The last round in which this member has sent a promise to a candidate since it started. */
+  promisedRound?: Term
+  /** The peers' responses since this member started with lost records. */
+  reports?: Record<NodeId, TellPromise>
+  /** For how many election timeouts a quorum has reported, while other peers were silent. */
+  silentTimeouts?: number
 
   // Volatile, on canvassers and candidates.
 

@@ -8,7 +8,7 @@ import {
 } from '../../core/index.ts'
 import { lastIndex } from './log.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
-import { isRepairing, isUnrepairable } from './repair.ts'
+import { isRepairing, isUnrepairable, repairWaitsFor } from './repair.ts'
 
 /** A live, read-only view of the state for the member. It is read in every tick, so it allocates no objects. */
 export class MultiPaxosStatus implements EngineStatus {
@@ -68,6 +68,10 @@ export class MultiPaxosStatus implements EngineStatus {
 
   get repairing(): boolean {
     return isRepairing(this.paxos)
+  }
+
+  get repairWaitsFor(): string | undefined {
+    return repairWaitsFor(this.paxos.state)
   }
 
   get unrepairable(): boolean {

@@ -87,6 +87,13 @@ export class PbftStatus implements EngineStatus {
     return this.pbft.state.snapshot?.id
   }
 
+  get repairWaitsFor(): string | undefined {
+    const { repair, bound } = this.pbft.state
+    if (repair === undefined) return undefined
+    if (bound === undefined) return 'a quorum of the other voters to decide a request from this member'
+    return `a stable checkpoint at index ${bound.through} or later`
+  }
+
   get repairing(): boolean {
     return this.pbft.state.repair !== undefined
   }

@@ -4,11 +4,12 @@ import {
   electionDelay,
   firstElectionDelay,
   longestRoundTrip,
+  membersOf,
   type NodeId,
   type Term,
 } from '../../core/index.ts'
 import { entriesFrom, lastIndex, lastPosition, mayCampaign, membershipOf, openMemberships, quorumVotes } from './log.ts'
-import type { RequestVote, Vote } from './messages.ts'
+import type { PlacedMembership, RequestVote, Vote } from './messages.ts'
 import { dropReads } from './reads.ts'
 import { isRepairing } from './repair.ts'
 import { appendAsLeader, beginHeartbeatRound, trackMembers } from './replication.ts'
@@ -133,7 +134,7 @@ function requestVotes(raft: RaftContext, ask: Pick<RequestVote, 'term' | 'preVot
 export function onRequestVote(raft: RaftContext, message: RequestVote, from: NodeId): void {
   const { state, env } = raft
   if (message.term > state.currentTerm && !message.transfer && hasLiveLeader(raft)) return
-  const electable = isUpToDate(raft, message) && !isRepairing(raft)
+  const electable = isUpToDate(raft, message) && !isRepairing(raft) && !isRemoved(raft, message, from)
   if (message.preVote) {
     const granted = message.term > state.currentTerm && electable
     // A refusal carries our term. Otherwise a lagging pre-candidate would request an old term forever (etcd#8243).
@@ -168,6 +169,20 @@ function hasLiveLeader(raft: RaftContext): boolean {
 function isUpToDate(raft: RaftContext, { lastLogIndex, lastLogTerm }: RequestVote): boolean {
   const last = lastPosition(raft.state)
   return lastLogTerm > last.term || (lastLogTerm === last.term && lastLogIndex >= last.index)
+}
+
+/**
+ * Whether this member knows that the candidate's removal is committed. It might still win with a vote that another
+ * member has forgotten, and a repair does not wait for removed members (README, "Repair").
+ */
+function isRemoved({ state }: RaftContext, { lastLogIndex, lastLogTerm }: RequestVote, candidate: NodeId): boolean {
+  const namesCandidate = ({ membership }: PlacedMembership): boolean => membersOf(membership).includes(candidate)
+  if (openMemberships(state).some(namesCandidate)) return false
+  if (state.memberships.some(namesCandidate)) return true
+
+  // The removal may be compacted. An unknown candidate may also be a new member, but then it has entries that we lack.
+  const last = lastPosition(state)
+  return lastLogIndex > 0 && lastLogIndex === last.index && lastLogTerm === last.term
 }
 
 /** Counts a vote or refusal in the current election. Responses from earlier elections are ignored. */

@@ -125,11 +125,11 @@ export interface Repair {
   /** The log is known to have reached this far. */
   readonly through: Index
   /**
-   * Whether `through` is an upper bound: either a readable record after the gap shows where the log ended, or all peers
-   * have reported the length of their logs.
+   * Whether `through` is an upper bound: either a readable record after the gap shows where the log ended, or the
+   * leader or all peers have reported the length of their logs.
    */
   readonly bounded: boolean
-  /** Whether the latest term and vote are known, from a readable record after the gap or from asking all peers. */
+  /** Whether the latest term and vote are known from a readable record after the gap, or can no longer matter. */
   readonly hardState: boolean
   /** This member has not voted or acknowledged entries in any later term. Undefined until recovery is complete. */
   readonly term: Term | undefined
@@ -138,13 +138,13 @@ export interface Repair {
    * what was lost.
    */
   readonly noted: boolean
-  /** The peers that have not responded yet, while `hardState` or `bounded` is false. */
+  /** The peers that have not responded yet, while `hardState` is false. */
   readonly awaiting: readonly NodeId[]
   /** The peers that have responded. */
   readonly told: readonly NodeId[]
-  /** The members, according to the peers and this log. Members named only in the lost part must be asked too. */
+  /** The members, according to the readable records. The peers' reports name any others. */
   readonly known: readonly PlacedMembers[]
-  /** The index of the newest membership that any member knows to be committed: earlier ones no longer count. */
+  /** Part of the record's format, but not used. Each start of a repair sets it to 0. */
   readonly committed: Index
 }
 

@@ -34,11 +34,12 @@ import { isConfirmedBy, proceedWithReads, read } from './reads.ts'
 import {
   askTerms,
   beginRepair,
+  endRepair,
   isRepairing,
+  learnLossFromLeader,
   mayAcknowledge,
   onAskTerm,
   onTellTerm,
-  proceedWithRepair,
 } from './repair.ts'
 import { change, proceedWithMembership } from './reconfiguration.ts'
 import { persistCommitIndex, recordedCommitIndex, salvage } from './recorded-commit.ts'
@@ -205,11 +206,13 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
         if (!(message.preVote && message.granted)) this.adoptTerm(message.term)
         return onVote(this, message, from)
       case 'appendEntries':
+        learnLossFromLeader(this, message, from)
         if (this.acceptsLeader(message, from)) onAppendEntries(this, message, from)
-        return proceedWithRepair(this)
+        return endRepair(this)
       case 'installSnapshot':
+        learnLossFromLeader(this, message, from)
         if (this.acceptsLeader(message, from)) onInstallSnapshot(this, message, from)
-        return proceedWithRepair(this)
+        return endRepair(this)
       case 'appended':
         this.adoptTerm(message.term)
         if (isTermNotice(message)) return undefined

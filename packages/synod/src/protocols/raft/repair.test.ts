@@ -121,8 +121,8 @@ describe('a member with a hole in its journal', () => {
       (journal) => journal.push({ type: 'hardState', currentTerm: 1, votedFor: 'a' }),
     )
     expect(world.state('b').repair).toMatchObject({ bounded: false, hardState: true })
-    // c never gets the question about its term and log.
-    world.cut.add('b>c')
+    // No leader's report ever arrives.
+    world.slow = ({ message }) => (message.type === 'askTerm' ? 1e6 : 0)
     world.run(1000)
     expect(world.raft('b').status).toMatchObject({ repairing: true, decided: 6 })
     world.raft('a').transfer('c')
@@ -130,32 +130,15 @@ describe('a member with a hole in its journal', () => {
     expect(world.raft('b').status).toMatchObject({ repairing: false, decided: 7, leader: 'c' })
   })
 
-  test('whose end is not known is whole again when it has all that its peers have, under the same leader', () => {
+  test('whose end is not known is whole again when it has all that its leader has reported', () => {
     const world = damaged(
       (journal) => [entriesAt(journal, 3), entriesAt(journal, 4), entriesAt(journal, 5), entriesAt(journal, 6)],
       (journal) => journal.push({ type: 'hardState', currentTerm: 1, votedFor: 'a' }),
     )
-    expect(world.state('b').repair).toMatchObject({ bounded: false, hardState: true, awaiting: ['a', 'c'] })
+    expect(world.state('b').repair).toMatchObject({ bounded: false, hardState: true })
+    world.crash('c')
     world.run(3000)
-    expect(world.raft('b').status).toMatchObject({ repairing: false, decided: 6, leader: 'a', term: 1 })
-  })
-
-  test('whose newest vote may be lost acknowledges nothing until every peer has told its term', () => {
-    const world = damaged((journal) => [journal.length - 1])
-    expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['a', 'c'] })
-    world.cut.add('b>c')
-    const before = world.sent('appended').length
-    world.run(3000)
-    expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['c'] })
-    expect(
-      world
-        .sent('appended')
-        .slice(before)
-        .filter(({ from }) => from === 'b'),
-    ).toEqual([])
-    world.heal()
-    world.run(3000)
-    expect(world.raft('b').status).toMatchObject({ repairing: false, decided: 6, leader: 'a', term: 1 })
+    expect(world.raft('b').status).toMatchObject({ repairing: false, leader: 'a', term: 1 })
   })
 
   test('does not vote against the leader under which it was made whole', () => {
@@ -188,29 +171,6 @@ describe('a member with a hole in its journal', () => {
       for (let at = 2; at < journal.length; at++) world.member('b').unreadable.add(at)
       return world
     }
-
-    test('asks also those of whom its peers tell that they are members', () => {
-      const world = afterChange(['a', 'b', 'c'], { type: 'addVoter', id: 'd', contact: '' })
-      world.cut.add('b>d')
-      world.start('b')
-      expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['a', 'c'] })
-      world.run(3000)
-      expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['d'] })
-      world.heal()
-      world.run(3000)
-      expect(world.raft('b').status).toMatchObject({ repairing: false, membership: { voters: ['a', 'b', 'c', 'd'] } })
-    })
-
-    test('does not wait for one that is removed while it waits', () => {
-      const world = afterChange(['a', 'b', 'c', 'd', 'e'], { type: 'update', id: 'd', contact: 'elsewhere' })
-      world.crash('d')
-      world.start('b')
-      world.run(3000)
-      expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['d'], told: ['a', 'c', 'e'] })
-      expect(world.change('a', { type: 'remove', id: 'd' })).toHaveProperty('index')
-      world.run(3000)
-      expect(world.raft('b').status).toMatchObject({ repairing: false, membership: { voters: ['a', 'b', 'c', 'e'] } })
-    })
 
     test('does not wait for one that was removed', () => {
       const world = afterChange(['a', 'b', 'c', 'd'], { type: 'remove', id: 'd' })
@@ -245,33 +205,25 @@ describe('a member with a hole in its journal', () => {
       const world = newcomer((_, at) => at > 2)
       world.start('d')
       expect(world.state('d')).toMatchObject({ log: [], repair: { bounded: true, hardState: true, awaiting: [] } })
-      expect(world.raft('d').status).toMatchObject({ repairing: true, unrepairable: false })
+      expect(world.raft('d').status).toMatchObject({ repairing: true })
       world.run(500)
       expect(world.raft('d').status).toMatchObject({ repairing: false, membership: { voters: ['a', 'b', 'c', 'd'] } })
     })
 
-    test('is made good by those whom the leader names, when only the newest vote is known', () => {
+    test('is repaired by the leader when only the newest vote is known', () => {
       const world = newcomer(none, voted)
       world.start('d')
       expect(world.state('d').repair).toMatchObject({ bounded: false, hardState: true, awaiting: [] })
-      expect(world.raft('d').status.unrepairable).toBe(false)
-      world.cut.add('b>d')
-      world.run(3000)
-      expect(world.raft('d').status.repairing).toBe(true)
-      world.heal()
       world.run(3000)
       expect(world.raft('d').status).toMatchObject({ repairing: false, leader: 'a', term: 1 })
     })
 
-    test('is not made good by anybody when the newest vote is in it: it says so', () => {
+    test('is repaired by the leader when its newest vote is lost too', () => {
       const world = newcomer(none)
       world.start('d')
-      expect(world.raft('d').status).toMatchObject({ repairing: true, unrepairable: true })
-      const before = world.happenings.length
+      expect(world.state('d').repair).toMatchObject({ hardState: false, awaiting: [] })
       world.run(3000)
-      expect(
-        world.happenings.slice(before).filter((happening) => happening.type === 'sent' && happening.from === 'd'),
-      ).toEqual([])
+      expect(world.raft('d').status).toMatchObject({ repairing: false, membership: { voters: ['a', 'b', 'c', 'd'] } })
     })
 
     test('is made good by those whom a record named that can be read between two holes', () => {
@@ -289,7 +241,6 @@ describe('a member with a hole in its journal', () => {
       world.member('d').unreadable.add(world.member('d').journal.length - 1)
       world.start('d')
       expect(world.state('d').repair).toMatchObject({ hardState: false, awaiting: ['a', 'b', 'c'] })
-      expect(world.raft('d').status.unrepairable).toBe(false)
       world.run(3000)
       expect(world.raft('d').status).toMatchObject({ repairing: false, membership: { voters: ['a', 'b', 'c', 'd'] } })
     })
@@ -311,7 +262,7 @@ describe('a member with a hole in its journal', () => {
     world.start('b')
     expect(world.state('b').repair).toMatchObject({ hardState: false, bounded: false, awaiting: ['a', 'c'] })
     world.run(3000)
-    expect(world.raft('b').status).toMatchObject({ repairing: false, lastIndex: 6 })
+    expect(world.raft('b').status).toMatchObject({ repairing: false, lastIndex: world.raft('a').status.lastIndex })
   })
 
   test('goes on from a snapshot that what is left of its log does not reach, and is as whole after the next start', () => {
@@ -430,7 +381,7 @@ describe('a member whose snapshot cannot be read', () => {
     world.start('b')
     expect(world.raft('b').status).toMatchObject({ repairing: true })
     world.run(5000)
-    expect(world.raft('b').status).toMatchObject({ repairing: false, decided: 7 })
+    expect(world.raft('b').status).toMatchObject({ repairing: false, decided: world.raft('a').status.decided })
   })
 
   test('still knows at the next start that it gave up what it had acknowledged', () => {

@@ -1,15 +1,19 @@
-import type { Index, NodeId } from '../../core/index.ts'
-import { connectLogToSnapshot, durablePart } from './durable.ts'
+import { awaitedPeers, type NodeId } from '../../core/index.ts'
 import { lastIndex, lastPosition, openMemberships, placedMembers, termAt } from './log.ts'
-import type { PlacedMembers, Repair, TellTerm } from './messages.ts'
+import type { AppendEntries, InstallSnapshot, PlacedMembers, Repair, TellTerm } from './messages.ts'
 import { hardState, record, type RaftContext } from './raft-context.ts'
+import { persistCommitIndex } from './recorded-commit.ts'
+import { appendAsLeader } from './replication.ts'
 import type { RaftState } from './state.ts'
 
-/**
- * A member with a gap in its journal may have acknowledged entries that it no longer has, and its vote could elect a
- * leader that is missing them. It neither votes nor starts elections until its log is complete again (README,
- * "Repair").
- */
+// A member that has lost records recovers in three steps, of which its readable records may spare it the first two.
+// "Repair" in the README has the argument.
+//
+// 1. It makes sure that a forgotten vote or term cannot matter (`hardState`). Until then, it acknowledges nothing.
+// 2. It learns how far the lost log can have reached (`bounded` and `through`).
+// 3. It gets those entries from the leader. Only then does it vote again.
+
+/** Whether the member may have acknowledged entries that it no longer has. It neither votes nor starts elections. */
 export function isRepairing(raft: RaftContext): boolean {
   return raft.state.repair !== undefined
 }
@@ -22,136 +26,138 @@ export function mayAcknowledge(raft: RaftContext): boolean {
   return raft.state.repair?.hardState !== false
 }
 
-/**
- * Whether the member must ask its peers but knows none of them. It must ask if it has lost its latest term and vote,
- * because it accepts nothing from a leader without them. If it has them, the leader connects to it and repairs it.
- * Called after the last record, with the state that `start` will see.
- */
-export function isUnrepairable({ state, env }: RaftContext): boolean {
-  if (state.repair === undefined) return false
-  const begun = durablePart(state)
-  connectLogToSnapshot(begun)
-  return begun.repair?.hardState === false && !namesMembers(knownMembers(begun), env.self)
+/** Whether the first two steps are done. */
+function isLossKnown({ hardState: knowsTerm, bounded }: Repair): boolean {
+  return knowsTerm && bounded
 }
 
-/** Whether the length of the log, the newest term and the vote are all known. */
-function isComplete({ hardState: known, bounded }: Repair): boolean {
-  return known && bounded
+/** Says what the repair is waiting for, or returns undefined if there is none. */
+export function repairWaitsFor({ repair, leader }: RaftState): string | undefined {
+  if (repair === undefined) return undefined
+
+  if (!repair.hardState) {
+    const newEntry = 'a new entry that the other voters commit without this member'
+    return repair.awaiting.length === 0 ? newEntry : `a response from ${repair.awaiting.join(', ')}, or ${newEntry}`
+  }
+  if (leader === undefined) return 'a leader, which the other voters must elect'
+  if (!repair.bounded) return `a response from the leader, ${leader}`
+  return `the entries up to index ${repair.through} from the leader, ${leader}`
+}
+
+// Asking
+
+/** Called after the last record. Durably records the loss, so that later records are not trusted as complete. */
+export function beginRepair(raft: RaftContext): void {
+  const { state, env } = raft
+  if (state.repair === undefined) return
+
+  const known = knownMembers(state)
+  const awaiting = state.repair.hardState ? [] : awaitedPeers(env.self, known, {})
+  const term = state.repair.term ?? state.currentTerm
+  const repair = { ...state.repair, term, noted: true, awaiting, told: [], known, committed: 0 }
+  record(raft, { type: 'repairing', ...hardState(state), repair })
+
+  askTerms(raft)
 }
 
 /** The members according to the log. If an added member has lost its whole log, those named after the gap. */
 function knownMembers({ memberships, repair }: RaftState): readonly PlacedMembers[] {
   const own = placedMembers(memberships)
-  return namesMembers(own) ? own : (repair?.known ?? own)
+  const namesMembers = own.some(({ members }) => members.length > 0)
+  return namesMembers ? own : (repair?.known ?? own)
 }
 
-function namesMembers(known: readonly PlacedMembers[], besides?: NodeId): boolean {
-  return known.some(({ members }) => members.some((id) => id !== besides))
+/** Repeated until the member may acknowledge entries. */
+export function askTerms({ state, env, options }: RaftContext): void {
+  if (state.repair?.hardState !== false) return
+
+  // Peers that have already responded may report that a silent one has since been removed.
+  const { awaiting, told } = state.repair
+  for (const peer of [...awaiting, ...told]) env.send(peer, { type: 'askTerm' })
+  env.setTimer('repair', options.electionTimeoutMin, options.electionTimeoutMin)
 }
 
-/** Called after the last record. Durably records the loss, so that later records are not trusted as complete. */
-export function beginRepair(raft: RaftContext): void {
-  const { state } = raft
-  if (state.repair === undefined) return
-  const known = knownMembers(state)
-  const repair = {
-    ...state.repair,
-    term: state.repair.term ?? state.currentTerm,
-    noted: true,
-    awaiting: isComplete(state.repair) ? [] : toAsk(raft, known, [], 0),
-    told: [],
-    known,
-    committed: 0,
-  }
-  record(raft, { type: 'repairing', ...hardState(state), repair })
-  askTerms(raft)
-}
+// Responding
 
-function merged(known: readonly PlacedMembers[]): PlacedMembers[] {
-  return [...new Map(known.map((placed) => [`${placed.index} ${placed.members.join(' ')}`, placed])).values()]
-}
-
-/**
- * The members to ask: those of the latest committed membership and of later ones. Any leader that this member may have
- * helped to elect since then has that membership in its log (§5.4), and the members that have it know the earlier
- * terms.
- */
-function toAsk(
-  { env }: RaftContext,
-  known: readonly PlacedMembers[],
-  told: readonly NodeId[],
-  committed: Index,
-): NodeId[] {
-  const members = known.filter(({ index }) => index >= committed).flatMap((placed) => placed.members)
-  return [...new Set(members)].filter((id) => id !== env.self && !told.includes(id))
-}
-
-/**
- * Repeated until every peer has responded. A candidate that received a forgotten vote knows that vote's term. An entry
- * that was committed with this member's acknowledgement is in the log of another member, or of the leader that counted
- * it.
- */
-export function askTerms(raft: RaftContext): void {
-  const { awaiting, told } = raft.state.repair ?? { awaiting: [], told: [] }
-  if (awaiting.length === 0) return
-  // Also ask members that have already responded. They may report that a silent one has since been removed.
-  for (const peer of [...awaiting, ...told]) raft.env.send(peer, { type: 'askTerm' })
-  const { electionTimeoutMin } = raft.options
-  raft.env.setTimer('repair', electionTimeoutMin, electionTimeoutMin)
-}
-
-/** A member that does not know its own latest term or log length does not respond, because its reply could be low. */
+/** A member that does not know its own latest term or log length does not respond, because its report could be low. */
 export function onAskTerm(raft: RaftContext, from: NodeId): void {
-  const { repair, currentTerm: term } = raft.state
-  if (repair !== undefined && !isComplete(repair)) return
-  const through = Math.max(lastIndex(raft.state), repair?.through ?? 0)
-  const memberships = placedMembers(openMemberships(raft.state))
-  raft.env.send(from, { type: 'tellTerm', term, lastIndex: through, memberships })
+  const { state, env } = raft
+  if (state.repair !== undefined && !isLossKnown(state.repair)) return
+
+  // By omitting a removed member, the report promises not to vote for it. That must hold after a restart too.
+  persistCommitIndex(raft)
+  const memberships = placedMembers(openMemberships(state))
+  const through = Math.max(lastIndex(state), state.repair?.through ?? 0)
+  env.send(from, { type: 'tellTerm', term: state.currentTerm, lastIndex: through, memberships })
+
+  // The asking member may need to see a later entry committed, and an idle cluster would never append one.
+  const isIdleLeader = state.role === 'leader' && state.transfer === undefined && state.commitIndex === lastIndex(state)
+  if (isIdleLeader) appendAsLeader(raft, { term: state.currentTerm })
 }
 
+// Learning what was lost
+
 /**
- * A peer cannot hold this member's vote for a term above its own, because it persisted that term before requesting the
- * vote. Nor can it know of entries beyond its own log.
+ * The first way: all peers have reported. None of them can hold this member's vote for a term above its own, because it
+ * persisted that term before requesting the vote. This member has already adopted the highest of those terms.
  */
 export function onTellTerm(raft: RaftContext, message: TellTerm, from: NodeId): void {
-  const { state } = raft
+  const { state, env } = raft
   const { repair } = state
-  if (repair === undefined || repair.awaiting.length === 0) return
-  const again = repair.told.includes(from)
-  if (!again && !repair.awaiting.includes(from)) return
-  const told = again ? repair.told : [...repair.told, from]
-  const committed = Math.max(repair.committed, message.memberships[0]?.index ?? 0)
-  const known = merged([...repair.known, ...message.memberships])
-  const next = { ...repair, awaiting: toAsk(raft, known, told, committed), told, known, committed }
-  // Only a peer's first response matters here, because this member has promised nothing since.
-  if (!again) {
-    next.through = Math.max(repair.through, message.lastIndex)
-    if (!repair.hardState) next.term = Math.max(repair.term ?? 0, message.term, state.currentTerm)
-  }
-  if (next.awaiting.length > 0) state.repair = next
-  else {
-    raft.env.clearTimer('repair')
-    record(raft, { type: 'repairing', ...hardState(state), repair: { ...next, hardState: true, bounded: true } })
-  }
+  if (repair === undefined || isLossKnown(repair)) return
+
+  const reports = withReport(state.reports ?? {}, message, from)
+  state.reports = reports
+  if (repair.hardState) return
+
+  const awaiting = awaitedPeers(env.self, repair.known, reports)
+  state.repair = { ...repair, awaiting, told: Object.keys(reports).toSorted() }
+  if (awaiting.length > 0) return
+
+  const longestLog = Math.max(...Object.values(reports).map((report) => report.lastIndex))
+  recordLoss(raft, state.repair, longestLog)
 }
 
-/** Called when this member has accepted entries or a snapshot from a leader. */
-export function proceedWithRepair(raft: RaftContext): void {
-  askMembersInLog(raft)
-  endRepair(raft)
+/** Keeps the length that a peer first reported in each term. A busy leader's commit index could never pass the latest. */
+function withReport(reports: Record<NodeId, TellTerm>, report: TellTerm, from: NodeId): Record<NodeId, TellTerm> {
+  const earlier = reports[from]
+  if (earlier === undefined || earlier.term < report.term) return { ...reports, [from]: report }
+  return { ...reports, [from]: { ...earlier, memberships: report.memberships } }
 }
 
-/** A member that knew no peer to ask learns the members from its leader's entries. */
-function askMembersInLog(raft: RaftContext): void {
-  const { state } = raft
+/**
+ * The second way, which needs only a leader. Its log has every entry that this member can have helped to commit. If it
+ * commits a later entry while this member is silent, a quorum of the others has an entry from after the loss. A candidate
+ * with a forgotten vote lacks that entry, and cannot win.
+ */
+export function learnLossFromLeader(raft: RaftContext, message: AppendEntries | InstallSnapshot, from: NodeId): void {
+  const { state, env } = raft
   const { repair } = state
-  if (repair === undefined || isComplete(repair) || repair.awaiting.length > 0) return
-  const known = placedMembers(state.memberships)
-  const awaiting = toAsk(raft, known, [], 0)
-  if (awaiting.length === 0) return
-  state.repair = { ...repair, awaiting, known }
-  askTerms(raft)
+  if (repair === undefined || isLossKnown(repair) || message.term < state.currentTerm) return
+
+  const report = state.reports?.[from]
+  if (report?.term !== message.term) {
+    // The first questions are lost if the connections were not open yet, so repeat the others too.
+    for (const peer of new Set([from, ...repair.awaiting])) env.send(peer, { type: 'askTerm' })
+    return
+  }
+
+  const committed = message.type === 'appendEntries' ? message.leaderCommit : message.snapshot.index
+  if (repair.hardState || committed > report.lastIndex) recordLoss(raft, repair, report.lastIndex)
 }
+
+/** Completes the first two steps. */
+function recordLoss(raft: RaftContext, repair: Repair, reportedIndex: number): void {
+  const { state, env } = raft
+  env.clearTimer('repair')
+
+  const through = Math.max(repair.through, reportedIndex)
+  const term = repair.hardState ? repair.term : state.currentTerm
+  const known = { ...repair, hardState: true, bounded: true, through, term }
+  record(raft, { type: 'repairing', ...hardState(state), repair: known })
+}
+
+// Recovering the entries
 
 /**
  * Ends the repair once no acknowledged entry that may be committed is missing. The log matches the current leader's up
@@ -161,17 +167,18 @@ function askMembersInLog(raft: RaftContext): void {
  * - It contains an entry from a leader that was elected without this member's vote, after everything that this member
  *   may have acknowledged.
  */
-function endRepair(raft: RaftContext): void {
+export function endRepair(raft: RaftContext): void {
   const { state } = raft
   const { repair } = state
-  // This term already has a leader. If we voted for another candidate, that one lost, and must not be elected now.
   if (repair === undefined || !repair.hardState || state.leader === undefined) return
-  const votedFor = state.votedFor ?? state.leader
+
   const reachesEnd = repair.bounded && state.verified >= repair.through
   const hasLaterLeader =
     state.currentTerm > (repair.term ?? Infinity) && termAt(state, state.verified) === state.currentTerm
-  if (reachesEnd || hasLaterLeader) {
-    const { currentTerm, snapshot } = state
-    record(raft, { type: 'repaired', currentTerm, votedFor, last: lastPosition(state), snapshot })
-  }
+  if (!reachesEnd && !hasLaterLeader) return
+
+  // This term already has a leader. If we voted for another candidate, that one lost, and must not be elected now.
+  const votedFor = state.votedFor ?? state.leader
+  const { currentTerm, snapshot } = state
+  record(raft, { type: 'repaired', currentTerm, votedFor, last: lastPosition(state), snapshot })
 }

@@ -1,5 +1,5 @@
 import type { Index, NodeId, ReadId, SnapshotId, Term } from '../../core/index.ts'
-import type { Entry, PlacedMembership, Position, Repair } from './messages.ts'
+import type { Entry, PlacedMembership, Position, Repair, TellTerm } from './messages.ts'
 
 /** The state of a server (Figure 4). A pre-candidate asks for pre-votes without raising the term (Ongaro §9.6). */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader'
@@ -103,6 +103,8 @@ export interface RaftState {
   commitIndex: Index
   /** On a follower, the index up to which its log is known to match the current leader's. */
   verified: Index
+  /** The peers' responses since this member started with lost records. */
+  reports?: Record<NodeId, TellTerm>
 
   // Volatile state on candidates.
 

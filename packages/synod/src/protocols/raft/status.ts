@@ -1,7 +1,7 @@
 import type { EngineStatus, Index, Membership, NodeId, SnapshotId, Term } from '../../core/index.ts'
 import { lastIndex, membershipAt, membershipOf } from './log.ts'
 import type { RaftContext } from './raft-context.ts'
-import { isRepairing, isUnrepairable } from './repair.ts'
+import { isRepairing, repairWaitsFor } from './repair.ts'
 
 /** A live, read-only view of the state for the member. It is read in every tick, so it allocates no objects. */
 export class RaftStatus implements EngineStatus {
@@ -65,7 +65,10 @@ export class RaftStatus implements EngineStatus {
     return isRepairing(this.raft)
   }
 
-  get unrepairable(): boolean {
-    return isUnrepairable(this.raft)
+  get repairWaitsFor(): string | undefined {
+    return repairWaitsFor(this.raft.state)
   }
+
+  /** A member that knows no peer is repaired by the leader that contacts it. */
+  readonly unrepairable = false
 }

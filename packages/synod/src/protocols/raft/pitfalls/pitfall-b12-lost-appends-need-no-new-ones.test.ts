@@ -75,5 +75,5 @@ test('a follower that lost what it acknowledged is sent it again', () => {
   world.start('b')
   expect(world.state('b').log).toHaveLength(3)
   world.run(500)
-  expect(world.state('b').log).toHaveLength(4)
+  expect(world.state('b').log).toEqual(world.state('a').log)
 })

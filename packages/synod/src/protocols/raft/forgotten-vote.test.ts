@@ -1,0 +1,165 @@
+import { describe, expect, test } from 'vitest'
+import { World } from '../../../test/fixtures/raft/world.ts'
+import type { NodeId } from '../../core/index.ts'
+import type { AppendEntries, RequestVote, TellTerm } from './messages.ts'
+
+// Goal: a member that may have forgotten a vote acknowledges nothing until that vote can elect nobody. Method: b loses
+// the end of its journal, and the test plays its peers.
+
+function withDamagedB(members: string): World {
+  const world = new World({ members: members.split('') })
+  world.elect('a')
+  world.propose('a', 1)
+  world.deliver()
+
+  world.crash('b')
+  const { journal, unreadable } = world.member('b')
+  unreadable.add(journal.length - 1)
+  world.partition()
+  world.start('b')
+  return world
+}
+
+function report(members: string, fields: Partial<TellTerm> = {}): TellTerm {
+  const memberships = [{ index: 1, members: members.split('') }]
+  return { type: 'tellTerm', term: 1, lastIndex: 2, memberships, ...fields }
+}
+
+function heartbeat(leaderCommit: number, term = 1): AppendEntries {
+  return { type: 'appendEntries', term, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit, round: 9 }
+}
+
+function mayAcknowledge(world: World): boolean {
+  return world.state('b').repair?.hardState !== false
+}
+
+describe('with a silent peer', () => {
+  test('the reports of a quorum are not enough', () => {
+    const world = withDamagedB('abcde')
+
+    for (const peer of ['a', 'c', 'd']) world.raft('b').receive(report('abcde'), peer)
+    world.raft('b').receive(heartbeat(2), 'a')
+
+    expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['e'] })
+  })
+
+  test('an entry that is committed beyond the report of the leader is enough', () => {
+    const world = withDamagedB('abcde')
+
+    world.raft('b').receive(report('abcde'), 'a')
+    world.raft('b').receive(heartbeat(3), 'a')
+
+    expect(world.state('b').repair).toMatchObject({ hardState: true, bounded: true, through: 2 })
+  })
+
+  test('a report from an earlier term says nothing about the log of the leader', () => {
+    const world = withDamagedB('abcde')
+
+    world.raft('b').receive(report('abcde'), 'c')
+    world.raft('b').receive(heartbeat(3, 2), 'c')
+
+    expect(mayAcknowledge(world)).toBe(false)
+  })
+
+  test('the later reports of a busy leader do not move the goal', () => {
+    const world = withDamagedB('abcde')
+
+    world.raft('b').receive(report('abcde'), 'a')
+    world.raft('b').receive(report('abcde', { lastIndex: 50 }), 'a')
+    world.raft('b').receive(heartbeat(40), 'a')
+
+    expect(mayAcknowledge(world)).toBe(true)
+  })
+
+  test('an idle leader appends the entry that the repair needs', () => {
+    const world = withDamagedB('abcde')
+
+    world.partition(['a', 'b', 'c', 'd'])
+    world.run(500)
+
+    expect(world.raft('b').status).toMatchObject({ repairing: false, leader: 'a', term: 1 })
+  })
+})
+
+test('the repair finishes if the third voter fails after its report', () => {
+  const world = withDamagedB('abc')
+  world.raft('b').receive(report('abc'), 'c')
+
+  world.partition(['a', 'b'])
+  world.run(500)
+
+  expect(world.raft('b').status).toMatchObject({ repairing: false, leader: 'a', term: 1 })
+})
+
+test('the member also waits for a member of which it learns from a report', () => {
+  const world = withDamagedB('abc')
+  const added = [{ index: 2, members: ['a', 'b', 'c', 'd'] }]
+
+  world.raft('b').receive(report('abc', { memberships: added }), 'a')
+  world.raft('b').receive(report('abc'), 'c')
+
+  expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['d'] })
+})
+
+describe('a removed member', () => {
+  const before = { index: 1, members: ['a', 'b', 'c', 'd'] }
+  const after = { index: 2, members: ['a', 'b', 'c'] }
+
+  test('is awaited until every peer knows that its removal is committed', () => {
+    const world = withDamagedB('abcd')
+
+    world.raft('b').receive(report('', { memberships: [after] }), 'a')
+    world.raft('b').receive(report('', { memberships: [before, after] }), 'c')
+    expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['d'] })
+
+    world.raft('b').receive(report('', { memberships: [after] }), 'c')
+    expect(mayAcknowledge(world)).toBe(true)
+  })
+
+  function afterRemovalOfD(): World {
+    const world = new World({ members: ['a', 'b', 'c', 'd'] })
+    world.elect('a')
+    world.change('a', { type: 'remove', id: 'd' })
+    world.run(500)
+    return world
+  }
+
+  function isGranted(world: World, candidate: NodeId, lastLogIndex: number): boolean | undefined {
+    const request: RequestVote = {
+      type: 'requestVote',
+      term: 2,
+      lastLogIndex,
+      lastLogTerm: 1,
+      preVote: false,
+      transfer: true,
+    }
+    world.raft('c').receive(request, candidate)
+    world.deliver()
+    return world.sent('vote').findLast(({ from }) => from === 'c')?.granted
+  }
+
+  test('gets no vote from a peer that has reported the removal, even after that peer restarts', () => {
+    const world = afterRemovalOfD()
+    world.raft('c').receive({ type: 'askTerm' }, 'b')
+    world.deliver()
+
+    world.crash('c')
+    world.start('c')
+
+    expect(isGranted(world, 'd', 3)).toBe(false)
+  })
+
+  test('gets no vote from a peer that has compacted the removal', () => {
+    const world = afterRemovalOfD()
+
+    world.compact('c')
+
+    expect(isGranted(world, 'd', 2)).toBe(false)
+  })
+
+  test('is told apart from a new member, which has entries that the voter lacks', () => {
+    const world = afterRemovalOfD()
+
+    expect(isGranted(world, 'e', 4)).toBe(true)
+  })
+})
