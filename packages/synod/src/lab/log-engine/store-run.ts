@@ -174,6 +174,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly decided = new DecidedMembership()
   private readonly extraClients: WatchesAndLocks | undefined
   private probes = new Map<NodeId, 'pending' | 'ok'>()
+  private isRepairDemanded = false
   private readonly liars: ReadonlySet<NodeId>
   private readonly reverts: Reverts
   private readonly readChecks: ReadChecks
@@ -228,7 +229,9 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const { nodes } = stage.world
     const isStopped = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
     const stopped = { name: removedStopped, watch: () => isStopped }
-    const { situations, membershipSituations } = tested
+    const repairDemanded = { name: 'a bare quorum had to finish a repair', watch: () => () => this.isRepairDemanded }
+    const situations = [...tested.situations, repairDemanded]
+    const { membershipSituations } = tested
     this.situations = plan.errands.length === 0 ? situations : [...situations, ...membershipSituations, stopped]
   }
 
@@ -418,7 +421,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
   /**
    * Chooses a quorum of the decided membership, and of every membership that may still take effect. Members under
-   * repair are excluded, because they may depend on nodes outside the core.
+   * repair are added to it, because a quorum of the others must be enough to repair them.
    */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const healthy = candidates.filter((id) => this.takesPart(id))
@@ -426,7 +429,19 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const voterSets = this.plan.errands.length === 0 ? [this.plan.nodes] : this.decided.pendingVoterSets(this.alive())
     // Use a minimal core, whose nodes depend on the seed.
     const first = healthy.length === 0 ? 0 : this.plan.seed % healthy.length
-    return quorumOfAll([...healthy.slice(first), ...healthy.slice(0, first)], voterSets)
+    const quorum = quorumOfAll([...healthy.slice(first), ...healthy.slice(0, first)], voterSets)
+    if (quorum === undefined) return undefined
+
+    const damaged = this.underRepair(candidates)
+    this.isRepairDemanded = damaged.length > 0
+    return [...quorum, ...damaged].toSorted()
+  }
+
+  private underRepair(candidates: readonly NodeId[]): NodeId[] {
+    return candidates.filter((id) => {
+      const { member, disk } = this.stage.world.node(id)
+      return member?.status.repairing === true && !disk.hasMissedBlock
+    })
   }
 
   /**
@@ -439,7 +454,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     if (this.plan.nodes.length - this.liars.size < size) return healthy
     if (honest.length < size) return undefined
     const first = this.plan.seed % honest.length
-    const damaged = candidates.filter((id) => this.stage.world.node(id).member?.status.repairing === true)
+    const damaged = this.underRepair(candidates)
+    this.isRepairDemanded = damaged.length > 0
     return [...honest.slice(first), ...honest.slice(0, first)].slice(0, size).concat(faulty, damaged).toSorted()
   }
 

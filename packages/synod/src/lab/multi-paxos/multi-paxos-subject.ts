@@ -12,8 +12,10 @@ import { pick, type Subject } from '../../simulator/index.ts'
 import { crashTolerantStore, drawElectionTimeout, drawSegmentBytes } from '../log-engine/crash-tolerant-store.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
 import { drawPriorities, memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
+import { forgottenVotesAreVoid, repairsRecoverDecided } from '../log-engine/repair-invariants.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import { StoreRun, type StoreMember, type StoreSettings, type TestedEngine } from '../log-engine/store-run.ts'
+import { multiPaxosRepairView } from './multi-paxos-repair-view.ts'
 import { ObservedMultiPaxos } from './observed-multi-paxos.ts'
 import { membershipSituations, multiPaxosSituations } from './situations.ts'
 
@@ -24,7 +26,11 @@ export interface MultiPaxosSettings extends StoreSettings {
 
 const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   engine: multiPaxosEngine,
-  invariants: multiPaxosInvariants,
+  invariants: [
+    ...multiPaxosInvariants,
+    forgottenVotesAreVoid(multiPaxosRepairView),
+    repairsRecoverDecided(multiPaxosRepairView),
+  ],
   situations: multiPaxosSituations,
   membershipSituations,
   electorate: ({ state, alpha }) => electorateAt(state, state.decided + 1, alpha),

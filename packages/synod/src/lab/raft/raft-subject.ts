@@ -11,9 +11,11 @@ import { pick, type Subject } from '../../simulator/index.ts'
 import { crashTolerantStore, drawElectionTimeout, drawSegmentBytes } from '../log-engine/crash-tolerant-store.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
 import { drawPriorities, memberSettings, withHostOptions } from '../log-engine/member-settings.ts'
+import { forgottenVotesAreVoid, repairsRecoverDecided } from '../log-engine/repair-invariants.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import { StoreRun, type StoreMember, type StoreSettings, type TestedEngine } from '../log-engine/store-run.ts'
 import { ObservedRaft } from './observed-raft.ts'
+import { raftRepairView } from './raft-repair-view.ts'
 import { membershipSituations, raftSituations } from './situations.ts'
 
 /** The randomly generated settings for Raft and its members, which are stored in the plan. */
@@ -23,7 +25,7 @@ export interface RaftSettings extends StoreSettings {
 
 const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
   engine: raftEngine,
-  invariants: raftInvariants,
+  invariants: [...raftInvariants, forgottenVotesAreVoid(raftRepairView), repairsRecoverDecided(raftRepairView)],
   situations: raftSituations,
   membershipSituations,
   observe: (id, settings) =>

@@ -1,0 +1,28 @@
+import {
+  acceptedAt,
+  electorsOf,
+  openElectorates,
+  type MultiPaxosNode,
+  type MultiPaxosState,
+} from '../../protocols/multi-paxos/index.ts'
+import type { RepairView } from '../log-engine/repair-invariants.ts'
+
+/** A candidate may lag behind, so only a value from a round beyond all ballots voids earlier promises. */
+export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> = {
+  stage: ({ repair }) => {
+    if (repair === undefined) return 'intact'
+    return repair.known ? 'fetching' : 'asking'
+  },
+  reporters: ({ reports = {} }) => Object.keys(reports),
+  candidates: ({ state, alpha }) => electorsOf(openElectorates(state, alpha)),
+  term: ({ promised }) => promised.round,
+  decided: ({ decided }) => decided,
+  recovered: ({ decided }) => decided,
+  entry: (state, slot) => {
+    const value = acceptedAt(state, slot)?.value
+    return value && `${value.term} ${value.command?.origin} ${value.command?.sequence}`
+  },
+  // A ballot without an ID has no candidate.
+  latest: ({ promised }) => [promised.id === '' ? 0 : promised.round, 0],
+  latestDecided: ({ decidedTerm }) => [decidedTerm, 0],
+}

@@ -1,0 +1,22 @@
+import { lastPosition, openMemberships, termAt, type RaftState } from '../../protocols/raft/index.ts'
+import type { RepairView } from '../log-engine/repair-invariants.ts'
+
+/** A candidate needs an up-to-date log, so an entry beyond all logs voids earlier votes. */
+export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }> = {
+  stage: ({ repair }) => {
+    if (repair === undefined) return 'intact'
+    return repair.hardState ? 'fetching' : 'asking'
+  },
+  reporters: ({ reports = {} }) => Object.keys(reports),
+  candidates: ({ state }) =>
+    openMemberships(state).flatMap(({ membership }) => membership.voters.concat(membership.outgoing)),
+  term: ({ currentTerm }) => currentTerm,
+  decided: ({ commitIndex }) => commitIndex,
+  recovered: ({ verified }) => verified,
+  entry: (state, index) => termAt(state, index)?.toString(),
+  latest: (state) => {
+    const { term, index } = lastPosition(state)
+    return [term, index]
+  },
+  latestDecided: (state) => [termAt(state, state.commitIndex) ?? 0, state.commitIndex],
+}
