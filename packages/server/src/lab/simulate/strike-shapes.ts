@@ -23,6 +23,7 @@ const steps = tagged('type', {
   powerCut: onMember,
   stall: onMember,
   stalledDisk: onMember,
+  stalledApply: onMember,
   partition: { ...onLinks, resets: flag },
   hold: { ...onLinks, window: time, copies: flag },
   heal: step,

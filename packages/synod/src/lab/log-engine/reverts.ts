@@ -9,6 +9,7 @@ interface JournalPlace {
 
 type WatchedMember = Pick<Member<never, never, never>, 'watermarks'> & {
   readonly journal: JournalPlace & { readonly durable: number }
+  readonly state: { readonly runsEngine: boolean }
 }
 
 interface Machine {
@@ -89,8 +90,11 @@ export class Reverts {
     // A witness whose own disk is damaged may have lost its evidence.
     if (machine === undefined || machine.disk.isDamaged) return
 
+    // A member that has noticed the revert ignores all messages while it records that, whoever connects to it.
+    const handlesMessages = this.members.get(reverted)?.state.runsEngine === true
+
     check.inForce()
-    if (machine.welcomedBy.has(reverted))
+    if (handlesMessages && machine.welcomedBy.has(reverted))
       check.fail(`${reverted} runs on an older copy of its disk, but accepted ${witness}, which has seen later writes`)
   }
 
@@ -165,7 +169,7 @@ export class Reverts {
     if (this.unnoticed !== undefined) return false
 
     this.unnoticed = { id, witnesses: this.witnessesOf(id, place), isHarmless }
-    this.members.set(id, { watermarks: undefined, journal: { ...place, durable: 0 } })
+    this.members.set(id, { watermarks: undefined, journal: { ...place, durable: 0 }, state: { runsEngine: false } })
     return true
   }
 }

@@ -299,7 +299,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const member: StoreMember<Message, Durable> = new ReadCheckedMember(parts, this.readChecks, frameSent)
     machine.observe(agreement, ...(this.extraClients?.began(id, member, machine) ?? []))
     this.reverts.started(id, member)
-    this.strikeTarget?.started(id, member)
+    this.strikeTarget?.started(id, member, machine)
     return member
   }
 

@@ -1,10 +1,11 @@
 import type { MemberWithLeases } from '../../assembly/index.ts'
-import type { NodeId } from '../../core/index.ts'
+import { present, type NodeId } from '../../core/index.ts'
 import type { CurrentRoles, Moment, StrikeTarget, World } from '../../simulator/index.ts'
 import type { StoreContext } from '../../store/index.ts'
 import { JournalTail } from './journal-tail.ts'
 import { Moments } from './moments.ts'
 import type { Reverts } from './reverts.ts'
+import type { SimulatedStore } from './simulated-store.ts'
 
 /** More reads would only join those that wait. */
 const readsInFlightMax = 6
@@ -16,6 +17,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
   private readonly reverts: Reverts
   private readonly liars: ReadonlySet<NodeId>
   private readonly tails = new Map<NodeId, JournalTail>()
+  private readonly stores = new Map<NodeId, SimulatedStore>()
 
   constructor(world: StruckStore<Message, Durable>['world'], reverts: Reverts, liars: ReadonlySet<NodeId>) {
     this.world = world
@@ -23,8 +25,9 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     this.liars = liars
   }
 
-  started(id: NodeId, { journal }: MemberWithLeases<Message, Durable, StoreContext>): void {
+  started(id: NodeId, { journal }: MemberWithLeases<Message, Durable, StoreContext>, store: SimulatedStore): void {
     this.tails.set(id, new JournalTail(journal))
+    this.stores.set(id, store)
   }
 
   /** Called after each event at a member. */
@@ -54,6 +57,17 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
         if (member?.transfer(successor) === true) this.moments.report('handover', leader)
       }),
     )
+  }
+
+  stallApply(id: NodeId): () => void {
+    const { world } = this
+    const store = present(this.stores.get(id), `${id} has started`)
+    const endStall = store.stall()
+
+    return () => {
+      const isSameProcess = this.stores.get(id) === store
+      if (isSameProcess) world.act(id, endStall)
+    }
   }
 
   /** The result is not needed, because `ReadChecks` checks every read that a member serves. */

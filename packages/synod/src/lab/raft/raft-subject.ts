@@ -14,6 +14,7 @@ import { drawPriorities, memberSettings, withHostOptions } from '../log-engine/m
 import { forgottenVotesAreVoid, repairsRecoverDecided } from '../log-engine/repair-invariants.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import { StoreRun, type StoreMember, type StoreSettings, type TestedEngine } from '../log-engine/store-run.ts'
+import { commitsOwnTerm } from './commit-invariant.ts'
 import { ObservedRaft } from './observed-raft.ts'
 import { raftRepairView } from './raft-repair-view.ts'
 import { membershipSituations, raftSituations } from './situations.ts'
@@ -25,7 +26,12 @@ export interface RaftSettings extends StoreSettings {
 
 const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
   engine: raftEngine,
-  invariants: [...raftInvariants, forgottenVotesAreVoid(raftRepairView), repairsRecoverDecided(raftRepairView)],
+  invariants: [
+    ...raftInvariants,
+    commitsOwnTerm,
+    forgottenVotesAreVoid(raftRepairView),
+    repairsRecoverDecided(raftRepairView),
+  ],
   situations: raftSituations,
   membershipSituations,
   observe: (id, settings) =>

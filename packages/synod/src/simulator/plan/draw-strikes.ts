@@ -58,7 +58,9 @@ export function strikesWithout(strikes: readonly Strike[], types: readonly strin
 
 function faultTypesOf(step: Step): readonly string[] {
   if (step.type === 'transfer') return ['errands']
-  if (step.type === 'powerCut') return ['powerCut', 'crash']
+  if (step.type === 'stalledApply') return ['stall']
+  if (step.type === 'copy') return ['revert', 'crash']
+  if (step.type === 'powerCut' || step.type === 'truncation') return [step.type, 'crash']
   if (step.type === 'partition' && step.resets) return ['partition', 'flapping']
   if (step.type === 'hold') return ['latency', 'reordering', 'duplication']
   return [step.type]

@@ -42,6 +42,19 @@ const duringCatchUp: Pattern = (generator) => [
   ...faultsAt(generator, ['started', 'snapshot']),
 ]
 
+/** A member's state machine lags behind its engine, while clients use the cluster and another fault may strike. */
+const laggingState: Pattern = (generator) => {
+  const { stream } = generator
+  const disturbance: Step[] = chance(stream, 0.5) ? [{ after: generator.brief(), ...generator.election() }] : []
+
+  return [
+    { type: 'stalledApply', target: pick<Role>(stream, ['leader', 'follower']), for: generator.briefOrLong() },
+    generator.requests('follower'),
+    generator.requests('leader'),
+    ...disturbance,
+  ]
+}
+
 /** The leader keeps a companion, and both get requests while the others elect a new leader. */
 const leaderInMinority: Pattern = (generator) => [
   generator.partition({ group: ['leader', 'learner'], direction: 'both' }),
@@ -95,6 +108,23 @@ const followerFromThePast: Pattern = (generator) => [
   { on: 'started', of: 'follower', ...generator.requests('follower') },
   { after: generator.brief(), type: 'release' },
 ]
+
+/** A member restarts twice, so the counters of both processes agree. The second gets the responses to the first. */
+const repeatedLife: Pattern = (generator) => {
+  const { pace } = generator
+  const life = generator.time(0.4, 0.9)
+
+  return [
+    { type: 'reads', for: 3 * pace },
+    generator.restart('follower', 1),
+    { type: 'hold', group: ['follower'], direction: 'both', window: life, copies: true, for: 3 * pace },
+    { on: 'started', of: 'follower', ...generator.requests('follower') },
+    { after: life, ...generator.restart('follower', 1) },
+    { on: 'started', of: 'follower', after: generator.time(0.1, 0.5), ...generator.requests('follower') },
+    { type: 'partition', group: ['follower'], direction: 'in', resets: false, for: generator.time(0.3, 0.6) },
+    { after: generator.time(0.05, 0.3), type: 'release' },
+  ]
+}
 
 /** The frail member forgets a vote of which only the candidate knows. The candidate is then silent for a while. */
 function forgetVote(generator: StepGenerator): Step[] {
@@ -208,10 +238,12 @@ export const patterns: readonly { readonly pattern: Pattern; readonly damages: b
     { pattern: duringHandover, damages: false, changes: false },
     { pattern: duringWrites, damages: false, changes: false },
     { pattern: duringCatchUp, damages: false, changes: false },
+    { pattern: laggingState, damages: false, changes: false },
     { pattern: leaderInMinority, damages: false, changes: false },
     { pattern: divergingLogs, damages: false, changes: false },
     { pattern: messagesFromThePast, damages: false, changes: false },
     { pattern: followerFromThePast, damages: false, changes: false },
+    { pattern: repeatedLife, damages: false, changes: false },
     { pattern: forgottenVote, damages: true, changes: false },
     { pattern: forgottenEntries, damages: true, changes: false },
     { pattern: duringRepair, damages: true, changes: false },

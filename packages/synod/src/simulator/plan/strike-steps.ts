@@ -47,6 +47,7 @@ export class StepGenerator {
       () => this.restart(target, this.briefOrLong()),
       () => ({ type: 'stall', target, for: this.briefOrLong() }),
       () => ({ type: 'stalledDisk', target, for: this.briefOrLong() }),
+      () => ({ type: 'stalledApply', target, for: this.briefOrLong() }),
       () => this.partition({ group: [target], direction: 'both' }),
       () => this.partition(links),
       () => this.hold(links),

@@ -59,6 +59,8 @@ export function actionText(action: Action, nameOf: NameOf): string {
       return `${nameOf(action.target)} is paused${period}`
     case 'stalledDisk':
       return `the disk of ${nameOf(action.target)} hangs${period}`
+    case 'stalledApply':
+      return `the state machine of ${nameOf(action.target)} is blocked${period}`
     case 'partition':
       return `the links ${linksText(action, nameOf)} are ${action.resets ? 'reset and cut' : 'cut'}${period}`
     case 'hold': {

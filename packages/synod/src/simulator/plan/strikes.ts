@@ -65,6 +65,8 @@ export interface AimedLinks {
 export type Action =
   /** Like the faults of these types. A member whose disk may be damaged crashes instead of losing power. */
   | { readonly type: 'crash' | 'powerCut' | 'stall' | 'stalledDisk'; readonly target: Role; readonly for: Milliseconds }
+  /** The member keeps running, but its state machine applies no command. */
+  | { readonly type: 'stalledApply'; readonly target: Role; readonly for: Milliseconds }
   /** With `resets`, the connections are closed first, so both sides notice at once. */
   | (AimedLinks & { readonly type: 'partition'; readonly resets: boolean; readonly for: Milliseconds })
   /**

@@ -63,6 +63,8 @@ export class StrikeActions<Simulated extends SimulatedNode> {
       case 'stall':
       case 'stalledDisk':
         return this.injectFault(action)
+      case 'stalledApply':
+        return this.stallApply(action)
       case 'partition':
         return this.partition(action)
       case 'hold':
@@ -98,6 +100,14 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     faultInjector.begin(
       frail.includes(node) ? { type: 'crash', ...onNode } : { type: 'powerCut', operations: 0, ...onNode },
     )
+  }
+
+  private stallApply(action: ActionOf<'stalledApply'>): void {
+    const { world, target } = this.context
+    const id = this.cast.memberOf(action.target)
+    if (id === undefined || !world.isUp(id)) return
+
+    this.afterPeriod(action.for, target.stallApply(id))
   }
 
   private partition(action: ActionOf<'partition'>): void {

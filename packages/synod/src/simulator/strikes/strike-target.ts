@@ -20,6 +20,8 @@ export interface StrikeTarget {
   roles(): CurrentRoles
   /** Asks the leader to transfer its leadership. */
   transfer(leader: NodeId, to: NodeId): void
+  /** Blocks the state machine of a running member. Returns a function that lets it continue. */
+  stallApply(id: NodeId): () => void
   /** Sends a linearizable read to a running member. */
   read(id: NodeId): void
   /** Destroys what the last syncs of a member's journal wrote, in a way that it will notice. Its process has just ended. */

@@ -1,0 +1,26 @@
+import type { Index, Invariant, NodeId, Term } from '../../core/index.ts'
+import type { RaftNode } from '../../protocols/raft/index.ts'
+
+/**
+ * §5.4.2: a leader never commits an entry of an earlier term by counting its replicas. Such an entry is lost only after
+ * two more elections with the right winners (Figure 8), so the loss itself is rarely seen.
+ */
+export const commitsOwnTerm: Invariant<RaftNode> = {
+  name: 'a leader commits through an entry of its own term',
+  watch: () => {
+    /** Each leader's term and commit index after its previous event. */
+    const leaders = new Map<NodeId, { readonly term: Term; readonly commitIndex: Index }>()
+
+    return ({ id, state }) => {
+      const { role, currentTerm, commitIndex, log, compacted } = state
+      const before = leaders.get(id)
+      if (role !== 'leader') return undefined
+      leaders.set(id, { term: currentTerm, commitIndex })
+      if (before?.term !== currentTerm || before.commitIndex === commitIndex) return undefined
+
+      const { term } = log[commitIndex - compacted.index - 1] ?? compacted
+      if (term === currentTerm) return undefined
+      return `${id} leads term ${currentTerm}, and commits entry ${commitIndex} of term ${term} by counting its replicas`
+    }
+  },
+}
