@@ -28,6 +28,8 @@ const needs: Readonly<Record<string, (plan: Plan) => boolean>> = {
   'memberships change step by step': hasErrands,
   [checkNames.changes]: hasErrands,
   [checkNames.quorumAfterChange]: hasErrands,
+  [checkNames.releasedVoters]: hasErrands,
+  [checkNames.reverts]: (plan) => plan.faults.some(({ type }) => type === 'revert'),
   [checkNames.placement]: (plan) => settingsOf(plan).leaderPriorities !== undefined,
   [checkNames.watches]: hasExtraClients,
   [checkNames.leaseEnd]: hasExtraClients,
