@@ -213,6 +213,17 @@ const damageDuringChange: Pattern = (generator) => [
   ...faultsAt(generator, ['repairBegan', 'repaired']),
 ]
 
+/** The frail member is repaired by peers that disagree about who the members are, while the one that left is silent. */
+const repairAfterMissedChange: Pattern = (generator) => {
+  const cut = { type: 'partition', direction: 'both', resets: false, for: generator.time(3, 4) } as const
+
+  return [
+    { on: 'changeLogged', ...cut, group: ['actor'], only: 'follower' },
+    { on: 'changeCommitted', ...cut, group: ['leaving'] },
+    { after: generator.instant(), ...generator.truncation() },
+  ]
+}
+
 /** The voter that a change removes is the candidate whose vote is forgotten. */
 const forgottenVoteDuringChange: Pattern = (generator) => {
   const election: Step[] = chance(generator.stream, 0.5)
@@ -251,5 +262,6 @@ export const patterns: readonly { readonly pattern: Pattern; readonly damages: b
     { pattern: duringChange, damages: false, changes: true },
     { pattern: changeOfAFew, damages: false, changes: true },
     { pattern: damageDuringChange, damages: true, changes: true },
+    { pattern: repairAfterMissedChange, damages: true, changes: true },
     { pattern: forgottenVoteDuringChange, damages: true, changes: true },
   ]
