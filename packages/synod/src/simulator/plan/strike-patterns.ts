@@ -35,6 +35,17 @@ const duringWrites: Pattern = (generator) => [
   { on: 'elected', ...generator.requests('follower') },
 ]
 
+/** One member has a steady stream of requests, so that its commands and reads overlap if the members are distant. */
+const fullPipeline: Pattern = (generator) => {
+  const target = pick<Role>(generator.stream, ['leader', 'follower'])
+
+  return [
+    { type: 'reads', for: generator.long() },
+    { type: 'requests', target, count: 40, every: generator.time(0.005, 0.04) },
+    { after: generator.time(0.2, 0.8), ...generator.fault(pick<Role>(generator.stream, [target, 'leader'])) },
+  ]
+}
+
 /** A member falls behind, and is struck while it starts or catches up. */
 const duringCatchUp: Pattern = (generator) => [
   generator.restart('follower', generator.long()),
@@ -248,7 +259,8 @@ export const patterns: readonly { readonly pattern: Pattern; readonly damages: b
     { pattern: duringElection, damages: false, changes: false },
     { pattern: duringHandover, damages: false, changes: false },
     { pattern: duringWrites, damages: false, changes: false },
-    { pattern: duringCatchUp, damages: false, changes: false },
+    { pattern: fullPipeline, damages: false, changes: false },
+  { pattern: duringCatchUp, damages: false, changes: false },
     { pattern: laggingState, damages: false, changes: false },
     { pattern: leaderInMinority, damages: false, changes: false },
     { pattern: divergingLogs, damages: false, changes: false },

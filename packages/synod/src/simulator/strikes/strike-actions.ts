@@ -31,7 +31,7 @@ interface Shared<Simulated extends SimulatedNode> {
 type ActionOf<Type extends Action['type']> = Action & { readonly type: Type }
 
 /** Each member has this many clients for the requests of strikes. */
-const clientsPerMember = 3
+const clientsPerMember = 5
 
 /** Performs the actions of one strike. */
 export class StrikeActions<Simulated extends SimulatedNode> {
