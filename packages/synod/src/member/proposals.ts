@@ -331,6 +331,8 @@ export class Proposals<Context> implements RequestTracker {
     if (pending === undefined || pending.term !== term || pending.leader !== from) return
     this.pending.delete(sequence)
     if (reason === 'no-space') {
+      // A repair would replace its empty command at once, and be refused again.
+      if (pending.contexts.length === 0) this.pause()
       this.fail(pending, new Rejected('the leader has no space left on its disk', { code: 'no-space' }))
     } else {
       this.requeue([pending])

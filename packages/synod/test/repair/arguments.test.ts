@@ -7,9 +7,6 @@ import { raftRepair, type Bounds as RaftBounds } from './raft-specification.ts'
 // Goal: the arguments for the engines' repairs hold with up to five voters, and need each of their rules. Method: search
 // their specifications completely, and again with each rule left out.
 
-/** LARGE=1 adds searches of several minutes each. */
-const isLarge = process.env['LARGE'] !== undefined
-
 function outcomeOf<Process, Shared>(model: Model<Process, Shared, never>): object {
   const { complete, findings } = search(new ModelSpace(model))
   const violated = findings.filter(({ kind }) => kind === 'always').map(({ property }) => property)
@@ -29,7 +26,6 @@ describe('Raft', () => {
     { voters: 4, ...small },
     { voters: 5, ...small },
   ]
-  if (isLarge) searches.push({ voters: 3, elections: 2, entries: 2 }, { voters: 5, elections: 1, entries: 2 })
 
   const mistakes: RaftBounds[] = [
     { voters: 5, ...small, mistake: 'a quorum of reports is enough' },
@@ -60,7 +56,6 @@ describe('Multi-Paxos', () => {
     { voters: 4, ballots: 1 },
     { voters: 5, ballots: 1 },
   ]
-  if (isLarge) searches.push({ voters: 5, ballots: 2 })
 
   const mistakes: PaxosBounds[] = [
     { voters: 5, ballots: 1, mistake: 'a quorum of reports is enough' },

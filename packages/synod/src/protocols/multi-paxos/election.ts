@@ -88,7 +88,7 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
 }
 
 /**
- * Whether a candidate has missed the end of its time as a voter. It might still win with a promise that another member
+ * Whether a candidate is no longer a voter, and does not know it. It might still win with a promise that another member
  * has forgotten, and a repair does not wait for removed members (README, "Repair").
  */
 function isFormerVoter({ state, options }: MultiPaxosContext, candidate: NodeId, itsDecided: Index): boolean {

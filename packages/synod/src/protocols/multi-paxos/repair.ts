@@ -14,7 +14,7 @@ import type { MultiPaxosState } from './state.ts'
 //   those slots.
 // - If a peer stays silent, the others elect a leader in a round that is beyond any forgotten promise (`round`).
 
-/** For how many election timeouts a silent peer is awaited once a quorum has reported. Giving up costs an election. */
+/** How often a silent peer is asked again once a quorum has reported. Giving up on it costs an election. */
 const silentTimeoutsMax = 2
 
 /**

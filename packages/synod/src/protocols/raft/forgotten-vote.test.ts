@@ -79,6 +79,31 @@ describe('with a silent peer', () => {
 
     expect(world.raft('b').status).toMatchObject({ repairing: false, leader: 'a', term: 1 })
   })
+
+  test('a member whose term has run ahead of the leader is repaired after an election', () => {
+    const world = withDamagedB('abcde')
+    world.raft('b').receive(report('abcde', { term: 5 }), 'd')
+
+    world.partition(['a', 'b', 'c', 'd'])
+    world.run(10_000)
+
+    expect(world.raft('b').status).toMatchObject({ repairing: false })
+  })
+})
+
+test('a leader without disk space writes nothing for a report, unless the membership has changed', () => {
+  const world = new World({ members: ['a', 'b', 'c'] })
+  const { journal } = world.member('a')
+  world.elect('a')
+  world.raft('a').persistDecided()
+  world.propose('a', 1)
+  world.deliver()
+  world.raft('a').setEligible(false)
+  const records = journal.length
+
+  world.raft('a').receive({ type: 'askTerm' }, 'b')
+
+  expect(journal).toHaveLength(records)
 })
 
 test('the repair finishes if the third voter fails after its report', () => {

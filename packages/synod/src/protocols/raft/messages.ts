@@ -131,7 +131,7 @@ export interface Repair {
   readonly bounded: boolean
   /** Whether the latest term and vote are known from a readable record after the gap, or can no longer matter. */
   readonly hardState: boolean
-  /** This member has not voted or acknowledged entries in any later term. Undefined until recovery is complete. */
+  /** No later term can have a leader that counts a forgotten vote or acknowledgement. Undefined until startup ends. */
   readonly term: Term | undefined
   /**
    * Whether recovery has recorded the gap and the member has run since. Records written after that prove nothing about

@@ -241,12 +241,14 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
    */
   private acceptsLeader({ term }: AppendEntries | InstallSnapshot, from: NodeId): boolean {
     const { state, env } = this
-    if (!mayAcknowledge(this)) return false
     if (term < state.currentTerm) {
-      // This response also helps a member whose term ran ahead while it was partitioned (etcd#5468).
+      // This response also helps a member whose term ran ahead while it was partitioned (etcd#5468). It acknowledges
+      // nothing, so a member under repair sends it too.
       env.send(from, termNotice(state.currentTerm))
       return false
     }
+
+    if (!mayAcknowledge(this)) return false
     recognizeLeader(this, term, from)
     return true
   }

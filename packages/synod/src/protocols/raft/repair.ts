@@ -2,14 +2,14 @@ import { awaitedPeers, type NodeId } from '../../core/index.ts'
 import { lastIndex, lastPosition, openMemberships, placedMembers, termAt } from './log.ts'
 import type { AppendEntries, InstallSnapshot, PlacedMembers, Repair, TellTerm } from './messages.ts'
 import { hardState, record, type RaftContext } from './raft-context.ts'
-import { persistCommitIndex } from './recorded-commit.ts'
+import { persistCommitIndex, recordedCommitIndex } from './recorded-commit.ts'
 import { appendAsLeader } from './replication.ts'
 import type { RaftState } from './state.ts'
 
 // A member that has lost records recovers in three steps, of which its readable records may spare it the first two.
 // "Repair" in the README has the argument.
 //
-// 1. It makes sure that a forgotten vote or term cannot matter (`hardState`). Until then, it acknowledges nothing.
+// 1. It makes sure that a forgotten vote or term cannot matter (`Repair.hardState`). Until then, it acknowledges nothing.
 // 2. It learns how far the lost log can have reached (`bounded` and `through`).
 // 3. It gets those entries from the leader. Only then does it vote again.
 
@@ -84,15 +84,23 @@ export function onAskTerm(raft: RaftContext, from: NodeId): void {
   const { state, env } = raft
   if (state.repair !== undefined && !isLossKnown(state.repair)) return
 
-  // By omitting a removed member, the report promises not to vote for it. That must hold after a restart too.
-  persistCommitIndex(raft)
   const memberships = placedMembers(openMemberships(state))
+  // By omitting a removed member, the report promises not to vote for it. That must hold after a restart too. Nothing
+  // is written otherwise, so that a member with a full disk can still respond.
+  const lastChange = memberships[0]?.index ?? 0
+  if (lastChange > recordedCommitIndex(state)) persistCommitIndex(raft)
+
   const through = Math.max(lastIndex(state), state.repair?.through ?? 0)
   env.send(from, { type: 'tellTerm', term: state.currentTerm, lastIndex: through, memberships })
 
   // The asking member may need to see a later entry committed, and an idle cluster would never append one.
-  const isIdleLeader = state.role === 'leader' && state.transfer === undefined && state.commitIndex === lastIndex(state)
-  if (isIdleLeader) appendAsLeader(raft, { term: state.currentTerm })
+  if (isIdleLeader(state)) appendAsLeader(raft, { term: state.currentTerm })
+}
+
+/** A leader that is handing over appends nothing, and an ineligible one may have no disk space. */
+function isIdleLeader(state: RaftState): boolean {
+  if (state.role !== 'leader' || state.transfer !== undefined || state.ineligible === true) return false
+  return state.commitIndex === lastIndex(state)
 }
 
 // Learning what was lost
@@ -153,8 +161,8 @@ function recordLoss(raft: RaftContext, repair: Repair, reportedIndex: number): v
 
   const through = Math.max(repair.through, reportedIndex)
   const term = repair.hardState ? repair.term : state.currentTerm
-  const known = { ...repair, hardState: true, bounded: true, through, term }
-  record(raft, { type: 'repairing', ...hardState(state), repair: known })
+  const next = { ...repair, hardState: true, bounded: true, through, term }
+  record(raft, { type: 'repairing', ...hardState(state), repair: next })
 }
 
 // Recovering the entries
