@@ -10,12 +10,16 @@ export interface Release {
   readonly lacks: readonly string[]
 }
 
-export const lastRelease: Release = { commit: 'd088bcb2', lacks: [] }
+/** The releases that can run all of the upgrade's clusters. */
+export const recentReleases: readonly Release[] = [
+  { commit: 'd088bcb2', lacks: ['finalization'] },
+  { commit: '467ed4c1', lacks: [] },
+]
 
 export const releases: readonly Release[] = [
   { commit: '78bc5fe', lacks: ['pbft', 'leases', 'users', 'backups', 'replicate'] },
   { commit: '1f14970', lacks: ['collections', 'sqlite', 'replica backups'] },
-  lastRelease,
+  ...recentReleases,
 ]
 
 export interface Build {

@@ -2,24 +2,24 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
-import { currentBuild, lastRelease, releasedBuild, whyUnavailable } from '../released/builds.ts'
+import { currentBuild, recentReleases, releasedBuild, whyUnavailable } from '../released/builds.ts'
 import { programsOf, programsOfTarballs, tarballs } from './programs.ts'
 import { Replicas } from './replicas.ts'
 import { upgrade } from './rolling-upgrade.ts'
 import { Servers } from './servers.ts'
 
-const usage = `Upgrades clusters from the last release (commit ${lastRelease.commit}) to this source and back, one member at a time, under load.
+const usage = `Upgrades clusters from each recent release to this source and back, one member at a time, under load.
 In each cluster, a member of each release falls behind and installs a snapshot from the other release.
-A cluster of replicate() then finalizes the upgrade, after which the last release must refuse its data.
+A cluster of replicate() then finalizes the upgrade, after which a release without that feature must refuse its data.
 
   npm run upgrade
 
-  --only TEXT     only the clusters whose name contains the text, such as pbft, server or replicate-raft
+  --only TEXT     only the clusters whose name contains the text, such as pbft, replicate-raft or 467ed4c1
   --artifacts     upgrade to the tarballs from npm run release, instead of this source
   --base-port N   the first of eight ports (default 32200)
 
 Exit code 0: the members agree, and have every acknowledged write. 1: a check failed; data and logs are kept.
-2: wrong usage. If this clone lacks the commit, the clusters count as skipped.
+2: wrong usage. If this clone lacks a commit, the clusters count as skipped.
 `
 
 const engines = [
@@ -28,8 +28,12 @@ const engines = [
   { engine: 'pbft', signs: true, kind: 'collections', names: ['a', 'b', 'c', 'd'] },
 ] as const
 
-const clusters = Object.entries({ server: Servers, replicate: Replicas }).flatMap(([product, Cluster]) =>
-  engines.map((setup) => ({ name: `${product}-${setup.engine}`, Cluster, setup })),
+const kinds = Object.entries({ server: Servers, replicate: Replicas }).flatMap(([product, Cluster]) =>
+  engines.map((setup) => ({ kind: `${product}-${setup.engine}`, Cluster, setup })),
+)
+
+const clusters = recentReleases.flatMap((release) =>
+  kinds.map(({ kind, Cluster, setup }) => ({ name: `${kind}-${release.commit}`, release, Cluster, setup })),
 )
 
 interface Options {
@@ -58,25 +62,26 @@ function read(args: string[]): Options {
 }
 
 async function run({ chosen, artifacts, port }: Options): Promise<number> {
-  const why = whyUnavailable(lastRelease)
+  const why = chosen.map(({ release }) => whyUnavailable(release)).find((reason) => reason !== undefined)
   if (why !== undefined) {
     console.log(`skipped, because ${why}\n0 passed, 0 failed, ${chosen.length} skipped`)
     return 0
   }
   const root = mkdtempSync(join(tmpdir(), 'synod-upgrade-'))
-  const old = await programsOf(await releasedBuild(lastRelease), root)
   const current = artifacts ? await programsOfTarballs(root) : await programsOf(await currentBuild(), root)
   // Each build is compiled once, and not at every start.
   process.env['NODE_COMPILE_CACHE'] = join(root, 'compiled')
   let failed = 0
-  for (const { name, Cluster, setup } of chosen) {
+  for (const { name, release, Cluster, setup } of chosen) {
+    const old = await programsOf(await releasedBuild(release), root)
     const folder = join(root, name)
     mkdirSync(folder)
     const began = performance.now()
     const report = (step: string): void =>
       console.log(`${name}, ${((performance.now() - began) / 1000).toFixed(1)} s: ${step}`)
     try {
-      await upgrade(new Cluster({ ...setup, folder, port }), old, current, report)
+      const finalizes = release.lacks.includes('finalization')
+      await upgrade(new Cluster({ ...setup, folder, port }), { old, current, finalizes }, report)
       rmSync(folder, { recursive: true })
     } catch (error) {
       failed++

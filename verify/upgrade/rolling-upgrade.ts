@@ -5,11 +5,17 @@ import { Writers } from './writers.ts'
 
 const installed = 'installed a snapshot'
 
+interface Builds {
+  readonly old: Programs
+  readonly current: Programs
+  /** Whether `current` has formats that `old` lacks, and that begin with a finalization. */
+  readonly finalizes: boolean
+}
+
 /** Upgrades the members from the build `old` to `current` and back, one at a time, while clients write. */
 export async function upgrade(
   cluster: Cluster,
-  old: Programs,
-  current: Programs,
+  { old, current, finalizes }: Builds,
   report: (step: string) => void,
 ): Promise<void> {
   const { members } = cluster
@@ -43,33 +49,33 @@ export async function upgrade(
   try {
     await Promise.all(members.map(async (member) => member.start(old)))
     await cluster.fill?.()
-    await check('the last release runs')
+    await check('the old release runs')
     for (const member of members) {
       if (member === members[0]) {
         await restartFromSnapshot(member, current)
-        await checkSnapshots(`${member.name} is upgraded, and has installed a snapshot of the last release`)
+        await checkSnapshots(`${member.name} is upgraded, and has installed a snapshot of the old release`)
         continue
       }
       if (member === members.at(-1)) {
         await restartFromSnapshot(member, old)
-        await check(`${member.name} runs the last release, and has installed a snapshot of this source`)
+        await check(`${member.name} runs the old release, and has installed a snapshot of this source`)
       }
       await stop(member)
       await member.start(current)
       await checkSnapshots(`${member.name} is upgraded`)
     }
     for (const member of members) {
-      // The last release must also recover a directory that this source has not closed.
+      // The old release must also recover a directory that this source has not closed.
       await stop(member, member === members[0] ? 'SIGKILL' : 'SIGTERM')
       await member.start(old)
-      await check(`${member.name} is back on the last release`)
+      await check(`${member.name} is back on the old release`)
     }
     await writers.underLoad(async () => Promise.all(members.map(async (member) => member.stop('SIGKILL'))))
     await Promise.all(members.map(async (member) => member.start(current)))
     await check('all members were killed, and upgraded again')
-    if (cluster.finalize !== undefined) {
+    if (finalizes && cluster.finalize !== undefined) {
       await cluster.finalize(old, current)
-      await check('the upgrade is finalized, and the last release refuses the data')
+      await check('the upgrade is finalized, and the old release refuses the data')
     }
     for (const member of members) assert.equal(member.timesLogged('damaged frame'), 0, `${member.name} dropped frames`)
   } finally {
