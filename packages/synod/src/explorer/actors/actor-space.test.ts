@@ -157,7 +157,9 @@ describe('a search with a fixed prefix of events', () => {
     const space = talking('b', ['hello', 'there', 'again'], { sync: 'at once', before })
 
     expect(firstEvents(space)).toEqual(['b receives "again" from a'])
-    expect(space.leftOut()).toContain('runs that begin otherwise than: every is lost, except again')
+    expect(space.leftOut()).toContain(
+      'runs that begin otherwise than: every event that matches "is lost", except "again"',
+    )
   })
 
   test('rejects an impossible prefix', () => {

@@ -235,7 +235,11 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     if (bounds.excluded !== undefined) excluded.push(`these events: ${bounds.excluded.map(describeStep).join('; ')}`)
     if (this.beyond > 0)
       excluded.push(`${this.beyond} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
-    if (bounds.crashes === undefined || bounds.crashes === 0) excluded.push('crashes')
+    if (bounds.crashes === undefined || bounds.crashes === 0) {
+      const exception =
+        bounds.damage === undefined ? '' : `, except that ${bounds.damage.node} may restart once with a damaged disk`
+      excluded.push(`crashes${exception}`)
+    }
     if (this.system.recovers === false) excluded.push('restarts')
     if (bounds.losses === undefined && hasLiveness(this.system)) excluded.push('losses')
     else if (bounds.losses === undefined)

@@ -63,6 +63,18 @@ describe('a damaged node', () => {
     expect(disks).toEqual(['a 0123', 'a 012?', 'a 01?', 'a 0?', 'b 0123'])
   })
 
+  test('is reported as the exception if no other crash is explored', () => {
+    const space = new ActorSpace({
+      nodes: ['a', 'b'],
+      network: 'set',
+      make: (env: Env) => new Writer(env),
+      properties: [],
+      bounds: { damage },
+    })
+
+    expect(space.leftOut()).toContain('crashes, except that a may restart once with a damaged disk')
+  })
+
   test('may lose records in the middle, if the bounds allow gaps', () => {
     const disks = observe({ bounds: { damage: { ...damage, gaps: true } } }, ({ durable }) => durable.read)
 

@@ -16,10 +16,10 @@ function matches(text: string, words: Words): boolean {
 }
 
 export function describeStep(step: Step): string {
-  if (!('each' in step)) return step.join(' … ')
+  if (!('each' in step)) return step.map((word) => word.trim()).join(' … ')
 
-  const exceptions = (step.except ?? []).map((words) => `, except ${describeStep(words)}`)
-  return `every ${describeStep(step.each)}${exceptions.join('')}`
+  const exceptions = (step.except ?? []).map((words) => `, except "${describeStep(words)}"`)
+  return `every event that matches "${describeStep(step.each)}"${exceptions.join('')}`
 }
 
 /** Returns the state after the steps of `System.before`. */
@@ -44,7 +44,7 @@ function afterAll(start: Int32Array, step: RepeatedEvents, events: Events): Int3
     if (next === undefined) return state
     state = next
   }
-  throw new RangeError(`\`before\`: the step "${describeStep(step)}" has not ended after ${repeatsMax} events`)
+  throw new RangeError(`\`before\`: the step for ${describeStep(step)} has not ended after ${repeatsMax} events`)
 }
 
 function firstSuccessor(
