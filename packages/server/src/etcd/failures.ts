@@ -3,6 +3,7 @@ import { Rejected } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
 import { TooLong, type TooMany } from 'synod/internal/wire'
+import { repairRefusal } from '../proto/status-errors.ts'
 
 /** A gRPC status. The messages are part of the API, because clients compare them. */
 export interface Status {
@@ -21,7 +22,7 @@ export const requestTooLarge: Status = { code: 3, message: 'etcdserver: request 
 export const noLeader: Status = { code: unavailable, message: 'etcdserver: no leader' }
 export const beingRepaired: Status = {
   code: unavailable,
-  message: 'etcdserver: the log of this member is being repaired from its peers',
+  message: `etcdserver: ${repairRefusal}`,
 }
 
 export const invalidUrls: Status = { code: 3, message: 'etcdserver: given member URLs are invalid' }

@@ -82,6 +82,27 @@ describe('/livez and /readyz', () => {
     expect(await get('/livez')).toBe('200 ok\n')
   })
 
+  test.each([
+    [true, 'the log of this member is being repaired'],
+    [false, 'the permissions were being changed'],
+  ])('a member that refuses serializable reads says so, and stays live (repairing: %s)', async (repairing, reason) => {
+    node.replica.leader = undefined
+    node.replica.machine.hasCaughtUp = false
+    node.replica.repairing = repairing
+    Object.assign(node.etcd.member, { mayLackUsersChange: true })
+
+    expect(await get('/readyz/serializable_read')).toContain(`503 [-]serializable_read failed: ${reason}`)
+    expect(await get('/livez?verbose')).toBe('200 [+]serializable_read ok\nok\n')
+    expect(await get('/health?serializable=true')).toBe(well)
+  })
+
+  test('a restarted member that can catch up passes the check of serializable reads', async () => {
+    node.replica.machine.hasCaughtUp = false
+    Object.assign(node.etcd.member, { mayLackUsersChange: true })
+
+    expect(await get('/readyz/serializable_read')).toBe('200 ok\n')
+  })
+
   test('a learner is not ready', async () => {
     node.replica.membership = { ...node.replica.membership, voters: [], learners: [node.replica.self] }
     expect(await get('/readyz/non_learner')).toBe('503 [-]non_learner failed: not supported for learner\n\n')

@@ -1,6 +1,8 @@
 import { assert } from 'synod/internal/core'
 import type { Needs } from '../etcd/parts.ts'
 import { readFailure, timedOut } from '../etcd/failures.ts'
+import { tryToCatchUp } from '../etcd/reads.ts'
+import { catchUpRefusal, repairRefusal } from '../proto/status-errors.ts'
 import { answer, answerNotFound, answerText, onlyGet } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 
@@ -8,8 +10,8 @@ type Parts = Needs<'member' | 'leader'>
 
 /** The reason why a check fails, or undefined if it passes. */
 type Finding = string | undefined
-type Check = () => Promise<Finding>
 type Kind = 'livez' | 'readyz'
+type Check = (kind: Kind) => Promise<Finding>
 
 /** Each endpoint's checks, in output order. */
 const checks = {
@@ -47,7 +49,8 @@ export class Health {
     this.checks = {
       non_learner: async () => (etcd.member.isLearner ? 'not supported for learner' : undefined),
       data_corruption: async () => this.corruption(),
-      serializable_read: async () => this.stopped(),
+      // A restart does not help a member that waits for its peers, so that must not fail `/livez`.
+      serializable_read: async (kind) => (kind === 'livez' ? this.stopped() : this.serializableRead()),
       linearizable_read: async () => this.linearizableRead(),
     }
   }
@@ -102,7 +105,7 @@ export class Health {
   }
 
   private async run(kind: Kind, name: CheckName): Promise<Finding> {
-    const finding = await this.checks[name]()
+    const finding = await this.checks[name](kind)
     const count = this.counts.find((one) => one.kind === kind && one.name === name)
     assert(count !== undefined, 'every check is counted')
     count.healthy = finding === undefined
@@ -116,12 +119,24 @@ export class Health {
     const { repairing, repairWaitsFor } = this.etcd.member.replica.status
     if (!repairing) return undefined
     const wait = repairWaitsFor === undefined ? '' : `, and is waiting for ${repairWaitsFor}`
-    return `the log of this member is being repaired from its peers${wait}`
+    return repairRefusal + wait
   }
 
-  /** A member can serve local reads as long as it runs and has not been removed. */
+  /** A member is live as long as it runs and has not been removed. */
   private stopped(): Finding {
     return this.etcd.member.replica.isRemoved ? 'this member was removed from the cluster' : undefined
+  }
+
+  /** A member refuses even local reads while it cannot tell which permissions are in force. */
+  private async serializableRead(): Promise<Finding> {
+    const { member } = this.etcd
+    const stopped = this.stopped()
+    if (stopped !== undefined || member.knowsPermissions) return stopped
+
+    // A client's call also makes the member try this first.
+    await new Promise<void>((resolve) => tryToCatchUp(member, resolve))
+    if (member.knowsPermissions) return undefined
+    return member.replica.status.repairing ? repairRefusal : catchUpRefusal
   }
 
   /**

@@ -13,11 +13,14 @@ import {
   askStatus,
   isHeardByPeers,
   isUntrusted,
+  isWaitingForQuorum,
   lostQuorumAdvice,
   quorumOf,
   reportedHealth,
   stalledRepairAdvice,
   titleOfMember,
+  waitingAdvice,
+  withMemberNames,
 } from '../../cli/cluster/member-status.ts'
 import type { MemberStatus } from '../../cli/cluster/member-status.ts'
 import { Rejected } from '@synod/client/internal/cluster'
@@ -105,6 +108,8 @@ function reachability(
       "give the cluster's CA with --cacert, or check the member's certificate with `synod certificates show`"
     return problem(check, `the member is running, but this command does not trust it: ${error}`, advice)
   }
+  if (isWaitingForQuorum(error))
+    return problem(check, `the member is running, but cannot check permissions yet: ${error}`, waitingAdvice)
   if (refuses === true) {
     const advice = 'check --user and the TLS flags of this command; the member does not need a restart'
     return problem(check, `the member is running, but refused the request: ${error}`, advice)
@@ -153,7 +158,7 @@ export function clusterFindings(answers: readonly Answer[], members: readonly Me
     ),
     ...accounts.map(quota),
     ...accounts.flatMap(backups),
-    ...accounts.flatMap(complaints),
+    ...accounts.flatMap((account) => complaints(account, members)),
     ...accounts.flatMap((account) => silences(account, members)),
   ]
 }
@@ -311,7 +316,7 @@ function backups({ name, url, said }: Account): Finding[] {
 }
 
 /** Alarms, and other problems that a member reports. */
-function complaints({ url, said }: Account): Finding[] {
+function complaints({ url, said }: Account, members: readonly Member[]): Finding[] {
   return said.errors.map((error) => {
     const check = `errors ${url}`
     if (error.includes('NOSPACE'))
@@ -325,7 +330,7 @@ function complaints({ url, said }: Account): Finding[] {
     }
     if (error.includes('no leader')) return problem(check, error, 'the member has no leader: see "quorum" and "leader"')
     const section = error.startsWith(cannotApplyError) ? '#a-member-is-running-but-not-ready' : ''
-    return problem(check, error, `see docs/operate/troubleshooting.md${section}`)
+    return problem(check, withMemberNames(error, members), `see docs/operate/troubleshooting.md${section}`)
   })
 }
 

@@ -12,12 +12,15 @@ import {
   askStatus,
   isHeardByPeers,
   isUntrusted,
+  isWaitingForQuorum,
   lostQuorumAdvice,
   phiOfTheDead,
   quorumOf,
   reportedHealth,
   stalledRepairAdvice,
   titleOfMember,
+  waitingAdvice,
+  withMemberNames,
 } from './member-status.ts'
 import type { MemberStatus } from './member-status.ts'
 import { printJson, printLine, table } from '../output.ts'
@@ -114,6 +117,7 @@ function faultModelIn(reports: readonly Report[]): FaultModel {
 
 const failureTexts = {
   refuses: 'refuses',
+  waiting: 'is running, but cannot check permissions yet',
   untrusted: 'is running, but this command does not trust it',
   unreachable: 'is running, since its peers hear from it, but cannot be reached from here',
   silent: 'does not respond',
@@ -125,6 +129,7 @@ function failureOf(
   reports: readonly Report[],
   members: readonly Member[],
 ): keyof typeof failureTexts {
+  if (isWaitingForQuorum(error)) return 'waiting'
   if (refuses === true) return isUntrusted(error) ? 'untrusted' : 'refuses'
   const isHeard = members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, reports))
   return isHeard ? 'unreachable' : 'silent'
@@ -156,12 +161,17 @@ function notes(reports: readonly Report[], members: readonly Member[]): string[]
       : `${report.name ?? report.url ?? '-'} ${failureTexts[failureOf(report, reports, members)]}: ${report.error}`,
   )
   const unhealthy = reports.flatMap((report) =>
-    (report.said?.errors ?? []).map((error) => `${titleOf(report)} reports: ${error.trimEnd()}`),
+    (report.said?.errors ?? []).map(
+      (error) => `${titleOf(report)} reports: ${withMemberNames(error, members).trimEnd()}`,
+    ),
   )
   const missed = reports.flatMap((report) =>
     (report.said?.phis ?? []).flatMap((peer) => missing(titleOf(report), peer, members)),
   )
-  const notable = [...silent, ...unhealthy, ...missed, ...quorumNote(reports, members)]
+  const waiting = reports
+    .filter(({ error = '' }) => isWaitingForQuorum(error))
+    .map(({ name, url }) => `${name ?? url ?? '-'} is waiting for a quorum: ${waitingAdvice}`)
+  const notable = [...silent, ...waiting, ...unhealthy, ...missed, ...quorumNote(reports, members)]
   const ofViews = faultModelIn(reports).isByzantine
     ? [...views(reports, members), `missing: ${absent(reports, members).join(', ') || 'none'}`]
     : []

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { simpleMembership } from 'synod/internal/core'
 import { noLeader } from '../../../test/fixtures/one-node.ts'
 import { runHere } from '../../../test/fixtures/processes.ts'
@@ -92,3 +92,36 @@ test.each(['', ' --user root:wrong'])(
     }
   },
 )
+
+describe.each(['status', 'doctor'])('%s', (command) => {
+  test.each([
+    ['a repair', []],
+    ['a repair', ['--user', 'root:pw']],
+    ['a change to the permissions', []],
+    ['a change to the permissions', ['--user', 'root:pw']],
+  ])('says to start the others if a member needs a quorum after %s %j', async (cause, login) => {
+    const { replica, etcd, url } = await startedNode()
+    etcd.member.store.apply({ type: 'users', change: { type: 'roleAdd', name: 'root' } })
+    replica.failure = noLeader
+    replica.leader = undefined
+    replica.machine.hasCaughtUp = false
+    replica.repairing = cause === 'a repair'
+    Object.assign(etcd.member, { mayLackUsersChange: true })
+
+    const { code, stdout } = await runHere([command, '--endpoints', url, ...login])
+
+    expect(code).toBe(1)
+    expect(stdout).toContain('start the other members')
+    expect(stdout).not.toMatch(/refuses|--user|m1/)
+  })
+
+  test('names the members that a repair is waiting for, if it knows them', async () => {
+    const { replica, url } = await startedNode()
+    replica.repairing = true
+    replica.repairWaitsFor = `a response from ${replica.self}, 00000000000000b2, or a new entry`
+
+    const { stdout } = await runHere([command, '--endpoints', url])
+
+    expect(stdout).toContain('the repair is waiting for a response from m1, 00000000000000b2, or a new entry')
+  })
+})

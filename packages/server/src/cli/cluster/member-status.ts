@@ -6,7 +6,13 @@ import { conditions, type Condition } from 'synod/internal/member'
 import { hexadecimal } from '../../config/identity.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
-import { cannotApplyError, repairingError } from '../../proto/status-errors.ts'
+import {
+  cannotApplyError,
+  catchUpRefusal,
+  repairingError,
+  repairRefusal,
+  repairWaitError,
+} from '../../proto/status-errors.ts'
 import { grpcErrorOnly } from '../local-client.ts'
 import type { LocalClient } from '../local-client.ts'
 
@@ -31,6 +37,10 @@ export const stalledRepairAdvice: string =
   'a repair needs a quorum of the other voters, so start any that are down. If all are running and this persists, too ' +
   'many are damaged: recover from the one with the newest data (docs/operate/disaster-recovery.md)'
 
+export const waitingAdvice: string =
+  'keep it running, and start the other members: it reports its status once it has caught up with a quorum. If all are ' +
+  'running and this persists, see docs/operate/troubleshooting.md'
+
 export async function askStatus(client: LocalClient, endpoint: Endpoint): Promise<MemberStatus> {
   const { url } = endpoint
   const [said, isRunning] = await Promise.all([
@@ -44,6 +54,11 @@ export async function askStatus(client: LocalClient, endpoint: Endpoint): Promis
 /** Whether this command rejected the member's certificate. `tlsFailure` begins all such reasons with these words. */
 export function isUntrusted(error: string): boolean {
   return error.startsWith('its certificate ')
+}
+
+/** Whether the member refuses every user, because only a quorum can tell it which permissions are in force. */
+export function isWaitingForQuorum(error: string): boolean {
+  return error.includes(catchUpRefusal) || error.includes(repairRefusal)
 }
 
 /** Whether another member hears from this one. If so it is running, even if its client URL is unreachable from here. */
@@ -97,6 +112,13 @@ export function reportedHealth(
 export function titleOfMember(id: bigint, members: readonly Member[]): string {
   const name = members.find((member) => member.id === id)?.name ?? ''
   return name === '' ? hexadecimal(id) : name
+}
+
+/** An entry of `StatusResponse.errors`, with names for the members that a repair is waiting for. */
+export function withMemberNames(error: string, members: readonly Member[]): string {
+  if (!error.startsWith(repairWaitError)) return error
+
+  return error.replaceAll(/\b[0-9a-f]{16}\b/g, (id) => printable(titleOfMember(BigInt(`0x${id}`), members)))
 }
 
 function conditionText(condition: string): string {

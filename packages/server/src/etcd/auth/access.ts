@@ -12,6 +12,7 @@ import type {
   User,
 } from 'synod/internal/store'
 import type { AuthSettings } from '../../config/auth-settings.ts'
+import { catchUpRefusal } from '../../proto/status-errors.ts'
 import { Jwt } from '../../users/jwt.ts'
 import { beingRepaired, failCall, noLeader, refuse } from '../failures.ts'
 import { isLocalToken, LocalTokens } from './local-tokens.ts'
@@ -132,7 +133,7 @@ export class Access {
 
   /** The refusal of a member that may have forgotten a change to the permissions. Clients then try another member. */
   unknownPermissions(): StoreError {
-    const status = this.member.replica.status.repairing ? beingRepaired : { ...noLeader, reason: mustCatchUp }
+    const status = this.member.replica.status.repairing ? beingRepaired : { ...noLeader, reason: catchUpRefusal }
     return { type: 'error', ...status }
   }
 
@@ -203,5 +204,4 @@ function tokenOf(call: Asking): string | undefined {
 
 const readOnlyToken = 'a token from a login without a quorum is only valid for reads'
 const needsUser = 'authentication is enabled: log in, for example with --user NAME:PASSWORD'
-const mustCatchUp = 'the permissions were being changed when this member stopped: it needs a quorum to catch up'
 const noSigningKey = { code: 2, message: 'auth: token signing attempted with verify-only key' }

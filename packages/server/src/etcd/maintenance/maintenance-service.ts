@@ -3,7 +3,7 @@ import { errors, isAlarmType } from 'synod/internal/store'
 import type { StateHash } from 'synod/internal/store'
 import { etcdClusterVersion, etcdVersion, synodVersion } from '../../config/version.ts'
 import { alarmText } from '../../proto/alarm-text.ts'
-import { repairingError } from '../../proto/status-errors.ts'
+import { repairingError, repairWaitError } from '../../proto/status-errors.ts'
 import { decode } from '../../proto/codec.ts'
 import { enums } from '../../proto/schema.ts'
 import { noBytes } from 'synod/internal/wire'
@@ -40,7 +40,7 @@ function sendStatus(etcd: Parts, call: Unary): void {
   const shortage = etcd.space.memoryShortage()
   const memory = shortage === undefined ? [] : [`memory: ${shortage}`]
   const repair = standing.repairing ? [repairingError] : []
-  if (standing.repairWaitsFor !== undefined) repair.push(`the repair is waiting for ${standing.repairWaitsFor}`)
+  if (standing.repairWaitsFor !== undefined) repair.push(repairWaitError + standing.repairWaitsFor)
   const { members, tolerance } = etcd.member.replica.health.view()
   const response = etcd.responses.encode('StatusResponse', {
     version: etcdVersion,
