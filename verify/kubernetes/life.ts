@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { createAuthority } from '../../packages/server/src/certificates/certificate.ts'
 import { root } from '../../scripts/release/artifacts.ts'
-import { lastRelease, whyUnavailable } from '../released/builds.ts'
+import { chartRelease, whyUnavailable } from '../released/builds.ts'
 import { Cluster } from './cluster/cluster.ts'
 import { eventually, Installation } from './installation.ts'
 import { Writer } from './writer.ts'
@@ -157,10 +157,10 @@ test.concurrent("with helm template on one node, users change and etcd's snapsho
 })
 
 test.concurrent('the released chart is upgraded, and rolled back', async ({ skip }) => {
-  skip(!cluster.host.images.has('synod:released'), whyUnavailable(lastRelease))
+  skip(!cluster.host.images.has('synod:released'), whyUnavailable(chartRelease))
   const site = await namespace('released', 3)
   const chart = join(tmpdir(), 'released-chart.tgz')
-  execFileSync('git', ['archive', `--output=${chart}`, `${lastRelease.commit}:packaging`, 'chart'], { cwd: root })
+  execFileSync('git', ['archive', `--output=${chart}`, `${chartRelease.commit}:packaging`, 'chart'], { cwd: root })
   const writer = await install(site, chart, 'synod:released')
   const members = await site.settled(3)
   const repair = await site.failNode(0)

@@ -10,11 +10,11 @@ export interface Release {
   readonly lacks: readonly string[]
 }
 
+/** The release from which the Helm chart's upgrade is checked. */
+export const chartRelease: Release = { commit: 'd088bcb2', lacks: ['finalization'] }
+
 /** The releases that can run all of the upgrade's clusters. */
-export const recentReleases: readonly Release[] = [
-  { commit: 'd088bcb2', lacks: ['finalization'] },
-  { commit: '467ed4c1', lacks: [] },
-]
+export const recentReleases: readonly Release[] = [chartRelease, { commit: '467ed4c1', lacks: [] }]
 
 export const releases: readonly Release[] = [
   { commit: '78bc5fe', lacks: ['pbft', 'leases', 'users', 'backups', 'replicate'] },

@@ -3,7 +3,7 @@ import { join, relative } from 'node:path'
 import { cached } from '../../deployment/debian.ts'
 import { builtImage } from '../../deployment/image.ts'
 import type { Container, Image } from '../../deployment/image.ts'
-import { lastRelease, releasedBuild, whyUnavailable } from '../../released/builds.ts'
+import { chartRelease, releasedBuild, whyUnavailable } from '../../released/builds.ts'
 
 export type Mounts = NonNullable<Container['mounts']>
 export type Images = ReadonlyMap<string, { readonly image: Image; readonly mounts: Mounts }>
@@ -18,8 +18,8 @@ export async function images(): Promise<Images> {
   const run = join(image.root, 'var/run')
   if (lstatSync(run, { throwIfNoEntry: false })?.isSymbolicLink() === true) rmSync(run)
   const all = new Map([['synod:current', { image, mounts: [] as Mounts }]])
-  if (whyUnavailable(lastRelease) !== undefined) return all
-  const { root, command } = await releasedBuild(lastRelease)
+  if (whyUnavailable(chartRelease) !== undefined) return all
+  const { root, command } = await releasedBuild(chartRelease)
   const script = `#!/bin/sh\nexec /opt/node /opt/synod/${relative(root, command)} "$@"\n`
   const launcher = cached('launcher', script, (folder) => writeFileSync(join(folder, 'synod'), script, { mode: 0o755 }))
   const mounts = [
