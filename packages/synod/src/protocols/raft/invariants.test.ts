@@ -99,6 +99,17 @@ describe('is found broken', () => {
     expect(found('one vote a term', voted('c'), won, lost, voted('b'))).toBe('a votes for c and b in 2')
   })
 
+  test('one vote a term, unless the vote was lost, and its repair ended in an earlier term', () => {
+    const voted = (votedFor: string, currentTerm = 2): RaftNode[] => [node('a', {}, { currentTerm, votedFor })]
+    const lost = [node('a', {}, { currentTerm: 1, repair: { hardState: false } as RaftState['repair'] })]
+    const won = [node('b', leader)]
+
+    expect(found('one vote a term', voted('b'), lost, voted('d', 1), voted('c'))).toBeUndefined()
+    expect(found('one vote a term', voted('b'), lost, voted('c'))).toBe('a votes for b and c in 2')
+    expect(found('one vote a term', voted('b'), voted('d', 1), voted('c'))).toBe('a votes for b and c in 2')
+    expect(found('one vote a term', voted('b'), won, lost, voted('d', 1), voted('c'))).toBe('a votes for b and c in 2')
+  })
+
   test('durable quorum', () => {
     const world = (...disks: { term: number }[][]): RaftNode[] =>
       ['a', 'b', 'c'].map((id, i) =>

@@ -237,7 +237,8 @@ export const monotonicity: Invariant<RaftNode> = {
 /**
  * A durable vote stays the same for its term (§5.2). A disk that has lost a candidate's vote for itself also ends the
  * candidacy: the candidate never counts the votes of others. A repair may replace a lost vote with one for the member
- * that has already won the term, which elects nobody.
+ * that has already won the term, which elects nobody. A repair that ends in an earlier term has made sure that the
+ * candidate cannot win, so the vote is void unless it has won already.
  */
 export const oneVoteATerm: Invariant<RaftNode> = {
   name: 'one vote a term',
@@ -247,6 +248,7 @@ export const oneVoteATerm: Invariant<RaftNode> = {
     const leaders = new Map<Term, NodeId>()
     /** The members that are being repaired, and whose disks have no vote. */
     const withoutVote = new Set<NodeId>()
+    const underRepair = new Set<NodeId>()
     return ({ id, state, durable: { votedFor, currentTerm, repair } }) => {
       if (state.role === 'leader') leaders.set(state.currentTerm, id)
       const hadLostVote = withoutVote.delete(id)
@@ -257,6 +259,11 @@ export const oneVoteATerm: Invariant<RaftNode> = {
       if (currentTerm < before.term)
         for (const [term, vote] of own) if (term > currentTerm && vote === id) own.delete(term)
       before.term = currentTerm
+
+      const isRepairEnd = underRepair.delete(id) && repair === undefined
+      if (repair !== undefined) underRepair.add(id)
+      if (isRepairEnd) for (const term of own.keys()) if (term > currentTerm && !leaders.has(term)) own.delete(term)
+
       if (votedFor === undefined) return undefined
       if (hadLostVote && leaders.get(currentTerm) === votedFor) own.delete(currentTerm)
       const vote = own.get(currentTerm)
