@@ -23,6 +23,7 @@ export interface RepairView<State, Node> {
   candidates(node: Node): readonly NodeId[]
   term(state: State): Term
   decided(state: State): Index
+  compacted(state: State): Index
   /** The log is known to be complete up to here. */
   recovered(state: State): Index
   /** Identifies the entry at an index. Returns undefined if there is none, or if it is compacted. */
@@ -152,14 +153,23 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
         if (lostDisk === undefined || repair?.incarnation !== incarnation) return undefined
 
         const missing = view.recovered(state) + 1
-        const entry = view.entry(lostDisk, missing)
-        if (missing > repair.decidedAtLoss || entry === undefined) return undefined
-
-        const isDecided = nodes.some(
-          (other) => view.decided(other.state) >= missing && view.entry(other.state, missing) === entry,
-        )
-        return isDecided ? `${id} ends its repair without the decided entry ${missing}, which it had before` : undefined
+        if (missing > repair.decidedAtLoss || !hasDecidedEntry(view, lostDisk, missing, nodes)) return undefined
+        return `${id} ends its repair without the decided entry ${missing}, which it had before`
       }
     },
   }
+}
+
+function hasDecidedEntry<State, Node extends RepairNode<State>>(
+  view: RepairView<State, Node>,
+  disk: State,
+  index: Index,
+  nodes: readonly Node[],
+): boolean {
+  if (index <= view.compacted(disk)) return true
+
+  const entry = view.entry(disk, index)
+  return (
+    entry !== undefined && nodes.some(({ state }) => view.decided(state) >= index && view.entry(state, index) === entry)
+  )
 }

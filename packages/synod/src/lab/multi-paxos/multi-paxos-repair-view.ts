@@ -17,6 +17,7 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
   candidates: ({ state, alpha }) => electorsOf(openElectorates(state, alpha)),
   term: ({ promised }) => promised.round,
   decided: ({ decided }) => decided,
+  compacted: ({ compacted }) => compacted,
   recovered: ({ decided }) => decided,
   entry: (state, slot) => {
     const value = acceptedAt(state, slot)?.value

@@ -12,6 +12,7 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
     openMemberships(state).flatMap(({ membership }) => membership.voters.concat(membership.outgoing)),
   term: ({ currentTerm }) => currentTerm,
   decided: ({ commitIndex }) => commitIndex,
+  compacted: ({ compacted }) => compacted.index,
   recovered: ({ verified }) => verified,
   entry: (state, index) => termAt(state, index)?.toString(),
   latest: (state) => {

@@ -260,7 +260,7 @@ export const patterns: readonly { readonly pattern: Pattern; readonly damages: b
     { pattern: duringHandover, damages: false, changes: false },
     { pattern: duringWrites, damages: false, changes: false },
     { pattern: fullPipeline, damages: false, changes: false },
-  { pattern: duringCatchUp, damages: false, changes: false },
+    { pattern: duringCatchUp, damages: false, changes: false },
     { pattern: laggingState, damages: false, changes: false },
     { pattern: leaderInMinority, damages: false, changes: false },
     { pattern: divergingLogs, damages: false, changes: false },
