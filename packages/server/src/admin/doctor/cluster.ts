@@ -63,7 +63,7 @@ export async function checkCluster(options: ClientOptions): Promise<Finding[]> {
   return withLocalClient(options, async (client) => {
     const asked = await Promise.all(client.endpoints.map(async ({ url }) => ask(client, url)))
     const members = await knownMembers(client)
-    if (members === undefined) return asked.map((answer) => reachability(answer, false, []))
+    if (members === undefined) return asked.flatMap(findingsWithoutMembers)
     const urls = new Set(asked.map(({ url }) => url))
     const heard = new Set(asked.flatMap(({ said }) => (said === undefined ? [] : [said.header.memberId])))
     const others = members.flatMap(({ id, clientUrls: [url] }) =>
@@ -93,6 +93,13 @@ async function knownMembers(client: Client): Promise<readonly Member[] | undefin
     if (error instanceof Rejected) return undefined
     throw error
   }
+}
+
+/** A member under repair may report its status, but refuse to list the members. Its problems still count. */
+function findingsWithoutMembers(answer: Answer): Finding[] {
+  const { url, said } = answer
+  const reported = said === undefined ? [] : complaints({ url, said }, [])
+  return [reachability(answer, false, []), ...reported]
 }
 
 function reachability(
@@ -316,7 +323,7 @@ function backups({ name, url, said }: Account): Finding[] {
 }
 
 /** Alarms, and other problems that a member reports. */
-function complaints({ url, said }: Account, members: readonly Member[]): Finding[] {
+function complaints({ url, said }: Pick<Account, 'url' | 'said'>, members: readonly Member[]): Finding[] {
   return said.errors.map((error) => {
     const check = `errors ${url}`
     if (error.includes('NOSPACE'))

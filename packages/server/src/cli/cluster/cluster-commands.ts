@@ -64,10 +64,14 @@ async function membersBehind(
 ): Promise<readonly Member[]> {
   const known = targets.flatMap(({ member }) => member ?? [])
   if (known.length > 0) return known
-  const answered = targets.find((_, i) => reports[i]?.said !== undefined)
-  if (answered === undefined) return []
-  const list = await askTarget(client, answered, ...rpc('/etcdserverpb.Cluster/MemberList'))
-  return 'error' in list ? [] : list.answer.members
+
+  // A member under repair may refuse this request, although it has reported its status.
+  const answered = targets.filter((_, i) => reports[i]?.said !== undefined)
+  for (const target of answered) {
+    const list = await askTarget(client, target, ...rpc('/etcdserverpb.Cluster/MemberList'))
+    if (!('error' in list)) return list.answer.members
+  }
+  return []
 }
 
 /** Looks up the name by the reported ID, or by address if the member did not respond. */

@@ -125,3 +125,31 @@ describe.each(['status', 'doctor'])('%s', (command) => {
     expect(stdout).toContain('the repair is waiting for a response from m1, 00000000000000b2, or a new entry')
   })
 })
+
+describe('a member under repair that refuses to list the members', () => {
+  async function damagedUrl(): Promise<string> {
+    const { replica, url } = await startedNode()
+    replica.failure = noLeader
+    replica.leader = undefined
+    replica.machine.hasCaughtUp = false
+    replica.repairing = true
+    return url
+  }
+
+  test('is a problem for doctor', async () => {
+    const url = await damagedUrl()
+
+    const { code, stdout } = await runHere(['doctor', '--endpoints', url])
+
+    expect(code).toBe(1)
+    expect(stdout).toMatch(/^problem .*being repaired/m)
+  })
+
+  test('does not keep status from getting the names elsewhere', async () => {
+    const urls = [await damagedUrl(), (await startedNode()).url]
+
+    const { stdout } = await runHere(['status', '--endpoints', urls.join(',')])
+
+    expect(stdout).toMatch(/^m1 /m)
+  })
+})
