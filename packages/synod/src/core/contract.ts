@@ -286,6 +286,11 @@ export interface EngineStatus {
    */
   readonly removedPeers: readonly NodeId[]
   /**
+   * True while the old voters may still be needed after a power failure, although `committedMembership` no longer lists
+   * them: a quorum of the new voters is not yet known to have the change on disk. It may change without an event.
+   */
+  readonly handingOver?: boolean
+  /**
    * Returns the last index that a member is known to have. Returns undefined if this member is not the leader, or knows
    * nothing about that member.
    */

@@ -79,6 +79,21 @@ test.each(roles)('with pbft, four voters tolerate a failure once the removal of 
   expect(cluster.put('b', 4)).toBeTypeOf('number')
 })
 
+test.each(['a', 'b', 'c', 'e'])(
+  'with pbft, an acknowledged removal survives a power failure if %s stays down',
+  (down) => {
+    const cluster = settled(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
+    const survivors = ['a', 'b', 'c', 'e'].filter((id) => id !== down)
+
+    const outcome = changeAndSwitchOff(cluster, cluster.members, [{ type: 'remove', id: 'd' }], cluster.members)
+    for (const id of survivors) cluster.start(id)
+    cluster.run(2000)
+
+    expect(outcome).toHaveProperty('index')
+    expect(cluster.put(survivors[0] ?? '', 4)).toBeTypeOf('number')
+  },
+)
+
 test('with pbft, the removed member acknowledges its own removal', () => {
   const cluster = settled(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
   const removal = { type: 'remove', id: 'e' } as const

@@ -27,7 +27,6 @@ const crashTolerantOnly: ReadonlySet<string> = new Set([
   checkNames.placement,
   checkNames.leaseExpiry,
   checkNames.changes,
-  checkNames.releasedVoters,
 ])
 
 /** Declares all checks that apply to an engine, including those that this run's settings leave out. */

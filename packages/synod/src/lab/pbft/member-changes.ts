@@ -1,11 +1,12 @@
 import { choose, membersOf, type MembershipChange, type NodeId, type RandomState } from '../../core/index.ts'
-import { writeConsent } from '../../member/index.ts'
+import { writeConsent, type ChangeAnswer } from '../../member/index.ts'
 import { faultsOf, quorumOf, type Durable, type Message, type PbftState } from '../../protocols/pbft/index.ts'
 import type { Administration, AdminOperation, Answer, Plan, RunContext } from '../../simulator/index.ts'
 import type { HistoryJudge } from '../log-engine/judge-history.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
 import { pace, StoreRun, type StoreMember, type TestedEngine } from '../log-engine/store-run.ts'
 import type { ObservedPbft } from './observed-pbft.ts'
+import { checkStoredHandover } from './stored-handover.ts'
 
 const addedNodesMax = 6
 
@@ -86,7 +87,13 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
         const update = { type: 'update', id, contact: writeConsent(change) } as const
         // An honest member consents to a removal only after it has surveyed the remaining voters.
         const surveys = change.type === 'remove' && this.quorum !== undefined && !this.faulty.includes(id)
-        world.act(id, () => world.node(id).member?.change([surveys ? change : update], answered))
+        const removesVoter = surveys && replicas.includes(change.id)
+        const responded: ChangeAnswer = (outcome) => {
+          if (removesVoter && 'membership' in outcome)
+            checkStoredHandover(this.context, this.replicas, this.faulty, { removed: change.id, acknowledgedBy: id })
+          answered()
+        }
+        world.act(id, () => world.node(id).member?.change([surveys ? change : update], responded))
       })
   }
 

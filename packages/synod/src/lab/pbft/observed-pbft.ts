@@ -29,6 +29,7 @@ export class ObservedPbft
   private readonly attack: Attack | undefined
   private readonly votersNow: () => readonly NodeId[]
   private readonly seen = { changes: -1, failedViews: 0, reads: 0 }
+  private newestStored = 0
 
   /** `votersNow` returns the current voters, for a replica that is added later. */
   constructor(
@@ -48,6 +49,12 @@ export class ObservedPbft
   get known(): KnownMemberships {
     const { since, membership } = this.state
     return { memberships: [{ index: since.sequence, membership }], commitIndex: decidedOf(this.state) }
+  }
+
+  /** The newest configuration that has ever been on this replica's disk, even if a disk fault has destroyed it since. */
+  get storedConfiguration(): number {
+    this.applyDurable()
+    return this.newestStored
   }
 
   get asks(): string {
@@ -82,11 +89,15 @@ export class ObservedPbft
 
   protected restore(disk: PbftState, record: Durable): void {
     fold({ state: disk, env: virtualDigests, options: this.options }, record)
+    this.newestStored = Math.max(this.newestStored, disk.configuration)
   }
 
   engine(env: MemberEnvironment<Message, Durable>, count: () => number): Pbft {
     const whole = Object.assign(this.recording(env), this.signatures.port(this.id), virtualDigests)
-    const started = ({ state }: Pbft): void => this.started(state, durablePart(state), count)
+    const started = ({ state }: Pbft): void => {
+      this.started(state, durablePart(state), count)
+      this.newestStored = Math.max(this.newestStored, state.configuration)
+    }
     const options = { ...this.options, introduced: this.votersNow() }
     if (this.attack === undefined) return new StartedPbft(whole, options, started)
     return new LyingPbft(whole, options, started, this.attack)

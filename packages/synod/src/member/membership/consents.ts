@@ -1,5 +1,5 @@
 import { isJoint, Rejected, Unknown } from '../../core/index.ts'
-import type { Failure, Index, Membership, MembershipChange, Milliseconds } from '../../core/index.ts'
+import type { EngineStatus, Failure, Index, Membership, MembershipChange, Milliseconds } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import { writeConsent } from './consent.ts'
 import { changesVoters, notInForce, type ChangeAnswer, type MembershipChanges } from './membership-changes.ts'
@@ -50,7 +50,8 @@ export class Consents {
   /** Called at the end of each tick. */
   respond(): void {
     if (this.awaited.length === 0) return
-    const { committedMembership: membership, decided: index } = this.core.status
+    const { status } = this.core
+    const { committedMembership: membership, decided: index } = status
     const now = this.core.ports.clock.now()
 
     // New voters take over only after hundreds of decisions, so a committed change may wait while these continue.
@@ -60,11 +61,11 @@ export class Consents {
     }
     this.lastDecided = index
 
-    const due = this.awaited.filter(({ change, deadline }) => isInForce(change, membership) || deadline <= now)
+    const due = this.awaited.filter(({ change, deadline }) => isInForce(change, status) || deadline <= now)
     this.awaited = this.awaited.filter((one) => !due.includes(one))
 
     for (const { change, answer } of due)
-      answer(isInForce(change, membership) ? { index, membership } : unfinished(change, membership, 'timeout'))
+      answer(isInForce(change, status) ? { index, membership } : unfinished(change, membership, 'timeout'))
   }
 
   /** A member that stops does not wait for the other administrators. */
@@ -76,9 +77,10 @@ export class Consents {
   }
 }
 
-/** Whether the change is committed, and the old voters are no longer needed. */
-function isInForce(change: MembershipChange, membership: Membership): boolean {
-  return isMade(change, membership) && !(changesVoters(change) && isJoint(membership))
+/** Whether the change is committed, and the old voters are no longer needed, even after a power failure. */
+function isInForce(change: MembershipChange, { committedMembership, handingOver }: EngineStatus): boolean {
+  const needsOldVoters = isJoint(committedMembership) || handingOver === true
+  return isMade(change, committedMembership) && !(changesVoters(change) && needsOldVoters)
 }
 
 function unfinished(change: MembershipChange, membership: Membership, code: 'timeout' | 'stopping'): Failure {

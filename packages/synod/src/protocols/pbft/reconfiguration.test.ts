@@ -57,6 +57,25 @@ test('the next configuration starts once a quorum has proved that the current on
   expect(all(world, decidedOf, 'abcd')).toEqual([10, 10, 10, 10])
 })
 
+test('the handover lasts until a quorum of the new voters has the configuration on disk', () => {
+  const world = pbftWorld('abcde', options, 'by hand')
+  const isHandingOver = (id: string): boolean | undefined => world.node(id).status.handingOver
+  const syncAndDeliver = (ids: string): void => {
+    for (const id of ids) world.sync(id)
+    world.deliverAll()
+  }
+  consent(world, 'abcd', 'remove e')
+  for (let round = 0; round < 100 && world.node('a').state.configuration === 0; round++) syncAndDeliver('abcde')
+  expect(all(world, ({ configuration }) => configuration)).toEqual([1, 1, 1, 1, 1])
+
+  for (const id of 'abcd') world.fire(id, 'status')
+  syncAndDeliver('bc')
+  expect(['a', 'b', 'e'].map(isHandingOver)).toEqual([true, true, true])
+
+  syncAndDeliver('d')
+  expect(['a', 'b', 'e'].map(isHandingOver)).toEqual([false, false, false])
+})
+
 test('replicas in the next configuration do not respond to a read from the old one', () => {
   const world = pbftWorld('abcde', options)
   consent(world, 'abcd', 'remove e')

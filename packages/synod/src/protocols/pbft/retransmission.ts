@@ -16,7 +16,7 @@ import { requestOf } from './requests.ts'
 import { ageResponses, isResponseInTransit, noteResponse, resendRequest } from './slow-links.ts'
 import { offerSnapshot } from './snapshots.ts'
 import { decidedOf, entryAt, type PbftState } from './state.ts'
-import { noteWantedView, statusOf, watchSilence } from './suspicion.ts'
+import { noteWantedView, sendStatus, watchSilence } from './suspicion.ts'
 import { askForView, startTimer } from './view-change.ts'
 import { repeatVouchers } from './vouchers.ts'
 
@@ -35,8 +35,7 @@ export function onStatusTimer(pbft: PbftContext): void {
   writeRecords(pbft)
   const decided = decidedOf(state)
   const { changing } = state
-  const status = statusOf(pbft)
-  for (const id of followersOf(state)) if (id !== env.self) env.sendAhead(id, status)
+  sendStatus(pbft, followersOf(state))
   handOnRequests(pbft)
   if (changing !== undefined) multicast(pbft, changing)
   const isStuck = decided === state.decidedBefore
@@ -160,9 +159,11 @@ function watchProgress({ state }: PbftContext): void {
 /** Responds with whatever the sender is missing, at most once per status interval. */
 export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void {
   const { state, env } = pbft
+  hearOfConfiguration(pbft, message, from)
+  if (from === env.self) return
+
   if (isVoter(state, from)) state.claims[from] = message.decided
   noteWantedView(pbft, message, from)
-  hearOfConfiguration(pbft, message, from)
   if (state.answered.includes(from)) return
   state.answered.push(from)
   const { stable, newView } = state
@@ -178,12 +179,11 @@ export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void
     env.send(from, newView)
 }
 
-/** Removed voters keep following, and help others catch up, until a quorum of the new voters has reached the change. */
-function hearOfConfiguration({ state, env }: PbftContext, { view }: Status, from: NodeId): void {
+/** Removed voters keep following, and help others catch up, until a quorum of the new voters has stored the change. */
+function hearOfConfiguration({ state }: PbftContext, { view }: Status, from: NodeId): void {
   if (state.former === undefined || configurationOf(view) < state.configuration) return
   if (isVoter(state, from) && !state.crossed.includes(from)) state.crossed.push(from)
-  const own = isVoter(state, env.self) ? 1 : 0
-  if (state.crossed.length + own >= quorumOf(state)) state.former = undefined
+  if (state.crossed.length >= quorumOf(state)) state.former = undefined
 }
 
 export function onFetch(pbft: PbftContext, { after }: Fetch, from: NodeId): void {

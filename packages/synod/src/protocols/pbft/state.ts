@@ -219,9 +219,9 @@ export interface PbftState {
   offers: Record<NodeId, Digest>
   /** Snapshots that f + 1 replicas have offered or attested to, by digest. */
   confirmed: Record<Digest, Snapshot>
-  /** The previous membership, kept until a quorum of the new voters has reached the new configuration. */
+  /** The previous membership, kept until a quorum of the new voters has the new configuration on disk. */
   former: Membership | undefined
-  /** Other voters that have reached the new configuration. */
+  /** The voters that have the new configuration on disk, which may include this replica. */
   crossed: NodeId[]
   /** The current measurement of the primary's latency. See `pace.ts`. */
   pace: { waited: number; decided: number }

@@ -83,6 +83,10 @@ export class PbftStatus implements EngineStatus {
     return state.former === undefined ? noPeers : membersOf(state.former).filter((id) => !isMember(state, id))
   }
 
+  get handingOver(): boolean {
+    return this.pbft.state.former !== undefined
+  }
+
   get snapshot(): SnapshotId | undefined {
     return this.pbft.state.snapshot?.id
   }

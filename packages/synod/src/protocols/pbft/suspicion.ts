@@ -1,7 +1,7 @@
 import type { NodeId } from '../../core/index.ts'
 import { configurationOf, mayVote } from './configuration.ts'
 import type { Status } from './messages.ts'
-import { isPrimary, tellOthers, type PbftContext } from './pbft-context.ts'
+import { isPrimary, type PbftContext } from './pbft-context.ts'
 import { primaryOf, quorumOf } from './quorums.ts'
 import { decidedOf } from './state.ts'
 import { currentTimeout, onViewChangeTimeout } from './view-change.ts'
@@ -23,7 +23,7 @@ function wantsNextView({ state, env, options }: PbftContext): boolean {
 }
 
 /** This replica's status message. If it wants the next view, it reports that it is waiting for that one. */
-export function statusOf(pbft: PbftContext): Status {
+function statusOf(pbft: PbftContext): Status {
   const { state } = pbft
   const { view, changing, stable } = state
   const wantsNext = wantsNextView(pbft)
@@ -36,13 +36,28 @@ export function statusOf(pbft: PbftContext): Status {
   }
 }
 
+/**
+ * Sends this replica's status, normally without waiting for the disk. During a handover, the status tells its receivers
+ * that this replica has stored the new configuration. It then waits for the disk, and goes to this replica too.
+ */
+export function sendStatus(pbft: PbftContext, receivers: readonly NodeId[]): void {
+  const { state, env } = pbft
+  const status = statusOf(pbft)
+  const isHandingOver = state.former !== undefined
+
+  for (const id of receivers) {
+    if (isHandingOver) env.send(id, status)
+    else if (id !== env.self) env.sendAhead(id, status)
+  }
+}
+
 /** Starts to suspect the primary, and tells the other replicas at once. */
 export function suspectPrimary(pbft: PbftContext): void {
   const { state, env } = pbft
   if (state.suspectsPrimary === true || state.changing !== undefined) return
   if (!mayVote(state, env.self) || isPrimary(pbft)) return
   state.suspectsPrimary = true
-  tellOthers(pbft, statusOf(pbft))
+  sendStatus(pbft, state.replicas)
   leaveIfQuorumSuspects(pbft)
 }
 
