@@ -33,6 +33,14 @@ export function electorateAt({ memberships }: Configured, slot: Index, alpha: nu
   return noMembers.membership
 }
 
+/** Called for every read. The lists are usually the same objects. */
+export function isSameElectorate(one: Electorate, other: Electorate): boolean {
+  const isSameList = (ids: readonly NodeId[], others: readonly NodeId[]): boolean =>
+    ids === others || (ids.length === others.length && ids.every((id) => others.includes(id)))
+
+  return isSameList(one.voters, other.voters) && isSameList(one.outgoing, other.outgoing)
+}
+
 /** An added member starts with an empty membership, and learns the initial members from the first slot (README). */
 function firstNamed([first, next]: readonly PlacedMembership[]): number {
   return first?.membership.voters.length === 0 && next !== undefined ? 1 : 0

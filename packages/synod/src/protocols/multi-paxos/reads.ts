@@ -1,5 +1,5 @@
 import { assert, committedIndex, longestRoundTrip, voteResult, type NodeId, type ReadId } from '../../core/index.ts'
-import { electorateAt } from './configuration.ts'
+import { electorateAt, isSameElectorate } from './configuration.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { followers, sendAccept } from './proposing.ts'
 
@@ -46,7 +46,13 @@ function answerConfirmed(paxos: MultiPaxosContext): void {
   const answered = state.reads.filter((pending) => isConfirmed(pending.round))
   if (answered.length === 0) return
   state.reads = state.reads.filter((pending) => !isConfirmed(pending.round))
-  for (const { id, index } of answered) env.readable(id, index)
+
+  for (const { id, index } of answered) {
+    // The voters may have changed since the read arrived. The new ones cannot tell whether a later leader had already
+    // decided the last slots of the old ones, so the read must include those slots.
+    const hasSameVoters = isSameElectorate(electorateAt(state, index + 1, options.alpha), electorate)
+    env.readable(id, hasSameVoters ? index : state.decided)
+  }
 }
 
 /** The conditions of a read, for a round to which only `peer` responds. */
