@@ -27,3 +27,29 @@ test.each<{ damage: string; inflict: (disk: VirtualDisk, name: string) => void }
   expect(cluster.put(leader, value + 1)).toBe(value + 1)
   expect(cluster.logs).toContain(`${leader} warn a snapshot is damaged: it will be rewritten`)
 })
+
+test('a member that restarts during its repair fetches a snapshot again, although the damaged file is still there', () => {
+  const cluster = new TallyCluster()
+  cluster.startAll()
+  const [damaged = 'b'] = cluster.followers()
+  const leader = cluster.present(cluster.leader() ?? 'a')
+  cluster.isolate(damaged)
+  for (let value = 1; leader.status.compacted < 100; value++) cluster.puts(value, value)
+  cluster.heal()
+  cluster.run(1000)
+  const { snapshot } = cluster.present(damaged).status
+  expect(leader.status.snapshot?.index).toBe(snapshot?.index)
+
+  cluster.kill(damaged)
+  cluster.node(damaged).disk.corrupt(`snapshot-${snapshot?.index}-${snapshot?.term}`, 60, 8)
+  cluster.isolate(damaged)
+  cluster.start(damaged)
+  cluster.run(500)
+  cluster.kill(damaged)
+  cluster.heal()
+  cluster.start(damaged)
+  cluster.run(5000)
+
+  expect(cluster.node(damaged).halted).toBeUndefined()
+  expect(cluster.present(damaged).status.repairing).toBe(false)
+})

@@ -69,8 +69,8 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<Recovered | Halt>
   if (hopeless !== undefined) return corrupt(hopeless)
   if (core.engine.status.repairing) {
     const { faultModel, ports } = core
-    // A Byzantine engine rebuilds its log, and may be offered a snapshot whose file is here but was never verified.
-    if (faultModel.isByzantine && snapshot === undefined) snapshots.forget()
+    // The member may be offered a snapshot whose file is here, but is damaged or was never verified.
+    if (snapshot === undefined) snapshots.forget()
     const does = faultModel.isByzantine ? 'does not vote' : 'neither votes nor serves'
     const meanwhile = `this member ${does} until its peers have repaired it`
     if (isSetAside) ports.log.warn(`the state was set aside: ${meanwhile}`)
