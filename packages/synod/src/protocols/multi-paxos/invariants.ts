@@ -122,13 +122,14 @@ export const p2c: Invariant<MultiPaxosNode> = {
   },
 }
 
-/** No two members decide differently in a slot. */
+/** No two members decide differently in a slot, or disagree about which later values are void. */
 export const oneValueASlot: Invariant<MultiPaxosNode> = {
   name: 'one value a slot',
   precondition: ({ state }) => state.role === 'follower' && state.decided > 0,
   watch: () => {
     const decided = new Map<Index, Value>()
     const seen = new Map<NodeId, { incarnation: number; decided: Index }>()
+    const decidedTerms = new Map<Index, Term>()
     return ({ id, state, incarnation }) => {
       let before = seen.get(id)
       if (before?.incarnation !== incarnation) seen.set(id, (before = { incarnation, decided: 0 }))
@@ -142,7 +143,11 @@ export const oneValueASlot: Invariant<MultiPaxosNode> = {
         else if (!isSameValue(was, value))
           return `${id} decides ${inWords(value)} in slot ${slot}, where ${inWords(was)} was decided`
       }
-      return undefined
+
+      const term = decidedTerms.get(state.decided) ?? state.decidedTerm
+      decidedTerms.set(state.decided, term)
+      if (term === state.decidedTerm) return undefined
+      return `${id} has decided up to slot ${state.decided} with term ${state.decidedTerm}, and another member with ${term}`
     }
   },
 }
@@ -176,18 +181,24 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
   precondition: ({ state }) => state.role === 'leader' && state.decided > 0,
   watch: () => {
     let checked = 0
+    let decidedAnywhere = 0
     return ({ id, state, alpha }, nodes) => {
+      const decidedBefore = decidedAnywhere
+      decidedAnywhere = Math.max(decidedAnywhere, state.decided)
       if (state.role !== 'leader' || state.decided <= checked) return undefined
       for (let slot = Math.max(checked, state.compacted) + 1; slot <= state.decided; slot++) {
         const accepted = acceptedAt(state, slot)
         // What was accepted before this ballot was counted by another leader.
         if (accepted === undefined || !isSame(accepted.ballot, state.promised)) continue
+        // The value is chosen in this ballot, unless it was already decided and the leader has only learned that.
+        const isFirstDecision = slot > decidedBefore
         const holds = ({ durable, state: live }: MultiPaxosNode): boolean => {
           const own = acceptedAt(durable, slot)
           // A member that knows the value to be chosen may confirm it; and a member that is being repaired has lost
           // what it had accepted.
           if (slot <= durable.compacted || slot <= live.decided || durable.repair !== undefined) return true
-          return own !== undefined && isSameValue(own.value, accepted.value)
+          if (own === undefined || (isFirstDecision && isLower(own.ballot, accepted.ballot))) return false
+          return isSameValue(own.value, accepted.value)
         }
         const others = nodes.filter((node) => node.id !== id)
         const own = nodes.filter((node) => node.id === id && acceptedAt(node.durable, slot) !== undefined)
@@ -201,17 +212,32 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
   },
 }
 
-/** A leader has the durable promises of a quorum of every electorate that its open slots may need. */
+/**
+ * A leader has the durable promises of a quorum of every electorate that its open slots may need, and has learned the
+ * decided slots that they omit.
+ */
 export const promisedByQuorum: Invariant<MultiPaxosNode> = {
   name: 'promised by a quorum',
   precondition: ({ state }) => state.role === 'leader',
   watch: () => {
     const led = new Map<NodeId, Ballot>()
+    /** What each member had decided when it made its latest promise, which omits those slots. */
+    const omitted = new Map<NodeId, { readonly ballot: Ballot; readonly through: Index }>()
     return ({ id, state, alpha }, nodes) => {
+      const last = omitted.get(id)
+      if (last === undefined || !isSame(last.ballot, state.promised))
+        omitted.set(id, { ballot: state.promised, through: state.decided })
       if (state.role !== 'leader') return undefined
       const before = led.get(id)
       if (before !== undefined && isSame(before, state.promised)) return undefined
       led.set(id, state.promised)
+
+      for (const [promiser, { ballot, through }] of omitted) {
+        const isCounted = isSame(ballot, state.promised) && state.promises[promiser]?.complete === true
+        if (isCounted && through > state.decided)
+          return `${id} leads ${ballotInWords(ballot)} without slot ${through}, which the promise of ${promiser} omits`
+      }
+
       // A member that has lost records may have promised this ballot before. It promises nothing else until its peers
       // have answered.
       const holds = ({ durable }: MultiPaxosNode): boolean =>
