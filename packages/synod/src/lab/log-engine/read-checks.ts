@@ -1,5 +1,12 @@
-import { voteResult, type Electorate, type EngineStatus, type FaultModel } from '../../core/index.ts'
-import type { Index, NodeId, Term } from '../../core/index.ts'
+import {
+  overlay,
+  voteResult,
+  type AnswersReads,
+  type Electorate,
+  type EngineStatus,
+  type FaultModel,
+} from '../../core/index.ts'
+import type { Index, NodeId, ReadId, Term } from '../../core/index.ts'
 import { declareCheck, type Check, type CheckContext } from '../../simulator/index.ts'
 import { ReadWitnesses } from './read-witnesses.ts'
 import { checkNames } from './store-checks.ts'
@@ -81,6 +88,17 @@ export class ReadChecks {
 
     // The frame may both confirm a read and end the leadership, or change the voters.
     this.observe(to)
+  }
+
+  /** Also observes an engine at the moment when it confirms a read. Its voters may have changed in the same event. */
+  watching<Env extends AnswersReads & { readonly self: NodeId }>(env: Env): Env {
+    const watched: Pick<AnswersReads, 'readable'> = {
+      readable: (id: ReadId, index: Index) => {
+        this.observe(env.self)
+        env.readable(id, index)
+      },
+    }
+    return overlay(env, watched)
   }
 
   /** Called after each event at a member. */

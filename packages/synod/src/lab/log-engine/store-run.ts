@@ -174,7 +174,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly decided = new DecidedMembership()
   private readonly extraClients: WatchesAndLocks | undefined
   private probes = new Map<NodeId, 'pending' | 'ok'>()
-  private isRepairDemanded = false
+  private demandedRepairs: readonly NodeId[] = []
   private readonly liars: ReadonlySet<NodeId>
   private readonly reverts: Reverts
   private readonly readChecks: ReadChecks
@@ -229,7 +229,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const { nodes } = stage.world
     const isStopped = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
     const stopped = { name: removedStopped, watch: () => isStopped }
-    const repairDemanded = { name: 'a bare quorum had to finish a repair', watch: () => () => this.isRepairDemanded }
+    const repairDemanded = {
+      name: 'a bare quorum had to finish a repair',
+      watch: () => () => this.demandedRepairs.length > 0,
+    }
     const situations = [...tested.situations, repairDemanded]
     const { membershipSituations } = tested
     this.situations = plan.errands.length === 0 ? situations : [...situations, ...membershipSituations, stopped]
@@ -280,7 +283,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const parts = memberPartsOf<Message, Durable, StoreContext>({
       engine: {
         ...engine,
-        create: (env) => running.engine(...countingDurable(environmentOf(this.plan, env), () => member.journal)),
+        create: (env) => {
+          const watched = this.readChecks.watching(environmentOf(this.plan, env))
+          return running.engine(...countingDurable(watched, () => member.journal))
+        },
       },
       ports,
       machine,
@@ -433,7 +439,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     if (quorum === undefined) return undefined
 
     const damaged = this.underRepair(candidates)
-    this.isRepairDemanded = damaged.length > 0
+    this.demandedRepairs = damaged
     return [...quorum, ...damaged].toSorted()
   }
 
@@ -455,7 +461,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     if (honest.length < size) return undefined
     const first = this.plan.seed % honest.length
     const damaged = this.underRepair(candidates)
-    this.isRepairDemanded = damaged.length > 0
+    this.demandedRepairs = damaged
     return [...honest.slice(first), ...honest.slice(0, first)].slice(0, size).concat(faulty, damaged).toSorted()
   }
 
@@ -509,7 +515,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     // Since the core was chosen, some of its nodes may have been removed, or may have failed to join.
     const { newest } = this.decided
     const known = newest === undefined ? healthy : membersOf(newest)
-    const core = healthy.filter((id) => known.includes(id))
+    // A member under repair may also find more damage, and halt. `mayHalt` has checked that it had a cause.
+    const isGivenUp = (id: NodeId): boolean =>
+      this.demandedRepairs.includes(id) && this.stage.world.node(id).halted !== undefined
+    const core = healthy.filter((id) => known.includes(id) && !isGivenUp(id))
     const members = core.map((id) => this.stage.world.node(id).member)
     for (const id of core) if (!this.probes.has(id)) this.probe(id)
     const answered = core.filter((id) => this.probes.get(id) === 'ok')
