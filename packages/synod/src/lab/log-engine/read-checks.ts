@@ -91,14 +91,12 @@ export class ReadChecks {
   }
 
   /** Also observes an engine at the moment when it confirms a read. Its voters may have changed in the same event. */
-  watching<Env extends AnswersReads & { readonly self: NodeId }>(env: Env): Env {
-    const watched: Pick<AnswersReads, 'readable'> = {
-      readable: (id: ReadId, index: Index) => {
-        this.observe(env.self)
-        env.readable(id, index)
-      },
+  watching<Message, Durable>(env: MemberEnvironment<Message, Durable>): MemberEnvironment<Message, Durable> {
+    const readable = (id: ReadId, index: Index): void => {
+      this.observe(env.self)
+      env.readable(id, index)
     }
-    return overlay(env, watched)
+    return overlay(env, { readable })
   }
 
   /** Called after each event at a member. */
