@@ -1,13 +1,7 @@
-import {
-  overlay,
-  voteResult,
-  type AnswersReads,
-  type Electorate,
-  type EngineStatus,
-  type FaultModel,
-} from '../../core/index.ts'
+import { overlay, voteResult, type Electorate, type EngineStatus, type FaultModel } from '../../core/index.ts'
 import type { Index, NodeId, ReadId, Term } from '../../core/index.ts'
 import { declareCheck, type Check, type CheckContext } from '../../simulator/index.ts'
+import type { MemberEnvironment } from './engine-observer.ts'
 import { ReadWitnesses } from './read-witnesses.ts'
 import { checkNames } from './store-checks.ts'
 
