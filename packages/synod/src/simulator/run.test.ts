@@ -40,7 +40,7 @@ test('an observer sees a node go down and come back', () => {
   const crash = { type: 'crash', at: 2000, for: 1000, node: 'b' } as const
   const run = beginRun(
     raftSubject,
-    { ...plan, faults: [crash] },
+    { ...plan, faults: [crash], strikes: [] },
     {},
     {
       changed: (id, node) => {
