@@ -49,3 +49,23 @@ test('a handshake does not survive the end of the peer while the node is paused'
   cluster.run(1000)
   expect([...cluster.node('c').welcomedBy]).toEqual(['b'])
 })
+
+test('a reset also ends a second handshake that is still in flight', () => {
+  const cluster = new TallyCluster({ engine: 'raft', options: { watermarks: true, fastFailover: true } })
+  cluster.startAll()
+  cluster.run(1000)
+  const { links } = cluster.present('c').ports
+  const { contacts = {}, welcomedBy } = cluster.node('c')
+  cluster.link('a>c').impair({ latency: { kind: 'uniform', min: 50, max: 50 } })
+  for (let handshakes = 0; handshakes < 2; handshakes++) {
+    links.reconfigure({})
+    links.reconfigure(contacts)
+    cluster.run(20)
+  }
+  cluster.run(100, () => welcomedBy.has('a'))
+
+  cluster.resetLink('c', 'a')
+  cluster.run(1000)
+
+  expect(cluster.present('a').core.links.releaseOf('c')).toBe('current')
+})

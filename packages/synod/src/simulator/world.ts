@@ -245,6 +245,7 @@ export class World<Simulated extends SimulatedNode> {
     const [node, peer] = [this.node(from), this.node(to)]
     if (!this.isUp(from) || !node.welcomedBy.has(to)) return
     this.count('flapping')
+    this.linkBetween(node, to).resets++
     this.reportClosed(node, peer)
     this.requireHandshake(peer, from)
   }
@@ -451,6 +452,7 @@ export class World<Simulated extends SimulatedNode> {
         if (current()) this.connect(from, to)
       })
     if (there.isCut || back.isCut || this.cut.has(there.name) || this.cut.has(back.name)) return again()
+    const { resets } = there
     const { cluster } = member.options
     const { protocol } = member.codec
     const contact = node.contacts[from] ?? ''
@@ -466,6 +468,8 @@ export class World<Simulated extends SimulatedNode> {
             if (refusal?.code === 'busy') again()
             this.enter(node, lives[0], traced.start, peer.number, () => {
               if (refusal !== undefined) return node.member?.refused(to, refusal)
+              // A reset also ends the handshakes in flight, and begins a new one.
+              if (there.resets !== resets) return undefined
               // The peer may have ended while this node was paused, and its next process needs a new handshake.
               if (current()) node.welcomedBy.add(to)
               return node.member?.connected(to)

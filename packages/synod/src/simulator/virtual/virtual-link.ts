@@ -42,6 +42,8 @@ export class VirtualLink {
   sent = 0
   /** How many handshakes with a watermark were accepted over it. Older replay files have none. */
   handshakes = 0
+  /** @internal How often its connections were reset. */
+  resets = 0
   private readonly usual: Duration
   private readonly end: LinkEnd
   private readonly times: RandomState
