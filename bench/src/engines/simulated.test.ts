@@ -41,12 +41,12 @@ describe.each(engineNames)('%s', (engine) => {
   })
 })
 
-thorough('with one of five members down, Raft repairs a damaged record but Multi-Paxos waits', () => {
+thorough('with one of five members down, both engines repair a damaged record', () => {
   const [all, oneIsDown] = repairCases
   if (all === undefined || oneIsDown === undefined) throw new Error('expected two repair cases')
   expect(measureRepair('multi-paxos', all, 1).took).toBeGreaterThan(0)
   expect(measureRepair('raft', oneIsDown, 1).took).toBeGreaterThan(0)
-  expect(measureRepair('multi-paxos', oneIsDown, 1).took).toBeUndefined()
+  expect(measureRepair('multi-paxos', oneIsDown, 1).took).toBeGreaterThan(0)
 })
 
 test('if only a lagging member reaches a quorum, Raft stalls but Multi-Paxos continues', () => {
