@@ -57,6 +57,13 @@ test.each(isThorough ? settings : settings.slice(0, 1))(
         await replicas.sleep(replicas.choose(200))
         return call().catch(async (error: unknown) => (isTransient(error) ? retried(call) : Promise.reject(error)))
       }
+      // With PBFT, a member cannot verify that an outcome from a snapshot belongs to the client's command.
+      const unverified = Symbol('unverified')
+      const tolerateUnverified = (error: unknown): symbol => {
+        if (setting.engine === 'pbft' && error instanceof Unknown && error.detail.code === 'forgotten')
+          return unverified
+        throw error
+      }
       const ids = Array.from({ length: 20 }, (_, id) => id)
       const expected = ids
         .filter((id) => id % 10 !== 7)
@@ -74,9 +81,10 @@ test.each(isThorough ? settings : settings.slice(0, 1))(
         await replicas.sleep(100 * id)
         const job = { id, ...(hasTimers && { delay: replicas.choose(1500) }) }
         const options = id % 3 === 1 ? { client: { id: 'c', sequence: id, lowest: 0, since: 0 } } : { key: `key ${id}` }
-        const add = async () => retried(async () => replicas.replica().propose(['add', job], options)).catch(String)
-        const [one, other] = await Promise.all([add(), add()])
-        expect(one).toBe(other)
+        const propose = async () => replicas.replica().propose(['add', job], options).catch(tolerateUnverified)
+        const add = async () => retried(propose).catch(String)
+        const outcomes = await Promise.all([add(), add()])
+        expect(new Set(outcomes.filter((outcome) => outcome !== unverified)).size).toBeLessThan(2)
       }
       await Promise.all([follow(), ...ids.map(addTwice)])
       await replicas.heal()
