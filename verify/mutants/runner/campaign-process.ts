@@ -45,9 +45,10 @@ async function loadProtocol(): Promise<Play> {
   const { protocolNamed } = await import('../../../packages/server/src/lab/simulate/protocols.ts')
   const { planOf } = await import('../../../packages/server/src/lab/simulate/scenario.ts')
   const protocol = protocolNamed(job.campaign)
+  const isCheckEnabled = (name: string): boolean => job.check === undefined || name === job.check
 
   return async (seed) => {
-    const { violation } = protocol.run(planOf(protocol, seed, {}), { onlyCheck: job.check })
+    const { violation } = protocol.run(planOf(protocol, seed, {}), { isCheckEnabled })
     return violation && { check: violation.invariant, message: violation.message }
   }
 }

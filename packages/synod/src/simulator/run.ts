@@ -78,8 +78,8 @@ export interface Outcome {
 export interface RunOptions {
   /** Skips the final checks, such as linearizability. Default: false. */
   readonly unjudged?: boolean
-  /** Ignores the violations of all checks but the one with this name. An exception in a node still ends the run. */
-  readonly onlyCheck?: string | undefined
+  /** Selects the checks by name, and ignores the violations of all others. An exception in a node still ends the run. */
+  readonly isCheckEnabled?: ((name: string) => boolean) | undefined
   /** Records every event in `trace.steps`, for `firstDifference`. Default: false. */
   readonly keepSteps?: boolean
   /** Called after each event and during the final checks, so that a caller can detect a hang. */
@@ -156,7 +156,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly deviations: Deviation[] = []
   private readonly nodes: Node[] = []
   private readonly unjudged: boolean
-  private readonly onlyCheck: string | undefined
+  private readonly isEnabled: (check: string) => boolean
   private readonly beat: RunOptions['beat']
   private readonly observer: Partial<RunObserver<Node>>
   /** Whether the run has stopped at a violation. */
@@ -175,7 +175,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.observer = observer
     const { log, unjudged = false } = options
     this.unjudged = unjudged
-    this.onlyCheck = options.onlyCheck
+    this.isEnabled = options.isCheckEnabled ?? (() => true)
     this.beat = options.beat
     this.world = new World<Simulated>({
       ...plan,
@@ -356,10 +356,6 @@ export class Run<Simulated extends SimulatedNode, Node> {
       const [claim = message] = message.split(/[:\d]/, 1)
       this.fail(`assertion: ${claim.trim()}`, message)
     }
-  }
-
-  private isEnabled(check: string): boolean {
-    return this.onlyCheck === undefined || this.onlyCheck === check
   }
 
   private fail(invariant: string, message: string): void {

@@ -29,7 +29,7 @@ import {
 import type { Event, Lens, Look, Looks, Past, Seen } from './lens.ts'
 import type { Meaning, Message } from './message.ts'
 import { phrase, plain } from './phrase.ts'
-import { rulesOff, withRulesOff, type SwitchedPlan } from './rule-switch.ts'
+import { isCheckShown, rulesOff, withRulesOff, type SwitchedPlan } from './rule-switch.ts'
 import type { Scheduler } from './scheduler.ts'
 import { firstAfter, latest, timeOf } from './sorted.ts'
 import { StaleReads } from './stale-reads.ts'
@@ -195,7 +195,8 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       worlds.push(context.world)
       return this.withRefusals(subject.play(played, context))
     }
-    this.run = withRulesOff(plan, () => beginRun({ ...subject, play }, plan, {}, this))
+    const options = { isCheckEnabled: (name: string) => isCheckShown(plan, name) }
+    this.run = withRulesOff(plan, () => beginRun({ ...subject, play }, plan, options, this))
     this.clock = this.run
     this.world = present(worlds[0], 'a run has a world')
     this.watch(this.world)

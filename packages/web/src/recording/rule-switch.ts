@@ -19,6 +19,18 @@ export function withRulesOff<Result>(plan: SwitchedPlan, run: () => Result): Res
   }
 }
 
+/** These checks fail as soon as a rule is broken, before that has done any damage. */
+const checksOfCauses: ReadonlySet<string> = new Set([
+  'a leader commits through an entry of its own term',
+  'a read covers what was decided when it arrived',
+  'a quorum was heard after the read arrived',
+])
+
+/** A run without a rule is meant to show the damage that follows, so it must not end at the broken rule itself. */
+export function isCheckShown(plan: SwitchedPlan, name: string): boolean {
+  return rulesOff(plan).length === 0 || !checksOfCauses.has(name)
+}
+
 /**
  * The build replaces each expression that a rule names with a call to this function (plugins/rule-switches.ts).
  *

@@ -27,7 +27,7 @@ export interface TimelineEntry {
 export type OnEntry = (entry: TimelineEntry) => void
 
 /** The options and callbacks for one run. */
-export interface Listener extends Pick<RunOptions, 'beat' | 'onlyCheck'> {
+export interface Listener extends Pick<RunOptions, 'beat' | 'isCheckEnabled'> {
   readonly onEntry?: OnEntry | undefined
 }
 
