@@ -16,7 +16,7 @@ import {
   type RandomState,
 } from '../../core/index.ts'
 import type { StoreOperation, StoreRequest } from '../../history/index.ts'
-import { defaultMemberOptions, writeContact, type MemberOptions } from '../../member/index.ts'
+import { defaultMemberOptions, readContact, writeContact, type MemberOptions } from '../../member/index.ts'
 import { declareCheck, roundTripWithProgress, virtualDigests } from '../../simulator/index.ts'
 import type { Answer, Check, Plan, RunContext, Service, Situation, SubjectRun } from '../../simulator/index.ts'
 import { Budget, type ReplicatedStore, type StoreContext, type StoreObserver } from '../../store/index.ts'
@@ -438,9 +438,15 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const quorum = quorumOfAll([...healthy.slice(first), ...healthy.slice(0, first)], voterSets)
     if (quorum === undefined) return undefined
 
-    const damaged = this.underRepair(candidates)
+    const damaged = this.underRepair(candidates).filter((id) => !this.isIgnoredLearner(id))
     this.demandedRepairs = damaged
     return [...quorum, ...damaged].toSorted()
+  }
+
+  /** A leader ignores a learner until it has published its disk, which it cannot do early in a repair. */
+  private isIgnoredLearner(id: NodeId): boolean {
+    const { newest } = this.decided
+    return newest !== undefined && newest.learners.includes(id) && readContact(newest.contacts[id]).disk === undefined
   }
 
   private underRepair(candidates: readonly NodeId[]): NodeId[] {
