@@ -112,7 +112,9 @@ export class ReadChecks {
     const { member, decided, witnesses } = read
     this.observe(member)
     this.open.delete(read)
-    if (this.context.liars.has(member)) return
+
+    // A power cut can end the process in the middle of an event. No client gets the rest of its responses.
+    if (this.context.liars.has(member) || this.context.status(member) === undefined) return
 
     this.indexCheck.inForce()
     if (Math.min(readIndex, applied) < decided) {
