@@ -112,7 +112,7 @@ function kubeadmPod(node: string): PodSpec {
       apiVersion,
       kind: 'ClusterConfiguration',
       kubernetesVersion: 'v1.34.3',
-      etcd: { local: { imageRepository: 'registry.example/synod', imageTag: '0.1.0' } },
+      etcd: { local: { imageRepository: 'registry.example/synod', imageTag: '0.2.0' } },
     },
   ]
   writeFileSync(join(node, 'kubeadm.yaml'), documents.map((one) => JSON.stringify(one)).join('\n---\n'))
@@ -134,7 +134,7 @@ async function runKubeadmManifest(): Promise<void> {
     containers: [container],
     volumes,
   } = kubeadmPod(node.path)
-  assert.equal(container.image, 'registry.example/synod/etcd:0.1.0')
+  assert.equal(container.image, 'registry.example/synod/etcd:0.2.0')
   const mounts = container.volumeMounts.map(({ name, mountPath }) => ({
     source: join(node.path, volumes.find((volume) => volume.name === name)?.hostPath.path ?? ''),
     target: mountPath,

@@ -14,7 +14,7 @@ export function applyDefaultDataDir(command: Command, environment: Environment):
     command.setOptionValueWithSource('dataDir', directory, 'default')
 }
 
-/** The image of 0.1.0 ignored the file's `data-dir`. Such a member must not start empty after an upgrade. */
+/** The image of build d088bcb2 ignored the file's `data-dir`. Such a member must not start empty after an upgrade. */
 export function checkAbandonedDataDir(command: Command, environment: Environment): void {
   const directory = environment[defaultDataDirVariable] ?? ''
   if (directory === '' || command.getOptionValueSource('dataDir') !== 'config') return

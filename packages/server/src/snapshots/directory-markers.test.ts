@@ -73,7 +73,7 @@ thorough("start and doctor report that etcd has run in a member's directory", as
   }
   const warning = /etcd has run in .* Synod does not include them/
   expect(await logOfOneRun()).not.toMatch(warning)
-  // The member has written this file, but 0.1.0 did not.
+  // The member has written this file, but build d088bcb2 did not.
   unlinkSync(join(directory, 'member'))
   mkdirSync(join(directory, 'member/wal'), { recursive: true })
   expect(await logOfOneRun()).toMatch(warning)

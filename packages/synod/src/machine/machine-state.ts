@@ -88,7 +88,7 @@ export class MachineState {
   version = 0
   /** The time of the latest command that was applied. */
   clock = 0
-  /** Whether the log has finalized the Synod upgrade. Only then may anything begin that 0.1.0 cannot read or apply. */
+  /** Whether the log has finalized the Synod upgrade. Until then, build d088bcb2 can read and apply everything. */
   isFinalized = false
   sessions: Sessions = new Sessions()
   /** Effects that are not yet performed, by ID. */
@@ -159,7 +159,7 @@ export class MachineState {
   }
 
   private finalize({ index }: Entry): void {
-    // It counts like a migration. If its number belonged to a rejected command, 0.1.0 would skip it as a failed one.
+    // It counts like a migration. If its number belonged to a rejected command, build d088bcb2 would skip it as failed.
     if (this.commands > 0) {
       this.commands++
       this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })

@@ -162,7 +162,7 @@ export function maySwitch(membership: Membership, version: number): boolean {
 
 /**
  * Whether all voters that have started run this release, and most voters do not hold the upgrade. Under PBFT this decides
- * which entries are applied, so it must be the rule by which 0.1.0 admits a switch.
+ * which entries are applied, so it must be the rule by which build d088bcb2 admits a switch.
  */
 export function mayFinalize(membership: Membership): boolean {
   const { version, kind } = finalizedMark

@@ -125,7 +125,7 @@ thorough('an old backup restores into newer code, unless a migration fails on it
     expect(await member.read((db) => db.prepare('SELECT count(at) AS n FROM t').get())).toEqual({ n: 2 })
 })
 
-test('newer code accepts a backup of version 0.1.0, which kept its clock, but older code does not', () => {
+test('newer code accepts a backup of build d088bcb2, which kept its clock, but older code does not', () => {
   const empty = { sessions: [], lastEffect: 0, effects: [], digests: { next: 4, reports: [] } }
   const head = { ...empty, commands: 3, lastSession: 1, clock: 1e12, kind: 'sqlite' }
   expect(() => new MachineCode(second).checkUsable({ ...head, version: 1 })).not.toThrow()
