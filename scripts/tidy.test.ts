@@ -11,6 +11,7 @@ import {
   incompleteProtocols,
   isCode,
   longFiles,
+  realmBoundChecks,
   registryAddresses,
   type ModuleConfig,
   type SourceFile,
@@ -62,6 +63,10 @@ describe('the files of this project', () => {
 
   test('promise nothing for later, and name no folder of one machine', () => {
     expect(files.flatMap(bannedWords)).toEqual([])
+  })
+
+  test('check types in a way that works for values of every realm', () => {
+    expect(files.flatMap(realmBoundChecks)).toEqual([])
   })
 
   // Only a hint: two classes that were made of one for their length alone are harder to read.
@@ -180,6 +185,18 @@ describe('a planted defect is found:', () => {
     expect(bannedWords(file('a.ts', `import '${['', 'work', 'x.ts'].join('/')}'`))).toHaveLength(1)
     expect(bannedWords(file('a.ts', '// the work is done, see work/x.ts'))).toEqual([])
     expect(bannedWords(file('testdata/a.txt', words.join(' ')))).toEqual([])
+  })
+
+  test('a type check that depends on the realm', () => {
+    const found = (text: string, path = 'packages/client/src/a.ts'): number => realmBoundChecks(file(path, text)).length
+
+    for (const name of ['Error', 'TypeError', 'Uint8Array', 'Map', 'Promise'])
+      expect(found(`a instanceof ${name}`)).toBe(1)
+    expect(found('prototype !== Object.prototype')).toBe(1)
+    expect(found('Date.prototype === prototype')).toBe(1)
+    expect(found('[Object.prototype, null].includes(prototype)')).toBe(1)
+    expect(found('a instanceof DiskError || a instanceof Settings')).toBe(0)
+    expect(found('a instanceof Error', 'packages/client/src/a.test.ts')).toBe(0)
   })
 
   test('a long file', () => {

@@ -56,6 +56,35 @@ export function bannedWords(file: SourceFile): string[] {
   })
 }
 
+/** The classes that each realm has its own copy of. */
+const builtins = [
+  '(Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error',
+  '((Big)?(Int|Uint|Float)\\d+(Clamped)?)?Array',
+  '(Shared)?ArrayBuffer',
+  '(Weak)?(Map|Set)',
+  'DataView|Date|Function|Object|Promise|RegExp',
+].join('|')
+const realmBound = new RegExp(
+  [
+    `instanceof (${builtins})\\b`,
+    `[!=]== (${builtins})\\.prototype\\b(?!\\.)`,
+    `\\b(${builtins})\\.prototype [!=]==`,
+    `\\[(${builtins})\\.prototype,`,
+  ].join('|'),
+)
+const realmChecks = 'packages/synod/src/core/realms.ts'
+
+/** Finds type checks in the published packages that fail for a value from another realm, as they do under Jest. */
+export function realmBoundChecks({ path, text }: SourceFile): string[] {
+  const isPublished = /^packages\/(synod|client|server)\/src\/.*(?<!\.test)\.ts$/.test(path)
+  if (!isPublished || path === realmChecks) return []
+
+  return text.split('\n').flatMap((line, i) => {
+    const found = realmBound.exec(line)
+    return found === null ? [] : [`${path}:${i + 1}: replace "${found[0]}" with a function of ${realmChecks}`]
+  })
+}
+
 const usualLinesMax = 500
 
 /** Files that are longer than usual, as a hint: one of them may have two jobs. */

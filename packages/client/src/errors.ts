@@ -1,3 +1,4 @@
+import { isError } from 'synod/internal/core'
 import { Code } from 'synod/internal/grpc'
 import type { GrpcError } from 'synod/internal/grpc'
 
@@ -75,11 +76,11 @@ export function isLeaseGone({ message }: Error): boolean {
 }
 
 export function isCompactedRead(error: unknown): boolean {
-  return error instanceof Error && error.message.includes('required revision has been compacted')
+  return isError(error) && error.message.includes('required revision has been compacted')
 }
 
 export function isFutureRead(error: unknown): boolean {
-  return error instanceof Error && error.message.includes('required revision is a future revision')
+  return isError(error) && error.message.includes('required revision is a future revision')
 }
 
 /** Codes after which a write may have been applied. */

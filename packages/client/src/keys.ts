@@ -1,4 +1,4 @@
-import { anObject, anyValue, checkOptions, checkReleasedOptions, checkValue } from 'synod/internal/core'
+import { anObject, anyValue, checkOptions, checkReleasedOptions, checkValue, isInstance } from 'synod/internal/core'
 import { noBytes } from 'synod/internal/wire'
 
 /** A key or a value. Strings are encoded as UTF-8. */
@@ -37,7 +37,7 @@ const upperBound = /^(To|too|end|range_?[eE]nd|until|through|before|stop)$/
 const forms = 'a string, a Uint8Array, { prefix } or { from, to }'
 
 export function keyRangeOf(keys: Keys): KeyRange {
-  if (typeof keys === 'string' || keys instanceof Uint8Array) return { key: bytesOf(keys), rangeEnd: noBytes }
+  if (typeof keys === 'string' || isInstance(keys, Uint8Array)) return { key: bytesOf(keys), rangeEnd: noBytes }
   checkValue('the keys', keys, { ...anObject, expected: forms })
   if ('prefix' in keys) {
     checkReleasedOptions('a range with `prefix`', keys, byPrefix)

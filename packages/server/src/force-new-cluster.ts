@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { simpleMembership } from 'synod/internal/core'
+import { isError, simpleMembership } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
 import { syncDirectory } from 'synod/internal/runtime'
 import { quoted } from './cli/shell.ts'
@@ -49,7 +49,7 @@ export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger):
     }
     return false
   } catch (error) {
-    if (!(error instanceof Error) || !('syscall' in error)) throw error
+    if (!isError(error) || !('syscall' in error)) throw error
     throw new CommandError(
       `--force-new-cluster: ${messageOf(error)}. No data was lost: fix the cause, and start the member again`,
     )

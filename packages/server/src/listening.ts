@@ -1,5 +1,6 @@
 import { lstatSync, rmSync } from 'node:fs'
 import { connect, createServer, type ListenOptions } from 'node:net'
+import { isError } from 'synod/internal/core'
 import type { GrpcServer, ServeOptions } from 'synod/internal/grpc'
 import { isSocketUrl, whyUnusable, type Address } from './config/addresses.ts'
 import { CommandError, messageOf } from './config/exit.ts'
@@ -18,7 +19,7 @@ async function listen(
     const bound = await server.listen(listenHost(address, config), address.port)
     return address.port === bound.port ? address.url : address.url.replace(/:\d+$/, `:${bound.port}`)
   } catch (error) {
-    const code = error instanceof Error && 'code' in error ? String(error.code) : ''
+    const code = isError(error) && 'code' in error ? String(error.code) : ''
     if (code === 'EADDRINUSE') {
       throw new CommandError(
         `${flag}: port ${address.port} on ${host} is in use: stop the process that uses it, or choose another port`,

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isError } from 'synod/internal/core'
 import { GrpcError, startTimeout, withResolvers } from 'synod/internal/grpc'
 import type { Endpoint } from './endpoint.ts'
 import { isDiskFull, mayGoOn, notAsked } from '../errors.ts'
@@ -106,7 +107,7 @@ export class ReadyEndpoints {
     } catch (error) {
       if (error instanceof GrpcError) return { endpoint, failure: error.message, refusal: undefined }
       // Leave it to `next` to throw. If another endpoint was ready first, nothing awaits this promise.
-      const refusal = error instanceof Error ? error : new Error(String(error))
+      const refusal = isError(error) ? error : new Error(String(error))
       return { endpoint, failure: undefined, refusal }
     }
   }

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { dirname, extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
+import { isError } from 'synod/internal/core'
 import { Code, withResolvers } from 'synod/internal/grpc'
 import type { ClusterOptions } from '../cluster/cluster.ts'
 import { Rejected } from '../errors.ts'
@@ -55,7 +56,7 @@ export class RenewalThread {
       resolve()
     })
     worker.on('error', (error) => {
-      reason = error instanceof Error ? error.message : String(error)
+      reason = isError(error) ? error.message : String(error)
     })
     worker.on('exit', () => {
       if (this.worker !== worker) return reject(new Rejected('the client is closed', Code.cancelled))

@@ -1,3 +1,4 @@
+import { isError } from 'synod/internal/core'
 import { startTimeout } from 'synod/internal/grpc'
 import type { Cluster } from '../cluster/cluster.ts'
 import { LeaseLost } from '../errors.ts'
@@ -123,6 +124,6 @@ export class Locks {
 
 /** Whether the error is how a call reports that `signal` was aborted. */
 function isCausedBy(signal: AbortSignal, error: unknown): boolean {
-  if (!signal.aborted || !(error instanceof Error)) return false
+  if (!signal.aborted || !isError(error)) return false
   return error === signal.reason || error.cause === signal.reason || error.name === 'AbortError'
 }

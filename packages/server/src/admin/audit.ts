@@ -1,6 +1,7 @@
 import { createPublicKey } from 'node:crypto'
 import { existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
+import { isError } from 'synod/internal/core'
 import type { Scan } from 'synod/internal/journal'
 import { consentIn, Directory, mayReplaceContact, scanJournal } from 'synod/internal/member'
 import type { Identity } from 'synod/internal/member'
@@ -98,7 +99,7 @@ async function read(directory: string): Promise<Journal & { readonly isDamaged: 
   const files = new Directory(disk, nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
   if (identity === undefined) throw new UsageError(`${directory} is not a member’s data directory`)
-  if (identity instanceof Error) throw new UsageError(`${directory}: ${identity.message}`)
+  if (isError(identity)) throw new UsageError(`${directory}: ${identity.message}`)
   if (identity.protocol !== pbftCodec.protocol) {
     throw new UsageError(
       `${directory} was written by the engine ${identity.protocol}, which does not sign messages: only --engine pbft can be audited`,
@@ -108,7 +109,7 @@ async function read(directory: string): Promise<Journal & { readonly isDamaged: 
   const scan = await new Promise<Scan<Durable> | Error>((done) =>
     scanJournal({ disk, codec: pbftCodec, checksum: nativeChecksum }, names, done),
   )
-  if (scan instanceof Error) throw new UsageError(`${directory}: ${scan.message}`)
+  if (isError(scan)) throw new UsageError(`${directory}: ${scan.message}`)
   // Replaying membership changes requires reading the members' consent from the requests.
   const state = initialState([])
   const options = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }

@@ -1,5 +1,6 @@
 import { explained, Rejected } from '@synod/client/internal/cluster'
 import type { Credentials, Endpoint } from '@synod/client/internal/cluster'
+import { isInstance } from 'synod/internal/core'
 import type { ProtoReader, ProtoWriter } from 'synod/internal/wire'
 import { Code, GrpcError, startTimeout } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
@@ -91,7 +92,7 @@ export class LocalClient extends Client {
     try {
       return await Promise.any(attempts)
     } catch (error) {
-      throw error instanceof AggregateError ? rejection(this.endpoints, error.errors.map(grpcErrorOnly)) : error
+      throw isInstance(error, AggregateError) ? rejection(this.endpoints, error.errors.map(grpcErrorOnly)) : error
     }
   }
 }

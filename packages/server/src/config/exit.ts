@@ -1,3 +1,5 @@
+import { isError } from 'synod/internal/core'
+
 /** The exit codes of the process. Documented in `synod --help`. */
 export const exitCodes = {
   ok: 0,
@@ -33,5 +35,5 @@ export class UsageError extends CommandError {
 
 /** The message of whatever was thrown. */
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
+  return isError(error) ? error.message : String(error)
 }

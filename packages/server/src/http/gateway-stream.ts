@@ -1,3 +1,4 @@
+import { isInstance } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
 import { Code } from 'synod/internal/grpc'
 import type { MethodCounts, StreamHandler, Streaming, StreamRoute } from 'synod/internal/grpc'
@@ -76,7 +77,7 @@ export class GatewayStream extends GatewayExchange implements Streaming {
   send(message: Uint8Array, tail: Uint8Array | readonly Uint8Array[] = []): boolean {
     if (this.isOver) return false
     const { exchange } = this
-    const parts = tail instanceof Uint8Array ? [tail] : tail
+    const parts = isInstance(tail, Uint8Array) ? [tail] : tail
     const bytes = parts.reduce((sum, part) => sum + part.length, message.length)
     this.counts.messagesSent++
     this.writer ??= new JsonWriter(exchange, () => {

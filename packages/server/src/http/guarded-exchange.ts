@@ -1,3 +1,4 @@
+import { isInstance } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
 import { Code } from 'synod/internal/grpc'
 import { outcomeOf } from '../etcd/failures.ts'
@@ -21,7 +22,7 @@ export abstract class GuardedExchange {
   guard(work: () => void | Promise<void>): void {
     try {
       const result = work()
-      if (result instanceof Promise) result.catch((error: unknown) => this.failed(error))
+      if (isInstance(result, Promise)) result.catch((error: unknown) => this.failed(error))
     } catch (error) {
       this.failed(error)
     }

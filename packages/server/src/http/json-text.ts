@@ -1,3 +1,4 @@
+import { isInstance } from 'synod/internal/core'
 import { TooMany } from 'synod/internal/wire'
 import { defaultLimits } from '../config/server-config.ts'
 import { jsonLimits, type JsonLimits } from '../decoding-limits.ts'
@@ -146,7 +147,7 @@ export class JsonReader {
     try {
       return { kind: 'string', at, end, text: String(JSON.parse(source.slice(at, end))) }
     } catch (error) {
-      if (!(error instanceof SyntaxError)) throw error
+      if (!isInstance(error, SyntaxError)) throw error
       throw new JsonError(`invalid string ${shortened(source.slice(at, end))}`)
     }
   }

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs'
+import { isError } from 'synod/internal/core'
 
 export interface OpenFiles {
   readonly used: number
@@ -11,7 +12,7 @@ export function openFiles(): OpenFiles {
     const limit = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
     return { used: readdirSync('/proc/self/fd').length, limit: Number(limit ?? 0) }
   } catch (error) {
-    if (error instanceof Error && 'code' in error) return { used: 0, limit: 0 }
+    if (isError(error) && 'code' in error) return { used: 0, limit: 0 }
     throw error
   }
 }

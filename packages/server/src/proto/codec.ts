@@ -1,3 +1,4 @@
+import { isInstance } from 'synod/internal/core'
 import { emptyHeader, noBytes, ProtoReader, ProtoWriter, RequestReader, WireError } from 'synod/internal/wire'
 import { message, method } from './interface.ts'
 import type { Field, Message, Scalar } from './interface.ts'
@@ -104,7 +105,7 @@ function writeValue(out: ProtoWriter, { type, number, repeated, oneof }: Field, 
     return out.end(number, mark)
   }
   const { zero, write: writeScalar } = scalarCodecs[type.kind === 'enum' ? 'int32' : type.name]
-  const isDefault = value === zero || (value instanceof Uint8Array && value.length === 0)
+  const isDefault = value === zero || (isInstance(value, Uint8Array) && value.length === 0)
   if (!isDefault) return writeScalar(out, number, value as never)
   // A default is sent only as an element of a list, or as the chosen field of a oneof.
   if (!repeated && oneof === undefined) return

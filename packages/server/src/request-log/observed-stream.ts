@@ -1,3 +1,4 @@
+import { isInstance } from 'synod/internal/core'
 import type { Streaming } from 'synod/internal/grpc'
 import type { Observer, Trailers } from './observed-call.ts'
 
@@ -60,7 +61,7 @@ export class ObservedStream implements Required<Streaming> {
 
   private reportSent(observer: StreamObserver, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void {
     try {
-      if (tail === undefined || tail instanceof Uint8Array)
+      if (tail === undefined || isInstance(tail, Uint8Array))
         observer.sent(message, message.length + (tail?.length ?? 0), tail, this.call)
       else {
         const bytes = tail.reduce((sum, part) => sum + part.length, message.length)

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { isError } from 'synod/internal/core'
 import { counted } from 'synod/internal/simulator'
 import { runSeed } from './run.ts'
 import type { Run, Setup } from './run.ts'
@@ -16,7 +17,7 @@ export interface Failure {
 
 /** A scenario may throw any value. */
 function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : inspect(error)
+  return isError(error) ? error.message : inspect(error)
 }
 
 /** Failures count as the same if their first lines differ only in numbers. */

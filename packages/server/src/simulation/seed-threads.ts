@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { extname } from 'node:path'
+import { isError } from 'synod/internal/core'
 import type { SimulateClusterOptions } from './options.ts'
 import { abortedIn } from './play-seed.ts'
 import type { Pass, SeedTask } from './play-seed.ts'
@@ -40,7 +41,7 @@ export async function* playInThreads(
   async function* drainTo(length: number): AsyncGenerator<Pass> {
     for (const { seed, reply } of replies.splice(0, replies.length - length)) {
       const result = await reply
-      if (result instanceof Error) throw result
+      if (isError(result)) throw result
       if (result !== undefined) yield result
       else if (signal !== undefined) throw abortedIn(seed, signal)
     }

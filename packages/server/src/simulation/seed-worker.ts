@@ -1,5 +1,6 @@
 import { inspect } from 'node:util'
 import { parentPort, workerData } from 'node:worker_threads'
+import { isError } from 'synod/internal/core'
 import { loadReplicate } from 'synod/internal/replicate'
 import { prepareFetch } from './node/fetch.ts'
 import { intercept, interceptSavedFunctions } from './node/interception.ts'
@@ -31,7 +32,7 @@ async function load(): Promise<Setup> {
 /** A scenario may throw a value that cannot be sent to another thread. */
 function transferable(error: Error): Error {
   const { cause } = error
-  if (cause instanceof Error) error.cause = Object.assign(new Error(cause.message), { stack: cause.stack })
+  if (isError(cause)) error.cause = Object.assign(new Error(cause.message), { stack: cause.stack })
   else if (cause !== undefined) error.cause = inspect(cause)
   return error
 }

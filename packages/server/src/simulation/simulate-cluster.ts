@@ -1,3 +1,4 @@
+import { isError } from 'synod/internal/core'
 import { loadReplicate } from 'synod/internal/replicate'
 import { prepareFetch } from './node/fetch.ts'
 import { intercept, interceptSavedFunctions } from './node/interception.ts'
@@ -51,7 +52,7 @@ export async function simulateCluster(
     )
   } catch (error) {
     // A test runner ignores the result of a test that has timed out.
-    if (signal?.aborted === true && error instanceof Error) process.emitWarning(error.message)
+    if (signal?.aborted === true && isError(error)) process.emitWarning(error.message)
     throw error
   }
 }

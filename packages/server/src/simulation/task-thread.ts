@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads'
+import { isError } from 'synod/internal/core'
 import { withResolvers } from 'synod/internal/runtime'
 
 /** A thread exited before replying. The message says how. */
@@ -30,9 +31,7 @@ export class TaskThread<Task, Reply> {
     this.worker = new Worker(program, { workerData: { ...data, beats: this.beats } })
     this.worker.on('message', (reply: Reply) => this.onReply(reply))
     this.worker.on('messageerror', (error) => this.died(error.message))
-    this.worker.on('error', (error) =>
-      this.died(error instanceof Error ? (error.stack ?? error.message) : String(error)),
-    )
+    this.worker.on('error', (error) => this.died(isError(error) ? (error.stack ?? error.message) : String(error)))
     this.worker.on('exit', (code) => this.died(`it exited with code ${code}`))
   }
 

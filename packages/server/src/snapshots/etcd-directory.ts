@@ -1,5 +1,6 @@
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { isError, isInstance } from 'synod/internal/core'
 import { hasExclusiveFlock } from 'synod/internal/runtime'
 import { WireError } from 'synod/internal/wire'
 import type { ReplicatedStore } from 'synod/internal/store'
@@ -105,7 +106,7 @@ function memberIn(row: Uint8Array): EtcdMember | undefined {
     const isComplete = typeof name === 'string' && name !== '' && Array.isArray(peerURLs)
     return isComplete ? { name, peerUrls: peerURLs.map(String) } : undefined
   } catch (error) {
-    if (error instanceof SyntaxError) return undefined
+    if (isInstance(error, SyntaxError)) return undefined
     throw error
   }
 }
@@ -115,7 +116,7 @@ function reading<Result>(path: string, read: () => Result): Result {
   try {
     return read()
   } catch (error) {
-    if (!(error instanceof Error && 'syscall' in error)) throw error
+    if (!(isError(error) && 'syscall' in error)) throw error
     throw new SnapshotUnusable(`${path} cannot be read: ${messageOf(error)}`)
   }
 }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { printable } from 'synod/internal/core'
+import { isInstance, printable } from 'synod/internal/core'
 import { ProtoReader, WireError } from 'synod/internal/wire'
 import { messageOf } from '../config/exit.ts'
 import { decode } from '../proto/codec.ts'
@@ -28,7 +28,7 @@ export function v2KeysWarning(files: EtcdFiles): string | undefined {
     )
   } catch (error) {
     // The v3 data does not depend on these files.
-    if (!(error instanceof WireError || error instanceof SyntaxError || 'syscall' in Object(error))) throw error
+    if (!(error instanceof WireError || isInstance(error, SyntaxError) || 'syscall' in Object(error))) throw error
     return `cannot tell whether etcd has keys of the v2 API, which the import leaves out: ${messageOf(error)}`
   }
 }

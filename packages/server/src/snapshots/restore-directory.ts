@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { isError } from 'synod/internal/core'
 import { engines } from 'synod/internal/assembly'
 import type { EngineName } from 'synod/internal/assembly/names'
 import type { Digest, Disk, DiskError, Membership } from 'synod/internal/core'
@@ -49,7 +50,7 @@ export async function restoreDirectory(
       if (isNew && filesIn(directory).length === 0) rmSync(directory, { recursive: true })
     }
   } catch (error) {
-    if (error instanceof StartFailed || (error instanceof Error && 'syscall' in error))
+    if (error instanceof StartFailed || (isError(error) && 'syscall' in error))
       throw new CommandError(`--data-dir: ${error.message}`)
     throw error
   }

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { isError } from 'synod/internal/core'
 import { engines, neverStarted } from 'synod/internal/assembly'
 import { isEngineName, type EngineName } from 'synod/internal/assembly/names'
 import type { Command } from 'synod/internal/core'
@@ -29,7 +30,7 @@ export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
   if (!existsSync(directory)) throw new CommandError(`--data-dir ${directory} does not exist`)
   const files = new Directory(new ReadOnlyDisk(directory), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
-  if (identity instanceof Error) throw new CommandError(`--data-dir ${directory}: ${identity.message}`)
+  if (isError(identity)) throw new CommandError(`--data-dir ${directory}: ${identity.message}`)
   if (identity === undefined) {
     if (existsSync(join(directory, 'openings'))) {
       const remedy = "Restore that file from a copy of this directory, or use another member's directory or a backup"
@@ -54,7 +55,7 @@ export async function salvageDirectory(directory: string, engine: EngineName): P
   const salvaged = await new Promise<Salvaged | Error>((done) =>
     salvageMember({ ...files, codec, engine: (env) => create(env, neverStarted({ digest: nativeDigest })) }, done),
   )
-  if (salvaged instanceof Error) throw new CommandError(`--data-dir ${directory}: ${salvaged.message}`)
+  if (isError(salvaged)) throw new CommandError(`--data-dir ${directory}: ${salvaged.message}`)
   const { snapshotIndex, commands, decided, omitted, damage } = salvaged
   if (snapshotIndex + commands.length === 0) {
     const why = damage.length > 0 ? damage.join('; ') : 'its member never received any'

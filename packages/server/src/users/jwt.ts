@@ -1,5 +1,6 @@
 import { constants, createHmac, sign, timingSafeEqual, verify } from 'node:crypto'
 import type { KeyObject, SignKeyObjectInput } from 'node:crypto'
+import { isInstance } from 'synod/internal/core'
 import type { JwtSettings } from '../config/auth-settings.ts'
 
 /** A token's claims, with etcd's names. */
@@ -68,7 +69,7 @@ function decoded(text: string): unknown {
   try {
     return JSON.parse(Buffer.from(text, 'base64url').toString())
   } catch (error) {
-    if (error instanceof SyntaxError) return undefined
+    if (isInstance(error, SyntaxError)) return undefined
     throw error
   }
 }

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { isError } from 'synod/internal/core'
 import { threadProgram } from '../config/package-files.ts'
 
 /** Hashes a password, or compares it with a hash. */
@@ -155,7 +156,7 @@ export class Passwords {
     this.jobs.delete(job.key)
     for (const { bytes, resolve, reject } of job.waiters) {
       this.waitingBytes -= bytes
-      if (result instanceof Error) reject(result)
+      if (isError(result)) reject(result)
       else resolve(result)
     }
   }
@@ -165,7 +166,7 @@ export class Passwords {
     const done = (result: PasswordAnswer | Error): void => {
       if (!this.threads.has(thread)) return
       this.finish(this.threads.get(thread), result)
-      if (result instanceof Error) this.threads.delete(thread)
+      if (isError(result)) this.threads.delete(thread)
       else this.threads.set(thread, undefined)
       this.dispatch()
     }
@@ -193,7 +194,7 @@ export function passwordProgram(): URL {
 }
 
 function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error))
+  return isError(error) ? error : new Error(String(error))
 }
 
 /** Whether the bytes are a bcrypt hash that can be checked in reasonable time. */

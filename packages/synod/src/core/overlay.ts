@@ -1,3 +1,5 @@
+import { isPrototypeOf } from './realms.ts'
+
 /**
  * Returns a view of `target` with some members added or replaced, and leaves `target` unchanged. Every other method is
  * forwarded with all its arguments, and every other field stays current.
@@ -17,7 +19,7 @@ export function overlay<Target extends object, Added extends object>(
 
 /** Defines on `view` each member of `owner` that it lacks, including inherited ones. */
 function forward(view: object, owner: object, source: object | null = owner): void {
-  if (source === null || source === Object.prototype) return
+  if (source === null || isPrototypeOf(source, Object)) return
   const fields = owner as Record<string, unknown>
   for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(source))) {
     if (name === 'constructor' || Object.hasOwn(view, name)) continue

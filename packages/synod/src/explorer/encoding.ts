@@ -1,4 +1,4 @@
-import { assert } from '../core/index.ts'
+import { assert, isInstance } from '../core/index.ts'
 
 /**
  * Returns a canonical text, which is equal only for equal values. Keys are sorted, and undefined fields are omitted.
@@ -9,7 +9,7 @@ export function encode(value: unknown): string {
   if (typeof value === 'number' || typeof value === 'boolean' || value === null) return String(value)
   assert(typeof value === 'object', 'states, messages and records are plain data')
   if (Array.isArray(value)) return `[${value.map(encode).join(',')}]`
-  if (value instanceof Uint8Array) return `<${value.join(' ')}>`
+  if (isInstance(value, Uint8Array)) return `<${value.join(' ')}>`
   const fields = value as Readonly<Record<string, unknown>>
   const parts: string[] = []
   for (const key of Object.keys(fields).toSorted()) {
@@ -25,7 +25,7 @@ export function copy<T>(value: T): T {
 }
 
 function copied(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
+  if (typeof value !== 'object' || value === null || isInstance(value, Uint8Array)) return value
   if (Array.isArray(value)) return value.map(copied)
   const made: Record<string, unknown> = { ...value }
   for (const key in made) {

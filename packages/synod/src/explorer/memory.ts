@@ -1,3 +1,5 @@
+import { isInstance } from '../core/index.ts'
+
 /** Thrown when no more states fit in memory. The search then reports what it has found. */
 export class OutOfMemory extends Error {
   override readonly name = 'OutOfMemory'
@@ -8,7 +10,7 @@ export function zeros(count: number): Int32Array<ArrayBuffer> {
   try {
     return new Int32Array(count)
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error
+    if (!isInstance(error, RangeError)) throw error
     throw new OutOfMemory(`could not allocate ${count} integers`, { cause: error })
   }
 }

@@ -1,3 +1,4 @@
+import { isInstance } from '../core/index.ts'
 import { encode } from './encoding.ts'
 import { Interner } from './interner.ts'
 
@@ -36,7 +37,7 @@ export class Pool {
 
   private pooled(value: unknown): Pooled {
     if (typeof value !== 'object' || value === null) return { value, text: encode(value) }
-    if (value instanceof Uint8Array) return this.known.get(encode(value)) ?? this.enter(encode(value), value)
+    if (isInstance(value, Uint8Array)) return this.known.get(encode(value)) ?? this.enter(encode(value), value)
     return Array.isArray(value) ? this.list(value) : this.record(value as Readonly<Record<string, unknown>>)
   }
 

@@ -1,3 +1,5 @@
+import { isDirectInstance, isPlainObject, isPrototypeOf } from '../core/index.ts'
+
 const depthMax = 1000
 const chunkLength = 16 * 1024
 
@@ -35,24 +37,29 @@ export function* contentOf(state: unknown): Generator<string, boolean> {
 
 /** Returns undefined if the object may hold more than it shows. */
 function partsOf(value: object, privateFields: Map<object, boolean>): Iterable<unknown> | undefined {
-  const prototype = Object.getPrototypeOf(value) as object | null
-  if (prototype === Array.prototype || prototype === Map.prototype || prototype === Set.prototype)
-    return value as Iterable<unknown>
+  if (isPlainObject(value)) return namesAndValues(value)
+  if (isDirectInstance(value, Array) || isDirectInstance(value, Map) || isDirectInstance(value, Set)) return value
   // oxlint-disable-next-line no-restricted-globals -- this reads a stored date, not the clock
-  if (prototype === Date.prototype) return [Number(value)]
+  if (isDirectInstance(value, Date)) return [Number(value)]
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+
+  const prototype = Object.getPrototypeOf(value) as object
+  if (!privateFields.has(prototype)) privateFields.set(prototype, hasPrivateFields(prototype))
+  if (privateFields.get(prototype) === true) return undefined
+
+  const parts = namesAndValues(value)
+  return parts.length === 0 ? undefined : parts
+}
+
+function namesAndValues(value: object): unknown[] {
   const fields = value as Readonly<Record<string, unknown>>
   const names = Object.keys(fields).filter((name) => fields[name] !== undefined)
-  if (prototype !== null && prototype !== Object.prototype) {
-    if (!privateFields.has(prototype)) privateFields.set(prototype, hasPrivateFields(prototype))
-    if (names.length === 0 || privateFields.get(prototype) === true) return undefined
-  }
   return names.toSorted().flatMap((name) => [name, fields[name]])
 }
 
 /** Private fields cannot be listed, so this looks for their use in the class's source. Built-in classes have them too. */
 function hasPrivateFields(prototype: object | null): boolean {
-  if (prototype === null || prototype === Object.prototype) return false
+  if (prototype === null || isPrototypeOf(prototype, Object)) return false
   const source = String(prototype.constructor)
   return /\.#|\[native code\]/.test(source) || hasPrivateFields(Object.getPrototypeOf(prototype) as object | null)
 }

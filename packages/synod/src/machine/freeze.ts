@@ -1,3 +1,5 @@
+import { isDirectInstance, isPlainObject } from '../core/index.ts'
+
 function refuse(): never {
   throw new TypeError('Cannot modify a Map or Set that is read-only: make a copy, and change that')
 }
@@ -17,14 +19,13 @@ export function freeze<Value>(value: Value): Value {
   }
   add(value)
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
-    const prototype: unknown = Object.getPrototypeOf(next)
-    if (prototype === Object.prototype || prototype === Array.prototype || prototype === null) {
+    if (isPlainObject(next) || isDirectInstance(next, Array)) {
       for (const part of Object.values(Object.freeze(next))) add(part)
-    } else if (next instanceof Map && prototype === Map.prototype) {
+    } else if (isDirectInstance(next, Map)) {
       Object.freeze(Object.defineProperties(next, mapMethods))
       for (const key of next.keys()) add(key)
       for (const part of next.values()) add(part)
-    } else if (next instanceof Set && prototype === Set.prototype) {
+    } else if (isDirectInstance(next, Set)) {
       Object.freeze(Object.defineProperties(next, setMethods))
       for (const part of next) add(part)
     }

@@ -1,3 +1,4 @@
+import { isPlainObject } from '../core/index.ts'
 import type { Declarations, InputSchema, MachineApi } from './handler-types.ts'
 import { checkedRollout, runsEarly, type AnyRollout } from './rollout.ts'
 import type { CommandContext } from './storage.ts'
@@ -142,8 +143,7 @@ function handlersIn(
 
 /** Refuses inherited fields, such as the methods of a class, which would otherwise be silently missing. */
 function entriesOf(value: unknown, field: string): [string, unknown][] {
-  if (typeof value !== 'object' || value === null || ![Object.prototype, null].includes(Object.getPrototypeOf(value)))
-    throw new TypeError(`${field} must be a plain object with one field for each name`)
+  if (!isPlainObject(value)) throw new TypeError(`${field} must be a plain object with one field for each name`)
   return Object.entries(value)
 }
 

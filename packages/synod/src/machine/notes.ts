@@ -1,4 +1,4 @@
-import { Malformed, type Index } from '../core/index.ts'
+import { isInstance, Malformed, type Index } from '../core/index.ts'
 import type { ExtraSums } from './extra-sums.ts'
 import { readOperation, type Operation } from './operations.ts'
 
@@ -90,7 +90,7 @@ export function parseNote(text: string): Note | undefined {
     const value: unknown = JSON.parse(text)
     return isNote(value) ? value : undefined
   } catch (error) {
-    if (error instanceof SyntaxError) return undefined
+    if (isInstance(error, SyntaxError)) return undefined
     throw error
   }
 }

@@ -1,3 +1,5 @@
+import { isPlainObject } from '../core/index.ts'
+
 /**
  * JSON would lose or change part of the value, and the message gives its path. The message can become a command's
  * outcome, which is stored in snapshots, so all releases must use the same texts. Do not reword them.
@@ -46,15 +48,13 @@ function textOfList(list: readonly unknown[], path: string, depth: number): stri
 }
 
 function textOfObject(value: object, path: string, depth: number): string {
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null) {
+  if (!isPlainObject(value)) {
     const { name } = value.constructor
     throw new NotPlain(`${path} is an object of the class ${name}, which JSON cannot carry`)
   }
-  const fields = value as Readonly<Record<string, unknown>>
   let text = ''
-  for (const name of Object.keys(fields).toSorted()) {
-    const field = fields[name]
+  for (const name of Object.keys(value).toSorted()) {
+    const field = value[name]
     if (field === undefined) continue
     text += `${text === '' ? '' : ','}${JSON.stringify(name)}:${textOf(field, `${path}.${name}`, depth + 1)}`
   }
@@ -101,12 +101,10 @@ function budgetInside(value: object, budget: number, depth: number): number {
     for (let i = 0; i < value.length && left >= 0; i++) left = budgetAfter(value[i], left - 1, depth)
     return left
   }
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null) return -1
-  const fields = value as Readonly<Record<string, unknown>>
-  for (const name of Object.keys(fields)) {
+  if (!isPlainObject(value)) return -1
+  for (const name of Object.keys(value)) {
     if (left < 0) return left
-    if (fields[name] !== undefined) left = budgetAfter(fields[name], left - name.length - 4, depth)
+    if (value[name] !== undefined) left = budgetAfter(value[name], left - name.length - 4, depth)
   }
   return left
 }
@@ -136,12 +134,10 @@ export function isPlainAfter(value: unknown, before: unknown, seal = false, dept
     if (seal && value.length <= frozenLengthMax) Object.freeze(value)
     return true
   }
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null) return false
+  if (!isPlainObject(value)) return false
   const old = (typeof before === 'object' && before !== null ? before : {}) as Readonly<Record<string, unknown>>
-  const fields = value as Readonly<Record<string, unknown>>
-  for (const name of Object.keys(fields)) {
-    const field = fields[name]
+  for (const name of Object.keys(value)) {
+    const field = value[name]
     if ((seal || field !== undefined) && !isPlainAfter(field, old[name], seal, depth + 1)) return false
   }
   if (seal) Object.freeze(value)

@@ -1,11 +1,11 @@
-import { decodeUtf8, Malformed } from '../core/index.ts'
+import { decodeUtf8, isInstance, Malformed } from '../core/index.ts'
 
 /** Parses the JSON of a snapshot or a file. Throws `Malformed`. */
 export function parseStored(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(decodeUtf8(bytes))
   } catch (error) {
-    throw error instanceof SyntaxError ? new Malformed(`invalid JSON: ${error.message}`) : error
+    throw isInstance(error, SyntaxError) ? new Malformed(`invalid JSON: ${error.message}`) : error
   }
 }
 

@@ -1,5 +1,5 @@
 // The results of `thrownOf` become outcomes of commands, which are stored in snapshots. Do not change them.
-import { Rejected } from '../core/index.ts'
+import { isError, Rejected } from '../core/index.ts'
 import type { Thrown } from './sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from './values.ts'
 
@@ -21,7 +21,7 @@ interface Details {
 
 /** Describes an error by its name and message alone, as earlier releases do. */
 export function bareThrown(error: unknown): Thrown {
-  return error instanceof Error
+  return isError(error)
     ? { type: 'thrown', name: error.name, message: error.message }
     : { type: 'thrown', name: 'Error', message: String(error) }
 }

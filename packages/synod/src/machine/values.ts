@@ -1,5 +1,5 @@
 // oxlint-disable no-restricted-globals -- dates are stored values here, and the clock is not read
-import { Malformed } from '../core/index.ts'
+import { isDirectInstance, isInstance, isPlainObject, Malformed } from '../core/index.ts'
 import { isShortPlain, NotPlain } from './plain-value.ts'
 
 declare function btoa(binary: string): string
@@ -62,7 +62,7 @@ export function decodeValue(text: string): unknown {
   try {
     return isRichText(text) ? revived(JSON.parse(text.slice(1)), 0) : JSON.parse(text)
   } catch (error) {
-    throw error instanceof SyntaxError ? new Malformed(`invalid JSON: ${error.message}`) : error
+    throw isInstance(error, SyntaxError) ? new Malformed(`invalid JSON: ${error.message}`) : error
   }
 }
 
@@ -92,15 +92,14 @@ class Encoder {
   private writeObject(value: object): string {
     if (this.path.length > this.depthMax) throw new NotPlain(`${this.what} is nested too deep, or contains itself`)
     if (Array.isArray(value)) return this.tagged('a', value)
-    if (value instanceof Uint8Array) {
+    if (isInstance(value, Uint8Array)) {
       this.spend(value.length)
       return this.tagged('b', [toBase64(value)])
     }
-    const prototype: unknown = Object.getPrototypeOf(value)
-    if (prototype === Object.prototype || prototype === null) return this.writeFields(value)
-    if (value instanceof Map && prototype === Map.prototype) return this.tagged('m', keysAndValues(value))
-    if (value instanceof Set && prototype === Set.prototype) return this.tagged('s', value)
-    if (value instanceof Date && prototype === Date.prototype)
+    if (isPlainObject(value)) return this.writeFields(value)
+    if (isDirectInstance(value, Map)) return this.tagged('m', keysAndValues(value))
+    if (isDirectInstance(value, Set)) return this.tagged('s', value)
+    if (isDirectInstance(value, Date))
       return Number.isNaN(value.getTime()) ? this.refuse('an invalid Date') : this.tagged('d', [value.getTime()])
     if (Symbol.iterator in value && 'next' in value) return this.refuse('an iterator (copy it into an array)')
     return this.refuse(`an object of the class ${(value.constructor as { name: string } | undefined)?.name ?? '?'}`)

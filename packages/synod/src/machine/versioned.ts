@@ -1,3 +1,4 @@
+import { isDirectInstance } from '../core/index.ts'
 import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn } from './handler-types.ts'
 import type { HandlersFor, InputSchemas, MachineApi, None } from './handler-types.ts'
 import { declaredIn, type GivenDeclarations } from './handlers.ts'
@@ -81,8 +82,9 @@ export function versioned(
   given: GivenDeclarations & Partial<AnyDefinition>,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
   // A definition with `apply` may be an instance of a class, with any other fields.
+  const isLiteral: boolean = isDirectInstance(given, Object)
   const handlers =
-    Object.getPrototypeOf(given) === Object.prototype || given.apply === undefined
+    isLiteral || given.apply === undefined
       ? declaredIn(given, given.version ?? 1, ['initial', 'snapshot', 'restore', 'version', 'previous', 'migrate'])
       : undefined
   const definition = (

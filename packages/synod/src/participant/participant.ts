@@ -1,6 +1,7 @@
 import {
   beginFrame,
   DiskError,
+  isError,
   Malformed,
   openFrame,
   sealFrame,
@@ -171,7 +172,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     const files = hasJournal ? names : [segmentFileName(1)]
     const found = yield* outcomeOf<Scan<Durable | undefined> | Error>((done) => this.journal.open(files, done))
     if (found instanceof DiskError) throw found
-    if (found instanceof Error) return { code: 'corrupt', message: found.message, cause: found }
+    if (isError(found)) return { code: 'corrupt', message: found.message, cause: found }
     const message = 'the journal has lost records that were synced, and this protocol has no way to repair it'
     return recordsOf(found) ?? { code: 'corrupt', message }
   }

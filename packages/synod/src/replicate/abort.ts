@@ -1,4 +1,4 @@
-import { Rejected, Unknown, type Failure } from '../core/index.ts'
+import { isError, Rejected, Unknown, type Failure } from '../core/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 
 /** Nothing was sent yet. */
@@ -35,6 +35,6 @@ export async function abortable<Result>(
 /** Like `abortable`, but throws `Rejected`, and the work may fail. */
 export async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
   const outcome = await abortable(Promise.allSettled([work]), signal)
-  if (outcome instanceof Error) throw outcome
+  if (isError(outcome)) throw outcome
   return work
 }

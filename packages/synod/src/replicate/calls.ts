@@ -1,4 +1,4 @@
-import { Rejected } from '../core/index.ts'
+import { isInstance, Rejected } from '../core/index.ts'
 import type { CallTypes, Handler, Handlers, MachineApi, ReadContext } from '../machine/index.ts'
 import { encodeValue, isEncodable, rejectionOf, thrownOf } from '../machine/index.ts'
 import { unlessAborted } from './abort.ts'
@@ -65,7 +65,7 @@ export class Calls {
     const proposal = options?.key === undefined ? options : withRequest(options, name, input)
     const command = this.prepare(name, input, caller)
     return this.target.propose(
-      command instanceof Promise ? await unlessAborted(command, options?.signal) : command,
+      isInstance(command, Promise) ? await unlessAborted(command, options?.signal) : command,
       proposal,
     )
   }
@@ -73,7 +73,7 @@ export class Calls {
   /** Returns the command to propose. Throws `Rejected`. */
   prepare(name: string, input: unknown, caller: Caller): NamedCommand | Promise<NamedCommand> {
     const checked = validated(name, this.declared('commands', name, caller).schema, input)
-    return checked instanceof Promise
+    return isInstance(checked, Promise)
       ? checked.then(async ({ value }) => this.onceRunnable(name, value))
       : this.onceRunnable(name, checked.value)
   }
@@ -93,7 +93,7 @@ export class Calls {
   /** Validates and runs a query. Throws `Rejected`, also if the query throws. */
   async query(name: string, input: unknown, options: ReadOptions | undefined, caller: Caller): Promise<unknown> {
     const checked = validated(name, this.declared('queries', name, caller).schema, input)
-    const { value } = checked instanceof Promise ? await unlessAborted(checked, options?.signal) : checked
+    const { value } = isInstance(checked, Promise) ? await unlessAborted(checked, options?.signal) : checked
     return this.target.read(
       (state, context) => runQuery(name, this.running('queries', name), state, value, context),
       options,

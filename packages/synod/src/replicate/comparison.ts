@@ -1,3 +1,4 @@
+import { isError } from '../core/index.ts'
 import type { FaultModel, Index, Logger } from '../core/index.ts'
 import { ContentSums, extraSumsKeeperOf, findDifference, noMajorityAt, tallyOf } from '../machine/index.ts'
 import { PlainStorage, StorageFailure } from '../machine/index.ts'
@@ -174,7 +175,7 @@ export class Comparison {
   /** Returns false if no quorum responds. */
   private async catchUp(): Promise<boolean> {
     const read = await this.parts.member.read(() => this.parts.member.applied)
-    if (read instanceof Error) return false
+    if (isError(read)) return false
     this.doubtedThrough = Math.min(this.doubtedThrough, read.state)
     return true
   }
@@ -216,7 +217,7 @@ export class Comparison {
     try {
       return this.parts.machine.digests.step()
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause)
+      const why = isError(cause) ? cause.message : String(cause)
       const reason =
         cause instanceof StorageFailure
           ? { code: cause.code, message: why, cause }
@@ -239,7 +240,7 @@ export class Comparison {
     if (!(await this.catchUp())) return false
     if (content !== undefined) void member.note({ type: 'content', index, sum, content, extra })
     const submitted = await member.submit({ type: 'digest', digest: { member: member.self, index, sum, length } })
-    return !(submitted instanceof Error)
+    return !isError(submitted)
   }
 
   /** A replay that went wrong has left the disk intact, so a start with the previous code can be confirmed. */

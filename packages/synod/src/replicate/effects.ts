@@ -1,4 +1,4 @@
-import { present, type Logger } from '../core/index.ts'
+import { isError, present, type Logger } from '../core/index.ts'
 import type { ClusterEvent } from './events.ts'
 import type { LocalMember } from './local-member.ts'
 
@@ -125,7 +125,7 @@ export class Effects<Effect> {
   /** After a linearizable read, everything that earlier leaders recorded has been applied here. */
   private async prepare(leadership: { ready: boolean }): Promise<void> {
     const read = await this.parts.member.read(() => undefined)
-    if (!(read instanceof Error)) leadership.ready = true
+    if (!isError(read)) leadership.ready = true
     else if (this.leadership === leadership) this.leadership = undefined
   }
 
@@ -229,7 +229,7 @@ export class Effects<Effect> {
   private async record(id: number): Promise<void> {
     for (;;) {
       const recorded = await this.parts.member.submit({ type: 'performed', effect: id })
-      if (!(recorded instanceof Error) || recorded.detail.code === 'stopping') return
+      if (!isError(recorded) || recorded.detail.code === 'stopping') return
       if (recorded.detail.code === 'no-space' || recorded.detail.code === 'overloaded') throw recorded
     }
   }

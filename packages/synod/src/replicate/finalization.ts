@@ -1,4 +1,4 @@
-import { membersOf, Rejected, Unknown, type Failure, type Logger, type NodeId } from '../core/index.ts'
+import { isError, membersOf, Rejected, Unknown, type Failure, type Logger, type NodeId } from '../core/index.ts'
 import type { MachineState } from '../machine/index.ts'
 import { mayFinalize, upgradeStagesOf, type UpgradeStage } from './features.ts'
 import { asRejected, type LocalMember } from './local-member.ts'
@@ -119,7 +119,7 @@ export class Finalization {
     this.isProposing = true
     // A member that lags may not know that another one has gone back, or holds the upgrade.
     const read = await member.read(() => undefined)
-    if (!(read instanceof Error) && this.isDue()) await member.submit({ type: 'finalize' })
+    if (!isError(read) && this.isDue()) await member.submit({ type: 'finalize' })
     this.nextAttempt = member.now() + member.electionTimeout
     this.isProposing = false
     member.checkWaits()
@@ -129,7 +129,7 @@ export class Finalization {
   async finalize(until: number): Promise<Failure | undefined> {
     const { member, state, isByzantine, advertise } = this.parts
     const read = await member.read(() => undefined)
-    if (read instanceof Error) return asRejected(read)
+    if (isError(read)) return asRejected(read)
     if (state.isFinalized || !isByzantine || this.outdated !== undefined) return this.submit()
     this.requests++
     advertise()
@@ -146,7 +146,7 @@ export class Finalization {
     const { outdated } = this
     if (outdated !== undefined) return new Rejected(`cannot finalize the upgrade: ${outdated}`, { code: 'malformed' })
     const outcome = await member.submit({ type: 'finalize' })
-    return outcome instanceof Error && !this.parts.state.isFinalized ? outcome : undefined
+    return isError(outcome) && !this.parts.state.isFinalized ? outcome : undefined
   }
 }
 

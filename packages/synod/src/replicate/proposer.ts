@@ -1,4 +1,4 @@
-import { Rejected, Unknown, type Failure } from '../core/index.ts'
+import { isError, Rejected, Unknown, type Failure } from '../core/index.ts'
 import { encodeValue, fingerprintOf, isClientCall, isName, rejectionOf } from '../machine/index.ts'
 import type { ClientCall, MachineContext, Outcome, Thrown } from '../machine/index.ts'
 import { abortedBefore, abortedMeanwhile } from './abort.ts'
@@ -157,7 +157,7 @@ export class Proposer {
       notReady ?? (await member.submit({ type: 'open', member: member.self, opening: member.incarnation() }))
     this.isOpening = false
     // If the session was opened but the response was lost, it simply expires.
-    if (opened instanceof Error)
+    if (isError(opened))
       this.rejectUnsent(isRetryable(opened) ? this.member.now() : Infinity, () =>
         opened instanceof Unknown ? asRejected(opened) : opened,
       )

@@ -1,3 +1,4 @@
+import { isError } from '../core/index.ts'
 import type { OutcomeGuard, Thrown } from '../machine/index.ts'
 import { membersWithout } from './features.ts'
 import type { LocalMember } from './local-member.ts'
@@ -34,7 +35,7 @@ export class Rejections {
     if (this.isSending) return
     this.isSending = true
     for (let votes = this.guard.votes(); votes !== undefined; votes = this.guard.votes())
-      if ((await this.member.note(votes)) instanceof Error) break
+      if (isError(await this.member.note(votes))) break
     this.isSending = false
   }
 }

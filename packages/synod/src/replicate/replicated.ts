@@ -1,4 +1,4 @@
-import { membersOf, Rejected } from '../core/index.ts'
+import { isError, membersOf, Rejected } from '../core/index.ts'
 import type { Failure, Halt, MembershipChange, NodeId, SnapshotSource } from '../core/index.ts'
 import { handlersOf, type AnswerOf, type MachineApi, type ReadContext } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
@@ -160,7 +160,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     if (signal?.aborted === true) throw abortedBefore(signal)
     if (!isLocal || !this.servesLocally) {
       const read = await abortable(isLocal ? this.afterReplay() : this.linearizableState(), signal)
-      if (read instanceof Error) throw read
+      if (isError(read)) throw read
       // Commands may have been applied since. `select` gets the newest state, which matches the version and the position.
       if (read.state !== this.state && this.replica.local.refusal !== undefined) throw this.replica.local.refusal
     }
@@ -186,7 +186,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const { local, readStats } = this.replica
     const began = local.now()
     const read = await this.linearizable(() => this.state)
-    if (read instanceof Error) readStats.failed(read)
+    if (isError(read)) readStats.failed(read)
     else readStats.succeeded(began)
     return read
   }
@@ -199,7 +199,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     if (failure !== undefined) return failure
     for (;;) {
       const read = await local.read(() => comparison.problem ?? { state: take() })
-      if (!(read instanceof Error)) {
+      if (!isError(read)) {
         if (typeof read.state !== 'string') return read.state
         if (local.now() >= until) return new Rejected(read.state, { code: 'no-leader' })
         await local.waitFor(() => comparison.problem === undefined, until)
@@ -334,7 +334,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     // The engines name a member by its ID, which callers never see.
     if (outcome instanceof Rejected)
       throw new Rejected(outcome.message.replaceAll(change.id, nameIn(change.id)), outcome.detail)
-    if (outcome instanceof Error) throw outcome
+    if (isError(outcome)) throw outcome
   }
 
   /**
@@ -352,8 +352,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const open = async (scratch: string): Promise<SnapshotSource> => {
       const reading = this.linearizable(() => (signal?.aborted === true ? undefined : beginBackup(machine, scratch)))
       const read = await abortable(reading, signal)
-      if (read instanceof Error || read.state === undefined) throw signal?.aborted === true ? signal.reason : read
-      if (read.state instanceof Error) throw read.state
+      if (isError(read) || read.state === undefined) throw signal?.aborted === true ? signal.reason : read
+      if (isError(read.state)) throw read.state
       commands = machine.state.commands
       return read.state
     }
@@ -439,6 +439,6 @@ function beginBackup(machine: { backup(scratch: string): SnapshotSource }, scrat
   try {
     return machine.backup(scratch)
   } catch (error) {
-    return error instanceof Error ? error : new Error(String(error))
+    return isError(error) ? error : new Error(String(error))
   }
 }

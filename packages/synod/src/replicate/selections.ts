@@ -1,3 +1,4 @@
+import { isInstance } from '../core/index.ts'
 import type { Logger } from '../core/index.ts'
 import { handlersOf, plainKind, type MachineCode } from '../machine/index.ts'
 import { unlessAborted } from './abort.ts'
@@ -47,6 +48,6 @@ export class Selections {
 
 /** Throws a `TypeError` for a promise that nobody will await. Its own rejection must not also end the process. */
 export function refusePromise(result: PromiseLike<unknown>, message: string): never {
-  if (result instanceof Promise) result.catch(() => undefined)
+  if (isInstance(result, Promise)) result.catch(() => undefined)
   throw new TypeError(message)
 }

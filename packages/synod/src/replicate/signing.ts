@@ -1,5 +1,5 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto'
-import { encodeUtf8, sha256, type NodeId } from '../core/index.ts'
+import { encodeUtf8, isError, sha256, type NodeId } from '../core/index.ts'
 import { mergeContact, writeContact, writeContactWithKey } from '../member/index.ts'
 import { Ed25519Signatures, addedKeyProblem, type SigningKeys } from '../runtime/index.ts'
 import type { JoiningMember } from './names.ts'
@@ -31,7 +31,7 @@ function readKey(option: string, read: () => KeyObject): KeyObject {
   try {
     return read()
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = isError(error) ? error.message : String(error)
     throw new TypeError(`${option} is not a valid key in PEM format: ${reason}`, { cause: error })
   }
 }

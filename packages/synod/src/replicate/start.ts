@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { join as joinPath } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
+import { isError } from '../core/index.ts'
 import { defaultEngine } from '../assembly/names/index.ts'
 import type { DiskError, Halt, Logger } from '../core/index.ts'
 import { MachineCode } from '../machine/index.ts'
@@ -137,7 +138,7 @@ async function launch<State, Command, Result, Piece, Effect>(
     release: () => replica?.machine.close(),
     assemble: async (parts, enter) => {
       const names = await new Promise<readonly string[] | DiskError>((done) => parts.ports.disk.list(done))
-      if (names instanceof Error) throw names
+      if (isError(names)) throw names
       checkKind(data, names, code)
       wrapPlatform({ crypto, syncBuiltinESMExports })
       replica = new Replica({

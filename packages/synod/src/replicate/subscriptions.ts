@@ -1,4 +1,4 @@
-import { Rejected, type Failure } from '../core/index.ts'
+import { isError, Rejected, type Failure } from '../core/index.ts'
 import { decodeValue, isPosition, type LoggedEvent, type MachineState } from '../machine/index.ts'
 import { abortable } from './abort.ts'
 import { asRejected, deferred, type LocalMember } from './local-member.ts'
@@ -71,7 +71,7 @@ export class Subscriptions {
   /** Returns the position at which a subscription without `after` begins. Throws `Rejected` if the member stops. */
   async start(): Promise<string> {
     const position = await this.currentPosition()
-    if (position instanceof Error) throw position
+    if (isError(position)) throw position
     return position
   }
 
@@ -134,7 +134,7 @@ export class Subscriptions {
     const { member, state } = this.parts
     for (;;) {
       const read = await member.read(() => state.position)
-      if (!(read instanceof Error)) return read.state
+      if (!isError(read)) return read.state
       if (this.isOver(signal)) return asRejected(read)
       await this.nextTick(signal)
     }

@@ -1,3 +1,4 @@
+import { isError } from '../core/index.ts'
 import type { MachineState } from '../machine/index.ts'
 import type { ClusterClock } from './cluster-clock.ts'
 import { hasDialects } from './features.ts'
@@ -53,7 +54,7 @@ export class Timers {
         isAmongDialects: hasDialects(member.status.membership),
       } as const
       const results = await Promise.all(Array.from({ length: count }, async () => member.submit(operation)))
-      if (results.some((result) => result instanceof Error)) break
+      if (results.some((result) => isError(result))) break
       const took = member.now() - began
       fastest = Math.min(fastest, took)
       const next = took > fastest + delayMs ? count >> 1 : 2 * count

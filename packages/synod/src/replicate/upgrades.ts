@@ -1,4 +1,4 @@
-import { present, Rejected, type Failure, type Logger, type NodeId } from '../core/index.ts'
+import { isError, present, Rejected, type Failure, type Logger, type NodeId } from '../core/index.ts'
 import { databaseStorageOf, type MachineCode, type MachineState } from '../machine/index.ts'
 import type { ClusterClock } from './cluster-clock.ts'
 import type { ClusterEvent } from './events.ts'
@@ -121,7 +121,7 @@ export class Upgrades {
     const { log, state } = this.parts
     if (failure === undefined) return log.info('the cluster has switched to a new version', { version })
     this.offered = this.offered.filter((one) => one < version)
-    const reason = failure.error instanceof Error ? failure.error.message : String(failure.error)
+    const reason = isError(failure.error) ? failure.error.message : String(failure.error)
     this.failure = { type: 'migration-failed', version, reason }
     log.error(
       `the migration to version ${version} has failed, so the cluster stays on version ${state.version}: ` +
@@ -227,7 +227,7 @@ export class Upgrades {
     const { membership } = member.status
     const kind = present(code.kinds.get(version), 'each version has a kind')
     const isAllowed =
-      !(read instanceof Error) &&
+      !isError(read) &&
       isDue &&
       this.whyNotBeforeFinalization(version) === undefined &&
       this.awaitedLearners(version).length === 0 &&

@@ -1,4 +1,4 @@
-import { Rejected } from '../core/index.ts'
+import { isError, Rejected } from '../core/index.ts'
 import type { InputSchema, SchemaIssue, Validation } from '../machine/index.ts'
 
 /** A long array can have an issue for each element. */
@@ -12,7 +12,7 @@ interface Valid {
 export function validated(name: string, schema: InputSchema | undefined, input: unknown): Valid | Promise<Valid> {
   if (schema === undefined) return { value: input }
   const failed = (error: unknown): never => {
-    throw invalid(name, [{ message: error instanceof Error ? error.message : String(error) }], error)
+    throw invalid(name, [{ message: isError(error) ? error.message : String(error) }], error)
   }
   const accepted = (result: Validation): Valid => {
     if (result.issues) throw invalid(name, result.issues)

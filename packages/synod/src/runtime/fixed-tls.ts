@@ -1,4 +1,5 @@
 import type { SecureContext, SecureContextOptions } from 'node:tls'
+import { isError } from '../core/index.ts'
 import { secureContextOf } from '../platform/index.ts'
 import type { MemberTls } from './member-addresses.ts'
 import type { PeerTls } from './transport/authentication.ts'
@@ -20,7 +21,7 @@ function contextOf(options: SecureContextOptions): SecureContext {
   try {
     return secureContextOf(options)
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = isError(error) ? error.message : String(error)
     throw new TypeError(`tls: cert, key and ca must be valid and in PEM format: ${reason}`, {
       cause: error,
     })

@@ -1,5 +1,6 @@
 import {
   AssertionFailed,
+  isError,
   type Halt,
   type Hello,
   type Host,
@@ -107,6 +108,6 @@ export class GuardedHost implements Host {
 
 function broken(cause: unknown): Halt {
   const what = cause instanceof AssertionFailed ? 'assertion failed' : 'unexpected error'
-  const message = cause instanceof Error ? cause.message : String(cause)
+  const message = isError(cause) ? cause.message : String(cause)
   return { code: 'assertion', message: `${what}: ${message}`, cause }
 }

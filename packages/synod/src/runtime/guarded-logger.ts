@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { isInstance } from '../core/index.ts'
 import type { Logger } from '../core/index.ts'
 
 /**
@@ -20,7 +21,7 @@ export function guardedLogger(log: Logger): Logger {
     (...line) => {
       try {
         const result = methods[level](...line)
-        if (result instanceof Promise) result.catch((error: unknown) => failed(line[0], error))
+        if (isInstance(result, Promise)) result.catch((error: unknown) => failed(line[0], error))
       } catch (error) {
         failed(line[0], error)
       }

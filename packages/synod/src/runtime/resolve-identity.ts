@@ -1,6 +1,14 @@
 import type { MemberIdentity } from '../assembly/index.ts'
 import { faultModels, type EngineName } from '../assembly/names/index.ts'
-import { isJoint, membersOf, type Introduction, type Membership, type NodeId, type Ports } from '../core/index.ts'
+import {
+  isError,
+  isJoint,
+  membersOf,
+  type Introduction,
+  type Membership,
+  type NodeId,
+  type Ports,
+} from '../core/index.ts'
 import { addressIn, Directory, readContact, type Identity, type Peers } from '../member/index.ts'
 import { startTimeout } from '../platform/index.ts'
 import type { PeerTls } from './transport/authentication.ts'
@@ -163,7 +171,7 @@ export async function storedIdentity({
 }: Pick<Ports, 'disk' | 'checksum'>): Promise<StoredIdentity | undefined> {
   const directory = new Directory(disk, checksum)
   const identity = await new Promise<Identity | Error | undefined>((resolve) => directory.readIdentity(resolve))
-  if (identity instanceof Error) throw identity
+  if (isError(identity)) throw identity
   if (identity === undefined) return undefined
   const peers = await new Promise<Peers | Error | undefined>((resolve) => directory.readPeers(resolve))
   const names = await new Promise<readonly string[] | Error>((resolve) => disk.list(resolve))
@@ -172,6 +180,6 @@ export async function storedIdentity({
   return {
     ...identity,
     introducers: peers !== undefined && 'introducers' in peers ? peers.introducers : {},
-    isUsed: !isUnused || names instanceof Error || names.some((name) => name.startsWith('snapshot-')),
+    isUsed: !isUnused || isError(names) || names.some((name) => name.startsWith('snapshot-')),
   }
 }

@@ -1,4 +1,14 @@
-import { assert, crc32, decodeUtf8, encodeUtf8, Malformed, type Codec, type Command } from '../core/index.ts'
+import {
+  assert,
+  crc32,
+  decodeUtf8,
+  encodeUtf8,
+  isError,
+  isPlainObject,
+  Malformed,
+  type Codec,
+  type Command,
+} from '../core/index.ts'
 import type { Json } from './plan/plan.ts'
 
 /** Increase this whenever an older reader would misread the format. */
@@ -35,7 +45,7 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw new Malformed(`not JSON: ${error instanceof Error ? error.message : String(error)}`)
+    throw new Malformed(`not JSON: ${isError(error) ? error.message : String(error)}`)
   }
 }
 
@@ -53,11 +63,7 @@ function assertPlain(value: unknown, path: string): void {
     case 'object': {
       if (value === null) return
       if (Array.isArray(value)) return value.forEach((item, i) => assertPlain(item, `${path}[${i}]`))
-      const prototype: unknown = Object.getPrototypeOf(value)
-      assert(
-        prototype === Object.prototype || prototype === null,
-        `JSON cannot encode the value${at(path)}: use a plain object or an array`,
-      )
+      assert(isPlainObject(value), `JSON cannot encode the value${at(path)}: use a plain object or an array`)
       for (const [name, field] of Object.entries(value)) if (field !== undefined) assertPlain(field, `${path}.${name}`)
       return
     }

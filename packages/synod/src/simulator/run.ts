@@ -1,4 +1,5 @@
 import {
+  isError,
   notPromise,
   present,
   violationOf,
@@ -351,7 +352,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       step()
     } catch (error) {
       if (error instanceof EndlessInstant) return this.fail('time goes on', error.message)
-      const message = error instanceof Error ? error.message : String(error)
+      const message = isError(error) ? error.message : String(error)
       // Run-specific details follow a colon or begin with a digit. Dropping them gives a name that survives shrinking.
       const [claim = message] = message.split(/[:\d]/, 1)
       this.fail(`assertion: ${claim.trim()}`, message)

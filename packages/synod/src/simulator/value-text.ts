@@ -1,3 +1,4 @@
+import { isError, isInstance } from '../core/index.ts'
 import type { Command } from '../core/index.ts'
 import { jsonOf } from './json-codec.ts'
 
@@ -34,8 +35,8 @@ function nestedText(value: unknown): string {
   if (typeof value === 'string') return stringText(value)
   if (hasFields(value)) return `(${fieldsText(value)})`
   if (Array.isArray(value)) return `[${value.map(nestedText).join(', ')}]`
-  if (value instanceof Error) return stringText(value.message)
-  if (value instanceof Uint8Array)
+  if (isError(value)) return stringText(value.message)
+  if (isInstance(value, Uint8Array))
     return `0x${Array.from(value, (byte) => byte.toString(16).padStart(2, '0')).join('')}`
   return isCommand(value) ? commandText(value) : String(value)
 }
@@ -54,10 +55,10 @@ function commandText(command: Command): string {
 
 function isCommand(value: unknown): value is Command {
   const { bytes, checksum, sequence } = (value ?? {}) as Fields
-  return bytes instanceof Uint8Array && typeof checksum === 'number' && typeof sequence === 'number'
+  return isInstance(bytes, Uint8Array) && typeof checksum === 'number' && typeof sequence === 'number'
 }
 
 function hasFields(value: unknown): value is Fields {
   if (typeof value !== 'object' || value === null) return false
-  return !(Array.isArray(value) || value instanceof Uint8Array || value instanceof Error || isCommand(value))
+  return !(Array.isArray(value) || isInstance(value, Uint8Array) || isError(value) || isCommand(value))
 }

@@ -1,3 +1,4 @@
+import { isError, isInstance, isPlainObject } from '../core/index.ts'
 import { placeholdersOf, type Placeholders } from './sql-rules.ts'
 
 /** A value that SQLite can store. */
@@ -116,8 +117,8 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
 function copyOf(given: readonly unknown[]): Bound {
   let bytes = 0
   const copy = (value: unknown): unknown => {
-    if (typeof value === 'string' || value instanceof Uint8Array) bytes += value.length
-    return value instanceof Uint8Array && value.length > 0 ? Buffer.from(value) : value
+    if (typeof value === 'string' || isInstance(value, Uint8Array)) bytes += value.length
+    return isInstance(value, Uint8Array) && value.length > 0 ? Buffer.from(value) : value
   }
   const parameters = given.map((value) => {
     if (!isPlainObject(value)) return copy(value)
@@ -153,18 +154,14 @@ function checkComplete(parameters: readonly unknown[], statement: NativeStatemen
 }
 
 function explained(error: unknown): unknown {
-  if (!(error instanceof Error && 'code' in error && error.code === 'ERR_OUT_OF_RANGE')) return error
+  if (!(isError(error) && 'code' in error && error.code === 'ERR_OUT_OF_RANGE')) return error
   return new RangeError(`${error.message}. Pass \`{ readBigInts: true }\` to \`prepare\``, { cause: error })
-}
-
-function isPlainObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value))
 }
 
 function checkValue(value: unknown, name: string | number): void {
   const type = typeof value
-  if (type === 'string' || type === 'number' || type === 'bigint' || value === null || value instanceof Uint8Array)
+  if (type === 'string' || type === 'number' || type === 'bigint' || value === null || isInstance(value, Uint8Array))
     return
-  const found = value instanceof Object ? value.constructor.name : type
+  const found = isInstance(value, Object) || typeof value === 'function' ? value.constructor.name : type
   throw new TypeError(`SQL parameter ${name} must be null, a number, a bigint, a string or a Uint8Array, not ${found}`)
 }

@@ -1,3 +1,4 @@
+import { isInstance } from '../core/index.ts'
 import { openDatabase } from './node-sqlite.ts'
 
 /** Names this process's SQLite, followed in parentheses by its behavior where versions are known to differ. */
@@ -38,7 +39,7 @@ export function refusalAmongDialects(
   floatColumns: ReadonlySet<string>,
 ): string | undefined {
   const [first] = parameters
-  const hasNames = typeof first === 'object' && first !== null && !(first instanceof Uint8Array)
+  const hasNames = typeof first === 'object' && first !== null && !isInstance(first, Uint8Array)
   const named = new Map<string, unknown>(hasNames ? Object.entries(first) : [])
   const positional = parameters.slice(hasNames ? 1 : 0)
   const tokens = (sql.match(token) ?? []).filter((text) => !/^(--|\/\*)/.test(text))

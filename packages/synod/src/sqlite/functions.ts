@@ -1,4 +1,5 @@
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
+import { isInstance } from '../core/index.ts'
 import type { CommandContext } from '../machine/index.ts'
 import { openDatabase } from './node-sqlite.ts'
 
@@ -66,7 +67,7 @@ function withoutClock(given: SQLOutputValue[], positions: readonly number[], inp
 
 /** The date functions read a blob as text, ignore case, and stop at a NUL character. */
 function wordOf(value: SQLOutputValue): string | undefined {
-  const text = value instanceof Uint8Array ? String.fromCharCode(...value.subarray(0, 10)) : value
+  const text = isInstance(value, Uint8Array) ? String.fromCharCode(...value.subarray(0, 10)) : value
   return typeof text === 'string' ? text.slice(0, 10).split('\0')[0]?.toLowerCase() : undefined
 }
 

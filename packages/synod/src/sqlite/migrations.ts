@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { isError } from '../core/index.ts'
 import { StorageFailure } from '../machine/index.ts'
 import { emptyBookmark, writeBookmark } from './bookmark.ts'
 import { Connection } from './connection.ts'
@@ -24,7 +25,7 @@ export function runMigrations(
     try {
       sum += connection.migrate(sql, inputs)
     } catch (error) {
-      if (error instanceof StorageFailure || !(error instanceof Error)) throw error
+      if (error instanceof StorageFailure || !isError(error)) throw error
       throw new Error(`migration ${at + 1} failed: ${error.message}`, { cause: error })
     }
     connection.checksum.add(fingerprintOf(sql))

@@ -1,4 +1,5 @@
 import type * as NodeSqlite from 'node:sqlite'
+import { isError } from '../core/index.ts'
 import { StorageFailure } from '../machine/index.ts'
 
 /** Loads `node:sqlite` on first use, so that an old Node.js gets an explanation instead of a failed import. */
@@ -47,7 +48,7 @@ const corruptVirtualTable = 267
 
 /** Returns SQLite's extended result code, or 0 for any other error. */
 export function codeOf(error: unknown): number {
-  return error instanceof Error && 'errcode' in error ? Number(error.errcode) : 0
+  return isError(error) && 'errcode' in error ? Number(error.errcode) : 0
 }
 
 /** Whether another member that runs the same statement might not get this error. */
@@ -62,7 +63,7 @@ export function isCorruption(error: unknown): boolean {
 
 export function failureOf(error: unknown): StorageFailure {
   if (error instanceof StorageFailure) return error
-  const message = error instanceof Error ? error.message : String(error)
+  const message = isError(error) ? error.message : String(error)
   if (isCorruption(error)) return damaged(message, error)
   return new StorageFailure(`the SQLite database failed: ${message}`, { cause: error })
 }

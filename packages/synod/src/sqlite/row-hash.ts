@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { isInstance } from '../core/index.ts'
 import type { SqlValue } from './database.ts'
 
 /** SQLite limits the number of arguments of a function. */
@@ -18,7 +19,7 @@ export function groupsOf(table: string, columns: readonly string[]): { seed: num
  * empty blob, for which `crc32` returns 0.
  */
 export function hashed(hash: number, value: SqlValue): number {
-  const data = value instanceof Uint8Array ? value : beforeNul(String(value))
+  const data = isInstance(value, Uint8Array) ? value : beforeNul(String(value))
   // The multiplication separates the values, and keeps two changes from cancelling each other in the sum.
   return Math.imul(crc32(data, hash) ^ types.indexOf(typeof value), 0x9e3779b1) >>> 0
 }
@@ -35,7 +36,7 @@ export function hashedWhole(hash: number, value: SqlValue): number {
 }
 
 export function isEmptyBlob(value: SqlValue): boolean {
-  return value instanceof Uint8Array && value.length === 0
+  return isInstance(value, Uint8Array) && value.length === 0
 }
 
 /** Returns SQL that passes a text as a blob if it contains a NUL. */

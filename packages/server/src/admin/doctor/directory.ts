@@ -1,5 +1,6 @@
 import { readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { isError } from 'synod/internal/core'
 import { Directory } from 'synod/internal/member'
 import type { Identity } from 'synod/internal/member'
 import { lockOwner, nativeChecksum, ReadOnlyDisk } from 'synod/internal/runtime'
@@ -63,7 +64,7 @@ function isAlive(pid: number): boolean {
     return process.kill(pid, 0)
   } catch (error) {
     // The process exists, and belongs to another user.
-    return error instanceof Error && 'code' in error && error.code === 'EPERM'
+    return isError(error) && 'code' in error && error.code === 'EPERM'
   }
 }
 
@@ -101,13 +102,13 @@ export async function checkContents(directory: DataDirectory, engine: string): P
   if (unfinished !== undefined) return [problem('identity', unfinished.found, unfinished.advice)]
   const files = new Directory(new ReadOnlyDisk(directory.path), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
-  if (identity instanceof Error) return [problem('identity', identity.message, 'follow the advice in this message')]
+  if (isError(identity)) return [problem('identity', identity.message, 'follow the advice in this message')]
   if (identity === undefined) return [withoutIdentity(directory.path)]
   const { cluster, self, protocol } = identity
   const found = `member ${self} of cluster ${cluster}, engine ${protocol}`
   const removed = await new Promise<{ readonly reason: string } | Error | undefined>((done) => files.readRemoved(done))
   if (removed !== undefined) {
-    const why = removed instanceof Error ? removed.message : removed.reason
+    const why = isError(removed) ? removed.message : removed.reason
     return [
       problem(
         'identity',

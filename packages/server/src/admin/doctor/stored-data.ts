@@ -1,5 +1,6 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { isError } from 'synod/internal/core'
 import { engines, neverStarted, type Engine } from 'synod/internal/assembly'
 import { defaultEngine, isEngineName } from 'synod/internal/assembly/names'
 import type { Scan } from 'synod/internal/journal'
@@ -31,7 +32,7 @@ export async function checkStoredData(
   try {
     const { codec } = engine
     const scan = await new Promise<Scan<unknown> | Error>((done) => scanJournal({ disk, codec, checksum }, names, done))
-    if (scan instanceof Error) throw scan
+    if (isError(scan)) throw scan
     const { damage, snapshotIndex } = await recover(disk, engine, names)
     return [
       ...(await checkMetadata(disk)),
@@ -64,7 +65,7 @@ async function recover(
     salvageMember({ disk, checksum, codec, stored, install: () => sink, engine: (env) => create(env, parts) }, done),
   )
   if (outcome instanceof NothingToSalvage) return { damage: outcome.damage, snapshotIndex: 0 }
-  if (outcome instanceof Error) throw outcome
+  if (isError(outcome)) throw outcome
   return { damage: outcome.damage, snapshotIndex: stored === undefined ? outcome.snapshotIndex : 0 }
 }
 
@@ -72,7 +73,7 @@ async function checkMetadata(disk: ReadOnlyDisk): Promise<Finding[]> {
   const directory = new Directory(disk, checksum)
   const peers = await new Promise((done) => directory.readPeers(done))
   const openings = await new Promise((done) => directory.readOpenings(done))
-  const errors = [peers, openings].filter((outcome) => outcome instanceof Error)
+  const errors = [peers, openings].filter((outcome) => isError(outcome))
   return errors.map(({ message }) => problem('identity', message, 'follow the advice in this message'))
 }
 

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path'
 import { Rejected, type Endpoint } from '@synod/client/internal/cluster'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
-import { printable } from 'synod/internal/core'
+import { isInstance, printable } from 'synod/internal/core'
 import { Code, GrpcError } from 'synod/internal/grpc'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../config/exit.ts'
 import { rpc } from '../../proto/codec.ts'
@@ -308,7 +308,7 @@ async function changeMembers<Answer>(
   try {
     return await Promise.any(asked)
   } catch (error) {
-    const failures: readonly unknown[] = error instanceof AggregateError ? error.errors : [error]
+    const failures: readonly unknown[] = isInstance(error, AggregateError) ? error.errors : [error]
     // An unknown outcome takes precedence over rejections from other members.
     const worst = failures.find((failure) => !(failure instanceof Rejected))
     if (worst !== undefined) throw worst

@@ -1,7 +1,7 @@
 import { explained } from '@synod/client/internal/cluster'
 import type { Endpoint } from '@synod/client/internal/cluster'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
-import { printable } from 'synod/internal/core'
+import { isError, printable } from 'synod/internal/core'
 import { conditions, type Condition } from 'synod/internal/member'
 import { hexadecimal } from '../../config/identity.ts'
 import { rpc } from '../../proto/codec.ts'
@@ -47,7 +47,7 @@ export async function askStatus(client: LocalClient, endpoint: Endpoint): Promis
     client.askOne(endpoint, ...rpc('/etcdserverpb.Maintenance/Status')).catch(grpcErrorOnly),
     client.isRunning(endpoint),
   ])
-  if (said instanceof Error) return { url, said: undefined, error: explained(said), refuses: isRunning }
+  if (isError(said)) return { url, said: undefined, error: explained(said), refuses: isRunning }
   return { url, said, error: undefined }
 }
 

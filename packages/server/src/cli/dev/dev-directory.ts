@@ -1,5 +1,6 @@
 import { existsSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { isError, isInstance } from 'synod/internal/core'
 import { createDirectory, findForeignData, StartFailed } from 'synod/internal/runtime'
 import { CommandError } from '../../config/exit.ts'
 import { foreignDataError } from '../start/foreign-directory.ts'
@@ -73,7 +74,7 @@ function shapeIn(file: string): DevShape | undefined {
   } catch (error) {
     // The file is missing, or a crash truncated it. That is harmless: it only improves error messages, and the members
     // check their own data.
-    if (error instanceof SyntaxError || (error instanceof Error && 'code' in error && error.code === 'ENOENT'))
+    if (isInstance(error, SyntaxError) || (isError(error) && 'code' in error && error.code === 'ENOENT'))
       return undefined
     throw error
   }
@@ -98,7 +99,7 @@ export function guarded<Result>(directory: string, use: () => Result): Result {
     return use()
   } catch (error) {
     if (error instanceof StartFailed) throw new CommandError(`--data-dir: ${error.message}`)
-    if (error instanceof Error && 'syscall' in error)
+    if (isError(error) && 'syscall' in error)
       throw new CommandError(`--data-dir ${directory} cannot be used: ${error.message}`)
     throw error
   }

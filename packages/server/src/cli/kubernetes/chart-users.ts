@@ -1,4 +1,5 @@
 import { prefixEnd } from '@synod/client/internal/cluster'
+import { isPlainObject } from 'synod/internal/core'
 import { permissionTypes, rootName } from 'synod/internal/store'
 import type { Permission, Users, UsersChange } from 'synod/internal/store'
 import * as v from 'valibot'
@@ -14,7 +15,7 @@ const types = { read: permissionTypes.read, write: permissionTypes.write, readwr
 
 // `v.record` would drop keys such as "prototype".
 const entries = v.pipe(
-  v.custom<object>((value) => value instanceof Object && !Array.isArray(value), 'a value is not an object'),
+  v.custom<object>(isPlainObject, 'a value is not an object'),
   v.transform((value): unknown => new Map(Object.entries(value))),
 )
 const userName = v.pipe(v.string(), v.nonEmpty('a user name is empty'), v.notValue(rootName, 'root cannot be limited'))

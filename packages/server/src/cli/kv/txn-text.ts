@@ -1,3 +1,4 @@
+import { isError } from 'synod/internal/core'
 import { noBytes } from 'synod/internal/wire'
 import type { Compare, CompareOperand, RequestOp, TxnRequest } from 'synod/internal/store'
 import { UsageError } from '../../config/exit.ts'
@@ -108,7 +109,7 @@ function parseJson(text: string): TxnRequest {
     JSON.parse(text)
     value = JSON.parse(withNumbersAsText(text))
   } catch (error) {
-    throw new UsageError(`the transaction is not JSON: ${error instanceof Error ? error.message : String(error)}`)
+    throw new UsageError(`the transaction is not JSON: ${isError(error) ? error.message : String(error)}`)
   }
   const repeated = repeatedName(text)
   if (repeated !== undefined)

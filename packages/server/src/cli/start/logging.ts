@@ -1,6 +1,6 @@
 import { stripVTControlCharacters, styleText } from 'node:util'
 import { pino, stdSerializers } from 'pino'
-import { printable } from 'synod/internal/core'
+import { isError, printable } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
 import { finishesWithin } from '../../output/finishes-within.ts'
 import { jsonLine } from '../../output/json-line.ts'
@@ -71,7 +71,7 @@ export function createLogger(
 
 /** The fields of an error are not enumerable, so JSON would leave them out. */
 function asError(value: unknown): unknown {
-  return value instanceof Error ? stdSerializers.err(value) : value
+  return isError(value) ? stdSerializers.err(value) : value
 }
 
 const levelNames: Readonly<Record<number, string>> = {

@@ -1,3 +1,4 @@
+import { isError } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
 import { errors, permissionTypes, refuseRoot, rootName } from 'synod/internal/store'
 import type { OperationResult, Permission, Store, StoreContext, UsersChange } from 'synod/internal/store'
@@ -56,7 +57,7 @@ async function work<Result>(call: Unary, result: Promise<Result>, then: (result:
   const value = await result.catch((cause: Error) => cause)
   if (call.cancelled) return
   if (value instanceof PasswordsClosed) refuse(call, serverStopped)
-  else if (value instanceof Error) refuse(call, hashingFailed(value))
+  else if (isError(value)) refuse(call, hashingFailed(value))
   else then(value)
 }
 

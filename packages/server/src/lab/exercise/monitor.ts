@@ -1,3 +1,4 @@
+import { isError } from 'synod/internal/core'
 import type { Command, NodeId, Watch } from 'synod/internal/core'
 import { valueText, type Decision, type Input, type Json, type ParticipantNode } from 'synod/internal/simulator'
 import type { Attempt, Environment, Finding, Participant, Rule, Step, Typed } from './exercise.ts'
@@ -60,7 +61,7 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     } catch (error) {
       const what = error instanceof Misuse ? error.message : `threw ${String(error)}`
       const finding = this.describe('no errors', `At ${call.id}, ${call.handler} ${what}.`, '')
-      const stack = error instanceof Error ? error.stack : undefined
+      const stack = isError(error) ? error.stack : undefined
       if (!this.isVoid) this.finding ??= { ...finding, stack, events: [...finding.events, callText(call)] }
       throw error
     }

@@ -1,4 +1,4 @@
-import { notPromise, overlay, Writer, type Command, type NodeId } from 'synod/internal/core'
+import { isInstance, notPromise, overlay, Writer, type Command, type NodeId } from 'synod/internal/core'
 import { jsonCodec, jsonOf, valueText, type Json } from 'synod/internal/simulator'
 import * as v from 'valibot'
 import type { Attempt, Environment, Participant, Step, Typed } from './exercise.ts'
@@ -150,7 +150,7 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
       },
       decide: (index, term, command) => {
         this.countEffect()
-        if (command !== undefined && !((command as Command | null)?.bytes instanceof Uint8Array))
+        if (command !== undefined && !isInstance((command as Command | null)?.bytes, Uint8Array))
           throw new Misuse(
             `passed ${valueText(command)} to env.decide: pass jsonCommand(value), or undefined for a no-op`,
           )

@@ -1,3 +1,4 @@
+import { isError } from 'synod/internal/core'
 import { replay, type Envelope, type Explorable, type Exploration } from 'synod/internal/explorer'
 import { describedModel, NotExplorable, type DescribedSpace } from 'synod/internal/lab'
 import { descriptionOf, type AnyDescription } from 'synod/internal/simulator'
@@ -20,8 +21,7 @@ export async function withDescription<Result>(
   } catch (cause) {
     if (cause instanceof CommandError) throw cause
     // Any other error comes from the user's code outside the handlers, so its stack says where.
-    const why =
-      cause instanceof Error && !(cause instanceof NotExplorable) ? cause.stack?.split('\n', 2).join('\n') : undefined
+    const why = isError(cause) && !(cause instanceof NotExplorable) ? cause.stack?.split('\n', 2).join('\n') : undefined
     throw new UsageError(`${module} cannot be explored: ${why ?? messageOf(cause)}`, { cause })
   }
 }

@@ -1,3 +1,4 @@
+import { isInstance } from 'synod/internal/core'
 import { valueText } from 'synod/internal/simulator'
 
 /**
@@ -68,7 +69,7 @@ function objectText(encoded: string): string {
     return valueText(JSON.parse(json, reviveBytes))
   } catch (error) {
     // A model's own text may use braces for something else, such as a set.
-    if (error instanceof SyntaxError) return encoded
+    if (isInstance(error, SyntaxError)) return encoded
     throw error
   }
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { isError } from 'synod/internal/core'
 import { isExploration } from 'synod/internal/explorer'
 import type { DescribedSpace } from 'synod/internal/lab'
 import { valueText, writeArtefact } from 'synod/internal/simulator'
@@ -113,7 +114,7 @@ async function listen(server: Server, port: number): Promise<number> {
   try {
     await once(server, 'listening')
   } catch (cause) {
-    const isInUse = cause instanceof Error && 'code' in cause && cause.code === 'EADDRINUSE'
+    const isInUse = isError(cause) && 'code' in cause && cause.code === 'EADDRINUSE'
     if (!isInUse) throw cause
     throw new CommandError(`port ${port} is in use: choose another --port, or none`, exitCodes.failed, { cause })
   }

@@ -1,4 +1,4 @@
-import { crc32, Malformed, openFrame, type NodeId } from 'synod/internal/core'
+import { crc32, isInstance, Malformed, openFrame, type NodeId } from 'synod/internal/core'
 import { beginRun, jsonCodec, jsonOf, type Decision, type Plan, type Subject } from 'synod/internal/simulator'
 import type { Tape, TapedMessage, TapedNode } from './tape-format.ts'
 
@@ -50,7 +50,7 @@ export function nodeText(visible: VisibleNode): string {
   try {
     return JSON.stringify(node, plainValue)
   } catch (error) {
-    if (!(error instanceof TypeError || error instanceof RangeError)) throw error
+    if (!(isInstance(error, TypeError) || isInstance(error, RangeError))) throw error
     return JSON.stringify({ ...node, state: { 'cannot be shown': error.message } })
   }
 }
@@ -64,9 +64,9 @@ function visiblePart({ state, decided = [] }: VisibleNode): TapedNode {
 
 /** Converts the values that JSON would drop or reject. */
 function plainValue(_: string, value: unknown): unknown {
-  if (value instanceof Map) return Object.fromEntries(value)
-  if (value instanceof Set) return [...value]
-  if (value instanceof Uint8Array) return `${value.length} bytes`
+  if (isInstance(value, Map)) return Object.fromEntries(value)
+  if (isInstance(value, Set)) return [...value]
+  if (isInstance(value, Uint8Array)) return `${value.length} bytes`
   return typeof value === 'bigint' ? String(value) : (value ?? null)
 }
 

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module'
 import { dirname, extname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { isMainThread } from 'node:worker_threads'
+import { isInstance } from 'synod/internal/core'
 import type { Subject } from 'synod/internal/simulator'
 import { messageOf, UsageError } from '../../config/exit.ts'
 import { isExecutable } from '../../config/package-files.ts'
@@ -75,7 +76,7 @@ function whyNotLoaded(file: string, error: unknown): string {
   if (message.startsWith("Cannot find package 'synod'"))
     return `${message}. Move the file into a project in which synod is installed`
   // Node.js puts the position and the source line of a syntax error before the stack trace.
-  const position = error instanceof SyntaxError ? /^(\S+:\d+\n.*?)\s+^SyntaxError/ms.exec(error.stack ?? '') : null
+  const position = isInstance(error, SyntaxError) ? /^(\S+:\d+\n.*?)\s+^SyntaxError/ms.exec(error.stack ?? '') : null
   if (position !== null) return `${message}\n\n${position[1]}`
   if (!/^Unknown file extension "\.[cm]?ts"/.test(message)) return message
   return (

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Credentials } from '@synod/client'
 import type { Cluster } from '@synod/client/internal/cluster'
-import { present } from 'synod/internal/core'
+import { isError, present } from 'synod/internal/core'
 import { pick } from 'synod/internal/simulator'
 import { rpc } from '../../proto/codec.ts'
 import { clientUrlOf } from '../member-program.ts'
@@ -177,7 +177,7 @@ async function responseTo(member: string, { path, body }: Probe, token?: string)
     const text = Buffer.from(value ?? []).toString()
     return response.ok && !text.startsWith('{"error"') ? text : undefined
   } catch (error) {
-    const isUnanswered = error instanceof Error && (error.message === 'fetch failed' || error.name === 'TimeoutError')
+    const isUnanswered = isError(error) && (error.message === 'fetch failed' || error.name === 'TimeoutError')
     if (isUnanswered) return undefined
     throw error
   }

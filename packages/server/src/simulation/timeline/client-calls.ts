@@ -1,6 +1,7 @@
 import { Unknown } from '@synod/client'
 import type { Changes, Lease, Lock, Operation, Registration, Transaction } from '@synod/client'
 import { Client, Leases, Mirror } from '@synod/client/internal/cluster'
+import { isInstance } from 'synod/internal/core'
 import { nativeChecksum } from 'synod/internal/runtime'
 import { interval } from 'synod/internal/store'
 import type { OperationResult } from 'synod/internal/store'
@@ -101,7 +102,7 @@ function branchesOf({ self, method, values: [first, value] }: ClientCall): Mutat
     return [then.flatMap(mutationsOf), otherwise.flatMap(mutationsOf)]
   } catch (error) {
     // The client rejects these arguments too, with a better message.
-    if (error instanceof TypeError) return []
+    if (isInstance(error, TypeError)) return []
     throw error
   }
 }

@@ -1,5 +1,6 @@
 import { types } from 'node:util'
 import { Lease } from '@synod/client/internal/cluster'
+import { isDirectInstance, isInstance } from 'synod/internal/core'
 
 const itemsMax = 6
 const depthMax = 4
@@ -46,16 +47,16 @@ function copyOf(value: unknown, depth: number, budget: { parts: number }): Copy 
   if (typeof value === 'function') return elided
   if (typeof value !== 'object' || value === null) return value as Copy
   if (types.isProxy(value) || depth === 0 || budget.parts-- <= 0) return elided
-  if (value instanceof Uint8Array) return bytesCopy(value)
+  if (isInstance(value, Uint8Array)) return bytesCopy(value)
   if (value instanceof Lease) return leaseText.bind(undefined, value.id)
-  if (value instanceof Date) return value.toJSON()
+  if (isInstance(value, Date)) return value.toJSON()
   const items: [string | undefined, Copy][] = []
-  if (Array.isArray(value) || value instanceof Set || value instanceof Map) {
+  if (Array.isArray(value) || isInstance(value, Set) || isInstance(value, Map)) {
     for (const item of value) if (items.push([undefined, copyOf(item, depth - 1, budget)]) === itemsMax) break
     return { brackets: '[]', items, size: Array.isArray(value) ? value.length : value.size }
   }
   const names = Object.keys(value)
-  if (names.length === 0 && Object.getPrototypeOf(value) !== Object.prototype) return elided
+  if (names.length === 0 && !isDirectInstance(value, Object)) return elided
   for (const name of names.slice(0, itemsMax)) {
     const { value: item, writable } = Object.getOwnPropertyDescriptor(value, name) ?? {}
     items.push([name, writable === undefined ? elided : copyOf(item, depth - 1, budget)])

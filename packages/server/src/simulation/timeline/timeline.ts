@@ -1,3 +1,4 @@
+import { isError } from 'synod/internal/core'
 import type { EventLoop } from '../os/event-loop.ts'
 import type { Route } from '../os/network.ts'
 import type { Process } from '../os/process.ts'
@@ -91,7 +92,7 @@ export class Call {
 }
 
 function errorText(error: unknown): Text {
-  if (!(error instanceof Error)) return typeof error === 'string' ? error : sketch(error)
+  if (!isError(error)) return typeof error === 'string' ? error : sketch(error)
   const { name, message } = error
   return () => `${name}: ${message.split('\n', 1).join()}`
 }

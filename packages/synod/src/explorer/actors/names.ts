@@ -1,3 +1,4 @@
+import { isInstance } from '../../core/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
 import { unordered, type Image, type Outcome } from './image.ts'
@@ -37,7 +38,7 @@ export class Names {
 
   private renamed(value: unknown): unknown {
     if (typeof value === 'string') return this.node(value)
-    if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
+    if (typeof value !== 'object' || value === null || isInstance(value, Uint8Array)) return value
     if (Array.isArray(value)) return value.map((item: unknown) => this.renamed(item))
     return Object.fromEntries(Object.entries(value).map(([key, field]) => [this.node(key), this.field(key, field)]))
   }

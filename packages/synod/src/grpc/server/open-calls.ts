@@ -1,3 +1,4 @@
+import { isInstance } from '../../core/index.ts'
 import { secondsSince } from '../counters.ts'
 import { ErrorCode, Flag, FrameType } from '../http2/frames.ts'
 import type { Unacceptable } from '../messages.ts'
@@ -140,7 +141,7 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     this.connection.earn()
     if (!call.headersSent) this.answers.headers(call.id)
     call.headersSent = true
-    if (tail === undefined || tail instanceof Uint8Array) this.connection.sender.message(call, message, tail)
+    if (tail === undefined || isInstance(tail, Uint8Array)) this.connection.sender.message(call, message, tail)
     else this.connection.sender.parts(call, message, tail)
     this.pressure.messagesGrew(call)
   }

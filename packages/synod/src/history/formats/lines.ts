@@ -1,3 +1,4 @@
+import { isInstance } from '../../core/index.ts'
 import { MalformedHistory } from '../history.ts'
 import { excerpt, mismatch } from './shape.ts'
 import type { Shape } from './shape.ts'
@@ -33,7 +34,7 @@ export function parseJson(line: Line, expected: string): unknown {
     rejectLossyJson(line)
     return value
   } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error
+    if (!isInstance(error, SyntaxError)) throw error
     throw malformed(line.number, expected, line.text)
   }
 }

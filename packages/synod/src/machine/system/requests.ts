@@ -1,4 +1,5 @@
 // oxlint-disable no-restricted-globals -- a date is an argument here, and the clock is not read
+import { isInstance } from '../../core/index.ts'
 import { checkValue, encodeValue } from '../values.ts'
 import { clockMax, isName } from './limits.ts'
 import type { SystemState } from './system-state.ts'
@@ -30,7 +31,7 @@ export class Requests {
         'timers do not work with pbft, because a faulty member could advance the time: use another engine',
       )
     checkName(name)
-    const time = at instanceof Date ? at.getTime() : at
+    const time = isInstance(at, Date) ? at.getTime() : at
     if (!Number.isFinite(time) || time > clockMax)
       throw new TypeError(`the time of timer ${name} must be a valid Date or milliseconds since 1970`)
     const value = this.encoded(command, 'command', name.length)

@@ -1,5 +1,6 @@
 import {
   DiskError,
+  isError,
   Malformed,
   Reader,
   Writer,
@@ -141,7 +142,7 @@ export class Directory {
     done: (outcome: StoredWatermarks | undefined | DirectoryUnusable | DiskError) => void,
   ): void {
     this.read(watermarksFile, 'SYNODWMK', readStoredWatermarks, (stored) =>
-      done(stored instanceof Error || stored?.diskId === diskId ? stored : undefined),
+      done(isError(stored) || stored?.diskId === diskId ? stored : undefined),
     )
   }
 

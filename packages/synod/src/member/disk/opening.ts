@@ -1,4 +1,4 @@
-import { DiskError, Malformed, membersOf } from '../../core/index.ts'
+import { DiskError, isError, Malformed, membersOf } from '../../core/index.ts'
 import type { Clock, Codec, Halt, Milliseconds, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
 import { isSegmentFileName, JournalUnreadable, UnknownFormat, type Journal, type Scan } from '../../journal/index.ts'
 import { sliceMs } from '../apply-time.ts'
@@ -192,7 +192,7 @@ function* readWatermarks({ core, directory }: StartupParts, { diskId }: Identity
   if (core.options.watermarks !== true) return undefined
   const found = yield* outcomeOf<StoredWatermarks | Error | undefined>((done) => directory.readWatermarks(diskId, done))
   if (found instanceof DiskError) throw found
-  if (!(found instanceof Error)) return found
+  if (!isError(found)) return found
   core.ports.log.warn('the file "watermarks" is damaged, and will be written again: check the disk')
   return undefined
 }
@@ -205,10 +205,10 @@ function* readJournal(
   const { journal, run } = parts
   const expected = expectedPosition(watermarks)
   const scan = yield* outcomeOf<Scan<unknown> | Error>((done) => journal.open(names, done, run, expected))
-  const found = scan instanceof Error ? scan : (checkJournalOwner(watermarks, scan) ?? scan)
+  const found = isError(scan) ? scan : (checkJournalOwner(watermarks, scan) ?? scan)
   if (found instanceof DiskError) throw found
   if (found instanceof UnknownFormat) return { code: 'incompatible', message: found.message, cause: found }
-  if (found instanceof Error) {
+  if (isError(found)) {
     // Unreadable hard state is as bad as a wiped disk: the member may have voted, and does not know for whom.
     const message = `${found.message}: the member has lost its record of votes. If the other members have a quorum, remove it and add it again with an empty directory. Otherwise ${rescueAdvice}`
     return { code: 'corrupt', message, cause: found }

@@ -1,5 +1,6 @@
 import {
   DiskError,
+  isError,
   Malformed,
   type Checksum,
   type Codec,
@@ -72,8 +73,8 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
   const names = yield* resultOf<readonly string[]>((done) => disk.list(done))
   const scan = yield* outcomeOf<Scan<Durable> | Error>((done) => scanJournal(member, names, done))
   if (scan instanceof UnknownFormat || scan instanceof DiskError) return scan
-  const damage: string[] = scan instanceof Error ? [scan.message] : []
-  const fromJournal = scan instanceof Error ? [] : [readLog(member, scan, damage)]
+  const damage: string[] = isError(scan) ? [scan.message] : []
+  const fromJournal = isError(scan) ? [] : [readLog(member, scan, damage)]
   const files = new SnapshotFiles()
   files.add(names)
   const stored = member.stored?.index ?? 0
@@ -87,7 +88,7 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
     if (snapshot.index <= stored) return salvaged
     const parts = files.of(snapshot) ?? [snapshotName(snapshot)]
     const outcome = yield* outcomeOf((done) => loadFiles(disk, checksum, parts, member.install(snapshot.index), done))
-    if (!(outcome instanceof Error)) return salvaged
+    if (!isError(outcome)) return salvaged
     if (outcome instanceof DiskError && outcome.code !== 'not-found' && outcome.code !== 'unreadable') return outcome
     const why = files.describeGap(snapshot) ?? outcome.message
     // The member never relied on a snapshot that its journal does not name.
@@ -106,12 +107,11 @@ export function scanJournal<Durable>(
   const journal = new Journal(disk, codec, { segmentBytes: 0, checksum, random: () => 0 }, neverWritten)
   directory.readIdentity((identity) => {
     if (identity instanceof DiskError) return done(identity)
-    if (identity instanceof Error || identity === undefined) return journal.open(names, done)
+    if (isError(identity) || identity === undefined) return journal.open(names, done)
     directory.readWatermarks(identity.diskId, (watermarks) => {
       if (watermarks instanceof DiskError) return done(watermarks)
-      const stored = watermarks instanceof Error ? undefined : watermarks
-      const scanned: typeof done = (scan) =>
-        done(scan instanceof Error ? scan : (checkJournalOwner(stored, scan) ?? scan))
+      const stored = isError(watermarks) ? undefined : watermarks
+      const scanned: typeof done = (scan) => done(isError(scan) ? scan : (checkJournalOwner(stored, scan) ?? scan))
       journal.open(names, scanned, undefined, expectedPosition(stored))
     })
   })

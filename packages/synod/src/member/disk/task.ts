@@ -1,4 +1,4 @@
-import { DiskError, type Disk } from '../../core/index.ts'
+import { DiskError, isError, type Disk } from '../../core/index.ts'
 
 /**
  * A sequence of disk operations, written as a generator. Unlike an async function, it continues inside the disk's
@@ -14,7 +14,7 @@ export function* outcomeOf<Outcome>(start: (done: (outcome: Outcome) => void) =>
 /** Like `outcomeOf`, but throws an outcome that is an error. */
 export function* resultOf<Result = undefined>(start: (done: (outcome: Result | Error) => void) => void): Task<Result> {
   const outcome = yield* outcomeOf(start)
-  if (outcome instanceof Error) throw outcome
+  if (isError(outcome)) throw outcome
   return outcome
 }
 

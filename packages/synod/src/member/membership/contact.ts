@@ -1,4 +1,4 @@
-import { Malformed, type NodeId } from '../../core/index.ts'
+import { isInstance, Malformed, type NodeId } from '../../core/index.ts'
 
 /**
  * A member's metadata in the membership. Addresses are stored nowhere else, because two copies could drift apart
@@ -124,7 +124,7 @@ function objectIn(text: string): Fields {
     const value: unknown = JSON.parse(text)
     if (isFields(value)) return value
   } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error
+    if (!isInstance(error, SyntaxError)) throw error
   }
   throw new Malformed('member metadata must be a JSON object')
 }

@@ -1,4 +1,5 @@
 import {
+  isError,
   Malformed,
   type Checksum,
   type Disk,
@@ -35,7 +36,7 @@ export function loadFiles(
     const name = names[at] ?? ''
     readSnapshot(disk, name, checksum, piece, (snapshot) => {
       if (snapshot instanceof Malformed) return done(new Malformed(`${name}: ${snapshot.message}`, { cause: snapshot }))
-      if (snapshot instanceof Error) return done(snapshot)
+      if (isError(snapshot)) return done(snapshot)
       if (!leadsTo(name, snapshot)) malformed ??= new Malformed(`${name}: its contents do not match its name`)
       if (malformed === undefined && at + 1 < names.length) return read(at + 1)
       finish(snapshot)

@@ -1,4 +1,4 @@
-import { DiskError, present, type Milliseconds, type NodeId, type SnapshotId } from '../../core/index.ts'
+import { DiskError, isError, present, type Milliseconds, type NodeId, type SnapshotId } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import type { SnapshotLimits } from '../options.ts'
 import type { PeerMessage } from '../peer-messages.ts'
@@ -187,7 +187,7 @@ export class SnapshotFetcher {
       if (this.fetching !== fetching) return
       if (outcome instanceof DiskError && outcome.code !== 'unreadable') return this.core.diskFailed(outcome)
       if (
-        outcome instanceof Error ||
+        isError(outcome) ||
         outcome.index !== fetching.snapshot.index ||
         outcome.term !== fetching.snapshot.term ||
         digest?.finish() !== fetching.snapshot.digest

@@ -1,4 +1,4 @@
-import { DiskError, present } from '../../core/index.ts'
+import { DiskError, isError, present } from '../../core/index.ts'
 import type { Index, Malformed, Milliseconds, Ports, SnapshotId } from '../../core/index.ts'
 import { publishFile, runTask } from '../disk/task.ts'
 import type { MemberCore } from '../member-core.ts'
@@ -73,7 +73,7 @@ export class SnapshotStore {
     if (this.storedIndex >= snapshot.index) return this.adoptStored(snapshot, done)
     const names = this.files.of(snapshot) ?? [snapshotName(snapshot)]
     loadFiles(ports.disk, ports.checksum, names, machine.install(snapshot.index), (outcome) => {
-      if (outcome instanceof Error) return done(outcome)
+      if (isError(outcome)) return done(outcome)
       const { snapshot: position, bytes, files } = outcome
       this.saved.save({ position, version: this.saved.increments?.version ?? 0, bytes, files })
       done(position)

@@ -1,3 +1,4 @@
+import { isError } from '../../core/index.ts'
 import type { DiskError, Malformed, Milliseconds, SnapshotId, SnapshotSource } from '../../core/index.ts'
 import { SnapshotWriter } from './snapshot-file.ts'
 import { incrementName, snapshotName, type Position } from './snapshot-files.ts'
@@ -117,7 +118,7 @@ export class SnapshotTaker {
     this.isCancelled = false
     this.store.adoptStored(snapshot, (outcome) => {
       this.publishing = false
-      if (!(outcome instanceof Error)) return this.isCancelled ? undefined : this.events.taken(snapshot)
+      if (!isError(outcome)) return this.isCancelled ? undefined : this.events.taken(snapshot)
       if (outcome.lacks === undefined) return this.core.diskFailed(outcome)
       this.store.pausedUntil = this.core.ports.clock.now() + pauseAfterFailure
     })

@@ -1,4 +1,11 @@
-import { DiskError, isByzantineEngine, type Milliseconds, type NodeId, type SnapshotId } from '../../core/index.ts'
+import {
+  DiskError,
+  isByzantineEngine,
+  isError,
+  type Milliseconds,
+  type NodeId,
+  type SnapshotId,
+} from '../../core/index.ts'
 import type { Leadership } from '../leadership.ts'
 import type { MemberCore } from '../member-core.ts'
 import { LogCompaction, type CompactedJournal } from './log-compaction.ts'
@@ -120,7 +127,7 @@ export class Snapshots<Message> {
   private load(snapshot: SnapshotId, done: () => void): void {
     const { core } = this
     this.store.load(snapshot, (outcome) => {
-      if (!(outcome instanceof Error)) return done()
+      if (!isError(outcome)) return done()
       if (outcome instanceof DiskError && outcome.lacks !== undefined) {
         const fields = { error: outcome.message }
         core.ports.log.warn(`cannot read a snapshot (no ${outcome.lacks} available): will retry`, fields)

@@ -1,4 +1,4 @@
-import { Rejected } from '../../core/index.ts'
+import { isError, isInstance, Rejected } from '../../core/index.ts'
 import type { AdminHandlers } from '../clients/service.ts'
 import type { Replica } from '../replica.ts'
 import type { Replicated } from '../replicated.ts'
@@ -25,12 +25,12 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
       )
       // The previous command may have gone to another member. This also rejects the change if there is no quorum.
       const read = await replica.local.read(() => undefined)
-      if (read instanceof Error) throw new Rejected(`no quorum responds: ${read.message}`, { code: 'no-leader' })
+      if (isError(read)) throw new Rejected(`no quorum responds: ${read.message}`, { code: 'no-leader' })
       try {
         await make(fields)
       } catch (error) {
         // Arguments are checked before anything is proposed.
-        throw error instanceof TypeError ? new Rejected(error.message, { code: 'malformed' }) : error
+        throw isInstance(error, TypeError) ? new Rejected(error.message, { code: 'malformed' }) : error
       }
     }
   return {

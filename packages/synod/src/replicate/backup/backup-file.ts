@@ -3,7 +3,7 @@ import { mkdtemp, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setImmediate as nextTick, setTimeout as sleep } from 'node:timers/promises'
-import { Malformed, simpleMembership } from '../../core/index.ts'
+import { isError, Malformed, simpleMembership } from '../../core/index.ts'
 import type { Digest, SnapshotId, SnapshotSink, SnapshotSource } from '../../core/index.ts'
 import { deferringErrors } from '../../machine/index.ts'
 import { readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
@@ -111,7 +111,7 @@ export async function readBackup(file: string, chunk: (bytes: Uint8Array) => voi
   )
   if (read instanceof Malformed)
     throw new Error(`${file} is damaged, or is not a backup: ${(await hintFor(file)) ?? read.message}`)
-  if (read instanceof Error) throw new Error(`cannot read the backup: ${read.message}`, { cause: read })
+  if (isError(read)) throw new Error(`cannot read the backup: ${read.message}`, { cause: read })
   if (read.index !== noPosition.index)
     throw new Error(`${file} is a member's snapshot, not a backup: call \`backupFromDirectory\` for its directory`)
   return digest.finish()

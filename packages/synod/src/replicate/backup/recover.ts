@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { engines, neverStarted } from '../../assembly/index.ts'
 import { isEngineName, type EngineName } from '../../assembly/names/index.ts'
-import { isByzantineEngine, Malformed, present } from '../../core/index.ts'
+import { isByzantineEngine, isError, Malformed, present } from '../../core/index.ts'
 import type { EngineStatus, Halt, LogEngine, SnapshotSink } from '../../core/index.ts'
 import { MachineCode, notesIn, OutcomeGuard, ReplicatedMachine, StorageFailure } from '../../machine/index.ts'
 import { Directory, salvageMember, type Identity, type Salvaged } from '../../member/index.ts'
@@ -83,7 +83,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
 export async function memberIn(data: string): Promise<Member> {
   const directory = new Directory(new ReadOnlyDisk(data), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => directory.readIdentity(done))
-  if (identity instanceof Error) throw identity
+  if (isError(identity)) throw identity
   if (identity === undefined || !isEngineName(identity.protocol))
     throw new TypeError(`data: ${data} is not the directory of a member: it needs the files "identity" and "journal-…"`)
   return { ...identity, protocol: identity.protocol }
@@ -169,7 +169,7 @@ class Recovery {
     const log = await new Promise<Salvaged | Error>((done) =>
       salvageMember({ ...parts, engine: (env) => (this.engine = create(env, settings)) }, done),
     )
-    if (log instanceof Error) throw new Error(`${data} cannot be recovered: ${log.message}`, { cause: log })
+    if (isError(log)) throw new Error(`${data} cannot be recovered: ${log.message}`, { cause: log })
     if (log.snapshotIndex + log.commands.length === 0)
       throw new Error(`${data} has no data to recover: ${log.damage.join('; ') || 'its member never received any'}`)
     return log

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { Malformed, Rejected, Unknown, type Failure } from '../../core/index.ts'
+import { isError, Malformed, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import { Channel } from './channel.ts'
 import { isFailure, writeFailure } from './failures.ts'
 import { protocolVersion, readClientMessage, readValue, streamWindow, valueLengthMax, writeValue } from './messages.ts'
@@ -226,7 +226,7 @@ function withinLimit(text: string): string {
 
 /** An unexpected error, or a result that cannot be sent, does not show that a change was not made. */
 function failureOf({ type }: Request, error: unknown): Failure {
-  const message = error instanceof Error ? error.message : String(error)
+  const message = isError(error) ? error.message : String(error)
   if (type === 'command' || type === 'admin') return new Unknown(message, { code: 'forgotten' }, error)
   return new Rejected(message, { code: error instanceof TooLong ? 'too-large' : 'thrown' }, error)
 }

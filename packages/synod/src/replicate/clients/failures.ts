@@ -1,4 +1,4 @@
-import { Malformed, Rejected, Unknown } from '../../core/index.ts'
+import { isError, Malformed, Rejected, Unknown } from '../../core/index.ts'
 import type { Failure, RejectedDetail } from '../../core/index.ts'
 import { isEncodable } from '../../machine/values.ts'
 import { isRecord, readValue, writeValue } from './messages.ts'
@@ -16,7 +16,7 @@ export function isTransient({ detail }: Failure): boolean {
 
 /** Encodes a failure for a client. Stack traces stay on the member. */
 export function writeFailure({ name, message, detail, cause }: Failure): string {
-  const thrown = cause instanceof Error ? { ...fieldsOf(cause), name: cause.name, message: cause.message } : undefined
+  const thrown = isError(cause) ? { ...fieldsOf(cause), name: cause.name, message: cause.message } : undefined
   return writeValue({ name, message, detail: fieldsOf(detail), cause: thrown }, 'error')
 }
 

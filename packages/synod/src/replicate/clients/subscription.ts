@@ -1,4 +1,4 @@
-import { Rejected, type Failure } from '../../core/index.ts'
+import { isError, Rejected, type Failure } from '../../core/index.ts'
 import type { Emitted, SubscribeOptions } from '../subscriptions.ts'
 import { closed, type Dispatcher } from './dispatcher.ts'
 import { isFailure, isTransient } from './failures.ts'
@@ -34,7 +34,7 @@ export class RemoteSubscriptions {
   ): AsyncGenerator<Emitted<unknown>> {
     const after = await start
     if (this.isClosed || signal?.aborted === true) return
-    if (after instanceof Error) throw after
+    if (isError(after)) throw after
     const controller = new AbortController()
     const stop = (): void => controller.abort()
     this.stops.add(stop)
@@ -51,7 +51,7 @@ export class RemoteSubscriptions {
     for (let after = start; !signal.aborted;) {
       const link = await this.dispatcher.connected(signal)
       if (link === undefined) return
-      if (link instanceof Error) throw link
+      if (isError(link)) throw link
       try {
         for await (const item of stream(link, { type: 'subscribe', after }, '', signal)) {
           const emitted = item as Emitted<unknown>

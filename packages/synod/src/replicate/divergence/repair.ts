@@ -1,7 +1,7 @@
 import { constants, copyFile, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { faultModels } from '../../assembly/names/index.ts'
-import { present } from '../../core/index.ts'
+import { isError, present } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
 import { addressIn } from '../../member/index.ts'
 import { fixedTls } from '../../runtime/fixed-tls.ts'
@@ -67,13 +67,13 @@ async function checkQuorum(
     }),
   )
   const running = responses.flatMap(({ name, response }) =>
-    response instanceof Error || response.cluster !== cluster ? [] : { name, ...response },
+    isError(response) || response.cluster !== cluster ? [] : { name, ...response },
   )
   const voters = running.toSorted((a, b) => b.decided - a.decided)[0]?.membership.voters.map(nameIn) ?? []
   const faulty = faultModels[engine].witnesses(voters.length) - 1
   if (2 * running.filter(({ name }) => voters.includes(name)).length > voters.length + faulty) return
   const failures = responses.flatMap(({ name, response }) =>
-    response instanceof Error ? `; ${name}: ${response.message}` : [],
+    isError(response) ? `; ${name}: ${response.message}` : [],
   )
   throw new Error(
     `a repair needs a quorum of voters besides ${nameIn(self)} to be running and listed in \`members\`${failures.join('')}. ` +

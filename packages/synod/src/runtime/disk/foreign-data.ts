@@ -1,6 +1,7 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync, realpathSync, statSync } from 'node:fs'
 import type { Dirent } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
+import { isError } from '../../core/index.ts'
 
 /** Data that a new, empty member would hide. */
 export interface ForeignData {
@@ -121,7 +122,7 @@ function ifAccessible<Result>(read: () => Result): Result | undefined {
   try {
     return read()
   } catch (error) {
-    if (error instanceof Error && 'syscall' in error) return undefined
+    if (isError(error) && 'syscall' in error) return undefined
     throw error
   }
 }

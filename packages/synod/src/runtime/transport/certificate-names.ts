@@ -1,5 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
+import { isInstance } from '../../core/index.ts'
 import { hasDnsName } from '../../platform/index.ts'
 
 /**
@@ -34,7 +35,7 @@ function decoded(text: string): string | undefined {
     return decodeURIComponent(text)
   } catch (error) {
     // The URI was not made by `memberUri`, so it names no member.
-    if (error instanceof URIError) return undefined
+    if (isInstance(error, URIError)) return undefined
     throw error
   }
 }

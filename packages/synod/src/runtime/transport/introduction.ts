@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import {
+  isError,
   type Introduction,
   isSameMembership,
   Malformed,
@@ -109,7 +110,7 @@ export async function askForIntroduction(address: Address, timeoutMs: number, tl
     }
     throw new Error('it closed the connection')
   } catch (error) {
-    const why = error instanceof Error ? tlsFailure(error) : undefined
+    const why = isError(error) ? tlsFailure(error) : undefined
     throw why === undefined ? error : new Error(why, { cause: error })
   } finally {
     clearTimeout(timer)

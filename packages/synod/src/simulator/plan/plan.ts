@@ -1,3 +1,4 @@
+import { isError } from '../../core/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
@@ -125,7 +126,7 @@ export function readArtefact(text: string): Artefact {
   try {
     artefact = JSON.parse(text)
   } catch (error) {
-    throw new ArtefactUnreadable(`not JSON: ${error instanceof Error ? error.message : String(error)}`)
+    throw new ArtefactUnreadable(`not JSON: ${isError(error) ? error.message : String(error)}`)
   }
   const found = isRecord(artefact) ? artefact : {}
   if (found['synod'] !== 'artefact')

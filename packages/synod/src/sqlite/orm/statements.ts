@@ -1,3 +1,4 @@
+import { isInstance } from '../../core/index.ts'
 import type { Database, Query, ReadonlyDatabase, SqlRow, SqlValue, Statement } from '../database.ts'
 
 /** The result of a statement that returns no rows. */
@@ -38,7 +39,7 @@ function converted(row: SqlRow): unknown {
   for (const [column, value] of Object.entries(row)) {
     if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) row[column] = Number(value)
     // Custom column types are written for better-sqlite3, and `toString` of a plain Uint8Array lists its numbers.
-    if (value instanceof Uint8Array) row[column] = Buffer.from(value.buffer, value.byteOffset, value.length)
+    if (isInstance(value, Uint8Array)) row[column] = Buffer.from(value.buffer, value.byteOffset, value.length)
   }
   return row
 }

@@ -1,4 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite'
+import { isError } from '../../core/index.ts'
 import { previewOf } from '../migrations.ts'
 
 const objects = `
@@ -61,7 +62,7 @@ function checkRules(db: DatabaseSync): void {
   try {
     previewOf([script], 1).db.close()
   } catch (error) {
-    if (!(error instanceof Error && error.cause instanceof Error)) throw error
+    if (!(isError(error) && isError(error.cause))) throw error
     throw new Error(`its schema cannot be replicated: ${error.cause.message}`, { cause: error })
   }
 }

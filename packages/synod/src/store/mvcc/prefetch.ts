@@ -1,3 +1,4 @@
+import { isError } from '../../core/index.ts'
 import { hashOf } from './key-cache.ts'
 import type { Operation } from '../operations/operation-types.ts'
 import type { Store } from '../store.ts'
@@ -14,7 +15,7 @@ export function prefetch({ table, index: { cache }, log }: Store, operations: re
   if (table.size < prefetchFrom || operations.length < 2) return
   const hashes: number[] = []
   for (const operation of operations) {
-    const key = operation instanceof Error ? undefined : firstKeyOf(operation)
+    const key = isError(operation) ? undefined : firstKeyOf(operation)
     if (key !== undefined) hashes.push(hashOf(key) | 0)
   }
   let read = 0

@@ -1,4 +1,4 @@
-import { assert } from '../../core/index.ts'
+import { assert, isInstance } from '../../core/index.ts'
 import type { KeyTable } from './key-table.ts'
 import type { KeyValue } from '../../wire/requests.ts'
 import type { Change, KeyId, Place } from '../key.ts'
@@ -309,12 +309,12 @@ const noBytes = new Uint8Array(0)
 
 /** Returns the numbers in an array that can also hold `largest`. */
 function widened(numbers: Numbers, largest: number): Numbers {
-  return largest <= 0xffff_ffff || numbers instanceof Float64Array ? numbers : new Float64Array(numbers)
+  return largest <= 0xffff_ffff || isInstance(numbers, Float64Array) ? numbers : new Float64Array(numbers)
 }
 
 /** Copies the numbers into a new array of the given length. */
 function resized(numbers: Numbers, length: number): Numbers {
-  const next = numbers instanceof Float64Array ? new Float64Array(length) : new Uint32Array(length)
+  const next = isInstance(numbers, Float64Array) ? new Float64Array(length) : new Uint32Array(length)
   next.set(numbers.subarray(0, length))
   return next
 }

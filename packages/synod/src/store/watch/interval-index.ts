@@ -1,3 +1,4 @@
+import { isInstance } from '../../core/index.ts'
 import type { Interval, KeyText } from '../mvcc/key-text.ts'
 
 /** A treap node with the items that share one interval. Nodes are ordered by start, then by end. */
@@ -38,7 +39,7 @@ export class IntervalIndex<Item> {
     }
     const items = this.keys.get(start)
     if (items === undefined) this.keys.set(start, item)
-    else if (items instanceof Set) items.add(item)
+    else if (isInstance(items, Set)) items.add(item)
     else this.keys.set(start, new Set([items, item]))
   }
 
@@ -50,14 +51,14 @@ export class IntervalIndex<Item> {
       return
     }
     const items = this.keys.get(interval.start)
-    if (items instanceof Set) items.delete(item)
-    if (items === item || (items instanceof Set && items.size === 0)) this.keys.delete(interval.start)
+    if (isInstance(items, Set)) items.delete(item)
+    if (items === item || (isInstance(items, Set) && items.size === 0)) this.keys.delete(interval.start)
   }
 
   /** `visit` must not change the index. */
   find(key: KeyText, visit: (item: Item) => void): void {
     const items = this.keys.get(key)
-    if (items instanceof Set) for (const item of items) visit(item)
+    if (isInstance(items, Set)) for (const item of items) visit(item)
     else if (items !== undefined) visit(items)
     findIn(this.root, key, visit)
   }

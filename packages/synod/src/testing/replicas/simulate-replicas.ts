@@ -1,3 +1,4 @@
+import { isError } from '../../core/index.ts'
 import type { Declares, MachineApi } from '../../machine/index.ts'
 import { SimulatedReplicas, type SimulatedReplicasOptions } from './simulated-replicas.ts'
 
@@ -40,7 +41,7 @@ export async function simulateReplicas<
     try {
       await new SimulatedReplicas<State, Command, Result, Piece, Effect, Api>(options, seed).play(scenario)
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error)
+      const message = isError(error) ? error.message : String(error)
       throw new Error(`${message}\n\nIt happens again with \`seed: ${seed}\`.`, { cause: error })
     }
   }

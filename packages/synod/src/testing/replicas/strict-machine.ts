@@ -1,3 +1,4 @@
+import { isInstance } from '../../core/index.ts'
 import { canonicalText, encodeValue, PlainMachine, plainText, Reply, storageMachineOf } from '../../machine/index.ts'
 import type { AnyMachine, CommandContext, Definition, StorageMachine } from '../../machine/index.ts'
 import { rewindCommand } from '../../replicate/ambient/command-scope.ts'
@@ -82,7 +83,7 @@ class StrictDefinition implements Definition {
       this.fault(`\`${name}\` is not deterministic ${at}: it requests ${requested}, and then ${again}`)
     if ('error' in first) {
       const { error } = first
-      if (error instanceof TypeError) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)
+      if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)
       throw error
     }
     this.checkSnapshot(frozen(first.result instanceof Reply ? first.result.state : first.result), at)

@@ -1,3 +1,4 @@
+import { isInstance } from '../../core/index.ts'
 import type { SnapshotSink, SnapshotSource } from '../../core/index.ts'
 import { decodeValue, encodeValue, StorageFailure } from '../../machine/index.ts'
 import type {
@@ -90,7 +91,7 @@ class StrictStorage implements AnyStorage {
       this.fault(`\`${name}\` is not deterministic ${at}: it gives ${first.text}, and then ${second.text}`)
     if ('result' in second) return second.result
     const { error } = second
-    if (error instanceof TypeError) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)
+    if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)
     throw error
   }
 

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { isError } from 'synod/internal/core'
 import { quotaMax, quotaOf, type Memory } from '../../../config/memory.ts'
 import { size } from '../../../config/size.ts'
 import { importedSize } from '../../../snapshots/imported-size.ts'
@@ -17,7 +18,7 @@ export function estimateImport(directory: string, quotaSetting: number, memory: 
   try {
     bytes = importedSize(join(directory, 'member/snap/db'))
   } catch (error) {
-    if (!(error instanceof SnapshotUnusable || (error instanceof Error && 'syscall' in error))) throw error
+    if (!(error instanceof SnapshotUnusable || (isError(error) && 'syscall' in error))) throw error
     return [warning('quota', `the size of etcd's data is unknown: ${error.message}`, 'run this again, as root')]
   }
   const { user, system } = process.cpuUsage(began)

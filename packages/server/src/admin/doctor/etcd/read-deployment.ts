@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
 import { parseAllDocuments } from 'yaml'
+import { isError } from 'synod/internal/core'
 import { UsageError } from '../../../config/exit.ts'
 import { warning } from '../finding.ts'
 import { plainDeployment, readDeploymentFile, type EtcdDeployment } from './deployment.ts'
@@ -55,7 +56,7 @@ function documentsIn(text: string, file: string): unknown[] {
       const contents: unknown = document.toJS({ maxAliasCount: 10_000 })
       return contents === null ? [] : [contents]
     } catch (error) {
-      if (!(error instanceof Error)) throw error
+      if (!isError(error)) throw error
       throw unrecognized(file, ` (${error.message.replace(/:?\n.*/s, '')})`)
     }
   })

@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey, hash, type KeyObject } from 'node:cr
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { present, type Signs } from 'synod/internal/core'
+import { isInstance, present, type Signs } from 'synod/internal/core'
 import { createDirectory, HaltedAtStart, StartFailed, withResolvers, Ed25519Signatures } from 'synod/internal/runtime'
 import { guarded } from '../../../cli/dev/dev-directory.ts'
 import { onStopSignals } from '../../../cli/stop-signals.ts'
@@ -132,7 +132,7 @@ function fieldsIn(text: string): Readonly<Record<string, unknown>> {
   try {
     return { ...(JSON.parse(text) as object) }
   } catch (error) {
-    if (error instanceof SyntaxError) return {}
+    if (isInstance(error, SyntaxError)) return {}
     throw error
   }
 }

@@ -1,4 +1,12 @@
-import { assert, AssertionFailed, notPromise, overlay } from '../../../core/index.ts'
+import {
+  assert,
+  AssertionFailed,
+  isError,
+  isInstance,
+  isPlainObject,
+  notPromise,
+  overlay,
+} from '../../../core/index.ts'
 import type { NodeId, Protocol, TimerName } from '../../../core/index.ts'
 import { copy } from '../../../explorer/index.ts'
 import { callInput, checkRequestId } from '../../../simulator/index.ts'
@@ -122,7 +130,7 @@ export class HostedProtocol implements UserProtocol {
     } catch (error) {
       if (error instanceof NotExplorable || error instanceof AssertionFailed) throw error
       // As in the simulator, any exception in a handler is a violation.
-      throw new AssertionFailed(error instanceof Error ? error.message : String(error))
+      throw new AssertionFailed(isError(error) ? error.message : String(error))
     }
     for (const [field, value] of otherFields(this.protocol)) {
       if (!Object.is(before.get(field), value))
@@ -138,7 +146,7 @@ function otherFields(protocol: object): ReadonlyMap<string, unknown> {
   const fields = new Map<string, unknown>()
   for (const [name, value] of Object.entries<unknown>({ ...protocol })) {
     if (name === 'state') continue
-    if (value instanceof Map || value instanceof Set) fields.set(name, value.size)
+    if (isInstance(value, Map) || isInstance(value, Set)) fields.set(name, value.size)
     else fields.set(name, typeof value === 'object' && value !== null ? Object.keys(value).length : value)
   }
   return fields
@@ -146,12 +154,11 @@ function otherFields(protocol: object): ReadonlyMap<string, unknown> {
 
 /** The model checker copies and compares only plain data. It would take every Set or Map for an empty object. */
 function checkPlain(value: unknown, path: string, ancestors: readonly unknown[] = []): void {
-  if (value === null || value instanceof Uint8Array) return
+  if (value === null || isInstance(value, Uint8Array)) return
   if (['string', 'number', 'boolean', 'undefined'].includes(typeof value)) return
-  const prototype = Object.getPrototypeOf(value) as object | null
-  if (prototype !== null && prototype !== Object.prototype && !Array.isArray(value))
+  if (!isPlainObject(value) && !Array.isArray(value))
     throw new NotExplorable(
-      `${path} is a ${prototype.constructor.name}. Use only plain objects, arrays and JSON values`,
+      `${path} is a ${(value as object).constructor.name}. Use only plain objects, arrays and JSON values`,
     )
   if (ancestors.includes(value))
     throw new NotExplorable(`${path} is a circular reference. Store an ID or an index instead`)
