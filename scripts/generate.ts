@@ -7,8 +7,15 @@ import { Checklist } from '../verify/checklist.ts'
 
 // Rewrites every committed file that is derived from the source. An argument selects the steps whose name contains it.
 
-function run(command: string, ...args: readonly string[]): void {
-  execFileSync(command, args, { stdio: 'inherit', env: { ...process.env, UPDATE: '1', THOROUGH: '1' } })
+/** Runs the npm that started this script. On Windows, the program `npm` is a batch file, which only a shell can start. */
+function npm(...args: readonly string[]): void {
+  const program = process.env['npm_execpath']
+  assert.ok(program !== undefined, 'start this script with npm run generate')
+
+  execFileSync(process.execPath, [program, ...args], {
+    stdio: 'inherit',
+    env: { ...process.env, UPDATE: '1', THOROUGH: '1' },
+  })
 }
 
 /** With `UPDATE=1`, these tests write the files that they otherwise compare with. */
@@ -34,10 +41,10 @@ if (process.argv.length > 3) {
 }
 const steps = new Checklist('generate', process.argv[2])
 await steps.check('api reports and reference pages', () => {
-  run('npm', 'run', '--silent', 'api')
-  run('npm', 'run', '--silent', 'docs:reference')
+  npm('run', '--silent', 'api')
+  npm('run', '--silent', 'docs:reference')
 })
-await steps.check('recordings of tests', () => run('vitest', 'run', ...recordingTests()))
+await steps.check('recordings of tests', () => npm('exec', '--no', '--', 'vitest', 'run', ...recordingTests()))
 await steps.check('trace hash', () => updateTraceHash('packages/web/testdata/two-liars.json'))
-await steps.check('state counts', () => run('npm', 'run', '--silent', 'explore:counts'))
+await steps.check('state counts', () => npm('run', '--silent', 'explore:counts'))
 process.exitCode = steps.finish()

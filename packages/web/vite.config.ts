@@ -1,71 +1,14 @@
-import { defineConfig } from 'vite'
+import { defineConfig, mergeConfig } from 'vite'
 import { lessonFiles } from './plugins/lesson-files.ts'
 import { manualPages } from './plugins/manual-pages.ts'
 import { ruleSwitches } from './plugins/rule-switches.ts'
+import common from './vite.common.config.ts'
 
-/** The built page carries its own policy, because any host may serve it. `synod play` also sends it as a header. */
-const policy = [
-  "default-src 'none'",
-  "script-src 'self'",
-  "style-src 'self'",
-  "connect-src 'self'",
-  "img-src 'self'",
-  "base-uri 'none'",
-  "form-action 'none'",
-].join('; ')
-
-/** Preloads only what the page and the Raft lessons need. */
-const modulePreload = {
-  polyfill: false,
-  resolveDependencies: (file: string, needed: string[], { hostType }: { readonly hostType: 'html' | 'js' }): string[] =>
-    hostType === 'html' || /\/raft-[^/]*$/.test(file) ? needed : [],
-}
-
-/** Many small files compress badly, so code that all protocols share, and the replicated store, are grouped. */
-const groups = [
-  {
-    name: 'shared',
-    test: /\/(core\/(contract|quorum|membership-steps|sha256)|recording\/(recording|quorum-status|disagreement|explored-lens)|json-text)\.ts$|preload-helper/,
-  },
-  {
-    name: 'store',
-    test: /\/(log-engine\/store-run|limits\/budget|lenses\/parts\/store-text|synced-records|virtual-signatures|recording\/recorder)\.ts$/,
-  },
-]
-
-export default defineConfig({
-  // Works in any folder of any host.
-  base: './',
-  // Builds from the library's sources, so the page runs the same code as the server.
-  resolve: { conditions: ['@synod/source', 'module', 'browser', 'default'] },
-  // By default, a build in tests would add source positions to each element, and be larger than the real one.
-  oxc: { jsx: { runtime: 'automatic', importSource: 'preact', development: false } },
-  plugins: [
-    ruleSwitches(),
-    lessonFiles(),
-    manualPages(),
-    {
-      name: 'content-security-policy',
-      apply: 'build',
-      transformIndexHtml: () => [
-        { tag: 'meta', attrs: { 'http-equiv': 'Content-Security-Policy', content: policy }, injectTo: 'head-prepend' },
-      ],
-    },
-  ],
-  build: {
-    outDir: '../server/dist/site',
-    emptyOutDir: true,
-    modulePreload,
-    assetsInlineLimit: 0,
-    cssCodeSplit: false,
-    // The page imports the server's check of replay files, but none of the functions beside it that use Node.js.
-    rolldownOptions: {
-      external: /^node:/,
-      // Highlighting the source pages is expected to take much of the build's time.
-      checks: { bundlerTimings: false },
-      treeshake: { moduleSideEffects: 'no-external' },
-      output: { codeSplitting: { groups } },
-    },
-  },
-  server: { host: '127.0.0.1', port: 24500 },
-})
+/** The playground, with its lessons, their source pages, and the manual's chapter for learners. */
+export default mergeConfig(
+  common,
+  defineConfig({
+    plugins: [ruleSwitches(), lessonFiles(), manualPages()],
+    build: { outDir: '../server/dist/site' },
+  }),
+)

@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig, mergeConfig } from 'vite'
-import playground from './vite.config.ts'
+import common from './vite.common.config.ts'
 
 /** The console that every member serves. It is built separately, because the playground is published without it. */
 export default mergeConfig(
-  playground,
+  common,
   defineConfig({
     build: {
       outDir: '../server/dist/console-page',
