@@ -1,6 +1,7 @@
 import { accessSync, constants, mkdirSync } from 'node:fs'
-import { mkdir, open, readdir, rename, rm } from 'node:fs/promises'
+import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { syncDirectoryAsync } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../config/exit.ts'
 
 /** Creates the directory, so that a member whose backups could never succeed does not start. */
@@ -69,7 +70,7 @@ export class BackupDirectory {
   /** Gives the verified file its name, and deletes the files of earlier failed attempts. Returns its path. */
   async stage(name: string): Promise<string> {
     await rename(this.partial, join(this.pending, name))
-    await sync(this.pending)
+    await syncDirectoryAsync(this.pending)
     await this.deleteOthers(this.pending, name, 0)
     return join(this.pending, name)
   }
@@ -77,7 +78,7 @@ export class BackupDirectory {
   /** Moves a staged file among the successful backups. Returns its path. */
   async commit(name: string): Promise<string> {
     await rename(join(this.pending, name), join(this.path, name))
-    await sync(this.path)
+    await syncDirectoryAsync(this.path)
     return join(this.path, name)
   }
 
@@ -93,7 +94,7 @@ export class BackupDirectory {
     // The highest revision moves last, so that the next attempt continues after a crash.
     for (const { name } of backups.toSorted((a, b) => a.revision - b.revision))
       await rename(join(this.path, name), join(earlier, name))
-    await sync(earlier)
+    await syncDirectoryAsync(earlier)
     return earlier
   }
 
@@ -121,14 +122,5 @@ export class BackupDirectory {
     return files
       .filter(({ name, time, revision }) => !Number.isNaN(time + revision) && name === this.nameOf(time, revision))
       .toSorted((a, b) => b.revision - a.revision || Number(a.time > now) - Number(b.time > now) || b.time - a.time)
-  }
-}
-
-async function sync(directory: string): Promise<void> {
-  const handle = await open(directory, 'r')
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
   }
 }

@@ -1,4 +1,5 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, fstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { open, type FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -91,6 +92,25 @@ test('backups follow the interval across restarts, and only the oldest own files
   for (const name of foreign) writeFileSync(join(scene.directory, name), '')
   expect(await scene.at(2 * hour)).toEqual(['0100', '0200', ...foreign])
   expect([scene.times('pending'), scene.errors]).toEqual([[], []])
+})
+
+test('a backup succeeds if its directory cannot be synced, and fails on an I/O error', async () => {
+  const scene = new Scene(await startedNode())
+  await using handle = await open(import.meta.filename)
+  using sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
+  const failDirectorySyncs = (code: string): void => {
+    sync.mockImplementation(async function (this: FileHandle) {
+      if (fstatSync(this.fd).isDirectory()) throw Object.assign(new Error(`${code}: fsync`), { code })
+    })
+  }
+
+  failDirectorySyncs('EINVAL')
+  expect(await scene.at(0)).toEqual(['0000'])
+  expect(scene.errors).toEqual([])
+
+  failDirectorySyncs('EIO')
+  expect(await scene.at(hour)).toEqual(['0000'])
+  expect(scene.errors).toEqual([expect.stringContaining('EIO: fsync')])
 })
 
 test('a cluster that has lost its data never deletes its earlier backups', async () => {

@@ -1,7 +1,8 @@
-import { cpSync, statSync } from 'node:fs'
+import fs, { cpSync, statSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { thorough } from '../../../../scripts/thorough.ts'
 import { copy, first, folder, open, run, save, type Store } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
@@ -75,4 +76,23 @@ test('an installation replaces more records than fit in one step', () => {
   for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sink.write(chunk)
   sink.finish()
   expect(other.files?.saved()).toEqual(progress)
+})
+
+test('a snapshot is installed on a file system that cannot sync a directory', () => {
+  const source = open(folder())
+  run(source, 'INSERT INTO t (v) VALUES (7)')
+  save(source, 1)
+  const target = open(folder())
+
+  const fsync = vi.spyOn(fs, 'fsyncSync').mockImplementation((descriptor) => {
+    if (fs.fstatSync(descriptor).isDirectory()) throw Object.assign(new Error('EINVAL: fsync'), { code: 'EINVAL' })
+  })
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    fsync.mockRestore()
+    syncBuiltinESMExports()
+  })
+  copy(source.snapshot(), target, 1)
+
+  expect(run(target, 'SELECT v FROM t')).toEqual([{ v: 7 }])
 })

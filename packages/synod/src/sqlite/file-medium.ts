@@ -1,7 +1,8 @@
-import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs'
+import { closeSync, existsSync, openSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { Malformed, type Logger, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
+import { syncDirectory } from '../runtime/index.ts'
 import { CheckedFile } from './checked-file.ts'
 import { Checkpointer, durability } from './checkpointer.ts'
 import { hasExcessPages, releaseExcessPages } from './free-pages.ts'
@@ -212,9 +213,9 @@ export class FileMedium implements Medium {
     this.isUnused = false
     this.closeDatabase()
     for (const suffix of ['-wal', '-shm']) rmSync(this.path + suffix, { force: true })
-    syncDirectoryOf(this.path)
+    syncDirectory(dirname(this.path))
     renameSync(path, this.path)
-    syncDirectoryOf(this.path)
+    syncDirectory(dirname(this.path))
     if (old !== undefined) release(old)
     this.opened = open(this.path)
   }
@@ -241,16 +242,6 @@ function open(path: string): Opened {
 
 function sizeOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0
-}
-
-function syncDirectoryOf(path: string): void {
-  if (process.platform === 'win32') return
-  const directory = openSync(dirname(path), 'r')
-  try {
-    fsyncSync(directory)
-  } finally {
-    closeSync(directory)
-  }
 }
 
 /** The data directories of the open databases, oldest first. */

@@ -2,11 +2,16 @@ import fs from 'node:fs'
 import { systemFailure } from '../system-error.ts'
 
 /**
- * Opens a directory in order to sync it. Returns undefined on Windows, which refuses to sync a directory. NTFS logs
- * changes to names, and commits that log when a file on the volume is synced.
+ * Windows refuses to sync a directory. NTFS logs changes to names, and commits that log when a file on the volume is
+ * synced.
  */
+function canSyncDirectories(): boolean {
+  return process.platform !== 'win32'
+}
+
+/** Opens a directory in order to sync it. Returns undefined on a system that cannot do that. */
 export function openForSync(directory: string): number | undefined {
-  return process.platform === 'win32' ? undefined : fs.openSync(directory, 'r')
+  return canSyncDirectories() ? fs.openSync(directory, 'r') : undefined
 }
 
 /**
@@ -28,5 +33,18 @@ export function syncDirectory(directory: string): void {
     if (!isSyncUnsupported(error)) throw error
   } finally {
     fs.closeSync(descriptor)
+  }
+}
+
+/** Like `syncDirectory`, for a directory on another mount, which must not block the member if it hangs. */
+export async function syncDirectoryAsync(directory: string): Promise<void> {
+  if (!canSyncDirectories()) return
+  const handle = await fs.promises.open(directory, 'r')
+  try {
+    await handle.sync()
+  } catch (error) {
+    if (!isSyncUnsupported(error)) throw error
+  } finally {
+    await handle.close()
   }
 }
