@@ -3,4 +3,5 @@
  *
  * @module
  */
-export { drizzle, readMigrations, type DrizzleDatabase, type ReadonlyDrizzleDatabase } from '../sqlite/orm/drizzle.ts'
+export { readMigrations } from '../sqlite/orm/drizzle-migrations.ts'
+export { drizzle, type DrizzleDatabase, type ReadonlyDrizzleDatabase } from '../sqlite/orm/drizzle.ts'

@@ -6,6 +6,8 @@ export interface DatabaseStorage {
   compactedSnapshot(scratch: string): SnapshotSource
   /** Whether an earlier release could not start with the migrations to this version. */
   needsFinalization(version: number): boolean
+  /** Whether a migration ran with other line ends than it has now, so that a replay would store other text. */
+  readonly hasOtherLineEnds: boolean
 }
 
 export function databaseStorageOf(storage: object): DatabaseStorage | undefined {

@@ -99,6 +99,9 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       state.replace(head, state.system)
       this.loading = state.system.loadRecords(progress.records)
       if (parts.loadsInSteps !== true) while (this.loadMore());
+
+      // A new member must get a copy of this state instead of the log. A snapshot is due only after one more entry.
+      if (databaseStorageOf(state.storage)?.hasOtherLineEnds === true) this.requestSnapshot(progress.index + 1)
     }
     return {
       get index() {

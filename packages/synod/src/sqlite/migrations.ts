@@ -12,6 +12,16 @@ export function fingerprintOf(migration: string): number {
   return crc32(tokensOf(withoutByteOrderMark(migration)).join(' '))
 }
 
+/**
+ * Whether a stored fingerprint is that of this migration, with either line end. Line ends count only inside quotes, and
+ * the database may have been created from another checkout.
+ */
+export function hasFingerprint(migration: string, fingerprint: number): boolean {
+  const withLf = migration.replaceAll('\r\n', '\n')
+  const withCrlf = withLf.replaceAll('\n', '\r\n')
+  return [migration, withLf, withCrlf].some((text) => fingerprintOf(text) === fingerprint)
+}
+
 /** Runs the migrations after the first `done`, and returns a checksum of their rows. */
 export function runMigrations(
   connection: Connection,

@@ -13,7 +13,7 @@ import { FileMedium } from './file-medium.ts'
 import type { Inputs } from './functions.ts'
 import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
-import { fingerprintOf, initialInputs, previewOf, runMigrations } from './migrations.ts'
+import { fingerprintOf, hasFingerprint, initialInputs, previewOf, runMigrations } from './migrations.ts'
 import { failureOf, orFail } from './node-sqlite.ts'
 import { columnsOf, pendingColumns, pendingColumnsOf, type Column, type PendingColumns } from './pending-columns.ts'
 
@@ -32,7 +32,8 @@ export class SqliteStorage<Command, Result, Effect>
   readonly state: ReadonlyDatabase
   readonly files: StorageFiles | undefined
   private readonly migrations: readonly string[]
-  private readonly fingerprints: readonly number[]
+  /** A migration that has run keeps its stored fingerprint, because earlier releases accept no other line ends. */
+  private fingerprints: readonly number[] = []
   private readonly definitions: readonly Definition[]
   private readonly isFinalized: StorageOptions['isFinalized']
   private readonly medium: Medium
@@ -62,7 +63,6 @@ export class SqliteStorage<Command, Result, Effect>
   ) {
     this.isFinalized = isFinalized
     this.migrations = migrations
-    this.fingerprints = migrations.map(fingerprintOf)
     this.definitions = definitions
     const pending = pendingByVersion(migrations, definitions)
     this.preview = previewOf(migrations, this.oldest)
@@ -135,12 +135,16 @@ export class SqliteStorage<Command, Result, Effect>
     this.migrationSum = bookmark.migrationSum
     this.extraBase = bookmark.extraSum
     this.version = bookmark.migrations.length
+    this.fingerprints = this.migrations.map((sql, at) => bookmark.migrations[at] ?? fingerprintOf(sql))
     return connection
   }
 
   private checkMigrations(bookmark: Bookmark | undefined): void {
     const ran = bookmark?.migrations ?? []
-    const edited = this.fingerprints.findIndex((fingerprint, at) => fingerprint !== (ran[at] ?? fingerprint))
+    const edited = ran.findIndex((fingerprint, at) => {
+      const sql = this.migrations[at]
+      return sql !== undefined && !hasFingerprint(sql, fingerprint)
+    })
     if (edited >= 0)
       throw new StorageFailure(
         `migration ${edited + 1} differs from the one that the database has run: restore it, and append a new migration`,
@@ -289,6 +293,10 @@ export class SqliteStorage<Command, Result, Effect>
 
   needsFinalization(version: number): boolean {
     return this.migrations.slice(this.version, version).some((sql) => this.preview.newScripts.has(sql))
+  }
+
+  get hasOtherLineEnds(): boolean {
+    return this.migrations.some((sql, at) => fingerprintOf(sql) !== this.fingerprints[at])
   }
 
   install(_version: number, progress: StorageProgress): SnapshotSink {

@@ -10,7 +10,8 @@ import { sumOf, tentatively, type Store } from '../../../test/fixtures/sqlite-st
 import { withInputs } from '../../replicate/ambient/command-scope.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import { sqlite } from '../index.ts'
-import { drizzle, readMigrations, type DrizzleDatabase } from './drizzle.ts'
+import { readMigrations } from './drizzle-migrations.ts'
+import { drizzle, type DrizzleDatabase } from './drizzle.ts'
 
 const tenants = sqliteTable('tenants', { id: integer().primaryKey() })
 const jobs = sqliteTable('jobs', {

@@ -1,16 +1,11 @@
 // oxlint-disable no-restricted-imports -- an optional peer, which only `synod/drizzle` loads
-import { existsSync } from 'node:fs'
-import { resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { createTableRelationsHelpers, DefaultLogger, extractTablesRelationalConfig } from 'drizzle-orm'
 import type { DrizzleConfig, ExtractTablesWithRelations, RelationalSchemaConfig } from 'drizzle-orm'
 import type { TablesRelationalConfig } from 'drizzle-orm'
 import { BetterSQLiteSession } from 'drizzle-orm/better-sqlite3/session'
-import { readMigrationFiles } from 'drizzle-orm/migrator'
 import { BaseSQLiteDatabase, SQLiteSyncDialect, SQLiteTransaction } from 'drizzle-orm/sqlite-core'
 import type { Database, ReadonlyDatabase } from '../database.ts'
 import { pendingColumnsOf } from '../pending-columns.ts'
-import { tokensOf } from '../sql-rules.ts'
 import { RolloutDialect } from './drizzle-rollout.ts'
 import { statementOf, writable, type RunResult } from './statements.ts'
 
@@ -93,21 +88,4 @@ function relationsOf(fullSchema: AnySchema): Relations {
     knownRelations.set(fullSchema, (relations = { fullSchema, schema: tables, tableNamesMap }))
   }
   return relations
-}
-
-/** Reads the folder that `drizzle-kit generate` writes, and returns the `migrations` for `sqlite`. */
-export function readMigrations(folder: string | URL): string[] {
-  const migrationsFolder = typeof folder === 'string' ? resolve(folder) : fileURLToPath(folder)
-  if (!existsSync(resolve(migrationsFolder, 'meta/_journal.json')))
-    throw new Error(
-      `${migrationsFolder} has no meta/_journal.json: run \`drizzle-kit generate\`, and deploy its folder with your code`,
-    )
-  return readMigrationFiles({ migrationsFolder }).map(({ sql }) =>
-    sql.map((part, at) => (at < sql.length - 1 ? terminated(part) : part)).join('\n'),
-  )
-}
-
-/** A custom migration may end a statement with a breakpoint alone. A needless semicolon would change its fingerprint. */
-function terminated(sql: string): string {
-  return (tokensOf(sql).at(-1) ?? ';') === ';' ? sql : `${sql}\n;`
 }

@@ -1,0 +1,99 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { apply, copy, folder, open, run, save, sumOf, type Store } from '../../../test/fixtures/sqlite-store.ts'
+import { withDatabase } from '../node-sqlite.ts'
+import { readBookmark } from '../bookmark.ts'
+import { sqlite } from '../index.ts'
+import { fingerprintOf } from '../migrations.ts'
+import { readMigrations } from './drizzle-migrations.ts'
+
+// Goal: the line ends of a checkout do not change a migration. Method: one script with a literal of two lines.
+
+const withLf = `CREATE TABLE mails (body);\n--> statement-breakpoint\nINSERT INTO mails VALUES ('Hello,\nAda');\n`
+const withCrlf = withLf.replaceAll('\n', '\r\n')
+const scripts = { LF: withLf, CRLF: withCrlf }
+
+function checkout(script: string, journal = '{ "entries": [{ "tag": "0000_mails" }] }'): string {
+  const path = folder()
+  mkdirSync(join(path, 'meta'))
+  writeFileSync(join(path, 'meta/_journal.json'), journal)
+  writeFileSync(join(path, '0000_mails.sql'), script)
+  return path
+}
+
+const openCheckout = (directory: string, script: string): Store =>
+  open(directory, sqlite({ migrations: readMigrations(checkout(script)), apply }))
+
+/** Earlier releases ran a file with the line ends that it had. */
+const openUnconverted = (directory: string, script: string): Store =>
+  open(directory, sqlite({ migrations: [script], apply }))
+
+const mailsIn = (store: Store): unknown => run(store, 'SELECT body FROM mails')
+
+test('members with either line end store the same text, and have the same checksum', () => {
+  const unix = openCheckout(folder(), withLf)
+  const windows = openCheckout(folder(), withCrlf)
+
+  expect(mailsIn(unix)).toEqual([{ body: 'Hello,\nAda' }])
+  expect(mailsIn(windows)).toEqual([{ body: 'Hello,\nAda' }])
+  expect(sumOf(windows)).toBe(sumOf(unix))
+})
+
+test('a file with both line ends keeps them', () => {
+  const script = withLf.replace('Hello,\n', 'Hello,\r\n')
+
+  expect(mailsIn(openCheckout(folder(), script))).toEqual([{ body: 'Hello,\r\nAda' }])
+})
+
+test.each([
+  ['LF', 'CRLF'],
+  ['CRLF', 'CRLF'],
+  ['CRLF', 'LF'],
+] as const)('a database that an earlier release created with %s keeps its fingerprint under %s', (before, after) => {
+  const directory = folder()
+  const earlier = openUnconverted(directory, scripts[before])
+  const mails = mailsIn(earlier)
+  save(earlier, 1)
+  earlier.close()
+
+  const upgraded = openCheckout(directory, scripts[after])
+  expect(mailsIn(upgraded)).toEqual(mails)
+  save(upgraded, 2)
+  upgraded.close()
+
+  const bookmark = withDatabase(join(directory, 'state.sqlite'), readBookmark)
+  expect(bookmark?.migrations).toEqual([fingerprintOf(scripts[before])])
+})
+
+test('a member installs the snapshot of an earlier release that ran the migration with CRLF', () => {
+  const earlier = openUnconverted(folder(), withCrlf)
+  const mails = mailsIn(earlier)
+  save(earlier, 1)
+
+  const upgraded = openCheckout(folder(), withCrlf)
+  copy(earlier.snapshot(), upgraded, 1)
+
+  expect(mailsIn(upgraded)).toEqual(mails)
+  expect(sumOf(upgraded)).toBe(sumOf(earlier))
+})
+
+test('any other edit of a literal is still refused', () => {
+  const directory = folder()
+  const store = openCheckout(directory, withLf)
+  mailsIn(store)
+  save(store, 1)
+  store.close()
+
+  expect(() => openCheckout(directory, withCrlf.replace('Ada', '\r\nAda'))).toThrow('migration 1 differs')
+})
+
+test.each([
+  ['a syntax error', '<<<<<<< HEAD'],
+  ['no entries', '{}'],
+  ['an entry without a file', '{ "entries": [{ "tag": "0001_lost" }] }'],
+])('the error for a journal with %s names it', (_, journal) => {
+  const path = checkout(withLf, journal)
+
+  expect(() => readMigrations(path)).toThrow(`cannot read the migrations in ${join(path, 'meta/_journal.json')}: `)
+})
