@@ -15,7 +15,7 @@ import {
   type ParticipantEnvironment,
   type ParticipantNode,
 } from 'synod/simulator'
-import { resolveConfig, startServer } from '@synod/server'
+import { resolveConfig, startServer } from 'synod/server'
 import { Paxos, type Durable, type Message } from './paxos.ts'
 import { thorough } from '../scripts/thorough.ts'
 

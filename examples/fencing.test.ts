@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { simulateCluster, type World } from '@synod/server/testing'
+import { simulateCluster, type World } from 'synod/server/testing'
 import { expect, test } from 'vitest'
 import { Account, runWorker } from './fencing.ts'
 

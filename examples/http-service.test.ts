@@ -3,8 +3,8 @@ import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Client } from '@synod/client'
-import { simulateCluster, type World } from '@synod/server/testing'
+import type { Client } from 'synod/client'
+import { simulateCluster, type World } from 'synod/server/testing'
 import { expect, test } from 'vitest'
 
 /** Nothing in the service knows about the simulation. */

@@ -117,11 +117,14 @@ describe('what is published', () => {
   test('is shown in examples and pages by its documented names only', () => {
     const legacy = allEntries.flatMap(({ folder, file: name, specifier }) => {
       const list = files.find(({ path }) => join(root, path) === join(folder, 'src/api/legacy', `${name}.ts`))
-      return Array.from(list?.text.matchAll(/(\w+) \} from/g) ?? [], ([, one]) => `${one} from ${specifier}`)
+      return Array.from(
+        list?.text.matchAll(/(\w+) \} from/g) ?? [],
+        ([, one]) => `${one} from ${specifier.replace(/^@/, '')}`,
+      )
     })
     const imported = files
       .filter(({ path }) => path.startsWith('examples/') || path.endsWith('.md'))
-      .flatMap(({ text }) => Array.from(text.matchAll(/import (?:type )?\{([^}]*)\} from '(@?synod[^']*)'/g)))
+      .flatMap(({ text }) => Array.from(text.matchAll(/import (?:type )?\{([^}]*)\} from '@?(synod[^']*)'/g)))
       .flatMap(([, names = '', from]) =>
         names.split(',').map((one) => `${/(?:type )?(\w+)/.exec(one)?.[1]} from ${from}`),
       )
@@ -132,10 +135,12 @@ describe('what is published', () => {
 
   test('carries one version number, which the change log tells', () => {
     const { version } = library
-    for (const folder of [...published, 'bench', 'examples']) {
-      const { version: own, dependencies = {} } = manifest(folder)
+    for (const folder of [...published, 'packages/web', 'bench', 'examples']) {
+      const { version: own, dependencies, peerDependencies } = manifest(folder)
       expect(own, folder).toBe(version)
-      const ours = Object.entries(dependencies).filter(([name]) => /^(@synod\/|synod$)/.test(name))
+      const ours = Object.entries({ ...dependencies, ...peerDependencies }).filter(([name]) =>
+        /^(@synod\/|synod$)/.test(name),
+      )
       for (const [name, wanted] of ours) expect(wanted, `${name} in ${folder}`).toBe(version)
     }
     const changes = readFileSync(join(root, 'CHANGELOG.md'), 'utf8')
@@ -147,20 +152,24 @@ describe('what is published', () => {
     const whole = manifest('.')
     const server = manifest('packages/server')
     const inRoot = (folder: string, path: string): string => path.replace('./', `./${folder}/`)
+    const at = (folder: string, { '@synod/source': source, default: built }: Target): Target => ({
+      '@synod/source': inRoot(folder, source),
+      default: inRoot(folder, built),
+    })
+
     const exported = Object.entries(library.exports ?? {}).map(([name, target]) => {
       if (typeof target === 'string' || target === null) return [name, target]
-      const at = ({ '@synod/source': source, default: built }: Target): Target => ({
-        '@synod/source': inRoot('packages/synod', source),
-        default: inRoot('packages/synod', built),
-      })
-      return [name, { ...(target.browser !== undefined && { browser: at(target.browser) }), ...at(target) }]
+      const inBrowsers = target.browser === undefined ? {} : { browser: at('packages/synod', target.browser) }
+      return [name, { ...inBrowsers, ...at('packages/synod', target) }]
     })
-    const client = manifest('packages/client').exports?.['.']
-    const asClient = {
-      '@synod/source': inRoot('packages/client', (client as Target)['@synod/source']),
-      default: inRoot('packages/client', (client as Target).default),
-    }
-    expect(whole.exports).toEqual({ ...Object.fromEntries(exported), './client': asClient })
+    const ofServer = (name: string): Target => at('packages/server', server.exports?.[name] as Target)
+
+    expect(whole.exports).toEqual({
+      ...Object.fromEntries(exported),
+      './client': './packages/synod/aliases/client.js',
+      './server': ofServer('.'),
+      './server/testing': ofServer('./testing'),
+    })
     expect(whole.bin).toEqual({ synod: inRoot('packages/server', server.bin?.['synod'] ?? '') })
     expect({ ...whole.dependencies, [library.name]: library.version }).toEqual({
       ...server.dependencies,

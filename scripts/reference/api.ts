@@ -48,7 +48,9 @@ function pageOf({ folder, file }: EntryPoint): string {
 }
 
 function titleOf({ specifier, file }: EntryPoint): string {
-  return `\`${specifier}\`${file === 'browser' ? ' in browsers' : ''}`
+  // Unlike `@synod/client`, its alias `synod/client` works after every kind of installation.
+  const name = specifier.replace(/^@/, '')
+  return `\`${name}\`${file === 'browser' ? ' in browsers' : ''}`
 }
 
 function introductionOf({ folder, file }: EntryPoint): string {

@@ -6,13 +6,14 @@ import { artifacts, root } from '../../scripts/release/artifacts.ts'
 import { Checklist } from '../checklist.ts'
 import { assertRefusesProtocol, command, tryCommands, tryExercise, trySimulation } from './commands.ts'
 import { firstSteps, type Usage } from './first-steps.ts'
+import { assertManualImports } from './manual-imports.ts'
 import { assertOnlyNode20Api } from './node-api.ts'
 import { assertTypesResolve } from './package-types.ts'
 import { Project } from './project.ts'
 
 // Goal: each documented installation works on each supported runtime, and leaves the user's Node.js alone. Method:
-// install the release artifacts into an empty project and follow the README. The installation from git gets what is
-// committed. An argument selects the checks whose name contains it.
+// install the release artifacts into an empty project, follow the README, and import what the manual imports. The
+// installation from git gets what is committed. An argument selects the checks whose name contains it.
 
 const oldest = '20.18.0'
 /** npm leaves out the bundler's native part on older versions, so the pages cannot be built there. */
@@ -101,6 +102,7 @@ await check('the tarballs pass publint and attw', async (project) => {
 await check(`the tarballs on Node.js ${oldest}, with all commands`, async () => {
   const project = installedWithNpm()
   await firstSteps(project, withNpx)
+  assertManualImports(project)
   await tryCommands(project)
   tryExercise(project)
   assertRefusesProtocol(project, /Use Node\.js 22\.18 or newer/)
@@ -117,6 +119,7 @@ await check('the tarballs with pnpm', async (project) => {
   const pnpm = tool('pnpm@10')
   project.run(pnpm, 'add', ...tarballs())
   await firstSteps(project, { ...withNpx, synod: [pnpm, 'exec', 'synod'] })
+  assertManualImports(project)
 })
 await check('the tarballs with Yarn', async (project) => {
   project.path = [nodeOf(oldest)]
@@ -134,6 +137,7 @@ await check(`from git on Node.js ${oldestToBuild}`, async (project) => {
   project.path = [nodeOf(oldestToBuild)]
   npmInstall(project, '--allow-git=root', `git+file://${root}`)
   await firstSteps(project, { ...withNpx, client: 'synod/client' })
+  assertManualImports(project)
 })
 await check(`the tarballs on Bun, Deno and Node.js ${newer.join(', ')}`, async () => {
   const project = installedWithNpm()

@@ -47,9 +47,7 @@ export class Machines {
     this.firstPort = firstPort
     const modules = join(this.folder, 'node_modules')
     mkdirSync(join(modules, '.bin'), { recursive: true })
-    mkdirSync(join(modules, '@synod'))
     symlinkSync(root, join(modules, 'synod'))
-    symlinkSync(join(root, 'packages/client'), join(modules, '@synod/client'))
     symlinkSync(join(root, 'packages/server/bin/synod.js'), join(modules, '.bin/synod'))
     for (const name of ['drizzle-orm', 'zod', '.bin/drizzle-kit'])
       symlinkSync(join(root, 'node_modules', name), join(modules, name))

@@ -1,7 +1,7 @@
 /**
  * A client for Synod and etcd.
  *
- *     import { connect } from '@synod/client'
+ *     import { connect } from 'synod/client'
  *
  *     const client = connect('localhost:2379')
  *     await client.put('greeting', 'hello')

@@ -67,7 +67,7 @@ function shrunkText({ randomFaults: before }: Run, { randomFaults: after }: Run)
 
 export const differenceCauses: string =
   'The scenario depends on something outside the simulation, so its failures may not replay. Look for a variable ' +
-  'that an earlier run has changed, or a library that was imported before @synod/server/testing.'
+  'that an earlier run has changed, or a library that was imported before synod/server/testing.'
 
 /** Describes the first difference between two runs of one seed. */
 export function differenceBetween(first: Run, second: Run): string | undefined {

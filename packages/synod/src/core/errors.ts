@@ -2,7 +2,7 @@ import type { ChangeRefused } from './contract.ts'
 
 /**
  * The base class of `Rejected` and `Unknown`. After `Rejected` the operation was not applied and never will be. After
- * `Unknown` it may have been applied, or may still be. `synod` and `@synod/client` export the same two classes.
+ * `Unknown` it may have been applied, or may still be. `synod` and `synod/client` export the same two classes.
  */
 export class SynodError<Detail extends { readonly code: string }> extends Error {
   /** The machine-readable reason. Check `detail.code` instead of parsing the message. */
@@ -58,7 +58,7 @@ export type RejectedDetail =
   | { readonly code: 'denied' }
   /** The engine does not support this membership change. */
   | { readonly code: 'fixed-members' }
-  /** An RPC of `@synod/client` failed. The error's own `code` is the gRPC status code. */
+  /** An RPC of `synod/client` failed. The error's own `code` is the gRPC status code. */
   | { readonly code: 'rpc' }
 
 const failedPrecondition = 9
@@ -89,7 +89,7 @@ export type UnknownDetail =
   | { readonly code: 'disconnected' }
   /** The cluster no longer remembers the operation's result. */
   | { readonly code: 'forgotten' }
-  /** An RPC of `@synod/client` failed after the request may have been sent. */
+  /** An RPC of `synod/client` failed after the request may have been sent. */
   | { readonly code: 'rpc' }
 
 /** The operation may have been applied, or may still be. Read the state before you repeat it. */

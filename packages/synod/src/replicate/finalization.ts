@@ -24,7 +24,7 @@ interface FinalizationParts {
 /** How long to wait for a member that has never published its release, in election timeouts. */
 const unknownTimeout = 2
 
-/** Finalizes the upgrade from the previous Synod release. Every member proposes that; only the first one counts. */
+/** Finalizes the upgrade from build d088bcb2. Every member proposes that; only the first one counts. */
 export class Finalization {
   private readonly parts: FinalizationParts
   /** Number of calls of `finalize` in progress. */
@@ -81,12 +81,12 @@ export class Finalization {
     return [...new Set(found)]
   }
 
-  /** Programs of the previous release may read the clock for their logs, so this cannot reject the command. */
+  /** Programs written for d088bcb2 may read the clock for their logs, so this cannot reject the command. */
   inputsUsed(): void {
     if (this.hasWarned || this.parts.state.isFinalized) return
     this.hasWarned = true
     this.parts.log.warn(
-      'a command has used `Date` or a random function, which the previous Synod release does not replicate. If it stores ' +
+      'a command has used `Date` or a random function, which build d088bcb2 of Synod does not replicate. If it stores ' +
         'the result, members cannot go back despite `holdUpgrade`: use `context.now` and `context.random()`',
     )
   }

@@ -64,7 +64,7 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    */
   readonly leaderPriority?: number
   /**
-   * Keeps an upgrade of Synod reversible until `finalizeUpgrade` is called. Features that the previous release lacks are
+   * Keeps an upgrade of Synod reversible until `finalizeUpgrade` is called. Features that build d088bcb2 lacks are
    * unavailable until then. Default: false, which finalizes the upgrade once all members run this release.
    */
   readonly holdUpgrade?: boolean

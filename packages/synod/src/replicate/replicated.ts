@@ -313,7 +313,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 
   /**
-   * Finalizes a Synod upgrade that `holdUpgrade` has kept reversible. Members can then no longer run the previous release.
+   * Finalizes a Synod upgrade that `holdUpgrade` has kept reversible. Members can then no longer run build d088bcb2.
    * With `pbft`, most voters must make the same call. Throws `Rejected` if a member still runs an earlier release, and
    * `Unknown` after a timeout. It is safe to repeat.
    */

@@ -172,7 +172,7 @@ export class Upgrades {
       isSupported &&
       commands > 0 &&
       databaseStorageOf(storage)?.needsFinalization(version) === true
-      ? 'the previous Synod release refuses its migration, so it waits until the Synod upgrade is finalized'
+      ? 'build d088bcb2 of Synod refuses its migration, so it waits until the Synod upgrade is finalized'
       : undefined
   }
 

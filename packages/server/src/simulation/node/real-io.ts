@@ -51,7 +51,7 @@ const operations: Readonly<Record<string, string>> = {
   HTTP2SESSION: 'an HTTP/2 session',
   UDPWRAP: 'a UDP socket, which was not prevented',
   Timeout:
-    'a real timer, from a reference to setTimeout or setInterval that was saved before @synod/server/testing was imported',
+    'a real timer, from a reference to setTimeout or setInterval that was saved before synod/server/testing was imported',
 }
 
 /** Whether Node.js is setting a timer for its own upkeep. These never call the program, and depend on earlier seeds. */

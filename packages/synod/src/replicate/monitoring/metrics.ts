@@ -67,7 +67,7 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
   ),
   gauge(
     'upgrade_finalized',
-    '0 while members can still return to the previous Synod release.',
+    '0 while members can still return to build d088bcb2 of Synod.',
     ({ state }) => state.isFinalized,
   ),
 
