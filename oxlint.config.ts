@@ -107,7 +107,7 @@ const outsiders: OxlintOverride[] = [
   {
     files: ['packages/{client,server,web}/**/*.{ts,tsx}', 'bench/**/*.ts'],
     // The client and the console's page are tested against the server's own test nodes.
-    excludeFiles: ['packages/client/**/*.test.ts', 'packages/server/src/console/console.test.ts'],
+    excludeFiles: ['packages/client/**/*.test.ts', 'packages/server/src/console/console.system.test.ts'],
     rules: { 'no-restricted-imports': ['error', { patterns: [byName] }] },
   },
   {
@@ -154,7 +154,7 @@ export default defineConfig({
     'max-lines-per-function': ['error', { max: 70, skipBlankLines: true, skipComments: true }],
     'unicorn/filename-case': ['error', { case: 'kebabCase' }],
     eqeqeq: 'error',
-    'vitest/no-standalone-expect': ['error', { additionalTestBlockFunctions: ['thorough'] }],
+    'vitest/no-standalone-expect': 'error',
     // Steps that wait for each other are the point of most of our loops.
     'no-await-in-loop': 'off',
     // Narrowing what crossed a border (an errno, a parsed file) is written as an assertion beside its check.
@@ -190,7 +190,6 @@ export default defineConfig({
         'examples/**',
         'packages/client/interop/**',
         'packages/server/src/{cli,admin,lab}/**',
-        'vitest.config.ts',
       ],
       rules: { 'no-console': 'off' },
     },

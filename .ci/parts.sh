@@ -31,7 +31,7 @@ record() {
 
 # part NAME COMMAND... counts as one check, or as many as the command reports in `N passed, N failed, N skipped`.
 part() {
-  local name=$1 output=$results/$1.log began=$SECONDS status=0 passed=0 failed=0 skipped=0 tally elsewhere
+  local name=$1 output=$results/$1.log began=$SECONDS status=0 passed=0 failed=0 skipped=0 tally
   shift
   if [[ -n $unable ]]; then
     record "$name" "skipped, because $unable" 0 0 1
@@ -43,9 +43,6 @@ part() {
   tally=$(grep -aE '^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$' "$output" | tail -n 1 || true)
   if [[ -n $tally ]]; then
     read -r passed _ failed _ skipped _ <<<"$tally"
-    # The quick and the thorough run each skip the other's tests.
-    elsewhere=$(sed -nE 's/^([0-9]+) skipped tests run in npm .*/\1/p' "$output" | tail -n 1)
-    skipped=$((skipped - ${elsewhere:-0}))
     # A part fails if it counts a failure or nothing at all, whatever its exit code.
     if ((status == 0 && (failed > 0 || passed + skipped == 0))); then status=1; fi
   elif ((status == 0)); then

@@ -14,7 +14,7 @@ function npm(...args: readonly string[]): void {
 
   execFileSync(process.execPath, [program, ...args], {
     stdio: 'inherit',
-    env: { ...process.env, UPDATE: '1', THOROUGH: '1' },
+    env: { ...process.env, UPDATE: '1' },
   })
 }
 

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { entryPointsOf } from './api/surface.ts'
@@ -263,12 +263,4 @@ describe('a planted defect is found:', () => {
   test('distinguishes code from data', () => {
     expect([file('a.ts'), file('testdata/a.mjs'), file('a.md')].map(isCode)).toEqual([true, false, false])
   })
-})
-
-test('the list of slow tests names what there is, and every test of a browser: no other command runs those', () => {
-  const listed = readFileSync(join(root, 'scripts/slow-tests.txt'), 'utf8').trim().split('\n')
-  expect(listed.filter((path) => path === '' || !existsSync(join(root, path)))).toEqual([])
-  const ofBrowsers = files.map(({ path }) => path).filter((path) => path.endsWith('.chromium.test.ts'))
-  expect(ofBrowsers).not.toEqual([])
-  expect(listed).toEqual(expect.arrayContaining(ofBrowsers))
 })

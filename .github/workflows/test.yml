@@ -1,4 +1,4 @@
-# Runs each job of .ci/run on its own machine.
+# Runs each job of `.ci/run --all` on its own machine.
 name: Test
 
 on:

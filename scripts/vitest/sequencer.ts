@@ -2,29 +2,24 @@ import { createHash } from 'node:crypto'
 import { relative } from 'node:path'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
-/** These tests start members or processes, and wait for them. */
-const waiting = /^(?:packages\/(?:server|client|synod\/\w+\/(?:replicate|runtime|sqlite))|examples|verify\/manual)\//
-
-/** In a thorough run, each of these takes more than twice as long as any other file. */
-const longest = new Set(['verify/manual/manual.test.ts', 'packages/synod/src/simulator/outage.test.ts'])
-
-function rankOf(path: string): number {
-  if (longest.has(path)) return 0
-  return waiting.test(path) ? 1 : 2
-}
+/** Each of these takes more than twice as long as any other file of its project. */
+const longest = new Set(['verify/manual/manual.system.test.ts', 'packages/synod/src/simulator/outage.sim.test.ts'])
 
 /**
- * Orders files by the seed, but starts the longest ones and those that wait most first, so that none of them runs alone
- * at the end. A worker also forks faster before simulations have filled its memory.
+ * Runs one project after another, because a worker keeps its loaded modules only within a project. Within each, the
+ * longest files start first, so that they do not run alone at the end. The seed orders the others.
  */
-export class WaitingFirst extends BaseSequencer {
+export class ByProject extends BaseSequencer {
   override sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const { root, sequence } = this.ctx.config
-    const keyed = files.map((file) => {
+
+    const ranked = files.map((file) => {
       const path = relative(root, file.moduleId)
-      const draw = createHash('sha1').update(`${sequence.seed} ${path}`).digest('hex')
-      return { file, key: `${rankOf(path)} ${draw}` }
+      const draw = createHash('sha1').update(`${sequence.seed} ${path}`).digest().readUInt32BE()
+      return { file, project: this.ctx.projects.indexOf(file.project), place: longest.has(path) ? -1 : draw }
     })
-    return Promise.resolve(keyed.toSorted((a, b) => (a.key < b.key ? -1 : 1)).map(({ file }) => file))
+
+    const sorted = ranked.toSorted((a, b) => a.project - b.project || a.place - b.place)
+    return Promise.resolve(sorted.map(({ file }) => file))
   }
 }

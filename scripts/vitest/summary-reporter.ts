@@ -1,46 +1,57 @@
 import type { Reporter, TestModule } from 'vitest/node'
 import { testSeed } from '../seed.ts'
 
-/** A file that takes a larger share of the time of `npm test` is named, so that all of them together stay fast. */
-const largestShare = 0.03
+/** A unit test file that takes a larger share of the time of all of them is named, so that `npm test` stays quick. */
+const largestShare = 0.05
 
-const isQuick = process.env['THOROUGH'] === undefined
+/** In a run of fewer files, any of them may have a large share. */
+const minFilesToCompare = 100
 
-/** Prints the slowest files, how to repeat a failure, and the line `N passed, N failed, N skipped`. */
-export default class Tally implements Reporter {
+/** Prints how to repeat a failure, the unit tests that are too slow, and the line `N passed, N failed, N skipped`. */
+export default class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
-    // `npm run reference` sets it to the number of data sets that it lacks.
-    const skipped = Number(process.env['SYNOD_SKIPPED'] ?? 0)
-    const count = { passed: 0, failed: errors.length, skipped, pending: 0, leftOut: 0 }
     for (const module of modules) {
-      const tests = [...module.children.allTests()]
-      const states = tests.map((test) => (test.meta().isLeftOut === true ? 'leftOut' : test.result().state))
-      for (const state of states) count[state]++
-      if (module.state() !== 'failed') continue
-      // The file could not be loaded, or one of its hooks has failed.
-      if (!states.includes('failed')) count.failed++
-      const variables = `${isQuick ? '' : 'THOROUGH=1 '}TEST_SEED=${testSeed()}`
-      if (module.project.config.runner !== undefined)
-        console.log(`repeat: ${variables} npx vitest run ${module.relativeModuleId}`)
+      // Only the projects of vitest.config.ts have names. Other configurations have their own commands.
+      if (module.state() === 'failed' && module.project.name !== '')
+        console.log(`repeat: TEST_SEED=${testSeed()} npx vitest run ${module.relativeModuleId}`)
     }
-    for (const line of isQuick ? slowFiles(modules) : []) console.log(line)
-    // .ci/run runs both commands, and reads this line to leave these tests out of its total.
-    if (count.leftOut > 0)
-      console.log(`${count.leftOut} skipped tests run in ${isQuick ? 'npm run test:thorough' : 'npm test'}`)
-    console.log(
-      `${count.passed} passed, ${count.failed} failed, ${count.skipped + count.pending + count.leftOut} skipped`,
-    )
+
+    for (const line of describeSlowUnitTests(modules)) console.log(line)
+
+    const count = countTests(modules)
+    // `npm run reference` sets it to the number of data sets that it lacks.
+    const missingData = Number(process.env['SYNOD_SKIPPED'] ?? 0)
+    const failed = count.failed + errors.length
+    const skipped = count.skipped + count.pending + missingData
+    console.log(`${count.passed} passed, ${failed} failed, ${skipped} skipped`)
   }
 }
 
-/** Of a few files each has a large share, so those of a small run are not named. */
-function slowFiles(modules: readonly TestModule[]): string[] {
-  const times = modules.map((module) => {
-    const { duration, collectDuration } = module.diagnostic()
-    return { file: module.relativeModuleId, time: duration + collectDuration }
-  })
-  const whole = times.reduce((sum, { time }) => sum + time, 0)
-  return times
-    .filter(({ time }) => modules.length > 5 / largestShare && time > largestShare * whole)
-    .map(({ file, time }) => `${file} takes ${Math.round((100 * time) / whole)} % of the time: see CONTRIBUTING.md`)
+function countTests(modules: readonly TestModule[]): Record<'passed' | 'failed' | 'skipped' | 'pending', number> {
+  const count = { passed: 0, failed: 0, skipped: 0, pending: 0 }
+
+  for (const module of modules) {
+    const states = [...module.children.allTests()].map((test) => test.result().state)
+    for (const state of states) count[state]++
+
+    // The file could not be loaded, or one of its hooks has failed.
+    if (module.state() === 'failed' && !states.includes('failed')) count.failed++
+  }
+
+  return count
+}
+
+function describeSlowUnitTests(modules: readonly TestModule[]): string[] {
+  const unitTests = modules.filter((module) => module.project.name === 'unit')
+  if (unitTests.length < minFilesToCompare) return []
+
+  const timeOf = (module: TestModule): number => module.diagnostic().duration
+  const total = unitTests.reduce((sum, module) => sum + timeOf(module), 0)
+
+  return unitTests
+    .filter((module) => timeOf(module) > largestShare * total)
+    .map((module) => {
+      const percent = Math.round((100 * timeOf(module)) / total)
+      return `${module.relativeModuleId} takes ${percent} % of the unit tests' time: see CONTRIBUTING.md`
+    })
 }

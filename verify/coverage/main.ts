@@ -51,7 +51,7 @@ async function runCampaigns(seeds: number): Promise<FunctionCoverage[]> {
 /** Throws if a test fails. Code in the tests' child processes is not measured. */
 function runTests(paths: readonly string[]): FunctionCoverage[] {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'synod-coverage-'))
-  const env = { ...process.env, THOROUGH: '1', SYNOD_COVERAGE: folder.path }
+  const env = { ...process.env, SYNOD_COVERAGE: folder.path }
   const args = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=dot', ...paths]
   execFileSync(process.execPath, args, { cwd: root, env, stdio: 'inherit' })
   return readdirSync(folder.path).flatMap(

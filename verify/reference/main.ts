@@ -73,7 +73,7 @@ for (const { what } of missing) console.log(`skipped, not found in any folder: $
 
 const vitest = join(import.meta.dirname, '../../node_modules/vitest/vitest.mjs')
 const env = { ...process.env, SYNOD_PUBLISHED: JSON.stringify(found), SYNOD_SKIPPED: String(missing.length) }
-const { status } = spawnSync(process.execPath, [vitest, 'run'], {
+const { status } = spawnSync(process.execPath, [vitest, 'run', '--config', 'verify/reference/vitest.config.ts'], {
   cwd: join(import.meta.dirname, '../..'),
   env,
   stdio: 'inherit',

@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process'
 import { basename } from 'node:path'
 import { UsageError } from './command.ts'
 import type { Mutant } from './mutant.ts'
-import { modules } from '../../../scripts/modules.ts'
 
 /**
  * The mutants that `words` select; all, if there are no words. A word is a file in `verify/mutants`, by its name or
@@ -21,15 +20,10 @@ export function ofNames<Entry extends Pick<Mutant, 'name' | 'file'>>(
   return words.length === 0 ? mutants : [...new Set(selected)]
 }
 
-/** The mutants whose module, test or own file may have changed with `files`, and always those of Raft. */
-export function ofChangedModules(mutants: readonly Mutant[], files: readonly string[]): readonly Mutant[] {
-  if (files.some(isTooling)) return mutants
-  const own = new Set(files)
-  const changed = new Set(files.map(moduleOf))
-  return mutants.filter(
-    ({ file, module, test }) =>
-      own.has(file) || [module, test].some((path) => isOfRaft(path) || changed.has(moduleOf(path))),
-  )
+/** The mutants whose source file, test or entry is in one of `files`. */
+export function ofChangedFiles(mutants: readonly Mutant[], files: readonly string[]): readonly Mutant[] {
+  const changed = new Set(files)
+  return mutants.filter(({ module, test, file }) => changed.has(module) || changed.has(test) || changed.has(file))
 }
 
 /**
@@ -48,20 +42,4 @@ function git(...args: readonly string[]): string[] {
   if (error !== undefined) throw error
   if (status !== 0) throw new UsageError(`git ${args.join(' ')}: ${stderr.trim()}`)
   return stdout.split('\n').filter((line) => line !== '')
-}
-
-/** The module of a file in the library, or the package of any other file. */
-function moduleOf(path: string): string {
-  const [, place = '', module = ''] =
-    /^(?:packages\/)?([a-z]+)\/(?:(?:src|test\/fixtures|test)\/([a-z]+)\/)?/.exec(path) ?? []
-  return place === 'synod' && module in modules ? module : `${place}/`
-}
-
-function isOfRaft(path: string): boolean {
-  return path.startsWith('packages/synod/src/protocols/raft/')
-}
-
-/** Whether every run of a mutant depends on this file. */
-function isTooling(path: string): boolean {
-  return /^(verify\/mutants\/runner\/|scripts\/thorough|vitest\.config|package-lock|tsconfig)/.test(path)
 }

@@ -52,7 +52,7 @@ export async function tryAll(
 
 /** Runs one job at a time, so that trials and their control run use the shared thread of the same process. */
 class TrialRunner implements Disposable {
-  private readonly pool = new TestPool({ bail: true, thorough: true })
+  private readonly pool = new TestPool({ bail: true })
   private readonly texts: string
   private readonly switches: SwitchableSource['switches']
   private readonly cpuSeconds: number

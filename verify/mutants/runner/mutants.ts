@@ -1,9 +1,11 @@
 import { availableParallelism } from 'node:os'
 import { runCommand } from './command.ts'
-import { changedFiles, ofChangedModules, ofNames } from './mutant-selection.ts'
+import { changedFiles, ofChangedFiles, ofNames } from './mutant-selection.ts'
 import { headOf, rowOf } from './mutant-table.ts'
 import { tryAll } from './mutant-trials.ts'
 import { readMutants, whyStale } from './mutant.ts'
+
+const vitestConfig = 'verify/mutants/runner/vitest.config.ts'
 
 /** Stops a mutant that loops. */
 const cpuSeconds = 120
@@ -17,7 +19,7 @@ const usage = `Reintroduces each bug in verify/mutants, and runs the test that m
 
   MODULE          run the mutants in this file of verify/mutants, such as raft or store
   NAME            run the mutants whose names contain this text
-  --changed REF   run the mutants of modules that differ from this commit, and all of Raft's
+  --changed REF   run the mutants whose source file, test or entry differs from this commit
   --jobs N        the number of parallel processes (default: ${defaults.jobs})
 
 A mutant is caught if a test fails with it, and passes in a control run without it. A timeout is not a catch.
@@ -27,7 +29,12 @@ Exit codes: 0 all were caught, 1 some were not, 2 invalid command line.
 
 await runCommand(usage, defaults, async ({ changed, jobs }, names) => {
   const named = ofNames(readMutants(), names)
-  const mutants = changed === '' ? named : ofChangedModules(named, changedFiles(changed))
+  const mutants = changed === '' ? named : ofChangedFiles(named, changedFiles(changed))
+  if (mutants.length === 0) {
+    console.log(`No file with a mutant differs from ${changed}.`)
+    return 0
+  }
+
   const width = Math.max(0, ...mutants.map(({ name }) => name.length))
   console.log(headOf(width))
   const current = mutants.filter((mutant) => whyStale(mutant) === undefined)
@@ -40,7 +47,7 @@ await runCommand(usage, defaults, async ({ changed, jobs }, names) => {
     if (verdict.outcome === 'caught') continue
     failed++
     console.log(`\n${verdict.outcome.toUpperCase()} ${mutant.name}: ${mutant.description}\n  ${verdict.why}`)
-    console.log(`  repeat: THOROUGH=1 SYNOD_MUTANT=${mutant.name} npx vitest run ${mutant.test}`)
+    console.log(`  repeat: SYNOD_MUTANT=${mutant.name} npx vitest run --config ${vitestConfig} ${mutant.test}`)
   }
   // .ci/run adds up the first of these two lines.
   console.log(`\n${mutants.length - failed} passed, ${failed} failed, 0 skipped`)

@@ -1,12 +1,13 @@
-import { globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { runCommand, UsageError } from './command.ts'
 import { drawSample, type RandomMutation } from './random-sample.ts'
 import { selectionOf, TestPool, type TestResult } from './test-pool.ts'
+import { filesWithKind } from '../../../scripts/vitest/settings.ts'
 import { sideBySide } from '../../side-by-side.ts'
 
-const usage = `Measures how many random mutations the quick tests catch.
+const usage = `Measures how many random mutations the unit tests catch.
 
   npm run mutants:random [-- OPTIONS] [NAME...]
 
@@ -24,17 +25,14 @@ const testFiles = '{packages/synod/{src,test},packages/server/src/etcd,verify/fo
 /** The estimated CPU time to load one more test file. */
 const secondsPerFile = 0.05
 
-function quickTestFiles(): string[] {
-  const slow = readFileSync('scripts/slow-tests.txt', 'utf8').trim().split('\n')
-  return globSync(testFiles, { exclude: ['**/*.{reference,chromium}.test.ts'] })
-    .filter((file) => !slow.some((path) => file.startsWith(path)))
-    .toSorted()
+function unitTestFiles(): string[] {
+  return globSync(testFiles, { exclude: [filesWithKind] }).toSorted()
 }
 
 /** Runs the tests with every mutation switched off, and records which mutations each test reaches. */
 async function runControl(sources: string, jobs: number): Promise<readonly TestResult[]> {
-  using pool = new TestPool({ bail: false, thorough: false })
-  const files = quickTestFiles().map((file) => ({ file }))
+  using pool = new TestPool({ bail: false })
+  const files = unitTestFiles().map((file) => ({ file }))
   const shares = [...Map.groupBy(files, (_, i) => i % jobs).values()]
   const results = await Promise.all(
     shares.map((share) => pool.run({ mutant: { sources }, files: share, cpuSeconds: 3600 })),
@@ -90,7 +88,7 @@ await runCommand(usage, { seed: 1, count: 300, seconds: 4, jobs: 1 }, async ({ s
   writeFileSync(sources, JSON.stringify(sample.sources))
   const tests = await runControl(sources, jobs)
 
-  using pool = new TestPool({ bail: true, thorough: false })
+  using pool = new TestPool({ bail: true })
   const totals = { caught: 0, survived: 0, unreached: 0, timeout: 0, error: 0 }
   const tryOne = async (mutation: RandomMutation): Promise<[keyof typeof totals, string]> => {
     const reaching = testsReaching(mutation, tests)

@@ -48,7 +48,6 @@ export interface JobResult {
 interface PoolOptions {
   /** Whether a job stops at its first failed test. */
   readonly bail: boolean
-  readonly thorough: boolean
 }
 
 /** Its keys cover the text of a module, so a mutant never stands in for the original. */
@@ -110,10 +109,10 @@ export class TestPool implements Disposable {
   }
 
   private startProcess(): ChildProcess {
-    const { bail, thorough } = this.options
+    const { bail } = this.options
     const program = fileURLToPath(new URL('test-process.ts', import.meta.url))
     return spawn(process.execPath, [program, ...(bail ? ['--bail'] : [])], {
-      env: { ...process.env, SYNOD_MUTANT: '', THOROUGH: thorough ? '1' : undefined, NODE_COMPILE_CACHE: compileCache },
+      env: { ...process.env, SYNOD_MUTANT: '', NODE_COMPILE_CACHE: compileCache },
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     })
   }

@@ -50,11 +50,11 @@ function limitTo(cpuSeconds: number): Disposable {
 process.once('disconnect', () => process.exit())
 const jobs = on(process, 'message') as AsyncIterable<[Job]>
 const vitest = await createVitest({
+  config: 'verify/mutants/runner/vitest.config.ts',
   watch: false,
   bail: process.argv.includes('--bail') ? 1 : 0,
   isolate: false,
   maxWorkers: 1,
-  tagsFilter: 'THOROUGH' in process.env ? [] : ['!slow'],
   reporters: [reporter],
   sequence: { shuffle: false, sequencer: InGivenOrder },
   configLoader: 'native',

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { chromium, type Browser, type Locator, type Page } from 'playwright'
 import { build } from 'vite'
-import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { chromiumOptions } from '../../../../scripts/programs.ts'
 import { RealCluster } from '../../test/fixtures/real-cluster.ts'
 import { synodVersion } from '../config/version.ts'
 
@@ -20,7 +21,7 @@ let cluster: RealCluster
 beforeAll(async () => {
   const root = join(import.meta.dirname, '../../../web')
   await build({ configFile: join(root, 'vite.console.config.ts'), root, logLevel: 'error' })
-  browser = await chromium.launch({ executablePath: inject('chromium'), args: ['--no-sandbox'] })
+  browser = await chromium.launch(chromiumOptions())
   cluster = await new RealCluster({ console: 'write', bcryptCost: 4 }).start(3)
   for (const [key, value] of [
     ['services/billing/production/config', config],

@@ -4,19 +4,13 @@ import { basename, join } from 'node:path'
 import { chromium, type Browser, type Page } from 'playwright'
 import { firstDifference, type TraceStep } from 'synod/simulator'
 import { build, type Rolldown } from 'vite'
-import { afterAll, beforeAll, expect, inject, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { chromiumOptions } from '../../../../scripts/programs.ts'
 import { explored, type Explored } from './explorer-worker.ts'
 import { tracedRuns, type TracedRun } from './runs.ts'
 
 // Goal: the portable modules load in a browser, and give the same results as on Node.js. Method: bundle them, run them
 // in Chromium, and compare with the same modules in this process.
-
-declare module 'vitest' {
-  export interface ProvidedContext {
-    /** The path to Chromium. */
-    readonly chromium: string
-  }
-}
 
 const seeds = 8
 
@@ -40,7 +34,7 @@ beforeAll(async () => {
     runs: join(import.meta.dirname, 'runs.ts'),
     worker: join(import.meta.dirname, 'explorer-worker.ts'),
   })
-  browser = await chromium.launch({ executablePath: inject('chromium'), args: ['--no-sandbox'] })
+  browser = await chromium.launch(chromiumOptions())
   const context = await browser.newContext()
   await context.route(`${origin}/**`, async (route) => {
     const code = files.get(new URL(route.request().url()).pathname)

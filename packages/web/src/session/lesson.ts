@@ -72,7 +72,7 @@ export interface Step extends Scene {
   readonly text: string
   /** A second run to show beside the first. */
   readonly beside?: Scene & Pick<Step, 'expect'>
-  /** Prefixes of facts that must hold at this step; see `factsAt` in lessons.test.ts. */
+  /** Prefixes of facts that must hold at this step; see `factsAt` in lessons.vite.test.ts. */
   readonly expect: readonly string[]
 }
 

@@ -9,7 +9,7 @@ import { RecentLoad } from './recent-load.ts'
 import { TopTable } from './top-table.ts'
 
 // Goal: the load report finds the heavy sources in bounded memory and short steps. Method: test each part with its own
-// clock. cli/top/top-command.test.ts tests them together on a real member.
+// clock. cli/top/top-command.system.test.ts tests them together on a real member.
 
 test.each([
   ['/registry/pods/default/web', '/registry/pods/'],

@@ -4,18 +4,12 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { chromium } from 'playwright'
 import type { Browser, Page } from 'playwright'
-import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { chromiumOptions } from '../../../../../scripts/programs.ts'
 import { runHere } from '../../../test/fixtures/processes.ts'
 
 // Opens the generated timeline in a real browser, at phone and desktop sizes. The violation must be visible at once,
 // and every operation reachable by pointer and by keyboard.
-
-declare module 'vitest' {
-  export interface ProvidedContext {
-    /** The path of the Chromium executable. */
-    readonly chromium: string
-  }
-}
 
 const history = join(import.meta.dirname, '../../../../synod/testdata/histories/register-stale-read.jsonl')
 const folder = mkdtempSync(join(tmpdir(), 'synod-picture-'))
@@ -24,7 +18,7 @@ let browser: Browser
 
 beforeAll(async () => {
   await runHere(['check', history, '--html', file])
-  browser = await chromium.launch({ executablePath: inject('chromium'), args: ['--no-sandbox'] })
+  browser = await chromium.launch(chromiumOptions())
 })
 
 afterAll(async () => {

@@ -5,7 +5,8 @@ import { chromium, type Browser, type Page } from 'playwright'
 import { readArtefact, simulate, type Plan } from 'synod/internal/simulator'
 import { raftSubject } from 'synod/internal/lab/raft'
 import { build } from 'vite'
-import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { chromiumOptions } from '../../../../../scripts/programs.ts'
 import { classicMistakes } from '../../../test/fixtures/exercises/raft-variants.ts'
 import { firstFailure, solutionOf } from '../../../test/fixtures/exercises/variants.ts'
 import { runHere, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
@@ -30,7 +31,7 @@ beforeAll(async () => {
   server = synod(['play', '--no-open'])
   const [, url = ''] = await server.said(/at (http:\S+)/)
   address = url
-  browser = await chromium.launch({ executablePath: inject('chromium'), args: ['--no-sandbox'] })
+  browser = await chromium.launch(chromiumOptions())
 })
 
 afterAll(async () => {

@@ -1,0 +1,96 @@
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { freePorts } from '../verify/free-ports.ts'
+
+// Runs each `replicate` example as three processes, kills some, and checks what its header comment promises.
+
+let folder: string
+let firstPort: number
+let running: Process[]
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-examples-'))
+  running = []
+  firstPort = await freePorts(3)
+})
+
+afterEach(async () => {
+  await Promise.all(running.map(async (one) => one.kill()))
+  rmSync(folder, { recursive: true })
+})
+
+class Process {
+  output = ''
+  private readonly child: ChildProcessWithoutNullStreams
+
+  constructor(example: string, node: string, ...more: readonly string[]) {
+    const file = join(import.meta.dirname, example)
+    const args = ['-C', '@synod/source', file, node, `${firstPort}`, ...more]
+    this.child = spawn(process.execPath, args, { cwd: folder })
+    for (const stream of [this.child.stdout, this.child.stderr]) stream.on('data', (data) => (this.output += data))
+    running.push(this)
+  }
+
+  type(...lines: readonly string[]): void {
+    this.child.stdin.write(lines.map((line) => `${line}\n`).join(''))
+  }
+
+  async kill(): Promise<void> {
+    if (this.child.exitCode !== null || this.child.signalCode !== null) return
+    this.child.kill('SIGKILL')
+    await once(this.child, 'exit')
+  }
+}
+
+const three = (example: string): Process[] => ['a', 'b', 'c'].map((node) => new Process(example, node))
+
+test('counter: hits from all processes are counted, and survive a crash', async () => {
+  const [a, b, c] = three('counter.ts')
+  a?.type('', '')
+  await expect.poll(() => a?.output).toContain('2 hits')
+  await a?.kill()
+  b?.type('')
+  await expect.poll(() => b?.output).toContain('3 hits')
+  const again = new Process('counter.ts', 'a')
+  again.type('')
+  await expect.poll(() => again.output).toContain('4 hits')
+  c?.type('')
+  await expect.poll(() => c?.output).toContain('5 hits')
+})
+
+test('configuration: settings can be read at any member, and are restored from a snapshot', async () => {
+  let members = three('configuration.ts')
+  const ready = async (): Promise<unknown> =>
+    Promise.all(members.map(async (one) => expect.poll(() => one.output).toContain('http://localhost:')))
+  const url = (member: number, name: string): string => `http://localhost:${firstPort + 1000 + member}/${name}`
+  await ready()
+  for (let round = 1; round <= 12; round++) {
+    const put = async (_: unknown, i: number): Promise<Response> =>
+      fetch(url(i % 3, `setting${i}`), { method: 'POST', body: `value ${round}` })
+    await Promise.all(Array.from({ length: 10 }, put))
+  }
+  expect(await (await fetch(url(2, 'setting0'))).text()).toBe('value 12\n')
+  await Promise.all(members.map(async (one) => one.kill()))
+  members = three('configuration.ts')
+  await ready()
+  expect(await (await fetch(url(1, 'setting9'))).text()).toBe('value 12\n')
+  expect((await fetch(url(1, 'other'))).status).toBe(404)
+})
+
+test('bank: a transfer is made once, a failed one is rolled back, and both survive a crash', async () => {
+  const accounts = 1_000_000
+  const [a, b] = ['a', 'b', 'c'].map((node) => new Process('bank.ts', node, `${accounts}`))
+  a?.type(`pay rent 7 ${accounts - 1} 500`, `pay lost 7 ${accounts} 100`)
+  await expect.poll(() => a?.output, { timeout: 400_000 }).toContain(`account ${accounts} does not exist`)
+  expect(a?.output).toContain(`${accounts} accounts are open`)
+  await a?.kill()
+  const again = new Process('bank.ts', 'a', `${accounts}`)
+  again.type(`pay rent 7 ${accounts - 1} 500`)
+  await expect.poll(() => again.output, { timeout: 400_000 }).toContain('rent repeated')
+  b?.type('show 7')
+  await expect.poll(() => b?.output).toMatch(/account 7 has 9500 cents\n {2}\S+ rent: 500 from 7 to \d+\n$/)
+}, 840_000)

@@ -1,0 +1,146 @@
+import { connect, createServer } from 'node:net'
+import type { Socket } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
+import { serve } from 'synod/internal/grpc'
+import { TestAuthority } from '../../test/fixtures/certificates.ts'
+import { OneNode, silent } from '../../test/fixtures/one-node.ts'
+import { runHere } from '../../test/fixtures/processes.ts'
+
+// Goal: a command that one member certainly did not execute is retried at the next. Method: run commands against two
+// endpoints, of which the first cannot serve.
+
+async function start(): Promise<OneNode> {
+  const node = await new OneNode().start()
+  onTestFinished(() => node.stop())
+  return node
+}
+
+const hindrances: { what: string; hinder: (node: OneNode) => void; says: string }[] = [
+  {
+    what: 'a learner',
+    hinder: ({ replica }) =>
+      void (replica.membership = { ...replica.membership, voters: ['f'.repeat(16)], learners: [replica.self] }),
+    says: 'rpc not supported for learner',
+  },
+  {
+    what: 'a member that was removed',
+    hinder: ({ replica }) => void (replica.isRemoved = true),
+    says: 'server stopped (this member was removed from the cluster)',
+  },
+]
+
+test.each(hindrances)(
+  '$what is skipped, and as the only endpoint gives a definite failure',
+  async ({ hinder, says }) => {
+    const [first, second] = [await start(), await start()]
+    hinder(first)
+    const both = ['--endpoints', `${first.url},${second.url}`]
+    expect(await runHere(['put', 'a', '1', ...both])).toMatchObject({ code: 0, stderr: '' })
+    expect(await runHere(['get', 'a', ...both])).toMatchObject({ code: 0, stdout: 'a\n1\n' })
+    expect(await runHere(['member', 'list', ...both])).toMatchObject({ code: 0, stderr: '' })
+    const alone = await runHere(['put', 'a', '1', '--endpoints', first.url])
+    expect(alone).toMatchObject({ code: 1, stderr: expect.stringContaining(says) })
+    expect(alone.stderr).not.toContain('unknown')
+  },
+)
+
+test('an empty entry in --endpoints is reported', async () => {
+  const { url } = await start()
+  for (const endpoints of [',', `${url},`])
+    expect(await runHere(['status', '--endpoints', endpoints])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('--endpoints: an entry is empty: expected http://host:port') as string,
+    })
+})
+
+/** Accepts connections; `speak` may answer them later. */
+async function frozen(speak: (socket: Socket) => void = () => {}): Promise<string> {
+  const sockets: Socket[] = []
+  const server = createServer((socket) => {
+    sockets.push(socket.on('error', () => {}))
+    speak(socket)
+  })
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy()
+    server.close()
+  })
+  await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve))
+  return `http://127.0.0.1:${Object(server.address()).port}`
+}
+
+test('a frozen member that accepts connections is skipped, and gives a definite failure', async () => {
+  const [dead, node] = [await frozen(), await start()]
+  const both = ['--endpoints', `${dead},${node.url}`]
+  for (const command of [
+    ['put', 'a', '1'],
+    ['get', 'a'],
+    ['del', 'a'],
+    ['alarm', 'disarm'],
+    ['member', 'list'],
+    ['move-leader', 'm1'],
+  ])
+    expect(await runHere([...command, ...both]), command.join(' ')).toMatchObject({ code: 0, stderr: '' })
+  const alone = await runHere(['put', 'a', '1', '--endpoints', dead, '--command-timeout', '300ms'])
+  expect(alone).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('is unresponsive, so the request was not sent'),
+  })
+  expect(alone.stderr).not.toContain('unknown')
+})
+
+test('a slow member is still used if no other one is ready sooner', async () => {
+  const node = await start()
+  const slow = await frozen((socket) => {
+    setTimeout(() => socket.pipe(connect(node.port, '127.0.0.1')).pipe(socket), 1500)
+  })
+  const put = await runHere(['put', 'a', '1', '--endpoints', `${slow},${await frozen()}`])
+  expect(put).toMatchObject({ code: 0, stderr: '' })
+  expect(node.etcd.member.store.revision).toBe(2)
+})
+
+/** A server with TLS and without any call, since no test gets as far as a call. */
+async function startSecure(): Promise<string> {
+  const authority = new TestAuthority()
+  const own = authority.issue({ purposes: ['server'] })
+  const server = serve({
+    routes: new Map(),
+    log: silent,
+    tls: {
+      options: () => ({ cert: own.certificate, key: own.key }),
+      onRenewed: () => () => undefined,
+      requiresCertificate: false,
+      refuses: () => undefined,
+    },
+  })
+  onTestFinished(() => server.close())
+  return `127.0.0.1:${(await server.listen('127.0.0.1', 0)).port}`
+}
+
+test.each(['doctor', 'status'])("%s says that it has rejected the member's certificate", async (command) => {
+  const { code, stdout } = await runHere([command, '--endpoints', `https://${await startSecure()}`])
+  expect(code).toBe(1)
+  expect(stdout).toContain('this command does not trust it: its certificate was issued by an untrusted CA')
+  expect(stdout).not.toContain('refuse')
+})
+
+test('mixing plaintext and TLS gives an explanation and a definite failure', async () => {
+  const secure = await startSecure()
+  const node = await start()
+  const wrongs = [
+    { flags: ['--endpoints', secure], says: 'This port requires TLS: use https://, and pass its CA with --cacert' },
+    {
+      flags: ['--endpoints', node.url.replace('http:', 'https:'), '--insecure-skip-tls-verify'],
+      says: 'the other side speaks plaintext where TLS is expected: check whether the URL should be http:// or https://',
+    },
+  ]
+  for (const { flags, says } of wrongs) {
+    for (const command of [['put', 'a', '1'], ['get', 'a'], ['status']]) {
+      const { code, stdout, stderr } = await runHere([...command, ...flags])
+      expect(code).toBe(1)
+      expect(stdout + stderr).toContain(says)
+      expect(stderr).not.toContain('unknown')
+    }
+  }
+  // Another member may be asked instead.
+  expect(await runHere(['put', 'a', '1', '--endpoints', `${secure},${node.url}`])).toMatchObject({ code: 0 })
+})

@@ -1,0 +1,157 @@
+import { generateKeyPairSync } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { replicate, restoreFromBackup, versioned, type Replicated, type ReplicateOptions } from 'synod'
+import { saveBackup } from 'synod/internal/replicate/admin'
+import { Readable } from 'node:stream'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { TestAuthority } from '../../../test/fixtures/certificates.ts'
+import { freePorts } from '../../../test/fixtures/ports.ts'
+import { runHere, temporaryFolder, type Ended } from '../../../test/fixtures/processes.ts'
+
+// Goal: an operator needs no code to run a cluster of replicate(). Method: members and commands in this process.
+
+type Options = ReplicateOptions<number, number, number, unknown>
+
+const machine = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
+const patiently = { timeout: 30_000 }
+
+/** Up to five members, named a to e. A string of letters names several. */
+class Cluster {
+  private readonly folder = temporaryFolder()
+  private readonly running: Replicated<number, number, number>[] = []
+  private readonly port: number
+
+  constructor(port: number) {
+    this.port = port
+    onTestFinished(async () => {
+      await Promise.all(this.running.map(async (member) => member.close()))
+      this.folder[Symbol.dispose]()
+    })
+  }
+
+  path(name: string, contents?: string): string {
+    const path = join(this.folder.path, name)
+    if (contents !== undefined) writeFileSync(path, contents)
+    return path
+  }
+
+  address(node: string, offset = 0): string {
+    return `127.0.0.1:${this.port + 2 * 'abcde'.indexOf(node) + offset}`
+  }
+
+  options(node: string, among: string): Options {
+    const members = Object.fromEntries(among.split('').map((name) => [name, this.address(name)]))
+    return { node, members, machine, data: this.path(node), clients: { listen: this.address(node, 1) } }
+  }
+
+  async start(node: string, among: string, more: Partial<Options> = {}): Promise<Replicated<number, number, number>> {
+    const member = await replicate({ ...this.options(node, among), ...more })
+    this.running.push(member)
+    await vi.waitUntil(() => member.ready, patiently)
+    return member
+  }
+
+  async run(at: string, ...args: string[]): Promise<Ended> {
+    const endpoints = at.split('').map((node) => this.address(node, 1))
+    return runHere(['replicate', ...args, `--endpoints=${endpoints.join(',')}`, '--dial-timeout=30s'])
+  }
+}
+
+function failure(code: number, text: string): object {
+  return { code, stdout: '', stderr: expect.stringContaining(text) }
+}
+
+test('status, finalize and backup', async () => {
+  const cluster = new Cluster(await freePorts(4))
+  const a = await cluster.start('a', 'a', { holdUpgrade: true })
+  await a.propose(7)
+  const { stdout, stderr } = await cluster.run('ba', 'status')
+  expect(stdout).toMatch(/^a .* leader +healthy[^]*not finalized: `holdUpgrade` is set on a/m)
+  expect(stderr).toContain('warning: cannot connect')
+  expect(await cluster.run('a', 'finalize')).toMatchObject({ code: 0 })
+  expect(JSON.parse((await cluster.run('a', 'status', '--json')).stdout)).toMatchObject({
+    upgrade: { finalized: true },
+  })
+
+  const file = cluster.path('backup')
+  expect(await cluster.run('a', 'backup', cluster.path('no/backup'))).toMatchObject(failure(1, 'does not exist'))
+  expect(await cluster.run('a', 'backup', cluster.path('a'))).toMatchObject(failure(1, 'is a directory'))
+  expect(await cluster.run('a', 'backup', file)).toMatchObject({ code: 0 })
+  expect(existsSync(cluster.path('a/outgoing-backup'))).toBe(false)
+  const truncated = Readable.from([readFileSync(file).subarray(0, -1)])
+  await expect(saveBackup(file, truncated, new AbortController().signal)).rejects.toThrow('damaged')
+  expect(readdirSync(cluster.path('.'))).toEqual(['a', 'backup'])
+
+  await restoreFromBackup(cluster.options('b', 'b'), file)
+  expect(await (await cluster.start('b', 'b')).read()).toBe(7)
+  expect(await cluster.run('ab', 'remove', 'a')).toMatchObject(failure(1, 'different clusters'))
+  expect(await cluster.run('a', 'remove', 'x')).toMatchObject(failure(1, 'member x does not exist'))
+  expect(await cluster.run('a', 'add', '', 'localhost:1')).toMatchObject(failure(1, 'name'))
+})
+
+test('status reports a failed migration', async () => {
+  const cluster = new Cluster(await freePorts(2))
+  const a = await cluster.start('a', 'a')
+  await a.propose(7)
+  expect((await cluster.run('a', 'status')).stdout).not.toContain('switch')
+  await a.close()
+  const failing = versioned({
+    ...machine,
+    version: 1,
+    previous: machine,
+    migrate(): number {
+      throw new Error('the sum is odd')
+    },
+  })
+  await cluster.start('a', 'a', { machine: failing })
+  await expect
+    .poll(async () => (await cluster.run('a', 'status')).stdout, patiently)
+    .toContain('the switch to machine version 1 has failed: the sum is odd')
+})
+
+test('a member is added, promoted and removed', async () => {
+  const cluster = new Cluster(await freePorts(4))
+  const a = await cluster.start('a', 'a')
+  const added = await cluster.run('a', 'add', 'b', cluster.address('b'), '--non-voting', '--json')
+  const b = await cluster.start('b', '', JSON.parse(added.stdout) as Partial<Options>)
+  expect((await cluster.run('b', 'status')).stdout).toMatch(/^b .* non-voter/m)
+  await expect.poll(async () => cluster.run('a', 'promote', 'b'), patiently).toMatchObject({ code: 0 })
+  await expect.poll(async () => cluster.run('ba', 'remove', 'b'), patiently).toMatchObject({ code: 0 })
+  expect([(await b.closed)?.code, a.members.length]).toEqual(['removed', 1])
+})
+
+test("with TLS, only a member's certificate is accepted", async () => {
+  const cluster = new Cluster(await freePorts(2))
+  const authority = new TestAuthority()
+  const own = authority.issue({ members: ['a'] })
+  const flags = ({ certificate, key }: typeof own): string[] => [
+    `--cacert=${cluster.path('ca', authority.pem)}`,
+    `--cert=${cluster.path('cert', certificate)}`,
+    `--key=${cluster.path('key', key)}`,
+  ]
+  await cluster.start('a', 'a', { tls: { cert: own.certificate, key: own.key, ca: authority.pem } })
+  expect(await cluster.run('a', 'status', ...flags(own))).toMatchObject({ code: 0 })
+  expect(await cluster.run('a', 'status', ...flags(own).slice(1))).toMatchObject(failure(2, '--cacert'))
+  expect(await cluster.run('a', 'status')).toMatchObject(failure(1, 'peer.crt and peer.key as --cacert'))
+  const asWorker = await cluster.run('a', 'backup', cluster.path('backup'), ...flags(authority.issue({ members: [] })))
+  expect(asWorker).toMatchObject(failure(1, "requires a member's certificate"))
+})
+
+test('with PBFT, a request goes to all endpoints', async () => {
+  const cluster = new Cluster(await freePorts(10))
+  const pem = {
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+  } as const
+  const keys = ['a', 'b', 'c', 'd'].map((node) => Object.assign(generateKeyPairSync('ed25519', pem), { node }))
+  const publicKeys = Object.fromEntries(keys.map(({ node, publicKey }) => [node, publicKey]))
+  await Promise.all(
+    keys.map(async ({ node, privateKey: key }) =>
+      cluster.start(node, 'abcd', { engine: 'pbft', signing: { key, publicKeys }, holdUpgrade: true }),
+    ),
+  )
+  expect(await cluster.run('abc', 'finalize')).toMatchObject({ code: 0 })
+  const key = cluster.path('e.pem', generateKeyPairSync('ed25519', pem).publicKey)
+  expect(await cluster.run('abc', 'add', 'e', cluster.address('e'), '--public-key', key)).toMatchObject({ code: 0 })
+})

@@ -1,0 +1,179 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { encodeUtf8, present, simpleMembership } from 'synod/internal/core'
+import type { Halt } from 'synod/internal/core'
+import { putOf, rangeOf, ReplicatedStore, StateHash } from 'synod/internal/store'
+import type { Operation, Store } from 'synod/internal/store'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { configFor, ImmediateReplica, silent } from '../../../test/fixtures/one-node.ts'
+import { temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
+import { hexadecimal } from '../../config/identity.ts'
+import type { ServerConfig } from '../../config/server-config.ts'
+import { LocalMember } from '../local-member.ts'
+import { CorruptionCheck } from './corruption-check.ts'
+
+const key = encodeUtf8('key')
+/** The hash of a store after one put of `key`. Members of other releases compute it too, so it must never change. */
+const intact = { revision: 2, hash: 1568257304 }
+const damaged = { revision: 2, hash: 7 }
+
+/** Member 1 of three voters, on simulated time. The test plays the other members. */
+class Checked {
+  readonly replica = new ImmediateReplica(hexadecimal(1n), simpleMembership([1n, 2n, 3n].map(hexadecimal)))
+  readonly member: LocalMember
+  readonly check: CorruptionCheck
+  readonly proposed: Operation[] = []
+  readonly errors: string[] = []
+  halt: Halt | undefined
+  isServing = false
+
+  constructor(directory: string, config: Partial<ServerConfig> = {}) {
+    vi.useFakeTimers()
+    const { replica } = this
+    const identity = { cluster: hexadecimal(9n), self: replica.self }
+    const parts = { identity, replica, machine: replica.machine, applied: () => replica.index }
+    this.member = new LocalMember(parts, config.engine ?? 'raft')
+    this.check = new CorruptionCheck(this.member, { ...configFor('m1'), directory, ...config })
+    replica.machine.observe(this.check, { checked: (operation) => void this.proposed.push(operation) })
+    this.member.store.apply(putOf(key, key))
+    onTestFinished(() => {
+      this.check.stop()
+      vi.useRealTimers()
+    })
+  }
+
+  async start(): Promise<this> {
+    const log = { ...silent, error: (message: string) => void this.errors.push(message) }
+    void this.check.start(log, (halt) => (this.halt = halt)).then(() => (this.isServing = true))
+    await vi.advanceTimersByTimeAsync(1000)
+    return this
+  }
+
+  get requests(): bigint[] {
+    return this.proposed.flatMap((one) => (one.type === 'hashRequest' ? one.check : []))
+  }
+
+  async hear(member: bigint, result: typeof intact, check: bigint = this.requests.at(-1) ?? 0n): Promise<void> {
+    this.member.store.apply({ type: 'hashReport', check, member, ...result })
+    await vi.advanceTimersByTimeAsync(1000)
+  }
+}
+
+test('a restarted member starts a check, serves meanwhile, and passes with one other voter', async () => {
+  using folder = temporaryFolder()
+  const one = await new Checked(folder.path).start()
+  expect(one.proposed).toMatchObject([{ type: 'hashRequest' }, { type: 'hashReport', member: 1n, ...intact }])
+  expect([one.isServing, one.check.passedAt]).toEqual([true, 0])
+  await one.hear(2n, intact)
+  await one.hear(3n, damaged)
+  expect([one.halt, one.check.differing, one.check.passedAt > 0]).toEqual([undefined, 1, true])
+  expect(one.errors).toEqual([expect.stringMatching(/0003 has hash 7 at revision 2.*the majority agrees/)])
+  expect(one.member.alarms()).toEqual([])
+})
+
+test('only a majority of the voters, in the same check, can stop a member', async () => {
+  using folder = temporaryFolder()
+  const one = await new Checked(folder.path).start()
+  await one.hear(2n, damaged)
+  await one.hear(2n, damaged)
+  await one.hear(4n, damaged)
+  await one.hear(1n, damaged)
+  await one.hear(3n, damaged, 5n)
+  await one.hear(3n, { ...damaged, revision: 3 })
+  expect([one.halt, one.check.passedAt]).toEqual([undefined, 0])
+  expect(one.errors[0]).toContain('no majority agrees yet')
+  await one.hear(3n, damaged)
+  expect(one.halt).toMatchObject({ code: 'diverged', message: expect.stringContaining('the majority has hash 7') })
+})
+
+test('after a failed check, a member serves again only when a new check has passed', async () => {
+  using folder = temporaryFolder()
+  const before = await new Checked(folder.path).start()
+  for (const member of [2n, 3n]) await before.hear(member, damaged)
+  const one = new Checked(folder.path, { corruptionChecks: { atStartup: false, intervalMs: Infinity } })
+  one.replica.leader = undefined
+  await one.start()
+  one.member.store.apply({ type: 'hashRequest', check: 5n })
+  await one.hear(2n, intact)
+  expect(one.isServing).toBe(false)
+  one.replica.leader = hexadecimal(2n)
+  await vi.advanceTimersByTimeAsync(15_000)
+  expect([one.isServing, one.requests.length]).toEqual([false, 3])
+  await one.hear(2n, intact)
+  expect([one.isServing, existsSync(join(folder.path, 'diverged'))]).toEqual([true, false])
+})
+
+test('the leader starts periodic checks, and a follower only if none has come', async () => {
+  using folder = temporaryFolder()
+  const one = await new Checked(folder.path, { corruptionChecks: { atStartup: false, intervalMs: 10_000 } }).start()
+  expect(one.requests).toHaveLength(0)
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect(one.requests).toHaveLength(1)
+  one.replica.leader = hexadecimal(2n)
+  await vi.advanceTimersByTimeAsync(12_000)
+  expect(one.requests).toHaveLength(1)
+  await vi.advanceTimersByTimeAsync(4000)
+  expect(one.requests).toHaveLength(2)
+})
+
+test('the hash is of the state at the request, takes many ticks, and releases the log', async () => {
+  using folder = temporaryFolder()
+  const one = await new Checked(folder.path).start()
+  const { store } = one.member
+  for (let i = 0; i < 10; i++) store.apply(putOf(key, new Uint8Array(200_000)))
+  const expected = new StateHash(store, store.revision).finish()
+  const step = vi.spyOn(StateHash.prototype, 'step')
+  onTestFinished(() => step.mockRestore())
+  for (const check of [5n, 6n]) store.apply({ type: 'hashRequest', check })
+  store.apply(putOf(key, key))
+  store.apply({ type: 'compact', revision: store.revision, physical: false })
+  expect(step).not.toHaveBeenCalled()
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(one.proposed.at(-1)).toMatchObject({ check: 6n, revision: 12, hash: expected })
+  expect(step.mock.calls.length).toBeGreaterThanOrEqual(10)
+  expect(store.log.pinned).toBe(false)
+})
+
+test('with PBFT, reports stop nobody, since they could be forged', async () => {
+  using folder = temporaryFolder()
+  const one = await new Checked(folder.path, { engine: 'pbft' }).start()
+  one.member.store.apply({ type: 'hashRequest', check: 5n })
+  for (const member of [2n, 3n]) await one.hear(member, damaged)
+  expect([one.halt, one.isServing, one.requests]).toEqual([undefined, true, [5n]])
+})
+
+function flipBit(store: Store): void {
+  const found = store.range(rangeOf(key))
+  const value = present(found.type === 'range' ? found.kvs[0]?.value : undefined, 'the key exists')
+  value[0] = (value[0] ?? 0) ^ 1
+}
+
+test('a member with a flipped bit stops while the others go on, and returns once its data is intact', async () => {
+  const cluster = new RealCluster({ corruptCheckTime: '1s' })
+  const applied = vi.spyOn(ReplicatedStore.prototype, 'applyInSteps')
+  onTestFinished(async () => {
+    vi.restoreAllMocks()
+    await cluster.stop()
+  })
+  await cluster.start(3)
+  await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: btoa('key'), value: btoa('v') })))
+  const machine = applied.mock.contexts.findLast((one) => one instanceof ReplicatedStore && one.store.revision > 1)
+  if (machine instanceof ReplicatedStore) flipBit(machine.store)
+  await cluster.until(async () => cluster.members.some(({ halted }) => halted !== undefined))
+  const stopped = present(
+    cluster.members.find(({ halted }) => halted?.code === 'diverged'),
+    'a member has diverged',
+  )
+  const other = cluster.members.findIndex(({ running }) => running) + 1
+  await cluster.until(async () => 'header' in (await cluster.ask(other, 'KV/Put', { key: btoa('later') })))
+
+  // The damage is still there after the first restart, as if it were in a snapshot.
+  vi.spyOn(CorruptionCheck.prototype, 'start').mockImplementationOnce(async function (this: CorruptionCheck, ...all) {
+    flipBit((Reflect.get(this, 'member') as LocalMember).store)
+    return this.start(...all)
+  })
+  await expect(stopped.start()).rejects.toThrow('its data is corrupt')
+  await stopped.start()
+  expect(cluster.members.map(({ running }) => running)).toEqual([true, true, true])
+})

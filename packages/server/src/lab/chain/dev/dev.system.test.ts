@@ -1,0 +1,92 @@
+import { closeSync, openSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { chainEngineNames } from './engine-names.ts'
+import type { ChainEngineName } from './engine-names.ts'
+import { freePorts } from '../../../../test/fixtures/ports.ts'
+import { synod, temporaryFolder } from '../../../../test/fixtures/processes.ts'
+
+// Goal: `chain dev` behaves as docs/learn/blockchains.md describes, with real disks and connections. Method: commands
+// on standard input, with a short block interval.
+
+const doubleSpend = `partition a b | c d
+pay alice bob 10 at a
+pay alice carol 10 at c
+wait 2
+accounts
+heal
+wait 6
+accounts
+quit
+`
+
+async function flagsFor(folder: string, engine: ChainEngineName): Promise<string[]> {
+  const port = String(await freePorts(4))
+  const interval = engine === 'proof-of-work' ? '100' : '300'
+  const flags = `chain dev --engine ${engine} --base-port ${port} --block-interval ${interval} --data-dir`
+  return [...flags.split(' '), join(folder, 'chain')]
+}
+
+async function spendTwice(engine: ChainEngineName): Promise<void> {
+  using folder = temporaryFolder()
+  const { code, stdout, stderr } = await synod(await flagsFor(folder.path, engine), { stdin: doubleSpend }).ended()
+  expect(stderr).toBe('')
+  expect(code).toBe(0)
+  const accounts = stdout.split('\n').filter((line) => line.startsWith('alice '))
+  expect(accounts.slice(0, 2)).toEqual(['alice 0, bob 10, carol 0 at a, b', 'alice 0, bob 0, carol 10 at c, d'])
+  expect(accounts.slice(2)).toEqual([
+    expect.stringMatching(/^alice 0, bob (?:10, carol 0|0, carol 10): the same at a, b, c, d$/),
+  ])
+  expect(stdout).toMatch(
+    /(\w{4}): pending at a, b\n[^]*(\w{4}): pending at c, d\n[^]*reorganizes?: undo [^]*(?:\1 is dropped: payment 1 of alice is \2|\2 is dropped: payment 1 of alice is \1)\n/,
+  )
+}
+
+test('only one of two conflicting payments survives a partition', async () => {
+  await expect(spendTwice('proof-of-work')).resolves.toBe(undefined)
+})
+
+test('Ctrl-C interrupts a wait', async () => {
+  using folder = temporaryFolder()
+  const running = synod(await flagsFor(folder.path, 'proof-of-work'), { stdin: 'wait 100000\nstatus\n' })
+  await running.said(/^#1 /m)
+  running.child.kill('SIGINT')
+  const { code, stdout } = await running.ended()
+  expect(code).toBe(0)
+  expect(stdout).not.toContain('status')
+})
+
+test('a damaged journal is reported with advice', async () => {
+  using folder = temporaryFolder()
+  const flags = await flagsFor(folder.path, 'proof-of-stake')
+  await synod(flags, { stdin: 'wait 2\n' }).ended()
+  const journal = openSync(join(folder.path, 'chain/proof-of-stake/b/journal-0000000001'), 'r+')
+  // Damage the first record, so that valid records follow it.
+  writeSync(journal, 'damaged', 4160)
+  closeSync(journal)
+  const { code, stderr } = await synod(flags, { stdin: 'status\n' }).ended()
+  expect(code).toBe(1)
+  expect(stderr).toMatch(
+    /proof-of-stake\/b is damaged: .*\. Use another --data-dir, or delete .*proof-of-stake to start/,
+  )
+})
+
+for (const engine of chainEngineNames) {
+  test(`${engine}: one payment survives, and the nodes resume one valid chain after kill -9`, async () => {
+    await spendTwice(engine)
+    using folder = temporaryFolder()
+    const flags = await flagsFor(folder.path, engine)
+    let before = 0
+    for (let restarts = 0; restarts < 5; restarts++) {
+      const running = synod(flags, { stdin: `pay alice bob 1 at a\nwait ${3 + restarts}\nstatus\nwait 1000\n` })
+      const [, height] = await running.said(/(\d+) blocks, /)
+      expect(Number(height)).toBeGreaterThan(before)
+      before = Number(height)
+      await running.kill()
+    }
+    const { stdout } = await synod(flags, { stdin: 'wait 2\naccounts\n' }).ended()
+    expect(stdout).toMatch(/Resuming after block \d+\. Type help for the commands\.\n/)
+    expect(stdout).not.toMatch(/^#1 /m)
+    expect(stdout).toContain('alice 5, bob 5, carol 0: the same at a, b, c, d')
+  })
+}

@@ -1,0 +1,551 @@
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { artefactVersion, readArtefact, writeArtefact, type Artefact } from 'synod/internal/simulator'
+import { faultySimulate } from '../../../test/fixtures/bundled-command.ts'
+import {
+  run,
+  runHere,
+  Running,
+  synod,
+  temporaryFolder,
+  type Ended,
+  type RunOptions,
+} from '../../../test/fixtures/processes.ts'
+import { protocolNamed } from './protocols.ts'
+import { planOf, type Scenario } from './scenario.ts'
+import type { SimulateOptions } from './settings.ts'
+
+// Goal: a campaign counts its coverage correctly, and prints, saves and replays failures, even if it is interrupted.
+// Method: run the command on small scenarios, and on the deliberately broken protocols in
+// test/fixtures/faulty-protocols.ts.
+
+/** A short scenario with one restart. */
+const small: Scenario = {
+  nodes: 3,
+  duration: 4000,
+  load: 5,
+  faults: [
+    { type: 'crash', at: 1500, for: 300, node: 'b' },
+    { type: 'jump', at: 2000, node: 'a', by: 50 },
+  ],
+}
+
+function folder(): string {
+  const made = temporaryFolder()
+  onTestFinished(() => made[Symbol.dispose]())
+  return made.path
+}
+
+/** Writes a file in a new temporary folder. */
+function file(name: string, text: string | Uint8Array): string {
+  const path = join(folder(), name)
+  writeFileSync(path, text)
+  return path
+}
+
+function scenario(content: unknown): string {
+  return file('scenario.json', JSON.stringify(content))
+}
+
+/** Runs the command with a deliberately broken protocol. */
+function faulty(name: string, options: SimulateOptions, how?: RunOptions): Running {
+  const args = [faultySimulate, name, JSON.stringify(options)]
+  const running = new Running(process.execPath, args, how)
+  onTestFinished(() => running.kill())
+  return running
+}
+
+/** A Raft run whose liveness timeout is too short for any cluster. */
+function timedOutRun(): Artefact {
+  const plan = { ...planOf(protocolNamed('raft'), 1, { ...small, faults: [] }), operations: [], patience: 1 }
+  const violation = { invariant: 'progress', message: 'nodes a, b made no progress' }
+  return { synod: 'artefact', version: artefactVersion, plan, violation, trace: '0'.repeat(16) }
+}
+
+describe('a campaign', () => {
+  test('ends by saying that it found no violation', async () => {
+    const { code, stdout } = await run(['simulate', 'raft', '--seeds', '2', '--scenario', scenario(small)])
+    expect([code, stdout.trimEnd().split('\n').at(-1)]).toEqual([0, 'No violation in 2 runs.'])
+  })
+
+  test('reports the same coverage with one thread and with two', async () => {
+    const args = ['simulate', 'raft', '--seeds', '3', '--scenario', scenario(small), '--json']
+    const [one, two] = await Promise.all(['1', '2'].map(async (jobs) => run([...args, '--jobs', jobs])))
+    const counts = [one, two].map((ended) => {
+      expect(ended?.code).toBe(0)
+      const { seconds: _, hoursPerSecond: __, threads: ___, ...rest } = JSON.parse(ended?.stdout ?? '')
+      return rest
+    })
+    expect(counts[0]).toEqual(counts[1])
+    expect(counts[0]).toMatchObject({
+      seeds: { run: 3, first: 1, last: 3 },
+      interrupted: false,
+      violation: null,
+      faults: { crash: { runs: 3, fired: 3, silentRuns: 0 }, jump: { runs: 3, fired: 3, silentRuns: 0 } },
+      withoutEffect: [],
+      situations: { 'a restart found a log': 3, 'a hole was found in a log': 0 },
+      liveness: { runs: 3 },
+    })
+    expect(counts[0].unreached).toContain('a hole was found in a log')
+    expect(counts[0].operations.ok).toBeGreaterThan(10)
+  })
+
+  test('prints the seeds, the faults, and the coverage goals that were never reached', async () => {
+    const idle = { type: 'loss', at: 1500, for: 300, links: ['a>b'], share: 0 }
+    const tame = { ...small, faults: [...(small.faults ?? []), idle] }
+    const { code, stdout, stderr } = await run([
+      'simulate',
+      '--seeds',
+      '2',
+      '--seed',
+      '7',
+      '--scenario',
+      scenario(tame),
+    ])
+    expect(stderr).toMatch(/^raft: seeds 7 to 8, on \d+ threads?\n$/)
+    expect(stdout).toMatch(/^raft, seeds 7 to 8: 2 runs in /)
+    expect(stdout).toMatch(/^Liveness: checked in 2 runs; progress took [\d,]+ ms \(median\)/m)
+    expect(stdout).toMatch(/^loss +2 +0 +2$/m)
+    expect(stdout).toContain('Planned, but never took effect: loss\n')
+    expect(stdout).toMatch(/^a hole was found in a log +never$/m)
+    expect(code).toBe(0)
+  })
+
+  test('runs until the requested hours have been simulated', async () => {
+    const args = [
+      'simulate',
+      '--hours',
+      '0.003',
+      '--scenario',
+      scenario({ ...small, duration: 1000, faults: [] }),
+      '--json',
+    ]
+    const { seeds, simulatedHours } = JSON.parse((await run(args)).stdout)
+    expect(simulatedHours).toBeGreaterThanOrEqual(0.003)
+    expect(seeds.run).toBeGreaterThan(1)
+    expect(seeds.run).toBeLessThan(20)
+  })
+
+  test('is divided among machines by index', async () => {
+    const args = ['simulate', '--scenario', scenario({ ...small, duration: 500, faults: [] }), '--json', '--jobs', '1']
+    const { stdout } = await runHere([...args, '--seed-index', '3', '--seed-count', '1', '--seed', '101'])
+    expect(JSON.parse(stdout).seeds).toMatchObject({ run: 1, first: 104 })
+  })
+
+  test.each([
+    [['--seed-index', '3'], 'must be used together'],
+    [['--seed-index', '3', '--seed-count', '2', '--seeds', '5'], 'omit --seeds'],
+    [['--seed-index', '3000', '--seed-count', '1000000'], 'beyond the last seed, 2147483647'],
+  ])('rejects an invalid share: %s', async (args, cause) => {
+    const { code, stderr } = await runHere(['simulate', ...args])
+    expect(stderr).toContain(cause)
+    expect(code).toBe(2)
+  })
+
+  test('of one seed prints a timeline of faults, requests, responses and logs', async () => {
+    const args = ['simulate', '--seed', '2', '--scenario', scenario(small)]
+    const [timeline, quiet] = await Promise.all([run(args), run([...args, '--quiet'])])
+    expect(timeline.stdout).toMatch(/^ {2}3 nodes a, b, c, 4,000 ms, seed 2$/m)
+    expect(timeline.stdout).toMatch(/^ {2}at 1,500\.0 ms +fault +crash of b, for 300 ms$/m)
+    expect(timeline.stdout).toMatch(/^ {2}at +[\d.,]+ ms +client1 +asks [abc]: (put|get|delete|txn) /m)
+    expect(timeline.stdout).toMatch(/^ {2}at +[\d.,]+ ms +client1 +response: ok$/m)
+    expect(timeline.stdout).toMatch(/^ {2}at +[\d.,]+ ms +a +formatted an empty directory/m)
+    expect(timeline.stdout).toMatch(
+      /^No violation in [\d,]+ ms; the healed core \(., .\) made progress within \d+ ms\.$/m,
+    )
+    expect(quiet.stdout).toMatch(/^ {2}at 1,500 ms {2}crash of b, for 300 ms$/m)
+    expect(quiet.stdout).not.toMatch(/response: |formatted/)
+    expect([timeline.code, quiet.code]).toEqual([0, 0])
+  })
+
+  test('prints its coverage so far when it is interrupted', async () => {
+    const running = synod(['simulate', '--hours', '100000'])
+    onTestFinished(() => running.kill())
+    await running.said(/on \d+ thread/)
+    running.signal('SIGINT')
+    const { code, stdout } = await running.ended()
+    expect(stdout).toMatch(/^Interrupted\. raft, (no seed|seed)/)
+    expect(stdout).toMatch(/^Still running: seed \d+ for [\d.]+ s/m)
+    expect(stdout).toContain('simulated hours')
+    expect(code).toBe(130)
+  })
+})
+
+describe('a violation', () => {
+  const directory = (): RunOptions => ({ directory: folder() })
+
+  test('is reported, shrunk, saved, and replayed by the printed command', async () => {
+    const place = directory()
+    const { code, stdout, stderr } = await faulty('starts-once', { seeds: 3, scenario: scenario(small) }, place).ended()
+    expect(code).toBe(1)
+    expect(stderr).toContain('seed 1 fails: a node starts once')
+    expect(stdout).toMatch(
+      /^seed 1: Violated at [\d.,]+ ms \(event [\d,]+\): a node starts once\n {2}b started again$/m,
+    )
+    expect(stdout).toMatch(/^Shrunk from \d+ events to 1, in \d+ runs and [\d.]+ s\.$/m)
+    expect(stdout).toMatch(/^ {2}at [\d,]+ ms {2}crash of b, for \d+ ms$/m)
+    expect(stdout).toMatch(/Replay it:\n {2}npx synod simulate --artefact \.\/synod-starts-once-1\.json\n$/)
+    const artefact = 'synod-starts-once-1.json'
+    const [again, json] = await Promise.all([
+      faulty('starts-once', { artefact }, place).ended(),
+      faulty('starts-once', { artefact, json: true }, place).ended(),
+    ])
+    expect(again.stdout).toMatch(/^ {2}at [\d.,]+ ms {2}fault {2}crash of b/m)
+    expect(again.stdout).toMatch(/recorded one \(\d+ events\)\.\nThe violation was reproduced: a node starts once\.\n$/)
+    expect(JSON.parse(json.stdout)).toMatchObject({ outcome: 'same', sameRun: true })
+    expect([again.code, json.code]).toEqual([1, 1])
+  })
+
+  test('that no longer occurs is reported as not reproduced', async () => {
+    const place = directory()
+    const file = join(place.directory ?? '', 'kept.json')
+    await faulty('starts-once', { seed: 1, quiet: true, scenario: scenario(small), artefact: file }, place).ended()
+    writeFileSync(file, readFileSync(file, 'utf8').replace('"protocol":"starts-once"', '"protocol":"raft"'))
+    const { code, stdout } = await run(['simulate', '--artefact', file, '--quiet'])
+    expect(stdout).toMatch(
+      /crash of b[\s\S]*No violation occurred\. The replay file recorded a violation of "a node starts once"/,
+    )
+    expect(stdout).toContain('Either the bug is fixed')
+    expect(code).toBe(0)
+  })
+
+  test('in real Raft is replayed, and distinguished from a different recorded violation', async () => {
+    const same = timedOutRun()
+    const other = { ...same, violation: { invariant: 'election safety', message: 'two leaders' } }
+    const [one, two] = await Promise.all(
+      [same, other].map(async (artefact) =>
+        run(['simulate', 'raft', '--artefact', file('a.json', writeArtefact(artefact))]),
+      ),
+    )
+    expect(one?.stdout).toMatch(/made no progress within 1 ms[\s\S]*The violation was reproduced: progress\.$/m)
+    expect(one?.stdout).toMatch(/The run differs from the recorded one.* hash is now [0-9a-f]{16}\./)
+    expect(two?.stdout).toContain(
+      'A different violation occurred: progress. The replay file recorded a violation of "election safety"',
+    )
+    expect([one?.code, two?.code]).toEqual([1, 1])
+  })
+
+  test('of a protocol that is not deterministic is not blamed on changed code', async () => {
+    const recorded = timedOutRun()
+    const artefact = file('a.json', writeArtefact({ ...recorded, plan: { ...recorded.plan, protocol: 'varies' } }))
+    const { stdout } = await faulty('varies', { artefact, quiet: true }).ended()
+    expect(stdout).toContain('and from a second replay, so the protocol is not deterministic')
+  })
+
+  test('shows admin operations, their new machines and their responses', async () => {
+    const adminOperation = {
+      at: 500,
+      nodes: ['a'],
+      type: 'addVoter',
+      newcomers: [{ id: 'n1', after: 10 }],
+      operation: { type: 'addVoter', id: 'n1' },
+    }
+    const crash = { type: 'crash', at: 900, for: 10, node: 'n1' } as const
+    const artefact = timedOutRun()
+    const plan = { ...artefact.plan, errands: [adminOperation], faults: [crash] }
+    const place = file('a.json', writeArtefact({ ...artefact, plan }))
+    const { stdout } = await run(['simulate', '--artefact', place])
+    expect(stdout).toMatch(/administrator +asks a: add n1 as a voter; n1 is a new machine, started 10 ms later$/m)
+    expect(stdout).toMatch(/administrator +response from a: (ok|rejected|unknown)$/m)
+    expect(stdout).toMatch(/fault +crash of n1, for 10 ms$/m)
+  })
+
+  test('is printed as one JSON object with the replay file and command', async () => {
+    const place = directory()
+    const options = { seeds: 2, json: true, scenario: scenario(small), artefact: 'kept.json' }
+    const { code, stdout } = await faulty('starts-once', options, place).ended()
+    expect(JSON.parse(stdout).violation).toMatchObject({
+      seed: 1,
+      invariant: 'a node starts once',
+      shrunk: { to: 1 },
+      smallest: { events: 1 },
+      artefact: 'kept.json',
+      replay: 'npx synod simulate --artefact kept.json',
+    })
+    expect(readArtefact(readFileSync(join(place.directory ?? '', 'kept.json'), 'utf8')).plan.faults).toHaveLength(1)
+    expect(code).toBe(1)
+  })
+
+  test('is saved as far as it was shrunk when Ctrl-C is pressed', async () => {
+    const place = directory()
+    const running = faulty('starts-once', { seeds: 1 }, place)
+    await running.said(/seed 1 fails/)
+    running.signal('SIGINT')
+    const { code, stdout } = await running.ended()
+    expect(stdout).toMatch(/^Shrunk from [\d,]+ events to [\d,]+, in /m)
+    expect(stdout).toContain('Written to ./synod-starts-once-1.json')
+    const { violation } = readArtefact(readFileSync(join(place.directory ?? '', 'synod-starts-once-1.json'), 'utf8'))
+    expect(violation?.invariant).toBe('a node starts once')
+    expect(code).toBe(1)
+  })
+
+  test('is replayed by its seed if the default file name is taken', async () => {
+    const place = directory()
+    const taken = join(place.directory ?? '', 'synod-starts-once-1.json')
+    writeFileSync(taken, 'mine')
+    const options = { seeds: 1, scenario: scenario(small) }
+    const { code, stdout } = await faulty('starts-once', options, place).ended()
+    expect(stdout).toContain(
+      'Not written: ./synod-starts-once-1.json is not overwritten, because it is not a replay file',
+    )
+    expect(stdout).toMatch(/synod simulate starts-once --seed 1 --scenario \S+\n$/)
+    expect(readFileSync(taken, 'utf8')).toBe('mine')
+    expect(code).toBe(1)
+  })
+
+  test('is reported if a thread dies', async () => {
+    const place = directory()
+    const { code, stdout } = await faulty('dies', { seeds: 3, jobs: 1, scenario: scenario(small) }, place).ended()
+    expect(stdout).toMatch(/^seed 2: the worker thread died\n {2}it exited with code 7$/m)
+    expect(stdout).toMatch(/^dies, seed 1: 1 run /m)
+    expect(stdout).toMatch(/synod simulate dies --seed 2 --scenario \S+\n$/)
+    expect(existsSync(join(place.directory ?? '', 'synod-dies-2.json'))).toBe(false)
+    expect(code).toBe(1)
+  })
+})
+
+test('a run that hangs is stopped and reported', async () => {
+  const { code, stdout } = await faulty('hangs', { seeds: 1, scenario: scenario(small) }).ended()
+  expect(stdout).toMatch(/^seed 1: the worker thread died\n {2}it hung, with no event for 2 s$/m)
+  expect(stdout).toMatch(/synod simulate hangs --seed 1 --scenario \S+\n$/)
+  expect(code).toBe(1)
+})
+
+/** Makes the file look as if its protocol had no settings. */
+function withoutSettings(artefact: string): string {
+  const { plan, ...others } = JSON.parse(artefact) as { plan: object }
+  return JSON.stringify({ ...others, plan: { ...plan, settings: null } })
+}
+
+test('a protocol that imports another copy of the library is run with a warning', async () => {
+  const directory = folder()
+  const copy = join(directory, 'node_modules/synod')
+  mkdirSync(copy, { recursive: true })
+  writeFileSync(join(copy, 'index.js'), '')
+  writeFileSync(join(directory, 'x.mjs'), '')
+  const { stderr } = await run(['simulate', 'x.mjs'], { directory })
+  expect(stderr).toMatch(/^warning: x\.mjs imports another copy of synod \(.*node_modules\/synod\/index\.js\)/)
+  expect(stderr).toContain('x.mjs exports no protocol')
+})
+
+describe('invalid input is reported before anything is simulated', () => {
+  const raftArtefact = (): string => file('raft.json', writeArtefact(timedOutRun()))
+  const changed = (change: (text: string) => string): string => file('x.json', change(writeArtefact(timedOutRun())))
+  const wrong: { name: string; args: () => string[]; says: RegExp }[] = [
+    { name: 'an unknown protocol', args: () => ['rafft'], says: /unknown protocol "rafft": did you mean raft\?/ },
+    {
+      name: 'a missing module',
+      args: () => ['./zab.ts'],
+      says: /zab\.ts does not exist: expected a module/,
+    },
+    {
+      name: 'a module without a protocol',
+      args: () => [file('x.mjs', 'export const subject = {}')],
+      says: /x\.mjs exports no protocol: expected `export const subject = describeProtocol/,
+    },
+    {
+      name: 'a module that throws',
+      args: () => [file('x.mjs', 'throw new Error("oh")')],
+      says: /cannot be loaded: oh/,
+    },
+    {
+      name: 'a protocol name that is not a valid file name',
+      args: () => [
+        file(
+          'x.mjs',
+          `export const subject = { name: '../x', play, operation: play, settings: play, sizes: [] }\nfunction play() {}`,
+        ),
+      ],
+      says: /the protocol name "\.\.\/x" must consist of/,
+    },
+    { name: 'a non-numeric seed count', args: () => ['--seeds', 'many'], says: /--seeds.* from 1 to/ },
+    { name: 'zero hours', args: () => ['--hours', '0'], says: /--hours.*a number above 0/ },
+    { name: 'an unknown flag', args: () => ['--sede', '1'], says: /unknown option '--sede'[\s\S]*--seed/ },
+    {
+      name: 'a missing replay file',
+      args: () => ['--artefact', '/nowhere/x'],
+      says: /\/nowhere\/x cannot be read/,
+    },
+    {
+      name: 'JSON that is not a replay file',
+      args: () => ['--artefact', file('x.json', '{}')],
+      says: /x\.json cannot be replayed: not a replay file/,
+    },
+    {
+      name: 'a replay file with invalid UTF-8',
+      args: () => ['--artefact', file('x.json', Buffer.from('{"synod":"ä"}', 'latin1'))],
+      says: /x\.json: line 1: expected UTF-8, found the byte 0xe4 at offset 10 of the file/,
+    },
+    {
+      name: 'a scenario with invalid UTF-8',
+      args: () => ['--scenario', file('x.json', Buffer.from('\n\n{"nodes":"ä"}', 'latin1'))],
+      says: /x\.json: line 3: expected UTF-8, found the byte 0xe4 at offset 12 of the file/,
+    },
+    {
+      name: 'a replay file for an unknown protocol',
+      args: () => ['--artefact', changed((text) => text.replace('"raft"', '"zab"'))],
+      says: /is a run of "zab", which is not a built-in protocol\. Pass the protocol's file/,
+    },
+    {
+      name: "a replay file for a user's protocol that has a built-in name",
+      args: () => ['--artefact', changed(withoutSettings)],
+      says: /plan\.settings: expected an object, not null\nIf it comes from your own protocol that is also called raft, pass/,
+    },
+    {
+      name: 'a replay file with an unknown fault type',
+      args: () => ['--artefact', changed((text) => text.replace('"faults":[]', '"faults":[{"type":"quake"}]'))],
+      says: /plan\.faults\[0\]\.type: expected one of partition, .*not "quake"/,
+    },
+    {
+      name: 'a replay file with an incomplete admin operation',
+      args: () => ['--artefact', changed((text) => text.replace('"errands":[]', '"errands":[{"at":1}]'))],
+      says: /plan\.errands\[0\]\.nodes is missing/,
+    },
+    {
+      name: 'a replay file with an excessive duration',
+      args: () => ['--artefact', changed((text) => text.replace('"duration":4000', '"duration":1e300'))],
+      says: /plan\.duration: expected a number from 1 to/,
+    },
+    {
+      name: 'a replay file with a zero retry interval',
+      args: () => ['--artefact', changed((text) => text.replace('"retry":300', '"retry":0'))],
+      says: /plan\.settings\.member\.retry: expected a number above 0/,
+    },
+    {
+      name: 'a replay file with journal segments that would exhaust memory',
+      args: () => ['--artefact', changed((text) => text.replace(/"segmentBytes":\d+/, '"segmentBytes":4294967296'))],
+      says: /plan\.settings\.member\.segmentBytes: expected .* from 1 to 16777216/,
+    },
+    {
+      name: 'a replay file with an unknown field',
+      args: () => ['--artefact', changed((text) => text.replace('"latency":{', '"latency":null,"x":{'))],
+      says: /plan\.x is unknown/,
+    },
+    {
+      name: 'a replay file with no nodes',
+      args: () => ['--artefact', changed((text) => text.replace('"nodes":["a","b","c"]', '"nodes":[]'))],
+      says: /plan\.nodes: expected a non-empty list of distinct nodes/,
+    },
+    {
+      name: 'a replay file with a null operation',
+      args: () => [
+        '--artefact',
+        changed((text) =>
+          text.replace('"operations":[]', '"operations":[{"at":1,"client":"c","node":"a","operation":null}]'),
+        ),
+      ],
+      says: /operations\[0\]\.operation: expected an operation of raft/,
+    },
+    {
+      name: 'a replay file with an operation on an unknown node',
+      args: () => [
+        '--artefact',
+        changed((text) =>
+          text.replace(
+            '"operations":[]',
+            '"operations":[{"at":1,"client":"c","node":"x","operation":{"type":"get","key":"a"}}]',
+          ),
+        ),
+      ],
+      says: /operations\[0\]\.node: expected one of a, b, c/,
+    },
+    {
+      name: 'a replay file with an unknown message fate',
+      args: () => [
+        '--artefact',
+        changed((text) => text.replace('"deviations":[]', '"deviations":[{"link":"a>b","frame":1,"fate":"late"}]')),
+      ],
+      says: /deviations\[0\]\.fate: expected one of lost, doubled, damaged/,
+    },
+    {
+      name: 'a replay file with a null violation',
+      args: () => ['--artefact', changed((text) => text.replace('"violation":{', '"violation":null,"x":{'))],
+      says: /violation should have an invariant and a message/,
+    },
+    {
+      name: 'a replay file with a null admin operation',
+      args: () => [
+        '--artefact',
+        changed((text) =>
+          text.replace(
+            '"errands":[]',
+            '"errands":[{"at":1,"nodes":["a"],"type":"add","newcomers":[],"operation":null}]',
+          ),
+        ),
+      ],
+      says: /errands\[0\]\.operation: expected an admin operation of raft/,
+    },
+    {
+      name: 'a replay file with an unknown type of admin operation',
+      args: () => [
+        '--artefact',
+        changed((text) =>
+          text.replace(
+            '"errands":[]',
+            '"errands":[{"at":1,"nodes":["a"],"type":"add","newcomers":[],"operation":{"type":"frobnicate"}}]',
+          ),
+        ),
+      ],
+      says: /errands\[0\]\.operation: expected an admin operation of raft/,
+    },
+    {
+      name: 'a replay file with an invalid name for a joining member',
+      args: () => [
+        '--artefact',
+        changed((text) =>
+          text.replace(
+            '"errands":[]',
+            '"errands":[{"at":1,"nodes":["a"],"type":"add","newcomers":[{"id":"constructor","after":1}],"operation":{"type":"addVoter","id":"constructor"}}]',
+          ),
+        ),
+      ],
+      says: /newcomers\[0\]\.id: expected a node name/,
+    },
+    {
+      name: 'a scenario with settings that the protocol refuses',
+      args: () => ['--scenario', scenario({ settings: { raft: { electionTimeoutMin: 1, heartbeatInterval: 500 } } })],
+      says: /settings: expected settings that raft accepts \(/,
+    },
+    {
+      name: 'an output path that holds a binary file',
+      args: () => ['--seeds', '1', '--artefact', file('photo.png', Uint8Array.of(0x89, 0x50))],
+      says: /photo\.png already exists\. With --seeds, --artefact names a new file/,
+    },
+    {
+      name: 'an output path that holds a text file',
+      args: () => ['--seeds', '1', '--artefact', file('notes.txt', 'mine')],
+      says: /notes\.txt already exists\. With --seeds, --artefact names a new file/,
+    },
+    {
+      name: 'an output path in a missing directory',
+      args: () => ['--seeds', '1', '--artefact', '/nowhere/x.json'],
+      says: /\/nowhere\/x\.json cannot be written/,
+    },
+    { name: 'a scenario that is not JSON', args: () => ['--scenario', file('s', '{')], says: /is not JSON/ },
+  ]
+  for (const { name, args, says } of wrong) {
+    test(name, async () => expectUsage(await runHere(['simulate', ...args()]), says))
+  }
+
+  test('no campaign flag lets --artefact overwrite a replay file', async () => {
+    const path = raftArtefact()
+    const before = readFileSync(path, 'utf8')
+    const campaigns = [
+      ['--seeds', '1'],
+      ['--seed', '1'],
+      ['--hours', '1'],
+      ['--scenario', scenario(small)],
+    ]
+    for (const [flag = '', value = ''] of campaigns) {
+      const ended = await runHere(['simulate', 'raft', flag, value, '--artefact', path])
+      expectUsage(ended, new RegExp(`raft\\.json already exists\\. With ${flag}, .* To replay the file, omit ${flag};`))
+    }
+    expect(readFileSync(path, 'utf8')).toBe(before)
+  })
+})
+
+function expectUsage({ code, stderr }: Ended, says: RegExp): void {
+  expect(stderr).toMatch(says)
+  expect(code).toBe(2)
+}

@@ -1,0 +1,89 @@
+import { present } from 'synod/internal/core'
+import { describe, expect, test } from 'vitest'
+import { run, runHere } from '../../../test/fixtures/processes.ts'
+import { intercept } from '../node/interception.ts'
+import { runSeed } from '../run.ts'
+import { guarantees, type Guarantee } from './guarantees.ts'
+import { planOf } from './plan.ts'
+import type { Outage } from './plan.ts'
+import { campaignSetup } from './scenario.ts'
+
+/** Runs the campaign's clients through one outage, without random faults. */
+async function expectNoViolation(type: Outage['type'], at: Outage['at'], hasUsers = false): Promise<void> {
+  const counts = new Map<string, number>()
+  const outage = { type, at, sparesClients: true }
+  const setup = campaignSetup(
+    { members: 3, engine: 'raft', hasUsers, randomFaultsMs: 0, outage, bottlenecks: [] },
+    counts,
+  )
+  const restore = intercept()
+  const { failure } = await runSeed(setup, 1).finally(restore)
+  expect(failure).toBeUndefined()
+  expect(counts.get('calls that had to succeed')).toBeGreaterThan(100)
+  expect(counts.get('responses to watches at one member')).toBeGreaterThan(50)
+  expect(counts.has('calls after a revocation')).toBe(hasUsers)
+}
+
+test("all guarantees hold while the leader's disk is full", async () => expectNoViolation('full-disk', 'leader'))
+test('all guarantees hold while a follower is paused', async () => expectNoViolation('pause', 'follower'))
+test('all guarantees hold while a follower cannot reach its peers', async () =>
+  expectNoViolation('firewall', 'follower'))
+test('all guarantees hold while a follower reads slowly', async () => expectNoViolation('slow-reader', 'follower'))
+test('all guarantees hold with users, after the leader has crashed', async () =>
+  expectNoViolation('crash', 'leader', true))
+
+test('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
+  const slowest = Array.from({ length: 1000 }, (_, seed) => ({ seed, plan: planOf(seed) })).find(
+    ({ plan }) =>
+      plan.engine === 'raft' &&
+      plan.largeValueBytes !== undefined &&
+      plan.members === 3 &&
+      plan.bottlenecks.filter((one) => one.type === 'link' && one.roundTrip === 300 && one.megabits === 10).length ===
+        3,
+  )
+  const { seed, plan } = present(slowest, 'some seed draws the slowest links')
+  const counts = new Map<string, number>()
+  const restore = intercept()
+  const { failure } = await runSeed(campaignSetup(plan, counts), seed).finally(restore)
+  expect(failure).toBeUndefined()
+  expect(counts.get('bursts that crossed each link once')).toBe(1)
+  expect(counts.get('calls that had to succeed')).toBeGreaterThan(50)
+})
+
+test('a value may cross a link twice if a member with a higher priority takes over', async () => {
+  const seed = 1_963_000_094
+  const counts = new Map<string, number>()
+  // The burst is part of the preparation.
+  const setup = { ...campaignSetup(planOf(seed), counts), scenario: async () => undefined }
+  const restore = intercept()
+  const { failure } = await runSeed(setup, seed).finally(restore)
+  expect(failure).toBeUndefined()
+  expect(counts.get('bursts during a handover')).toBe(1)
+})
+
+test('every guarantee is in force in some run', async () => {
+  const seeds = Array.from({ length: 200 }, (_, seed) => seed)
+  const promising = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
+  const inForce = new Set<Guarantee>()
+
+  for (const seed of promising.slice(0, 8)) {
+    const restore = intercept()
+    await runSeed(campaignSetup(planOf(seed), new Map(), inForce), seed).finally(restore)
+    if (inForce.size === guarantees.length) break
+  }
+
+  expect(guarantees.filter((guarantee) => !inForce.has(guarantee))).toEqual([])
+})
+
+describe('synod simulate server', () => {
+  test('prints the timeline of one seed, and what it has checked', async () => {
+    const { code, stdout } = await run(['simulate', 'server', '--seed', '1'])
+    expect(stdout).toMatch(/became the leader[^]*calls that had to succeed[^]*No violation in 1 run\./)
+    expect(code).toBe(0)
+  })
+
+  test('refuses a flag that applies only to protocols', async () => {
+    const { code, stderr } = await runHere(['simulate', 'server', '--svg', 'plot.svg'])
+    expect([code, stderr]).toEqual([2, expect.stringContaining('--svg cannot be used with server')])
+  })
+})

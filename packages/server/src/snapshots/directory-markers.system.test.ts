@@ -1,0 +1,80 @@
+import { mkdirSync, readdirSync, statSync, unlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
+import { freePorts } from '../../test/fixtures/ports.ts'
+import { runHere, synod } from '../../test/fixtures/processes.ts'
+import { NodeDisk } from 'synod/internal/runtime'
+
+// Goal: neither an interrupted import nor a run of etcd leaves a directory that is misread. Method: a signal while the
+// import writes, and the files that a killed import or etcd leaves.
+
+async function restore(directory: string): ReturnType<typeof runHere> {
+  const file = join(folderWith({ db: recorded('3.7-saved.db') }), 'db')
+  return runHere(['snapshot', 'restore', file, '--data-dir', directory])
+}
+
+async function listenFlags(): Promise<string[]> {
+  const port = await freePorts(2)
+  return [`--listen-client-urls=127.0.0.1:${port}`, `--initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`]
+}
+
+/** Calls `act` when the import has written its snapshot. */
+function duringImport(act: () => void): void {
+  const spy = vi.spyOn(NodeDisk.prototype, 'sync').mockImplementationOnce(function (this: NodeDisk, name, done) {
+    act()
+    this.sync(name, done)
+  })
+  onTestFinished(() => spy.mockRestore())
+}
+
+test.each(['new', '.'])('Ctrl-C undoes an import into the directory %j', async (name) => {
+  const parent = folderWith({})
+  const directory = join(parent, name)
+  duringImport(() => process.listeners('SIGINT').at(-1)?.('SIGINT'))
+  expect(await restore(directory)).toMatchObject({ code: 130, stderr: expect.stringContaining('nothing was restored') })
+  expect(readdirSync(parent).filter((file) => !file.startsWith('.lock'))).toEqual([])
+  expect(await restore(directory)).toMatchObject({ code: 0 })
+})
+
+test('start, doctor and another import all explain an import that was killed', async () => {
+  const source = folderWith({})
+  let names: string[] = []
+  duringImport(() => (names = readdirSync(source)))
+  await restore(source)
+  const directory = folderWith(Object.fromEntries(names.map((name) => [name, ''])))
+  const flags = ['--data-dir', directory, ...(await listenFlags())]
+  const explained = expect.stringMatching(/incomplete import.*delete the files in this directory/)
+  expect(await restore(directory)).toMatchObject({ code: 2, stderr: explained })
+  expect(await runHere(['start', ...flags])).toMatchObject({ code: 2, stderr: explained })
+  expect(await runHere(['doctor', ...flags])).toMatchObject({ code: 1, stdout: explained })
+})
+
+test('an import leaves a file where etcd would create its directory', async () => {
+  const directory = folderWith({})
+  await restore(directory)
+  expect(statSync(join(directory, 'member')).isFile()).toBe(true)
+  expect((await runHere(['doctor', '--data-dir', directory, ...(await listenFlags())])).stdout).not.toContain(
+    'etcd has',
+  )
+  expect((await runHere(['snapshot', 'status', directory])).stderr).toContain('synod snapshot save --data-dir')
+})
+
+test("start and doctor report that etcd has run in a member's directory", async () => {
+  const directory = folderWith({})
+  const flags = ['--data-dir', directory, ...(await listenFlags())]
+  const logOfOneRun = async (): Promise<string> => {
+    const member = synod(['start', ...flags])
+    onTestFinished(async () => member.kill())
+    await member.said(/serves clients/)
+    await member.kill()
+    return member.stdout + member.stderr
+  }
+  const warning = /etcd has run in .* Synod does not include them/
+  expect(await logOfOneRun()).not.toMatch(warning)
+  // The member has written this file, but build d088bcb2 did not.
+  unlinkSync(join(directory, 'member'))
+  mkdirSync(join(directory, 'member/wal'), { recursive: true })
+  expect(await logOfOneRun()).toMatch(warning)
+  expect((await runHere(['doctor', ...flags])).stdout).toMatch(warning)
+})

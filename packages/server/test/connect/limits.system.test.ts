@@ -1,0 +1,91 @@
+import { connect as connectSocket } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from 'synod'
+import { connectAdmin } from 'synod/internal/replicate/admin'
+import { expect, test } from 'vitest'
+import { rejected, withLedger, type machine } from '../fixtures/ledger.ts'
+
+const hello = '{"type":"hello","version":1,"client":"raw"}\n'
+const add = '{"type":"command","id":1,"name":"add","sequence":1,"lowest":1,"since":0}\t"raw"\n'
+
+/** Returns all that the member sends until it closes the connection. */
+async function exchange(input: string): Promise<string> {
+  const socket = connectSocket(8000, 'a')
+  socket.write(input)
+  return text(socket)
+}
+
+test('a client can call only what the machine declares for clients', async () => {
+  await withLedger('a', async () => {
+    const { commands, queries } = connect<typeof machine>(['a:8000'])
+    // @ts-expect-error -- it is internal
+    await expect(commands.purge()).rejects.toMatchObject(rejected('undeclared'))
+    await expect(queries.constructor()).rejects.toMatchObject(rejected('undeclared'))
+    // @ts-expect-error -- a misspelled key would not protect the command
+    await expect(commands.add('', { idempotencyKey: 'k' })).rejects.toThrow(TypeError)
+    await expect((await connectAdmin('a:8000')).call('status')).rejects.toMatchObject(rejected('denied'))
+    await expect(commands.visit('no URL')).rejects.toMatchObject({
+      detail: { code: 'invalid', issues: [{ path: [] }] },
+    })
+    await expect(commands.visit('http://a')).rejects.toMatchObject(rejected('malformed'))
+    const value = new Map([['\t\n🙂\uD800', [new Uint8Array([10]), 1n]]])
+    expect(await Promise.all([queries.echo(value), queries.echo(), queries.echo(null)])).toEqual([
+      value,
+      undefined,
+      null,
+    ])
+    expect(await commands.add('once', { key: 'k' })).toBe(0)
+    expect(await connect<typeof machine>(['a:8000']).commands.add('once', { key: 'k' })).toBe(0)
+  })
+})
+
+test('an HTTP request or a malformed message ends its connection, and applies nothing', async () => {
+  await withLedger('a', async () => {
+    const inputs = {
+      'does not speak': `POST / HTTP/1.1\r\nContent-Type: text/plain\r\n\r\n${hello}${add}`,
+      'must be a hello': add,
+      'protocol version 2': hello.replace('1', '2') + add,
+      'invalid fields': hello + add.replace('"sequence":1', '"sequence":5000'),
+      'invalid JSON': `${hello}{\n${add}`,
+      'too long': '{'.repeat(70_000),
+    }
+    for (const [reason, input] of Object.entries(inputs)) expect(await exchange(input)).toContain(reason)
+    expect(await connect<typeof machine>(['a:8000']).queries.all()).toEqual([])
+  })
+})
+
+test('sizes, calls in flight and unsent output are bounded', async () => {
+  await withLedger('a', async () => {
+    const queriesFor = (count: number, length: number): string =>
+      Array.from(
+        { length: count },
+        (_, i) => `{"type":"query","id":${i + 1},"name":"text","local":false}\t${length}\n`,
+      ).join('')
+    expect((await exchange(hello + queriesFor(40, 2 ** 20))).length).toBeLessThan(18 * 2 ** 20)
+    expect(await exchange('')).toBe('')
+    const { commands, queries } = connect<typeof machine>(['a:8000'])
+    await expect(queries.text(21 * 2 ** 20)).rejects.toMatchObject(rejected('too-large'))
+    await expect(commands.add('x'.repeat(21 * 2 ** 20))).rejects.toMatchObject(rejected('too-large'))
+    const results = await Promise.all(Array.from({ length: 5000 }, async () => commands.add('')))
+    expect(results).toEqual([...results.keys()])
+  })
+})
+
+test('a subscriber that does not read holds up nothing else, and misses no event', async () => {
+  await withLedger('a', async () => {
+    const client = connect<typeof machine>(['a:8000'])
+    const events = client.subscribe()
+    await client.commands.add('first')
+    const { position } = (await events.next()).value
+    for (let i = 0; i < 30; i++) await client.commands.add(`${i}`.padEnd(100_000))
+    const unread = await exchange(`${hello}{"type":"subscribe","id":1,"after":"${position}"}\n`)
+    expect(unread.match(/"item"/g)).toHaveLength(11)
+    await sleep(20_000)
+    for (let i = 0; i < 30; i++) expect(Number((await events.next()).value.event)).toBe(i)
+    await expect(client.subscribe({ after: 'nowhere' }).next()).rejects.toMatchObject(rejected('position-unknown'))
+    const last = events.next()
+    await client.close()
+    expect((await last).done).toBe(true)
+  })
+})

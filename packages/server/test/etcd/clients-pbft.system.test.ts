@@ -1,0 +1,60 @@
+import { Etcd3, EtcdLockFailedError } from 'etcd3'
+import { expect, onTestFinished, test } from 'vitest'
+import { RealCluster } from '../fixtures/real-cluster.ts'
+
+// Goal: third-party clients work unmodified on a PBFT backup. Method: npm's etcd3 on two backups of a four-member
+// cluster with real disks, sockets and signatures. Changes through one must be visible on the other.
+
+/** A busy machine must not cause a view change, which could make a backup the primary. */
+const patient = { electionTimeout: 10_000, heartbeatInterval: 100 }
+
+test("npm's etcd3 uses a transaction, a watch, a lease and a lock on a backup", async () => {
+  const cluster = new RealCluster({ engine: 'pbft', ...patient })
+  onTestFinished(() => cluster.stop())
+  await cluster.start(4)
+  const primary = await cluster.leader()
+  expect(primary).not.toBe(0)
+  const connect = (number: number): Etcd3 => {
+    const connected = new Etcd3({ hosts: cluster.member(number).url })
+    onTestFinished(() => connected.close())
+    return connected
+  }
+  const client = connect((primary % 4) + 1)
+  const other = connect(((primary + 1) % 4) + 1)
+
+  const heard: string[] = []
+  const watcher = await client.watch().prefix('watched/').create()
+  watcher.on('put', ({ key, value }) => void heard.push(`${key.toString()} ${value.toString()}`))
+  watcher.on('delete', ({ key }) => void heard.push(`${key.toString()} deleted`))
+
+  await other.put('watched/a').value('1')
+  const swap = async (value: string): ReturnType<ReturnType<Etcd3['if']>['commit']> =>
+    client
+      .if('watched/a', 'Value', '==', '1')
+      .then(client.put('watched/a').value(value))
+      .else(client.get('watched/a'))
+      .commit()
+  expect((await swap('2')).succeeded).toBe(true)
+  expect(await swap('3')).toMatchObject({
+    succeeded: false,
+    responses: [{ response_range: { kvs: [{ value: Buffer.from('2') }] } }],
+  })
+  expect(await other.get('watched/a').string()).toBe('2')
+
+  const lease = client.lease(600, { autoKeepAlive: false })
+  await lease.put('watched/leased').value('x')
+  expect(await lease.keepaliveOnce()).toMatchObject({ TTL: '600' })
+  expect((await other.get('watched/leased').exec()).kvs).toMatchObject([{ lease: await lease.grant() }])
+  await lease.revoke()
+  expect(await other.get('watched/leased').string()).toBeNull()
+
+  await cluster.until(async () => heard.length >= 4)
+  expect(heard).toEqual(['watched/a 1', 'watched/a 2', 'watched/leased x', 'watched/leased deleted'])
+  await watcher.cancel()
+
+  const lock = await client.lock('lock').ttl(600).acquire()
+  await expect(other.lock('lock').acquire()).rejects.toThrow(EtcdLockFailedError)
+  await lock.release()
+  expect(await other.lock('lock').do(() => 'done')).toBe('done')
+  expect(await cluster.leader()).toBe(primary)
+})

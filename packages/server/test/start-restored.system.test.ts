@@ -1,0 +1,93 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import { expect, onTestFinished, test } from 'vitest'
+import { startServer } from '../src/server.ts'
+import { EtcdClient } from './fixtures/etcd-client.ts'
+import { configFor, silent } from './fixtures/one-node.ts'
+import { despiteSpawns, freePorts } from './fixtures/ports.ts'
+import { runHere, temporaryFolder } from './fixtures/processes.ts'
+import { RealCluster } from './fixtures/real-cluster.ts'
+import { until } from './fixtures/until.ts'
+
+// Goal: members that were restored from one file form a cluster; a member whose restore was forgotten is refused, since two
+// such members could decide without the restored state. Method: three members, of which one is restored too late.
+
+const fromEtcd = gunzipSync(readFileSync(join(import.meta.dirname, '../testdata/snapshots/etcd-3.5.db.gz')))
+
+test('only restored members take part in a restored cluster', async () => {
+  const folder = temporaryFolder()
+  onTestFinished(() => folder[Symbol.dispose]())
+  const file = join(folder.path, 'etcd.db')
+  writeFileSync(file, fromEtcd)
+  const port = await freePorts(6)
+  const names = ['a', 'b', 'c']
+  const initialCluster = names.map((name, i) => `${name}=http://127.0.0.1:${port + i}`).join(',')
+  const restore = async (name: string, dataDir: string): Promise<void> => {
+    const flags = ['--name', name, '--data-dir', dataDir, '--initial-cluster', initialCluster]
+    const ended = await runHere(['snapshot', 'restore', file, ...flags, '--initial-cluster-token', 'test'])
+    expect(ended).toMatchObject({ code: 0, stderr: '' })
+  }
+  const complaints: string[] = []
+  const log = { ...silent, warn: (message: string): void => void complaints.push(message) }
+  const start = async (name: string, dataDir: string): Promise<() => Promise<void>> => {
+    const listenClientUrls = `http://127.0.0.1:${port + 3 + names.indexOf(name)}`
+    const timing = { heartbeatInterval: 30, electionTimeout: 300 }
+    const server = await despiteSpawns(async () =>
+      startServer(configFor(name, { ...timing, dataDir, initialCluster, listenClientUrls }), log),
+    )
+    const stop = async (): Promise<void> => server.stop(0)
+    onTestFinished(stop)
+    return stop
+  }
+  await restore('a', join(folder.path, 'a'))
+  await start('a', join(folder.path, 'a'))
+  const stopFresh = await start('b', join(folder.path, 'b-empty'))
+  await until(() => complaints.some((text) => text.includes('cluster-mismatch')))
+  await stopFresh()
+  for (const name of ['b', 'c']) {
+    await restore(name, join(folder.path, name))
+    await start(name, join(folder.path, name))
+  }
+  const client = new EtcdClient(port + 3)
+  onTestFinished(() => client.close())
+  const key = Buffer.from('changed').toString('base64')
+  const asked = async (): Promise<string> => JSON.stringify(await client.call('KV/Range', { key }))
+  let answer = await asked()
+  while (answer.includes('error')) answer = await asked()
+  expect(JSON.parse(answer)).toMatchObject({ kvs: [{ key, version: '2', modRevision: expect.any(String) }] })
+})
+
+// Goal: a PBFT cluster can start from a restored state too. Method: four directories from one file.
+test('a PBFT cluster starts from a restored state', async () => {
+  const cluster = new RealCluster({ engine: 'pbft' })
+  onTestFinished(async () => cluster.stop())
+  const folder = temporaryFolder()
+  onTestFinished(() => folder[Symbol.dispose]())
+  const file = join(folder.path, 'etcd.db')
+  writeFileSync(file, fromEtcd)
+  const members = await Promise.all([1, 2, 3, 4].map(async () => cluster.plan()))
+  const keysOf = cluster.signingKeys()
+  const initialCluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+  for (const member of members) {
+    const { signersFile = '' } = keysOf(member)
+    const flags = { name: member.name, 'data-dir': member.directory, 'initial-cluster': initialCluster }
+    const given = Object.entries({
+      ...flags,
+      'initial-cluster-token': 'test',
+      engine: 'pbft',
+      'signers-file': signersFile,
+    })
+    const ended = await runHere([
+      'snapshot',
+      'restore',
+      file,
+      ...given.flatMap(([flag, value]) => [`--${flag}`, value]),
+    ])
+    expect(ended).toMatchObject({ code: 0, stderr: '' })
+  }
+  await Promise.all(members.map(async (member) => member.start({ initialCluster, ...keysOf(member) })))
+  const key = Buffer.from('changed').toString('base64')
+  await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key, value: '' })))
+  expect(await cluster.ask(2, 'KV/Range', { key })).toMatchObject({ kvs: [{ key, version: '3' }] })
+})

@@ -1,0 +1,261 @@
+import { X509Certificate } from 'node:crypto'
+import dns from 'node:dns'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { get } from 'node:https'
+import { syncBuiltinESMExports } from 'node:module'
+import { join } from 'node:path'
+import { createServer, type ConnectionOptions } from 'node:tls'
+import { connect } from '@synod/client'
+import { replicate } from 'synod'
+import { connectAdmin } from 'synod/internal/replicate/admin'
+import { askForIntroduction, namesHost, secureContextOf, type PeerTls } from 'synod/internal/runtime'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import type { TlsOptions } from '../../src/config/tls-settings.ts'
+import { startServer } from '../../src/server.ts'
+import { openCredentials } from '../../src/tls/open.ts'
+import { peerTls } from '../fixtures/certificates.ts'
+import { bundle } from '../fixtures/company-pki.ts'
+import { folderWith } from '../fixtures/etcd-files.ts'
+import { configFor, silent } from '../fixtures/one-node.ts'
+import { freePorts } from '../fixtures/ports.ts'
+import { Running } from '../fixtures/processes.ts'
+import { until } from '../fixtures/until.ts'
+import { cases, issued, ownHierarchy, revokedCertificates, trustedPem, type Pair } from './certificate-cases.ts'
+
+// Goal: every side of every connection judges certificates as etcd does, except where a case says otherwise. Method:
+// real handshakes. With ETCD=/path/to/etcd (3.7), the same cases check what they claim about etcd.
+
+const host = '127.0.0.1'
+const own = issued(ownHierarchy, { names: [host, '*.etcd'] })
+const ownCa = bundle(ownHierarchy.trusted)
+const timeoutMs = 20_000
+const urlOf = (port: number): string => `https://${host}:${port}`
+const succeeds = async (call: Promise<unknown>): Promise<boolean> =>
+  call.then(
+    () => true,
+    () => false,
+  )
+
+/** Returns the names of the cases that get another verdict than they state. */
+async function surprises(
+  accepts: (pair: Pair, ca: string) => Promise<boolean>,
+  { of = 'synod', hasList = true, uris }: { of?: 'synod' | 'etcd'; hasList?: boolean; uris?: string[] } = {},
+): Promise<string[]> {
+  const found: string[] = []
+  for (const one of cases) {
+    const isExpected = one[of] === 'accepted' || (one[of] === 'revoked' && !hasList)
+    const pair = issued(one.hierarchy, {}, uris)
+    if ((await accepts(pair, ownCa + bundle(one.hierarchy.trusted))) !== isExpected) found.push(one.name)
+  }
+  return found
+}
+
+/** The settings of a member that has the client port `port`, and the next one for peers. */
+function settings(port: number) {
+  const lists = revokedCertificates.map(
+    (one) => `-----BEGIN X509 CRL-----\n${one.revocation().toString('base64')}\n-----END X509 CRL-----\n`,
+  )
+  const folder = folderWith({ ...own, ca: trustedPem, crl: lists.join('') })
+  const [cert, key, ca, crl] = [join(folder, 'cert'), join(folder, 'key'), join(folder, 'ca'), join(folder, 'crl')]
+  return {
+    dataDir: join(folder, 'data'),
+    listenClientUrls: urlOf(port),
+    advertiseClientUrls: urlOf(port),
+    listenPeerUrls: urlOf(port + 1),
+    initialAdvertisePeerUrls: urlOf(port + 1),
+    initialCluster: `a=${urlOf(port + 1)}`,
+    certFile: cert,
+    keyFile: key,
+    trustedCaFile: ca,
+    clientCrlFile: crl,
+    clientCertAuth: true,
+    peerCertFile: cert,
+    peerKeyFile: key,
+    peerTrustedCaFile: ca,
+    peerCrlFile: crl,
+    peerClientCertAuth: true,
+  }
+}
+
+async function startSynod(more: TlsOptions = {}): Promise<number> {
+  const port = await freePorts(2)
+  const server = await startServer(configFor('a', { ...settings(port), ...more }), silent)
+  onTestFinished(async () => server.stop(0))
+  return port
+}
+
+const etcd = process.env['ETCD'] ?? ''
+
+async function startEtcd(more: TlsOptions = {}, peers: readonly string[] = []): Promise<number> {
+  const port = await freePorts(2)
+  const all = { name: 'a', ...settings(port), ...more }
+  all.initialCluster += peers.map((url, i) => `,peer${i}=${url}`).join('')
+  // etcd reads a single list, in DER, and ignores its issuer.
+  writeFileSync(all.clientCrlFile, revokedCertificates[0]?.revocation(...revokedCertificates) ?? '')
+  const flags = Object.entries(all).map(
+    ([name, value]) => `--${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}=${value}`,
+  )
+  const running = new Running(etcd, flags)
+  onTestFinished(async () => running.kill())
+  await running.said(peers.length > 0 ? /serving peer traffic/ : /serving client traffic/)
+  return port
+}
+
+async function getsPage(port: number, options: ConnectionOptions, sessions: Buffer[] = []): Promise<boolean> {
+  const request = get(`${urlOf(port)}/version`, { ...options, agent: false, rejectUnauthorized: false })
+  request.on('socket', (socket) => socket.on('session', (session: Buffer) => sessions.push(session)))
+  return succeeds(once(request, 'response')).finally(() => request.destroy())
+}
+
+async function getsMembers(port: number, pair: Pair, name = host): Promise<boolean> {
+  const context = secureContextOf({ ...pair, ca: ownCa })
+  const tls: PeerTls = {
+    ...peerTls({ certificate: pair.cert, key: pair.key }, ownCa),
+    context: () => context,
+    identifiesByHost: true,
+  }
+  return succeeds(askForIntroduction({ host: name, port, secure: true }, timeoutMs, tls))
+}
+
+async function getsKey(url: string, tls: Partial<Pair> & { ca: string }): Promise<boolean> {
+  const client = connect(url, { tls, timeout: timeoutMs })
+  return succeeds(client.get('key')).finally(() => client.close())
+}
+
+/** A server that counts its connections, and notes whether one of them trusted it enough to send something. */
+async function listen(pair: Pair): Promise<{ port: number; connections: number; isTrusted: boolean }> {
+  const state = { port: await freePorts(1), connections: 0, isTrusted: false }
+  const server = createServer(pair, (socket) => {
+    socket.on('error', () => socket.destroy())
+    socket.on('data', () => {
+      state.isTrusted = true
+      socket.destroy()
+    })
+  })
+  server.on('connection', (socket) => socket.on('close', () => state.connections++))
+  onTestFinished(() => void server.close())
+  await once(server.listen(state.port, host), 'listening')
+  return state
+}
+
+describe.for([
+  { of: 'synod', start: startSynod, asPeer: getsMembers },
+  ...(etcd === '' ? [] : [{ of: 'etcd', start: startEtcd, asPeer: getsPage } as const]),
+] as const)('$of', ({ of, start, asPeer }) => {
+  test('judges the certificates of clients', async () => {
+    const port = await start()
+    expect(await surprises(async (pair) => getsPage(port, pair), { of })).toEqual([])
+  })
+
+  test('judges the certificates of peers that connect', async () => {
+    const port = await start()
+    expect(await surprises(async (pair) => asPeer(port + 1, pair), { of })).toEqual([])
+  })
+
+  test('gives the same verdict to a client that offers its earlier session', async () => {
+    const port = await start()
+    for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+      for (const one of cases.filter(({ name }) => /revoked|complete/.test(name))) {
+        const [options, sessions]: [ConnectionOptions, Buffer[]] = [{ ...issued(one.hierarchy), maxVersion }, []]
+        await getsPage(port, options, sessions)
+        expect(await getsPage(port, { ...options, session: sessions[0] }), one.name).toBe(one[of] === 'accepted')
+      }
+    }
+  })
+
+  test('matches wildcards and common names', async () => {
+    const port = await start({ clientCertAllowedHostname: 'a.etcd', peerCertAllowedCn: 'member' })
+    const names = {
+      '*.etcd': true,
+      'A.ETCD': true,
+      '*.ETCD': true,
+      etcd: false,
+      '*': false,
+      '*.*': false,
+      'a.*': false,
+      'a*.etcd': false,
+      '*.a.etcd': false,
+    }
+    for (const [name, isAccepted] of Object.entries(names))
+      expect(await getsPage(port, issued(ownHierarchy, { names: [name], commonNames: ['a.etcd'] })), name).toBe(
+        isAccepted,
+      )
+    const subjects = { 'Hosts,member': true, 'member,other': of === 'synod', 'Hosts,other': false }
+    for (const [subject, isAccepted] of Object.entries(subjects))
+      expect(await asPeer(port + 1, issued(ownHierarchy, { commonNames: subject.split(',') })), subject).toBe(
+        isAccepted,
+      )
+  })
+})
+
+test.runIf(etcd !== '')('etcd judges the peers that it dials, without its revocation list', async () => {
+  const peers: Awaited<ReturnType<typeof listen>>[] = []
+  for (const { hierarchy } of cases) peers.push(await listen(issued(hierarchy)))
+  await startEtcd(
+    {},
+    peers.map(({ port }) => urlOf(port)),
+  )
+  await until(() => peers.every(({ connections }) => connections >= 3), timeoutMs)
+  expect(cases.filter((one, i) => peers[i]?.isTrusted !== (one.etcd !== 'refused')).map(({ name }) => name)).toEqual([])
+})
+
+test('a member judges the peers that it dials', async () => {
+  const credentials = openCredentials(configFor('a', settings(2379)), silent)
+  credentials.close()
+  const trusts = async (pair: Pair): Promise<boolean> => {
+    const peer = await listen(pair)
+    await succeeds(askForIntroduction({ host, port: peer.port, secure: true }, timeoutMs, credentials.peers))
+    return peer.isTrusted
+  }
+  expect(await surprises(trusts)).toEqual([])
+})
+
+test('the client library judges the certificates of members', async () => {
+  const trusts = async (pair: Pair, ca: string): Promise<boolean> => {
+    const member = await listen(pair)
+    const client = connect(urlOf(member.port), { tls: { ca } })
+    const call = succeeds(client.get('key'))
+    await until(() => member.connections > 0, timeoutMs)
+    client.close()
+    await call
+    return member.isTrusted
+  }
+  expect(await surprises(trusts, { hasList: false })).toEqual([])
+})
+
+test('replicate() judges the certificates of peers and clients', async () => {
+  const port = await freePorts(2)
+  const address = `${host}:${port + 1}`
+  const uris = ['synod:member:a']
+  const member = await replicate({
+    node: 'a',
+    data: folderWith({}),
+    members: { a: `${host}:${port}` },
+    machine: { initial: () => 0, apply: (state: number) => state },
+    tls: { ...issued(ownHierarchy, {}, uris), ca: trustedPem },
+    clients: { listen: address },
+    log: silent,
+  })
+  onTestFinished(async () => member.close())
+  expect(await surprises(async (pair) => getsMembers(port, pair), { hasList: false, uris })).toEqual([])
+  const connects = async (pair: Pair): Promise<boolean> =>
+    succeeds(connectAdmin(address, { tls: { ...pair, ca: ownCa }, timeout: timeoutMs }).then((admin) => admin.close()))
+  expect(await surprises(connects, { hasList: false, uris })).toEqual([])
+})
+
+test('a certificate for *.etcd serves the hosts one level below it', async () => {
+  const port = await startSynod()
+  const { lookup } = dns
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation((_, ...rest) => lookup(host, ...rest))
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    spy.mockRestore()
+    syncBuiltinESMExports()
+  })
+  expect(await getsKey(`https://a.etcd:${port}`, { ...own, ca: ownCa })).toBe(true)
+  for (const name of ['a.etcd', 'a.etcd.', 'etcd', 'b.a.etcd', 'a.other']) {
+    const verdicts = [await getsMembers(port + 1, own, name), namesHost(new X509Certificate(own.cert), name)]
+    expect(verdicts, name).toEqual([name.startsWith('a.etcd'), name.startsWith('a.etcd')])
+  }
+})

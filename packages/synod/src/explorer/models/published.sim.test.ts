@@ -1,0 +1,63 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { ModelSpace } from '../model-space.ts'
+import { search } from '../search/search.ts'
+import { publishedSpace, type Published } from './published.ts'
+import { srikanthToueg } from './srikanth-toueg.ts'
+
+// Goal: the model checker visits every state exactly once. Method: compare its counts of states, transitions and levels
+// with those that other checkers published for the same models.
+
+const file = join(import.meta.dirname, '../../../testdata/state-counts/counts.json')
+const rows = (JSON.parse(readFileSync(file, 'utf8')) as Published[]).filter(({ reproduced }) => reproduced !== false)
+
+/** These take over a second or gigabytes of memory, so only `npm run explore:counts` runs them. */
+const large = [
+  'own-2pc-7',
+  'own-single-copy-4c1s',
+  'own-abd-2c3s',
+  'own-abd-2c3s-ordered',
+  'own-lamport-paxos-3a2v-b0-2',
+  'own-paxos-3c3s',
+  'tlc-multipaxos-smr-small',
+]
+/** This published count depends on the search order. See symmetry.sim.test.ts. */
+const orderDependent = 'stateright-2pc-5-symmetry'
+
+/** `reproduced` is true if all figures were confirmed, or else names those that were. */
+function isReproduced({ reproduced }: Published, figure: 'generated' | 'depth'): boolean {
+  return reproduced === true || (typeof reproduced === 'string' && reproduced.includes(figure))
+}
+
+test('there are 35 rows', () => {
+  expect(rows.length).toBe(35)
+})
+
+describe('as published', () => {
+  test.each(rows.filter(({ id }) => ![...large, orderDependent].includes(id)))('$id: $distinct states', (row) => {
+    const { space, options } = publishedSpace(row)
+    const { states, generated, depth } = search(space, options)
+    expect(states).toBe(row.distinct)
+    if (row.depth !== undefined) expect(depth, 'depth').toBe(row.depth)
+    if (row.generated !== undefined && isReproduced(row, 'generated'))
+      expect(generated, 'generated').toBe(row.generated)
+  })
+
+  test('two single-copy registers have 62 states if the search does not stop early', () => {
+    const { space } = publishedSpace({ ...rows[0], id: '', ...singleCopies })
+    expect(search(space, { stop: 'never' }).states).toBe(62)
+  })
+})
+
+test('one Byzantine participant more than the thresholds tolerate can forge a broadcast', () => {
+  const space = new ModelSpace(srikanthToueg({ participants: 4, faults: 1, liars: 2, isSent: false }))
+  expect(JSON.stringify(search(space))).toContain('has accepted what the sender never sent')
+})
+
+const singleCopies = {
+  model: 'single-copy-register',
+  parameters: { clients: 2, servers: 2 },
+  distinct: 62,
+  reproduced: true,
+}

@@ -1,0 +1,190 @@
+import { expect, test } from 'vitest'
+import { AssertionFailed, choose, present, seeded, sha256, type NodeId, type RandomState } from '../../core/index.ts'
+import { Audit, type Contradiction } from '../../protocols/pbft/audit.ts'
+import { faultsOf, type Message } from '../../protocols/pbft/index.ts'
+import {
+  checkpointStatement,
+  isPhaseSignedBy,
+  isViewChangeSigned,
+  type Verifying,
+} from '../../protocols/pbft/statements.ts'
+import { proposeAt, twinOf, twinsWorld, type TwinsWorld } from '../../../test/fixtures/pbft/twins-world.ts'
+
+// Goal: whenever honest replicas' journals hold different decisions, the audit identifies at least f + 1 faulty
+// replicas, each by two contradictory signed messages. It never accuses an honest replica.
+// Method: each faulty replica runs twice, with one twin on each side of a changing partition. The seed determines
+// message order, losses, timeouts and restarts.
+
+function among<T>(stream: RandomState, choices: readonly T[]): T {
+  return present(choices[choose(stream, choices.length)], 'there is a choice')
+}
+
+function shuffled<T>(stream: RandomState, items: readonly T[]): T[] {
+  const rest = [...items]
+  return items.flatMap(() => rest.splice(choose(stream, rest.length), 1))
+}
+
+/** Puts half of the honest replicas, and one twin of each faulty replica, on each side. */
+function drawSides(stream: RandomState, { honest, liars }: TwinsWorld): readonly (readonly NodeId[])[] {
+  const mixed = shuffled(stream, honest)
+  const half = Math.floor(mixed.length / 2)
+  return [
+    [...mixed.slice(0, half), ...liars],
+    [...mixed.slice(half), ...liars.map(twinOf)],
+  ]
+}
+
+/** A replica halts when a quorum proves a checkpoint that conflicts with its own history. */
+function unlessStopped(world: TwinsWorld, id: NodeId, event: () => void): void {
+  if (!world.isUp(id)) return
+  try {
+    event()
+  } catch (error) {
+    if (!(error instanceof AssertionFailed && error.message.endsWith('must match the stable checkpoint'))) throw error
+    world.crash(id)
+  }
+}
+
+function disturb(stream: RandomState, world: TwinsWorld, id: NodeId): void {
+  const dice = choose(stream, 8)
+  if (dice < 2) return proposeAt(world, id, `${id} ${world.sent.length}`)
+  if (dice < 7) return world.fire(id, among(stream, world.timers(id)))
+  world.crash(id)
+  world.start(id)
+}
+
+/** Runs one side for a while. Messages to the other side are lost. */
+function playSide(stream: RandomState, world: TwinsWorld, side: readonly NodeId[]): void {
+  if (choose(stream, 3) === 0)
+    for (const id of side) unlessStopped(world, id, () => world.ask(id, (pbft) => pbft.resign()))
+  const asked = among(stream, side)
+  unlessStopped(world, asked, () => proposeAt(world, asked, `${asked} ${world.sent.length}`))
+  for (const id of side) unlessStopped(world, id, () => world.fire(id, 'status'))
+  while (world.underWay.length > 0) {
+    const one = among(stream, world.underWay)
+    const isLost = !side.includes(one.to) || !world.isUp(one.to) || (one.from !== one.to && choose(stream, 60) === 0)
+    if (isLost) world.lose(one)
+    else unlessStopped(world, one.to, () => world.deliver(one))
+    if (!isLost && choose(stream, 10 * side.length) === 0)
+      unlessStopped(world, one.to, () => disturb(stream, world, one.to))
+  }
+}
+
+function play(names: string, lying: number, seed: number): TwinsWorld {
+  const stream = seeded(seed)
+  const liars = shuffled(stream, names.split('')).slice(0, lying).join('')
+  const checkpointInterval = among(stream, [2, 4, 32])
+  const world = twinsWorld(names, liars, { checkpointInterval, window: 2 * checkpointInterval })
+  let sides = drawSides(stream, world)
+  // Stop at the first fork, because later ones would give the audit more evidence.
+  for (let turn = 0; turn < 12 && forkIn(world) === undefined; turn++) {
+    if (choose(stream, 6) === 0) sides = drawSides(stream, world)
+    playSide(stream, world, among(stream, sides))
+  }
+  return world
+}
+
+/** Whether the honest disks hold two decisions for one sequence number. */
+function forkIn(world: TwinsWorld): 'within a view' | 'across views' | undefined {
+  const records = world.honest.flatMap((id) => world.disk(id))
+  const decided = records.flatMap((record) => (record.type === 'decided' ? [record.certificate] : []))
+  const forks = decided.flatMap((one) =>
+    decided
+      .filter((other) => other.sequence === one.sequence && other.digest !== one.digest)
+      .map((other) => other.view === one.view),
+  )
+  if (forks.length === 0) return undefined
+  return forks.includes(true) ? 'within a view' : 'across views'
+}
+
+function verifierOf(world: TwinsWorld): Verifying {
+  return { env: { ...world.signatures.port(''), digest: sha256 }, options: { instance: '' } }
+}
+
+function auditOf(world: TwinsWorld): readonly Contradiction[] {
+  const audit = new Audit({ ...verifierOf(world), groups: new Map([[0, { replicas: world.replicas }]]) })
+  for (const id of world.honest) for (const record of world.disk(id)) audit.add(record)
+  return audit.contradictions
+}
+
+function partsOf(message: Message): readonly Message[] {
+  if (message.type === 'bundle') return message.messages
+  return message.type === 'newView' ? message.prePrepares : [message]
+}
+
+function isSignedBy(world: TwinsWorld, signer: NodeId, message: Message): boolean {
+  const verifier = verifierOf(world)
+  if (message.type === 'viewChange') return message.signer === signer && isViewChangeSigned(verifier, message)
+  if (message.type === 'checkpoint')
+    return verifier.env.verify(signer, checkpointStatement('', message), message.signature)
+  return (
+    'view' in message &&
+    'digest' in message &&
+    isPhaseSignedBy(verifier, message.type, message, signer, message.signature)
+  )
+}
+
+/** Finds the two messages among those that the signer sent, and checks them independently of the audit. */
+function contradictionIn(
+  world: TwinsWorld,
+  { signer, signatures }: Contradiction,
+): 'two votes' | 'a hidden commit' | undefined {
+  const own = world.sent.flatMap(({ by, message }) => (by === signer ? partsOf(message) : []))
+  const [first, second] = signatures.map((signature) =>
+    own.find(
+      (one) =>
+        'signature' in one && one.signature.every((byte, i) => byte === signature[i]) && isSignedBy(world, signer, one),
+    ),
+  )
+  if (first?.type === 'commit' && second?.type === 'viewChange') {
+    const isDue = second.view > first.view && second.stable.sequence < first.sequence
+    const isTold = second.prepared.some(({ sequence, view }) => sequence === first.sequence && view >= first.view)
+    return isDue && !isTold ? 'a hidden commit' : undefined
+  }
+  if (first === undefined || second === undefined || !('digest' in first && 'digest' in second)) return undefined
+  if (!('sequence' in first && 'sequence' in second) || first.sequence !== second.sequence) return undefined
+  const [view, otherView] = [first, second].map((vote) => ('view' in vote ? vote.view : undefined))
+  return view === otherView && first.digest !== second.digest ? 'two votes' : undefined
+}
+
+/** Checks the audit after each run. Returns the kinds of forks and contradictions that occurred. */
+function audited(names: string, lying: number, seeds: number): ReadonlySet<string> {
+  const met = new Set<string>()
+  for (let seed = 1; seed <= seeds; seed++) {
+    const world = play(names, lying, seed)
+    const [fork, named] = [forkIn(world), auditOf(world)]
+    for (const one of named) {
+      expect(world.liars, `seed ${seed}`).toContain(one.signer)
+      met.add(
+        contradictionIn(world, one) ??
+          expect.unreachable(`seed ${seed}: "${one.first}" and "${one.second}" prove nothing`),
+      )
+    }
+    if (fork === undefined) continue
+    expect(named.length, `seed ${seed}: a fork ${fork}`).toBeGreaterThan(faultsOf(world))
+    met.add(fork)
+  }
+  return met
+}
+
+const clusters = [
+  { names: 'abcd', liars: 2, seeds: 100 },
+  { names: 'abcde', liars: 3, seeds: 30 },
+  { names: 'abcdef', liars: 2, seeds: 40 },
+  { names: 'abcdefg', liars: 3, seeds: 40 },
+  { names: 'abcdefg', liars: 4, seeds: 30 },
+  { names: 'abcdefghij', liars: 6, seeds: 15 },
+]
+
+for (const { names, liars, seeds } of clusters)
+  test(`${liars} faulty replicas of ${names.length}: after each fork, the audit proves that f + 1 are faulty`, () => {
+    expect(audited(names, liars, seeds)).toEqual(
+      new Set(['within a view', 'across views', 'two votes', 'a hidden commit']),
+    )
+  })
+
+test('2 faulty replicas of 5 cannot cause a fork, because two quorums share three replicas', () => {
+  const met = audited('abcde', 2, 20)
+  expect(met).not.toContain('within a view')
+  expect(met).not.toContain('across views')
+})

@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest'
+import { drawPlan, simulate } from '../../simulator/index.ts'
+import { pbftSubject, type PbftSettings } from './index.ts'
+
+// Goal: despite network, clock, disk and machine faults, and arbitrary messages from up to f replicas, the honest
+// replicas execute the same commands, and make progress once they can reach each other.
+// Method: random simulator runs.
+
+const goals = [
+  'a new view with requests of the old one',
+  'a view change goes on after a restart',
+  'behind the stable checkpoint',
+]
+
+/** These seeds were chosen for their faults at random times. */
+const unaimed = { without: ['strikes'] } as const
+
+test('random runs violate no invariant and reach the coverage goals', () => {
+  const unreached = new Set(goals)
+
+  for (let seed = 1; seed <= 30; seed++) {
+    const run = simulate(pbftSubject, drawPlan(pbftSubject, seed, { duration: 3000, ...unaimed }))
+    expect(run.violation, `seed ${seed}`).toBe(undefined)
+    for (const situation of run.reached) unreached.delete(situation)
+  }
+
+  expect([...unreached]).toEqual([])
+})
+
+test('a replica that runs twice under one identity is harmless', () => {
+  const plan = drawPlan(pbftSubject, 3, { nodes: 4, without: 'all', duration: 1000, load: 20 })
+  const settings = { ...(plan.settings as PbftSettings), liars: { a: 'twins' } }
+  expect(simulate(pbftSubject, { ...plan, settings }).violation).toBe(undefined)
+})
+
+test('a member can be added before the initial members have connected', () => {
+  const plan = drawPlan(pbftSubject, 1_331_000_344, unaimed)
+  const early = { ...plan, duration: 3000, patience: 0 }
+  expect(plan.errands[0]).toMatchObject({ newcomers: [{ id: 'n1' }] })
+  expect(simulate(pbftSubject, early).violation).toBe(undefined)
+})
+
+test('progress is not required of initial members that have not connected', () => {
+  const plan = drawPlan(pbftSubject, 1_660_180_028, unaimed)
+  const faults = [{ type: 'fullDisk', at: 0, for: 1900, node: 'd', spare: 0 }] as const
+  const run = simulate(pbftSubject, { ...plan, faults, errands: plan.errands.slice(0, 1), operations: [] })
+  expect([run.violation, run.progress]).toEqual([undefined, undefined])
+})
+
+test('progress is not required of a learner that is removed after the faults end', () => {
+  expect(simulate(pbftSubject, drawPlan(pbftSubject, 1_311_000_189, unaimed)).violation).toBe(undefined)
+})
+
+test('a damaged member fetches 700 decisions, one per message, within the fixed time limit', () => {
+  const { violation, progress } = simulate(pbftSubject, drawPlan(pbftSubject, 1_450_300_421, unaimed))
+  expect(violation).toBe(undefined)
+  expect(progress?.took).toBeLessThan(40_000)
+})
+
+test('on healthy links, a backup that withholds its requests from the primary causes no view change', () => {
+  const plan = drawPlan(pbftSubject, 1, { nodes: 4, without: 'all', duration: 3000, load: 2 })
+  const pbft = { viewChangeTimeout: 500, statusInterval: 100 }
+
+  const run = simulate(pbftSubject, { ...plan, errands: [], settings: { pbft, liars: { d: 'withhold' } } })
+
+  expect(run.violation).toBe(undefined)
+  expect(run.reached).not.toContain('a view after the first')
+})

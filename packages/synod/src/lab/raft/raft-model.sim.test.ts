@@ -1,0 +1,123 @@
+import { describe, expect, test } from 'vitest'
+import { ActorSpace, search, type System } from '../../explorer/index.ts'
+import {
+  defaultRaftOptions,
+  Raft,
+  type Durable,
+  type Message,
+  type RaftEnvironment,
+} from '../../protocols/raft/index.ts'
+import { beginnings } from './raft-beginnings.ts'
+import { plainRaft, raftModel, type RaftBounds } from './raft-model.ts'
+import type { AsksReads, EnginePast } from '../log-engine/engine-past.ts'
+import {
+  expectSoundPruning,
+  explore,
+  firstViolation,
+  pathLengths,
+  sendingAhead,
+} from '../../../test/fixtures/log-engine/model-checks.ts'
+
+// Goal: within small bounds, no order of events violates a Raft property, and an injected bug yields a shortest
+// counterexample. Method: model-check the production class, and then variants that each omit one rule.
+
+type Env = RaftEnvironment & AsksReads
+type Model = System<Raft, Env, EnginePast>
+
+const small: RaftBounds = { ...plainRaft, servers: 3, terms: 1, rounds: 1, elections: 3, proposals: 0 }
+
+/** Each instance covers a different part of the protocol. */
+const instances: readonly Partial<RaftBounds>[] = [
+  { servers: 2, rounds: 2, elections: 2, preVote: true, checkQuorum: true },
+  { servers: 2, rounds: 2, elections: 2, reads: 1 },
+  { elections: 2, crashes: 1 },
+  { servers: 2, elections: 1, proposals: 1, change: 1, snapshots: 1 },
+  { elections: 1, change: 2 },
+  { elections: 2, lateDisk: true },
+  { servers: 2, terms: 2, proposals: 1, elections: 2, crashes: 1, lateDisk: true },
+  { elections: 2, duplicates: 1 },
+]
+
+const modelOf = (bounds: Partial<RaftBounds>): Model => raftModel({ ...small, ...bounds })
+
+describe('an exhaustive search', () => {
+  test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
+    const { pruned, full } = expectSoundPruning(modelOf(bounds))
+    expect(pruned.findings.map(({ property }) => property)).toEqual(
+      expect.arrayContaining(['a leader', 'an entry is decided']),
+    )
+    expect(pruned.states).toBeLessThan(full.states)
+  })
+})
+
+// The later prefixes need their own bounds. Each has a row in verify/state-counts.md.
+test.each(beginnings.slice(0, 9).map(({ what }, i) => [what, i + 1] as const))(
+  'each predefined prefix can be replayed, and violates no property: %s',
+  (_, begin) => {
+    const roomy = { terms: 4, rounds: 4, elections: 6, proposals: 1, change: 2, snapshots: 2, begin }
+    const space = new ActorSpace(raftModel({ ...small, ...roomy, servers: begin === 6 ? 5 : 3, lateDisk: begin === 5 }))
+    const report = search(space, { maxStates: 1000 })
+    expect(firstViolation(report)).toBe(undefined)
+    expect(space.leftOut().join()).toContain('runs that begin otherwise than: ')
+  },
+)
+
+test('entries committed before a removal are checked against the previous membership', () => {
+  const space = new ActorSpace(raftModel({ ...small, elections: 1, proposals: 1, change: 1 }))
+  expect(firstViolation(search(space, { maxStates: 45_000 }))).toBe(undefined)
+})
+
+test('symmetry reduction gives the same findings with fewer states', () => {
+  const bounds = { elections: 2, crashes: 1 }
+  const [all, one] = [explore(modelOf(bounds)), explore(modelOf({ ...bounds, symmetric: true }))]
+  expect(one.states).toBeLessThan(all.states / 5)
+  expect(one.depth).toBe(all.depth)
+  expect(pathLengths(one)).toEqual(pathLengths(all))
+})
+
+const ahead = (type: Message['type']): Partial<Model> => sendingAhead(modelOf({}), type)
+
+class Forgetful extends Raft {
+  override restore(record: Durable): void {
+    super.restore(record)
+    this.state.votedFor = undefined
+  }
+}
+
+interface OmittedRule {
+  readonly what: string
+  readonly bounds: Partial<RaftBounds>
+  readonly change: Partial<Model>
+  readonly property: string
+  readonly steps: number
+}
+
+describe('omitting a rule yields a shortest counterexample', () => {
+  test.each<OmittedRule>([
+    {
+      what: 'a restart forgets the vote',
+      bounds: { crashes: 1, elections: 2 },
+      change: { make: (env) => new Forgetful(env, { ...defaultRaftOptions, preVote: false, checkQuorum: false }) },
+      property: 'election safety, state machine safety',
+      steps: 10,
+    },
+    {
+      what: 'an acknowledgement is sent before its entry is durable',
+      bounds: { elections: 1, lateDisk: true },
+      change: ahead('appended'),
+      property: 'durable quorum',
+      steps: 9,
+    },
+    {
+      what: 'a vote is sent before it is durable (pitfall A1)',
+      bounds: { crashes: 1, elections: 2, lateDisk: true },
+      change: ahead('vote'),
+      property: 'election safety, state machine safety',
+      steps: 12,
+    },
+  ])('$what', ({ bounds, change, property, steps }) => {
+    const { findings } = explore({ ...modelOf(bounds), ...change }, 'never')
+    const finding = findings.find((one) => one.property === property)
+    expect(finding?.path.map(({ event }) => event)).toHaveLength(steps)
+  })
+})

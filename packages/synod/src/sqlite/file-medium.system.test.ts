@@ -1,0 +1,97 @@
+import fs, { cpSync, statSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { copy, first, folder, open, run, save, type Store } from '../../test/fixtures/sqlite-store.ts'
+import { silent } from '../replicate/options.ts'
+
+const mebibyte = 2 ** 20
+const patiently = { timeout: 60_000, interval: 1 }
+const fill = (store: Store, size: number): unknown =>
+  run(store, `INSERT INTO t (at) VALUES (printf('%.${size * mebibyte}c', 'x'))`)
+
+test('the file shrinks after a deletion, and its checksum stays right as it shrinks and grows', async () => {
+  const directory = folder()
+  const store = open(directory)
+  const size = (): number => (store.files?.verify?.(), statSync(join(directory, 'state.sqlite')).size / mebibyte)
+  for (const round of [1, 2]) {
+    fill(store, 10)
+    run(store, `INSERT INTO loose (rowid, v) VALUES (${10 * round}, printf('%.9000c', 'y'))`)
+    await expect.poll(() => (save(store, round), size()), patiently).toBeGreaterThan(10)
+    run(store, 'DELETE FROM t')
+    save(store, round)
+    await expect.poll(size, patiently).toBeLessThan(5)
+    const other = open(folder())
+    copy(store.snapshot(), other, 1)
+    expect(run(other, 'SELECT max(rowid) AS last FROM loose')).toEqual([{ last: 10 * round }])
+  }
+})
+
+test('a crash while the file shrinks leaves a valid checksum', () => {
+  const [directory, crashed] = [folder(), folder()]
+  const store = open(directory)
+  fill(store, 5)
+  save(store, 1)
+  store.close()
+  const again = open(directory)
+  run(again, 'DELETE FROM t')
+  save(again, 2)
+  cpSync(directory, crashed, { recursive: true })
+  expect(open(crashed).files?.saved()?.index).toBe(2)
+})
+
+test('a warning tells of an outside reader that makes the WAL grow, but not of a snapshot', async () => {
+  const directory = folder()
+  const warnings: string[] = []
+  const store = open(directory, first, { log: { ...silent, warn: (message) => void warnings.push(message) } })
+  const write = async (size: number): Promise<void> => {
+    fill(store, size)
+    for (let i = 0; i < 12; i++) {
+      save(store, 1)
+      await new Promise<void>((resolve) => store.files?.whenReady?.(resolve))
+    }
+  }
+  await write(1)
+  using reader = new DatabaseSync(join(directory, 'state.sqlite'), { readOnly: true })
+  reader.exec('BEGIN; SELECT count(*) FROM t')
+  const snapshot = store.snapshot()
+  await write(64)
+  expect(warnings).toEqual([])
+  snapshot.close()
+  await expect.poll(() => (save(store, 1), warnings), patiently).toEqual([expect.stringContaining('outside reader')])
+  await write(1)
+  expect(warnings).toHaveLength(1)
+})
+
+test('an installation replaces more records than fit in one step', () => {
+  const [store, other] = [open(folder()), open(folder())]
+  const records = (from: number): Map<string, string> =>
+    new Map(Array.from({ length: 1200 }, (_, i) => [`${from + i}`, i % 2 === 0 ? 'same' : `${from}`]))
+  store.reset(1)
+  store.files?.save(1, records(0))
+  const progress = { index: 5, records: records(600) }
+  const [source, sink] = [store.snapshot(), other.install(1, progress)]
+  for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sink.write(chunk)
+  sink.finish()
+  expect(other.files?.saved()).toEqual(progress)
+})
+
+test('a snapshot is installed on a file system that cannot sync a directory', () => {
+  const source = open(folder())
+  run(source, 'INSERT INTO t (v) VALUES (7)')
+  save(source, 1)
+  const target = open(folder())
+
+  const fsync = vi.spyOn(fs, 'fsyncSync').mockImplementation((descriptor) => {
+    if (fs.fstatSync(descriptor).isDirectory()) throw Object.assign(new Error('EINVAL: fsync'), { code: 'EINVAL' })
+  })
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    fsync.mockRestore()
+    syncBuiltinESMExports()
+  })
+  copy(source.snapshot(), target, 1)
+
+  expect(run(target, 'SELECT v FROM t')).toEqual([{ v: 7 }])
+})

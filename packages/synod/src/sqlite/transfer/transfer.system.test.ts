@@ -1,0 +1,146 @@
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { expect, onTestFinished, test } from 'vitest'
+import { despiteSpawns, freePorts } from '../../../../../verify/free-ports.ts'
+import { folder } from '../../../test/fixtures/sqlite-store.ts'
+import { MachineCode } from '../../machine/index.ts'
+import { restoreFromBackup } from '../../replicate/backup/offline.ts'
+import { replicate, type Replicated, type ReplicateOptions } from '../../replicate/index.ts'
+import { sqlite, type Database, type ReadonlyDatabase } from '../index.ts'
+import { exportDatabase } from './export.ts'
+import { backupFromDatabase } from './import.ts'
+
+// Goal: data gets into and out of a cluster whole. Method: real files, and members in this process.
+
+type Options = ReplicateOptions<ReadonlyDatabase, string, unknown, unknown>
+
+const schema = 'CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE TABLE t (v TEXT, p REFERENCES p)'
+const later = 'ALTER TABLE t ADD COLUMN at; UPDATE t SET at = unixepoch()'
+const apply = (db: Database, sql: string): unknown => db.prepare(sql).all()
+const first = sqlite({ migrations: [schema], apply })
+const second = sqlite({ migrations: [schema, later], apply })
+const path = (): string => join(folder(), 'file')
+
+/** The database stays open, so that its WAL is not copied into it. */
+function existing(sql: string): string {
+  const file = path()
+  const db = new DatabaseSync(file, { enableForeignKeyConstraints: false })
+  onTestFinished(() => db.close())
+  db.exec(`PRAGMA synchronous = OFF; ${sql}`)
+  return file
+}
+
+async function alone(machine: Options['machine']): Promise<Options> {
+  return { node: 'a', data: folder(), members: { a: `127.0.0.1:${await freePorts(1)}` }, machine }
+}
+
+async function start(options: Options): Promise<Replicated<ReadonlyDatabase, string, unknown>> {
+  const member = await despiteSpawns(async () => replicate(options))
+  onTestFinished(async () => member.close())
+  return member
+}
+
+test('a cluster starts from a file of Drizzle in WAL mode, and runs the remaining migration at the real time', async () => {
+  const database = existing(`PRAGMA page_size = 65536; PRAGMA journal_mode = WAL; ${schema};
+    CREATE TABLE __drizzle_migrations (hash); INSERT INTO __drizzle_migrations VALUES (''); INSERT INTO t (rowid, v) VALUES (7, 'tea')`)
+  const [backup, options] = [path(), await alone(second)]
+  await expect(restoreFromBackup(options, database)).rejects.toThrow('backupFromDatabase')
+  await backupFromDatabase({ database, machine: second }, backup)
+  await restoreFromBackup(options, backup)
+  const member = await start(options)
+  expect(await member.propose('SELECT rowid, v, at > 0 AS dated FROM t')).toEqual([{ rowid: 7, v: 'tea', dated: 1 }])
+})
+
+test.each([
+  ['CREATE TABLE p (id INTEGER PRIMARY KEY)', 'It lacks: table t, column t.v text'],
+  [`${schema}; ${later}`, 'The migrations lack: column t.at'],
+  [`${schema}; INSERT INTO t VALUES (1, 1)`, 'a row of t refers to a missing row of p'],
+  [`${schema}; INSERT INTO p VALUES (9223372036854775807)`, 'largest 64-bit integer'],
+  [`${schema}; CREATE TABLE __drizzle_migrations AS VALUES (1), (2)`, 'lists 2 migrations, but the machine has 1'],
+  [`${schema}; CREATE TABLE synod_state (v)`, 'belongs to a member'],
+  [`PRAGMA encoding = 'UTF-16'; ${schema}`, 'not UTF-8'],
+  [schema.replace('KEY', 'KEY ON CONFLICT ROLLBACK'), 'cannot be replicated: the conflict resolution'],
+])('an unsuitable file is refused, and nothing is written (%#)', async (sql, reason) => {
+  const target = folder()
+  await expect(backupFromDatabase({ database: existing(sql), machine: first }, join(target, 'backup'))).rejects.toThrow(
+    reason,
+  )
+  expect(readdirSync(target)).toEqual([])
+})
+
+test('an export is a plain database with the same rows, indexes and sequences, and replaces no file', async () => {
+  const script = `CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT); CREATE TABLE b (v CHECK (v > 0), twice AS (2 * v));
+    CREATE VIRTUAL TABLE words USING fts5 (text); CREATE VIEW joined AS SELECT seq, b.rowid, twice FROM sqlite_sequence, b`
+  const database = existing(`PRAGMA page_size = 512; PRAGMA auto_vacuum = FULL; ${script}; INSERT INTO a VALUES (5);
+    DELETE FROM a; INSERT INTO b (rowid, v) VALUES (9, 1); INSERT INTO words VALUES ('green tea')`)
+  const [backup, plain, machine] = [path(), path(), { migrations: [script] }]
+  await expect(backupFromDatabase({ database, machine }, database)).rejects.toThrow('would replace it')
+  await backupFromDatabase({ database, machine }, backup)
+  await exportDatabase(backup, plain)
+  await expect(exportDatabase(backup, plain)).rejects.toThrow('exists')
+  expect(readFileSync(plain, 'latin1')).not.toMatch(/synod|Synd/)
+  using db = new DatabaseSync(plain)
+  expect(db.prepare(`SELECT * FROM joined, words ('tea')`).all()).toEqual([
+    { seq: 5, rowid: 9, twice: 2, text: 'green tea' },
+  ])
+})
+
+test('a backup has neither the space nor the text of deleted rows, nor recent results', async () => {
+  const [member, backup] = [await start(await alone(first)), path()]
+  await member.propose(`INSERT INTO t (v) VALUES ('kept'), ('secret'), (zeroblob(1000000) || 'secret')`)
+  await member.propose(`DELETE FROM t WHERE rowid > 1 RETURNING 'secret'`)
+  await member.backup(backup)
+  expect(readFileSync(backup, 'latin1').match(/kept|secret/g)).toEqual(['kept'])
+  expect(statSync(backup).size).toBeLessThan(100_000)
+})
+
+test('an old backup restores into newer code, unless a migration fails on its data', async () => {
+  // A timer is overdue after the restore, and must wait for the migration.
+  const ticking = sqlite({
+    migrations: [schema],
+    apply(db, sql: string, { schedule, now }) {
+      schedule('tick', now + 100, 'SELECT 1')
+      return apply(db, sql)
+    },
+  })
+  const [options, backup] = [await alone(ticking), path()]
+  const old = await start(options)
+  await old.propose('INSERT INTO t (v) VALUES (1), (1)')
+  await old.backup(backup)
+  await old.close()
+  await expect(start({ ...options, machine: second })).rejects.toThrow('`previous`')
+  const failing = await alone(sqlite({ migrations: [schema, 'CREATE UNIQUE INDEX u ON t (v)'], apply }))
+  await expect(restoreFromBackup(failing, backup)).rejects.toThrow('migration 2 failed: UNIQUE')
+  const port = await freePorts(3)
+  const members = { a: `127.0.0.1:${port}`, b: `127.0.0.1:${port + 1}`, c: `127.0.0.1:${port + 2}` }
+  const all = Object.keys(members).map((node) => ({ node, members, data: folder(), machine: second, timeout: 60_000 }))
+  for (const one of all) {
+    await restoreFromBackup(one, backup)
+    // Alone, it stops before the migration.
+    await (await start(one)).close()
+  }
+  for (const member of await Promise.all(all.map(start)))
+    expect(await member.read((db) => db.prepare('SELECT count(at) AS n FROM t').get())).toEqual({ n: 2 })
+})
+
+test('newer code accepts a backup of build d088bcb2, which kept its clock, but older code does not', () => {
+  const empty = { sessions: [], lastEffect: 0, effects: [], digests: { next: 4, reports: [] } }
+  const head = { ...empty, commands: 3, lastSession: 1, clock: 1e12, kind: 'sqlite' }
+  expect(() => new MachineCode(second).checkUsable({ ...head, version: 1 })).not.toThrow()
+  expect(() => new MachineCode(first).checkUsable({ ...head, version: 2 })).toThrow('cannot be downgraded')
+})
+
+test('a migration that the previous release refuses waits until the upgrade is finalized', async () => {
+  const options = { ...(await alone(first)), holdUpgrade: true }
+  const old = await start(options)
+  await old.propose('SELECT 1')
+  await old.close()
+  const machine = sqlite({ previous: first, migrations: [schema, 'PRAGMA foreign_keys = OFF'], apply })
+  const member = await start({ ...options, machine })
+  for await (const event of member.events({ all: true })) if (event.type === 'switch-blocked') break
+  for (let i = 0; i < 100; i++) await member.propose('SELECT 1')
+  expect(member.version).toBe(1)
+  await member.finalizeUpgrade()
+  await expect.poll(() => member.version, { timeout: 60_000 }).toBe(2)
+})

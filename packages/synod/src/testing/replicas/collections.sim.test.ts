@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest'
+import { Rejected, Unknown } from '../../core/index.ts'
+import { collections, table } from '../../machine/index.ts'
+import { simulateReplicas } from './simulate-replicas.ts'
+
+// Goal: a cluster moves from an immutable state to tables under faults, without losing or repeating a command. Method:
+// each command counts its own ID, and every fifth one throws after it has written.
+
+interface Command {
+  readonly id: number
+  readonly add: bigint
+}
+
+const previous = {
+  initial: (): readonly number[] => [],
+  apply(ids: readonly number[], { id }: Command) {
+    if (id % 5 === 0) throw new RangeError('refused')
+    return [...ids, id]
+  },
+}
+
+const machine = collections(
+  { counts: table<number, bigint>() },
+  ({ counts }, { id, add }: Command) => {
+    counts.set(id, (counts.get(id) ?? 0n) + add)
+    if (id % 5 === 0) throw new RangeError('refused')
+    return counts.get(id)
+  },
+  {
+    previous,
+    migrate({ counts }, ids) {
+      for (const id of ids) counts.set(id, (counts.get(id) ?? 0n) + 1n)
+    },
+  },
+)
+
+const raft = { engine: 'raft', seeds: 3 } as const
+const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 } as const
+
+test.each([raft, pbft])('an upgrade to tables applies each command once: $engine', async (on) => {
+  await simulateReplicas({ machine, upgradeFrom: previous, ...on }, async (replicas) => {
+    const expected = new Map<number, bigint | undefined>()
+    const waiting = [...replicas.members]
+    for (let id = 1; id <= 60; id++) {
+      const member = id % 8 === 0 ? waiting.shift() : undefined
+      if (member !== undefined) replicas.deploy(member)
+      try {
+        await replicas.replica().propose({ id, add: 1n })
+        expected.set(id, 1n)
+      } catch (error) {
+        if (error instanceof Rejected) expected.set(id, undefined)
+        else if (!(error instanceof Unknown)) throw error
+      }
+    }
+    await replicas.heal()
+    for (const member of replicas.members) {
+      const counts = await replicas.replica(member).read((state) => new Map('counts' in state ? state.counts : []))
+      expect(new Map([...expected.keys()].map((id) => [id, counts.get(id)]))).toEqual(expected)
+      expect(new Set(counts.values())).toEqual(new Set([1n]))
+    }
+  })
+})

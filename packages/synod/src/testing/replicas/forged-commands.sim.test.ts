@@ -1,0 +1,188 @@
+import { expect, test } from 'vitest'
+import { present, Rejected, Unknown, type Failure } from '../../core/index.ts'
+import { encodeValue, type ClientCall } from '../../machine/index.ts'
+import { systemLimits } from '../../machine/system/limits.ts'
+import { finalFailure, type Call } from '../../replicate/clients/call.ts'
+import { isFailure, isTransient } from '../../replicate/clients/failures.ts'
+import type { Replica } from '../../replicate/replica.ts'
+import { simulateReplicas } from './simulate-replicas.ts'
+import type { SimulatedReplicas } from './simulated-replicas.ts'
+
+// Goal: a result from a correct member means that this very command was applied, once, and a rejection means that it
+// was not. Method: callers use the correct members a, b and c, and lose some responses. The faulty member d knows each
+// call in advance. Before and between its attempts, d proposes commands in the name of its client, key or session.
+
+/** The state lists the applied commands, and a result is a command's position there. `close` and `open` are d's. */
+const machine = {
+  initial: (): string[] => [],
+  apply(applied: string[], command: string): string[] {
+    const isClosed = applied.lastIndexOf('close') > applied.lastIndexOf('open')
+    if (isClosed && command !== 'open') throw new Error('closed')
+    return [...applied, command]
+  },
+}
+
+const correct = ['a', 'b', 'c']
+
+type Cluster = SimulatedReplicas<string[], string, string[]>
+
+/** One call, and what its caller was told. */
+interface Story {
+  readonly command: string
+  readonly client: ClientCall | undefined
+  readonly key: string | undefined
+  /** How often d may have had the command applied as a call of its own, which nothing can prevent. */
+  copies: number
+  response?: unknown
+}
+
+function replicaOf(cluster: Cluster, member: string): Replica {
+  return present(cluster['replicas'].get(member), `${member} has started`)
+}
+
+function pick<Item>(cluster: Cluster, items: readonly Item[]): Item {
+  return items[cluster.choose(items.length)] as Item
+}
+
+async function attempt(replica: Replica, command: string, { client, key }: Partial<Story>): Promise<unknown> {
+  return replica.proposer.propose(command, { client, key }).catch(asResponse)
+}
+
+function asResponse(error: unknown): Failure {
+  if (isFailure(error)) return error
+  throw error
+}
+
+/** Repeats a client's call as `connect` does. The faulty member strikes first, or after a lost response. */
+async function callAsClient(cluster: Cluster, story: Story, client: ClientCall): Promise<unknown> {
+  const send = async (): Promise<unknown> => attempt(replicaOf(cluster, pick(cluster, correct)), story.command, story)
+
+  let isInDoubt = cluster.choose(2) === 0
+  if (isInDoubt) await send()
+  await forgeForClient(cluster, story, client)
+
+  for (;;) {
+    const response = await send()
+    if (!isFailure(response)) return response
+
+    isInDoubt ||= response instanceof Unknown
+    if (!isTransient(response)) return asSeenByCaller(response, isInDoubt)
+    await cluster.sleep(100)
+  }
+}
+
+/** A member repeats its own call itself. */
+async function callAsMember(cluster: Cluster, story: Story): Promise<unknown> {
+  const member = pick(cluster, correct)
+  await forgeForMember(cluster, story, member)
+  return attempt(replicaOf(cluster, member), story.command, story)
+}
+
+function asSeenByCaller(failure: Failure, isInDoubt: boolean): Failure {
+  return finalFailure({ intent: { type: 'command' }, isInDoubt } as Call, failure)
+}
+
+/** Makes one of the faulty member's moves against a client's call. */
+async function forgeForClient(cluster: Cluster, story: Story, client: ClientCall): Promise<void> {
+  const faulty = replicaOf(cluster, 'd')
+  const { command, key } = story
+
+  // An exact copy is the call itself.
+  if (cluster.choose(2) === 0) await attempt(faulty, command, story)
+
+  switch (pick(cluster, ['nothing', 'replace', 'raise lowest', 'evict', 'record a rejection'] as const)) {
+    case 'nothing':
+      return
+    case 'replace':
+      await attempt(faulty, 'forged', { client })
+      return
+    case 'raise lowest': {
+      const next = client.sequence + 1
+      await attempt(faulty, 'forged', { client: { ...client, sequence: next, lowest: next } })
+      return
+    }
+    case 'evict':
+      return evict(faulty)
+    case 'record a rejection': {
+      await evict(faulty)
+      await attempt(faulty, 'close', {})
+      const since = faulty.machine.state.commands
+      const response = await attempt(faulty, command, { key, client: { ...client, since } })
+      if (!(response instanceof Rejected)) story.copies++
+      await attempt(faulty, 'open', {})
+    }
+  }
+}
+
+/** Fills the table of clients, which has room for one. */
+async function evict(faulty: Replica): Promise<void> {
+  const since = faulty.machine.state.commands
+  await attempt(faulty, 'forged', { client: { id: `other-${since}`, sequence: 1, lowest: 1, since } })
+}
+
+/** Proposes another command with the call's key and fingerprint, and then under the member's next number. */
+async function forgeForMember(cluster: Cluster, { command, key }: Story, member: string): Promise<void> {
+  const { proposer, local, machine: replicated } = replicaOf(cluster, 'd')
+
+  if (key !== undefined)
+    await proposer.propose('forged', { key, request: encodeValue(command, 'command') }).catch(asResponse)
+
+  const session = replicated.state.sessions.write().findLast((one) => one.member === member)
+  if (session === undefined) return
+  const sequence = Math.max(session.lowest - 1, ...session.outcomes.map(([used]) => used)) + 1
+  const text = encodeValue('forged', 'command')
+  await local.submit({ type: 'command', session: session.number, sequence, lowest: sequence, text })
+}
+
+function checkStory({ command, response, copies }: Story, applied: readonly string[]): void {
+  const times = applied.filter((one) => one === command).length
+
+  if (!isFailure(response)) {
+    const result = response as readonly string[]
+    expect(result.at(-1), `the result of ${command}`).toBe(command)
+    expect(applied.slice(0, result.length), `the result of ${command}`).toEqual(result)
+  }
+  const timesMax = response instanceof Rejected ? copies : copies + 1
+  expect(times, `applications of ${command}, which got ${String(response)}`).toBeLessThanOrEqual(timesMax)
+}
+
+/** Returns the callers' responses. */
+async function scenario(cluster: Cluster, calls: number): Promise<unknown[]> {
+  const stories: Story[] = []
+  for (let number = 1; number <= calls; number++) {
+    const since = replicaOf(cluster, 'a').machine.state.commands
+    // The odd numbers are left for d, so that one forged `lowest` does not end the client's later calls too.
+    const sequence = 2 * number
+    const client = cluster.choose(4) > 0 ? { id: 'client', sequence, lowest: sequence, since } : undefined
+    const key = cluster.choose(3) === 0 ? `key ${number}` : undefined
+
+    const story: Story = { command: `command ${number}`, client, key, copies: 0 }
+    story.response = await (client === undefined ? callAsMember(cluster, story) : callAsClient(cluster, story, client))
+    stories.push(story)
+  }
+
+  await cluster.heal()
+  const applied = await cluster.replica('a').read()
+  for (const story of stories) checkStory(story, applied)
+  return stories.map(({ response }) => response)
+}
+
+async function expectTrueOutcomes(seeds: number, calls: number, disturbances: boolean): Promise<void> {
+  const limits = { ...systemLimits, clients: 1 }
+  const options = { machine, engine: 'pbft', members: ['a', 'b', 'c', 'd'], limits, seeds, disturbances } as const
+  const responses: unknown[] = []
+
+  await simulateReplicas(options, async (cluster) => void responses.push(...(await scenario(cluster, calls))))
+
+  // Members that always respond with `Unknown` would pass every other check.
+  expect(responses.some((response) => !isFailure(response))).toBe(true)
+}
+
+test('a correct member reports only true outcomes despite forged commands', async () => {
+  await expectTrueOutcomes(1, 4, false)
+})
+
+test('a correct member reports only true outcomes in longer runs, also with crashes and partitions', async () => {
+  await expectTrueOutcomes(2, 25, false)
+  await expectTrueOutcomes(1, 15, true)
+})

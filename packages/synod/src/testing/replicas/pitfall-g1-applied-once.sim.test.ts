@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest'
+import { Rejected, Unknown } from '../../core/index.ts'
+import { simulateReplicas } from './simulate-replicas.ts'
+
+// Goal: pitfall G1. A command is applied once, however often it is retried across crashes, partitions and snapshots,
+// and its proposer gets that result. Method: clients append unique numbers to a list in simulated clusters. `propose`
+// retries commands that get no response, so a command that was applied twice would be in the list twice.
+
+const machine = {
+  initial: (): readonly number[] => [],
+  apply: (list: readonly number[], item: number) => [...list, item],
+}
+
+const seeds = 40
+const three = { members: ['a', 'b', 'c'], seeds }
+/** PBFT runs have many more messages. */
+const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 4 } as const
+const settings = [{ engine: 'raft', ...three } as const, { engine: 'multi-paxos', ...three } as const, pbft]
+
+const runs = settings.flatMap(({ engine, members, seeds: length }) =>
+  Array.from({ length }, (_, i) => ({ engine, members, seed: i + 1 })),
+)
+
+test.each(runs)('over $engine, a command is applied exactly once, with seed $seed', async (setting) => {
+  await simulateReplicas({ machine, ...setting }, async (replicas) => {
+    const answered = new Map<number, readonly number[]>()
+    const rejected: number[] = []
+    const client = async (first: number): Promise<void> => {
+      for (let item = first; item < first + 25; item++) {
+        try {
+          answered.set(item, await replicas.replica().propose(item))
+        } catch (error) {
+          if (error instanceof Rejected) rejected.push(item)
+          else if (!(error instanceof Unknown)) throw error
+        }
+        await replicas.sleep(replicas.choose(40))
+      }
+    }
+    await Promise.all([client(100), client(200), client(300)])
+    await replicas.heal()
+    const list = await replicas.replica().read()
+    expect(new Set(list).size).toBe(list.length)
+    expect(list).toEqual(expect.arrayContaining([...answered.keys()]))
+    expect(rejected.filter((item) => list.includes(item))).toEqual([])
+    for (const [item, answer] of answered) expect(answer).toEqual(list.slice(0, list.indexOf(item) + 1))
+  })
+})

@@ -1,0 +1,213 @@
+import { expect, test } from 'vitest'
+import { Rejected, Unknown } from '../../core/index.ts'
+import { reply } from '../../machine/index.ts'
+import { versioned } from '../../machine/versioned.ts'
+import { simulateReplicas } from './simulate-replicas.ts'
+import type { SimulatedReplicas } from './simulated-replicas.ts'
+
+// Goal: all members switch versions at one log index, only once all voters can, and a migration that throws changes
+// nothing. Method: each version records the commands in its own way, so the state shows which version applied each one.
+
+const raft = { engine: 'raft', seeds: 8 } as const
+const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 } as const
+const engines = [raft, { engine: 'multi-paxos', seeds: 3 } as const, pbft]
+const calm = { disturbances: false, seeds: 1 }
+
+const v0 = {
+  initial: (): readonly number[] => [],
+  apply: (items: readonly number[], item: number) => reply([...items, item], 'v0'),
+}
+
+interface Log {
+  readonly migrated: readonly number[]
+  readonly added: readonly { readonly item: number; readonly at: number; readonly drawn: number }[]
+}
+
+const definition = {
+  version: 1,
+  initial: (): Log => ({ migrated: [], added: [] }),
+  migrate: (items: readonly number[]): Log => ({ migrated: items, added: [] }),
+  apply: (log: Log, item: number, { now, random }: { now: number; random: () => number }) =>
+    reply({ ...log, added: [...log.added, { item, at: now, drawn: random() }] }, 'v1'),
+}
+const v1 = versioned({ ...definition, previous: v0 })
+const onlyV1 = versioned(definition)
+let failedMigrations = 0
+const brokenV1 = versioned({
+  ...definition,
+  previous: v0,
+  migrate: (): Log => {
+    failedMigrations++
+    throw new RangeError('no such column')
+  },
+})
+
+type Replicas = SimulatedReplicas<Log | readonly number[], number, string>
+
+/** Waits until a member stops, and returns why. The simulation continues. */
+async function stopOf(replicas: Replicas, member: string): Promise<unknown> {
+  const reason = await replicas.replica(member).closed
+  replicas.fault = undefined
+  return reason
+}
+
+async function expectEverywhere(replicas: Replicas, version: number, state: unknown): Promise<void> {
+  await replicas.heal()
+  for (const member of replicas.members) {
+    expect(await replicas.replica(member).read()).toMatchObject(state as object)
+    expect(replicas.replica(member).version).toBe(version)
+  }
+}
+
+test.each(engines)('a rolling upgrade under faults applies each command once, by one version: $engine', async (on) => {
+  await simulateReplicas({ machine: v1, upgradeFrom: v0, ...on }, async (replicas) => {
+    const results = new Map<number, string>()
+    let last = Infinity
+    const client = async (): Promise<void> => {
+      for (let item = 0; item <= last; item++) {
+        try {
+          results.set(item, await replicas.replica().propose(item))
+        } catch (error) {
+          if (error instanceof Rejected) results.set(item, 'rejected')
+          else if (!(error instanceof Unknown)) throw error
+        }
+        if (last === Infinity && isUpgraded) last = item + 5
+        await replicas.sleep(replicas.choose(100))
+      }
+    }
+    let isUpgraded = false
+    await Promise.all([client(), replicas.upgrade().then(() => (isUpgraded = true))])
+    await replicas.heal()
+    const log = (await replicas.replica().read()) as Log
+    const added = log.added.map(({ item }) => item)
+    expect(new Set([...log.migrated, ...added]).size).toBe(log.migrated.length + added.length)
+    for (const [item, result] of results)
+      expect(log.migrated.includes(item) ? 'v0' : added.includes(item) ? 'v1' : 'rejected').toBe(result)
+    const times = log.added.map(({ at }) => at)
+    expect(times).toEqual(times.toSorted((a, b) => a - b))
+    expect(new Set(log.added.map(({ drawn }) => drawn)).size).toBe(added.length)
+    await expectEverywhere(replicas, 1, log)
+  })
+})
+
+test('the cluster runs the old version while one voter lacks the new one, even if that voter is down', async () => {
+  await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
+    await replicas.replica().propose(1)
+    await replicas.sleep(500)
+    for (const member of ['a', 'b']) replicas.deploy(member)
+    await replicas.sleep(1500)
+    replicas.crash('c')
+    await replicas.sleep(1500)
+    expect(await replicas.replica('a').propose(2)).toBe('v0')
+    // Until the switch, the deployment can be rolled back.
+    replicas.deploy('a', v0)
+    await expectEverywhere(replicas, 0, [1, 2])
+  })
+})
+
+test('events tell of the members that hold up a switch, of a failed migration, and of the switch', async () => {
+  await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
+    const next = async (type: string): Promise<unknown> => {
+      await replicas.sleep(1500)
+      for await (const event of replicas.replica('a').events({ all: true })) if (event.type === type) return event
+      return undefined
+    }
+    await replicas.replica().propose(1)
+    await replicas.sleep(500)
+    for (const member of ['a', 'b']) replicas.deploy(member, brokenV1)
+    expect(await next('switch-blocked')).toMatchObject({ version: 1, members: ['c'] })
+    replicas.deploy('c', brokenV1)
+    expect(await next('migration-failed')).toMatchObject({ version: 1, reason: 'no such column' })
+    await replicas.upgrade()
+    expect(await next('version')).toEqual({ type: 'version', version: 1 })
+  })
+})
+
+test.each([0, 45])('a member that is too old stops, and runs again with new code: %i commands', async (commands) => {
+  await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
+    await replicas.replica().propose(1)
+    await replicas.upgrade()
+    for (let i = 0; i < commands; i++) await replicas.replica().propose(i)
+    replicas.deploy('c', v0)
+    expect(await stopOf(replicas, 'c')).toMatchObject({
+      code: 'incompatible',
+      message: expect.stringContaining(
+        'switched to version 1 of the state machine, but this code supports only version 0',
+      ),
+    })
+    replicas.deploy('c')
+    await expectEverywhere(replicas, 1, { migrated: [1] })
+  })
+})
+
+test('a member without `previous` stops at commands of the old version', async () => {
+  await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
+    await replicas.replica('c').propose(1)
+    replicas.deploy('c', onlyV1)
+    expect(await stopOf(replicas, 'c')).toMatchObject({ message: expect.stringContaining('as `previous`') })
+  })
+})
+
+test('`previous` can be removed once a member has run past the switch', async () => {
+  await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
+    await replicas.replica().propose(1)
+    await replicas.sleep(500)
+    for (const member of ['c', 'b']) replicas.deploy(member)
+    await replicas.sleep(1500)
+    replicas.crash('c')
+    replicas.deploy('a')
+    await replicas.sleep(3000)
+    for (const member of ['a', 'b']) replicas.deploy(member, onlyV1)
+    await expectEverywhere(replicas, 1, { migrated: [1] })
+    await replicas.sleep(1000)
+    replicas.deploy('c', onlyV1)
+    await expectEverywhere(replicas, 1, { migrated: [1] })
+  })
+})
+
+test.each(engines)('a migration that throws changes nothing, even when a fix replays it: $engine', async (on) => {
+  await simulateReplicas({ machine: brokenV1, upgradeFrom: v0, ...on, ...calm }, async (replicas) => {
+    await replicas.replica().propose(1)
+    await expect(replicas.upgrade()).rejects.toThrow(/migration to version 1 has failed.*\nRangeError: no such column/)
+    await replicas.sleep(3000)
+    const attempts = failedMigrations
+    await replicas.sleep(3000)
+    expect(failedMigrations).toBe(attempts)
+    expect(await replicas.replica().propose(2)).toBe('v0')
+    const { commands } = replicas.replica().metrics()
+    // The old code can run again, and one member with the fix does not start another attempt.
+    replicas.deploy('a', v0)
+    await expectEverywhere(replicas, 0, [1, 2])
+    replicas.deploy('a', v1)
+    await replicas.sleep(3000)
+    await expectEverywhere(replicas, 0, [1, 2])
+    expect(replicas.replica().metrics().commands).toBeLessThanOrEqual(commands + 1)
+    for (const member of replicas.members) replicas.deploy(member, v1)
+    await replicas.sleep(5000)
+    await expectEverywhere(replicas, 1, { migrated: [1, 2] })
+  })
+})
+
+test.each([...engines, { members: ['a'] }])('a new cluster starts at the newest version: %j', async (on) => {
+  for (const machine of [v1, onlyV1])
+    await simulateReplicas({ machine, ...on, ...calm }, async (replicas) => {
+      expect(await replicas.replica('a').read()).toEqual(definition.initial())
+      expect(await replicas.replica('a').propose(1)).toBe('v1')
+      await expectEverywhere(replicas, 1, { added: [{ item: 1 }] })
+    })
+})
+
+test('versions can be skipped, and each migration runs', async () => {
+  const v2 = versioned({
+    version: 2,
+    previous: v1,
+    initial: () => 0,
+    migrate: (log) => ('migrated' in log ? log.migrated.length : -1),
+    apply: (count, item: number) => count + item,
+  })
+  await simulateReplicas({ machine: v2, upgradeFrom: v0, ...calm }, async (replicas) => {
+    await replicas.replica().propose(7)
+    await replicas.upgrade()
+    expect(await replicas.replica().propose(7)).toBe(8)
+  })
+})

@@ -1,0 +1,76 @@
+/** One connection with many calls, or with large ones. */
+import { afterEach, expect, test } from 'vitest'
+import { ErrorCode, FrameType } from '../../src/grpc/http2/frames.ts'
+import { Code, MemoryBudget, type Route, type Unary } from '../../src/grpc/index.ts'
+import { frame, hello, isAnswer, number, request } from '../fixtures/grpc/raw-client.ts'
+import { channelTo, closeAll, dial, listening, pause, start } from '../fixtures/grpc/sample-servers.ts'
+import { eventually } from '../fixtures/grpc/stream-samples.ts'
+
+afterEach(closeAll)
+
+const empty = new Uint8Array(0)
+
+test('two thousand open calls do not block another one', async () => {
+  const { port, calls } = await start()
+  const channel = channelTo(port)
+  const open = Array.from({ length: 2000 }, () => channel.unary('/t.T/Keep', empty))
+  expect(await channel.unary('/t.T/Echo', Uint8Array.of(7))).toHaveLength(1)
+  for (const call of calls) call.respond(empty)
+  expect(await Promise.all(open)).toHaveLength(2000)
+})
+
+test('streams beyond the memory for open calls are refused, while unary calls and other clients are served', async () => {
+  const routes = new Map<string, Route>([
+    ['/t.T/Echo', { unary: (call, sent) => call.respond(sent) }],
+    ['/t.T/Open', { stream: () => ({ message: () => {} }) }],
+  ])
+  const { port, server } = await listening({ routes, limits: { openCallBytesMax: 200_000 } })
+  const channel = channelTo(port)
+  const codes: (number | undefined)[] = []
+  for (let i = 0; i < 30; i++) channel.stream('/t.T/Open', { message: () => {}, ended: (e) => codes.push(e?.code) })
+  await channel.unary('/t.T/Echo', empty)
+  await channelTo(port).unary('/t.T/Echo', empty)
+  expect(new Set(codes)).toEqual(new Set([Code.resourceExhausted]))
+  expect(server.counters).toMatchObject({ streamsOpen: 30 - codes.length, limitHits: { open_calls: codes.length } })
+  expect(server.counters.streamsOpen).toBeGreaterThan(15)
+})
+
+test('cancelling many long-lived calls at once is not a rapid reset', async () => {
+  const { port, calls } = await start({ resetsPerSecondMax: 10 })
+  const wire = dial(port)
+  const ids = Array.from({ length: 100 }, (_, i) => 2 * i + 1)
+  wire.socket.write(Buffer.concat([hello, ...ids.map((id) => request(id, '/t.T/Keep'))]))
+  await eventually(() => calls.length === 100)
+  await pause(1100)
+  const resets = ids.map((id) => frame(FrameType.rstStream, 0, id, number(ErrorCode.cancel)))
+  wire.socket.write(Buffer.concat([...resets, request(201)]))
+  expect(isAnswer(201)(await wire.until(isAnswer(201)))).toBe(true)
+})
+
+test('large requests that together exceed the limit for partial requests wait for their turn', async () => {
+  const budget = new MemoryBudget({ connectionBytesMax: 1_000_000 })
+  const { port, server } = await start({ partialBytesMax: 4_000_000 }, { budget })
+  const channel = channelTo(port)
+  const sent = new Uint8Array(400_000)
+  const echoes = await Promise.all(Array.from({ length: 20 }, () => channel.unary('/t.T/Echo', sent)))
+  expect(new Set(echoes.map(({ length }) => length))).toEqual(new Set([sent.length]))
+  expect([server.counters.limitHits.partial_requests, budget.usedBytes]).toEqual([0, 0])
+})
+
+test('a copy of a request stays intact when its frame was split between two reads', async () => {
+  const kept: Uint8Array[] = []
+  const routes = new Map([['/t.T/Echo', { unary: (_: Unary, sent: Uint8Array) => void kept.push(sent.slice()) }]])
+  const { port, server } = await listening({ routes })
+  const wire = dial(port)
+  wire.socket.write(hello)
+  for (const mark of [1, 3]) {
+    const bytes = Buffer.concat([request(mark).subarray(0, -1), Uint8Array.of(mark)])
+    await eventually(() => server.connections === 1)
+    const before = server.counters.bytesReceived
+    wire.socket.write(bytes.subarray(0, -1))
+    await eventually(() => server.counters.bytesReceived >= before + bytes.length - 1)
+    wire.socket.write(bytes.subarray(-1))
+    await eventually(() => kept.length === (mark + 1) / 2)
+  }
+  expect(kept.map((bytes) => bytes.at(-1))).toEqual([1, 3])
+})

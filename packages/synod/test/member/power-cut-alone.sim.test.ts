@@ -1,0 +1,66 @@
+import { describe, expect, test } from 'vitest'
+import { defaultMemberOptions } from '../../src/member/index.ts'
+import { smallMemberOptions } from '../../src/testing/member-world.ts'
+import { playPowerCut, type PowerCut } from '../fixtures/member/power-cut.ts'
+
+// Goal: a cluster's only member, which no peer can repair, recovers every acknowledged write whenever its power fails.
+// Method: a script of puts spans several snapshots and segments, including a reused segment file. It is run once for
+// each operation that changes the disk, with a power cut right after that operation.
+
+const snapshots = { ...defaultMemberOptions.snapshots, ...smallMemberOptions.snapshots }
+const script = {
+  seed: 2,
+  nodes: ['a'],
+  clients: 1,
+  puts: 30,
+  member: {
+    segmentBytes: 10 * 1024,
+    snapshots: { ...snapshots, entries: 6, keepEntries: 2, keepBytes: 1024 },
+  },
+} as const
+
+/** Number of disk operations in and right after a startup. */
+const operationsOfAStart = 12
+/** A range near the end of the script that includes two snapshots and the reuse of a segment file. */
+const busyOperations = { from: 50, to: 16 }
+
+/** Whether unsynced names and bytes survive the power cut. With undefined, that is chosen at random for each. */
+const remains = [
+  undefined,
+  { names: 'kept', bytes: 'lost' },
+  { names: 'lost', bytes: 'kept' },
+  { names: 'lost', bytes: 'lost' },
+] as const
+
+describe.each([
+  ['raft', 'whole snapshots', true],
+  ['raft', 'increments', false],
+  ['multi-paxos', 'increments', false],
+] as const)('a single %s member with %s', (engine, _, whole) => {
+  const uncut = playPowerCut({ ...script, engine, whole, cut: undefined })
+  const operations = uncut.operations['a'] ?? 0
+  const play = (cut: Omit<PowerCut, 'seed' | 'puts' | 'engine'>): object => {
+    const { violations, happened } = playPowerCut({ ...script, engine, whole, ...cut })
+    return { violations, happened }
+  }
+  const comesBack = { violations: [], happened: true }
+
+  test('the script without a cut acknowledges every put', () => {
+    expect(uncut).toMatchObject({ violations: [], acknowledged: script.puts, unknown: 0 })
+    expect(operations).toBeGreaterThan(busyOperations.from)
+  })
+
+  // Data read at startup may be only in the page cache, so startup must not delete what an older disk state needs.
+  for (let kill = operations - busyOperations.from; kill < operations - busyOperations.to; kill++)
+    test(`survives a power cut after any operation of a start that follows a process crash at operation ${kill}`, () => {
+      for (let after = kill + 1; after <= kill + operationsOfAStart; after++) {
+        const outcome = play({ kill, cut: { node: 'a', after }, disk: { unsynced: { names: 'kept', bytes: 'lost' } } })
+        expect(outcome, `cut after ${after}`).toEqual(comesBack)
+      }
+    })
+
+  test.each(remains)('survives a power cut after any disk operation, with unsynced data %o', (unsynced) => {
+    for (let after = 1; after <= operations; after++)
+      expect(play({ cut: { node: 'a', after }, disk: { unsynced } }), `cut after ${after}`).toEqual(comesBack)
+  })
+})

@@ -1,0 +1,82 @@
+import { describe, expect, test } from 'vitest'
+import { ModelSpace, search, type Model } from '../../src/explorer/index.ts'
+import { multiPaxosRepair, type Bounds as PaxosBounds } from './multi-paxos-specification.ts'
+import { raftRepair, type Bounds as RaftBounds } from './raft-specification.ts'
+
+// Goal: the arguments for the engines' repairs hold with up to five voters, and need each of their rules. Method: search
+// their specifications completely, and again with each rule left out.
+
+function outcomeOf<Process, Shared>(model: Model<Process, Shared, never>): object {
+  const { complete, findings } = search(new ModelSpace(model))
+  const violated = findings.filter(({ kind }) => kind === 'always').map(({ property }) => property)
+  const reached = findings.filter(({ kind }) => kind === 'sometimes').map(({ property }) => property)
+  return { complete, violated, reached }
+}
+
+const safe = { complete: true, violated: [], reached: ['repaired'] }
+
+describe('Raft', () => {
+  const small = { elections: 1, entries: 1 }
+  const searches: RaftBounds[] = [
+    { voters: 2, elections: 2, entries: 2 },
+    { voters: 3, elections: 1, entries: 2 },
+    { voters: 3, elections: 2, entries: 1, damagesLeader: true },
+    { voters: 3, ...small, hasRemoved: true },
+    { voters: 4, ...small },
+    { voters: 5, ...small },
+  ]
+
+  const mistakes: RaftBounds[] = [
+    { voters: 5, ...small, mistake: 'a quorum of reports is enough' },
+    { voters: 5, ...small, mistake: 'the committed entry need not be new' },
+    { voters: 3, ...small, mistake: 'acknowledges without knowing its term' },
+    { voters: 3, ...small, mistake: 'ends without the reported entries' },
+    { voters: 3, ...small, hasRemoved: true, mistake: 'one report excuses a removed member' },
+    { voters: 3, ...small, hasRemoved: true, mistake: 'votes for removed members' },
+  ]
+
+  for (const bounds of searches) {
+    test(`is safe with ${JSON.stringify(bounds)}`, () => {
+      expect(outcomeOf(raftRepair(bounds))).toEqual(safe)
+    })
+  }
+
+  for (const bounds of mistakes) {
+    test(`loses a committed entry with this mistake: ${bounds.mistake}`, () => {
+      expect(outcomeOf(raftRepair(bounds))).toMatchObject({ violated: ['leader completeness'] })
+    })
+  }
+})
+
+describe('Multi-Paxos', () => {
+  const searches: PaxosBounds[] = [
+    { voters: 2, ballots: 2 },
+    { voters: 3, ballots: 2 },
+    { voters: 4, ballots: 1 },
+    { voters: 5, ballots: 1 },
+  ]
+
+  const mistakes: PaxosBounds[] = [
+    { voters: 5, ballots: 1, mistake: 'a quorum of reports is enough' },
+    { voters: 5, ballots: 1, mistake: 'a new value in the same round is enough' },
+    { voters: 3, ballots: 1, mistake: 'forgets the reported promises' },
+  ]
+
+  for (const bounds of searches) {
+    test(`is safe with ${JSON.stringify(bounds)}`, () => {
+      expect(outcomeOf(multiPaxosRepair(bounds))).toEqual(safe)
+    })
+  }
+
+  for (const bounds of mistakes) {
+    test(`chooses two values with this mistake: ${bounds.mistake}`, () => {
+      expect(outcomeOf(multiPaxosRepair(bounds))).toMatchObject({ violated: ['one value a slot'] })
+    })
+  }
+
+  test('elects two leaders in one round if a member repeats a promise that it has only adopted', () => {
+    const model = multiPaxosRepair({ voters: 3, ballots: 2, mistake: 'repeats a promise that it has only adopted' })
+
+    expect(outcomeOf(model)).toMatchObject({ violated: ['one leader a round'] })
+  })
+})

@@ -1,0 +1,41 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { sqlite } from '../../src/sqlite/index.ts'
+import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
+
+// Goal: a member that halts because `apply` has changed leaves its database as the right code needs it. Method: one
+// member on real files, which rebuilds its database from the log.
+
+const count = 'SELECT count(*) AS count FROM t'
+
+/** Each command blocks for `delay` milliseconds, so that an entry is applied over several ticks. */
+function numbers(limit: number, delay = 0) {
+  return sqlite({
+    migrations: ['CREATE TABLE t (n INTEGER)'],
+    apply(db, number: number) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delay)
+      if (number > limit) throw new RangeError('over the limit')
+      db.prepare('INSERT INTO t VALUES (?)').run(number)
+    },
+  })
+}
+
+test('a member that halts in the middle of an entry does not save the commands that it has skipped', async () => {
+  const cluster = await LocalCluster.create()
+  const options = cluster.options('a', 'a')
+  const first = await cluster.start({ ...options, machine: numbers(Infinity) })
+  await Promise.all([1, 2, 3, 4, 5, 6, 7, 8].map(async (number) => first.propose(number)))
+  await first.propose(0)
+  await first.close()
+  rmSync(join(options.data, 'state.sqlite'))
+
+  const runStricter = async (): Promise<never> => {
+    const stricter = await cluster.start({ ...options, machine: numbers(7, 20) })
+    throw new Error((await stricter.closed)?.message)
+  }
+  await expect(runStricter()).rejects.toThrow('command 8 was applied before this restart')
+
+  const fixed = await cluster.start({ ...options, machine: numbers(Infinity) })
+  expect(await fixed.read((db) => db.prepare(count).get())).toEqual({ count: 9 })
+})

@@ -1,0 +1,145 @@
+import { generateKeyPairSync } from 'node:crypto'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { backupFromDirectory, collections, repairFromPeers, restoreFromBackup, table } from '../../src/api/index.ts'
+import type { ReplicateOptions } from '../../src/api/index.ts'
+import { sqlite } from '../../src/sqlite/index.ts'
+import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
+
+// Goal: a diverged member stays out until it is repaired, and an operator can choose a state if no majority agrees.
+// Method: members on real files add up numbers. The command `local` adds a number that each member has for itself.
+
+type Command = number | 'local'
+type Options = ReplicateOptions<unknown, Command, unknown, unknown>
+type Kind = (amount: (command: Command) => number) => Options['machine']
+
+const kinds = {
+  plain: (amount) => ({ initial: () => 0, apply: (total, command) => Number(total) + amount(command) }),
+  collections: (amount) =>
+    collections({ sums: table<string, number>() }, ({ sums }, command: Command) => {
+      sums.set('total', (sums.get('total') ?? 0) + amount(command))
+      return sums.get('total')
+    }),
+  sqlite: (amount) =>
+    sqlite({
+      migrations: ['CREATE TABLE t (n INTEGER); INSERT INTO t VALUES (0)'],
+      apply: (db, command: Command) => db.prepare('UPDATE t SET n = n + ? RETURNING n').get(amount(command))?.['n'],
+    }),
+} satisfies Record<string, Kind>
+
+const pairs = ['a', 'b', 'c', 'd'].map((name) => ({
+  name,
+  keys: generateKeyPairSync('ed25519', {
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+  }),
+}))
+const publicKeys = Object.fromEntries(pairs.map(({ name, keys }) => [name, keys.publicKey]))
+
+async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engine']>, snapshotEntries = 1000) {
+  const cluster = await LocalCluster.create()
+  const among = engine === 'pbft' ? 'abcd' : 'abc'
+  const machine = (local: number) => kinds[kind]((command) => (command === 'local' ? local : command))
+  const options = (node: string, local: number): Options => ({
+    ...cluster.options(node, among),
+    machine: machine(local),
+    engine,
+    snapshotEntries,
+    ...(engine === 'pbft' && { signing: { key: pairs[among.indexOf(node)]?.keys.privateKey ?? '', publicKeys } }),
+  })
+  const start = async (node: string, local: number, more: Partial<Options> = {}) =>
+    cluster.start({ ...options(node, local), ...more })
+  /** Restores a directory as a cluster of one, in which a replay of `local` would add nothing. */
+  const totalIn = async (data: string): Promise<unknown> => {
+    const alone = { ...(await LocalCluster.create()).options('a', 'a'), machine: machine(0) }
+    await backupFromDirectory({ data, machine: alone.machine }, join(cluster.root, 'backup'))
+    await restoreFromBackup(alone, join(cluster.root, 'backup'))
+    await using restored = await cluster.start(alone)
+    return await restored.propose(0)
+  }
+  return { options, start, totalIn, file: join(cluster.root, 'scheduled') }
+}
+
+const repairs = [
+  ['plain', 'raft', 1000],
+  ['sqlite', 'raft', 4],
+  ['sqlite', 'multi-paxos', 1000],
+  ['collections', 'pbft', 1000],
+] as const
+
+test.each(repairs)(
+  '%s, %s: a diverged member stays out until it is repaired',
+  async (kind, engine, snapshotEntries) => {
+    const { options, start, totalIn } = await setUp(kind, engine, snapshotEntries)
+    const [a, c] = await Promise.all([
+      start('a', 10),
+      start('c', 20),
+      start('b', 10),
+      engine === 'pbft' && start('d', 10),
+    ])
+    await c.propose(1)
+    await c.propose('local')
+    expect(await c.closed).toMatchObject({ code: 'diverged' })
+    await expect(start('c', 10)).rejects.toMatchObject({
+      code: 'diverged',
+      message: expect.stringMatching(/differs from the majority.*repairFromPeers/),
+    })
+    await a.propose(100)
+
+    const kept = await repairFromPeers(options('c', 10))
+    const [error, ignore] = [vi.fn<() => void>(), () => undefined]
+    const log = { debug: ignore, info: ignore, warn: ignore, error }
+    // The member gets a snapshot, so it need not reproduce the command. PBFT takes snapshots only at its checkpoints.
+    const repaired = await start('c', engine === 'pbft' ? 10 : 20, { log })
+    expect(error).not.toHaveBeenCalled()
+    expect(await repaired.propose(0)).toBe(111)
+    await repaired.close()
+    expect(readdirSync(options('c', 10).data)).not.toContain('repairing')
+    const restarted = await start('c', 10)
+    expect(await restarted.propose(0)).toBe(111)
+    expect(await totalIn(kept)).toBe(21)
+  },
+)
+
+for (const kind of ['collections', 'sqlite'] as const) {
+  test(`${kind}: without a majority, a repair is refused and one state can be chosen`, async () => {
+    const { options, start, totalIn } = await setUp(kind, 'raft')
+    const all = await Promise.all([start('a', 10), start('b', 20), start('c', 30)])
+    await all[0].propose('local')
+    for (const member of all) expect((await member.closed)?.message).toContain('no majority')
+    const { data } = options('b', 0)
+    const before = readdirSync(data)
+    await expect(repairFromPeers(options('b', 0))).rejects.toThrow('a repair needs a quorum')
+    expect(readdirSync(data)).toEqual(before)
+    expect(await totalIn(data)).toBe(20)
+  })
+}
+
+test('a member that has just diverged does not replace a good backup', async () => {
+  const { start, file } = await setUp('collections', 'raft')
+  const [a, c] = await Promise.all([start('a', 10), start('c', 20), start('b', 10)])
+  for (let i = 0; i < 4; i++) await c.propose(1)
+  await c.backup(file)
+  const good = readFileSync(file)
+  await c.propose('local')
+  await expect(c.backup(file)).rejects.toThrow(/this member has stopped/)
+  expect(readFileSync(file)).toEqual(good)
+  await a.backup(file)
+  expect(readFileSync(file)).not.toEqual(good)
+})
+
+test('a restore resets a time that has run ahead', async () => {
+  const cluster = await LocalCluster.create()
+  const machine = collections({ unused: table() }, (_tables, _command: null, { now }) => now)
+  const [future, file] = [Date.UTC(2200, 0), join(cluster.root, 'backup')]
+  const first = await cluster.start({ ...cluster.options('a', 'a'), machine })
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(future)
+  onTestFinished(() => clock.mockRestore())
+  expect(await first.propose(null)).toBe(future)
+  clock.mockRestore()
+  await first.backup(file)
+  const options = { ...cluster.options('b', 'b'), machine }
+  await restoreFromBackup(options, file)
+  expect(await (await cluster.start(options)).propose(null)).toBeLessThan(future)
+})

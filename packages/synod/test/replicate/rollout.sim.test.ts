@@ -1,0 +1,145 @@
+import { desc, eq, gt, relations, sql } from 'drizzle-orm'
+import { alias, integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
+import { expect, test } from 'vitest'
+import { drizzle } from '../../src/api/drizzle.ts'
+import { Rejected, Unknown } from '../../src/api/index.ts'
+import { sqlite } from '../../src/api/sqlite.ts'
+import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
+import { context, open } from '../fixtures/sqlite-store.ts'
+
+// Goal: one copy of the schema and of the commands adds a column while the cluster serves, and no call loses its new
+// field. Method: the deployed machine and its edited successor run side by side in a simulation.
+
+const migrations = [
+  'CREATE TABLE jobs (id INTEGER PRIMARY KEY, title TEXT NOT NULL, parent INTEGER)',
+  'ALTER TABLE jobs ADD priority INTEGER DEFAULT 3 NOT NULL',
+]
+const columns = () => ({ id: integer().primaryKey(), title: text().notNull(), parent: integer() })
+const oldJobs = sqliteTable('jobs', columns())
+const jobs = sqliteTable('jobs', { ...columns(), priority: integer().notNull().default(3) })
+
+const deployed = sqlite({
+  migrations: migrations.slice(0, 1),
+  commands: { add: (db, job: { title: string }) => drizzle(db).insert(oldJobs).values(job).returning().get() },
+})
+const machine = sqlite({
+  migrations,
+  commands: {
+    add: (db, job: typeof jobs.$inferInsert) => drizzle(db).insert(jobs).values(job).returning().get(),
+    clear: (db) => drizzle(db).delete(jobs).run().changes,
+  },
+  queries: { all: (db) => drizzle(db).select().from(jobs).orderBy(desc(jobs.priority), jobs.id).all() },
+  rollout: { from: 1, to: 2, commands: { add: (job) => job.priority === undefined } },
+})
+
+test('a call with a new field waits for the switch, while other calls continue', async () => {
+  await simulateReplicas({ machine, upgradeFrom: deployed, seeds: 1, disturbances: false }, async (replicas) => {
+    await replicas.replica('a').commands.add({ title: 'before' })
+    await replicas.sleep(500)
+    for (const member of ['a', 'b']) replicas.deploy(member)
+    const { commands, queries } = replicas.replica('a')
+    await expect(commands.clear()).rejects.toMatchObject({
+      detail: { code: 'version-pending' },
+      message: expect.stringContaining('not deployed on c'),
+    })
+    const urgent = commands.add({ title: 'urgent', priority: 9 })
+    await commands.add({ title: 'during' })
+    await replicas.sleep(500)
+    expect((await queries.all()).map(({ priority }) => priority)).toEqual([3, 3])
+    for (const member of ['a', 'c']) expect(replicas.replica(member).prometheusMetrics()).toMatch(/switch_blocked 1$/m)
+    replicas.deploy('c')
+    expect(await urgent).toMatchObject({ id: 3, priority: 9 })
+    expect(replicas.replica('a').prometheusMetrics()).toMatch(/switch_blocked 0$/m)
+  })
+})
+
+test('a member that diverges during a rollout names the deployment', async () => {
+  const mistaken = sqlite({
+    migrations,
+    commands: {
+      add: (db, { title }: { title: string }) =>
+        drizzle(db).insert(jobs).values({ title, parent: 1 }).returning().get(),
+    },
+    rollout: { from: 1, to: 2, commands: {} },
+  })
+  const options = { machine: mistaken, upgradeFrom: deployed, seeds: 1, disturbances: false }
+  const run = simulateReplicas(options, async (replicas) => {
+    await replicas.replica('a').commands.add({ title: 'before' })
+    replicas.deploy('c')
+    await replicas.replica('a').commands.add({ title: 'during' })
+    await replicas.sleep(5000)
+  })
+  await expect(run).rejects.toThrow('A likely cause is the deployment of version 2')
+})
+
+test('a rollout under faults keeps every acknowledged field', async () => {
+  await simulateReplicas({ machine, upgradeFrom: deployed, seeds: 4 }, async (replicas) => {
+    const added: object[] = []
+    const add = async (member: string | undefined, job: typeof jobs.$inferInsert): Promise<void> => {
+      try {
+        await replicas.replica(member).commands.add(job)
+        added.push(expect.objectContaining(job))
+      } catch (error) {
+        if (!(error instanceof Rejected || error instanceof Unknown)) throw error
+      }
+    }
+    await add('a', { title: 'first' })
+    const calls = [replicas.upgrade()]
+    for (let i = 0; i < 20; i++) {
+      calls.push(add(undefined, { title: `plain ${i}` }), add('a', { title: `new ${i}`, priority: i }))
+      await replicas.sleep(150)
+    }
+    await Promise.all(calls)
+    await replicas.heal()
+    expect(added).not.toEqual([])
+    expect(await replicas.replica().queries.all()).toEqual(expect.arrayContaining(added))
+  })
+})
+
+test('before the switch, Drizzle reads a new column as its default, and neither writes nor passes it on', () => {
+  const up = relations(jobs, ({ one }) => ({ up: one(jobs, { fields: [jobs.parent], references: [jobs.id] }) }))
+  const tried = sqlite({
+    migrations,
+    rollout: { from: 1, to: 2, commands: {} },
+    commands: {
+      work(db) {
+        const orm = drizzle(db, { schema: { jobs, up }, casing: 'snake_case' })
+        const upsert = { target: jobs.id, set: { title: 'b', priority: sql`excluded.priority` } }
+        for (let i = 0; i < 2; i++) orm.insert(jobs).values({ id: 1, title: 'a' }).onConflictDoUpdate(upsert).run()
+        const child = { id: sql`2`.as('id'), title: jobs.title, parent: jobs.id, priority: jobs.priority }
+        orm.insert(jobs).select(orm.select(child).from(jobs)).run()
+        orm.update(jobs).set({ priority: 5 }).run()
+        const other = alias(jobs, 'other')
+        const inner = orm.select().from(jobs).where(gt(jobs.priority, 2)).as('inner')
+        return [
+          db.version,
+          orm.select().from(inner).orderBy(inner.priority).get()?.priority,
+          orm.select().from(jobs).leftJoin(other, eq(jobs.parent, other.id)).all(),
+          orm.query.jobs.findFirst({ with: { up: true }, where: eq(jobs.id, 2) }).sync(),
+        ]
+      },
+    },
+  })
+  const store = tried.open({ directory: undefined, isByzantine: false, checksum: () => 0 })
+  const [one, two] = [
+    { id: 1, title: 'b', parent: null },
+    { id: 2, title: 'b', parent: 1 },
+  ]
+  const joined = [
+    { jobs: one, other: null },
+    { jobs: two, other: one },
+  ]
+  expect(store.apply(['work'], context)).toEqual([1, 3, joined, { ...two, up: one }])
+  store.close()
+})
+
+test.each([
+  [{ to: 1 }, '', 'review `rollout` for each new version'],
+  [{ from: 2 }, '', 'rollout.from must be'],
+  [{ commands: { ad: true } }, '', 'no command named ad'],
+  [{}, 'ALTER TABLE jobs RENAME title TO name', 'removes or renames jobs.title'],
+])('a rollout that cannot work is refused: %j %s', (given, migration, message) => {
+  const rollout = { from: 1, to: 2, commands: {}, ...given }
+  const definition = { migrations: [...deployed.migrations, migration], commands: { add: () => 0 }, rollout }
+  expect(() => open(undefined, sqlite(definition as never))).toThrow(message)
+})

@@ -1,0 +1,45 @@
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { collections, table, type CommandContext, type StorageMachine } from '../../src/api/index.ts'
+import { backupFromDirectory, restoreFromBackup } from '../../src/replicate/index.ts'
+import { sqlite } from '../../src/sqlite/index.ts'
+import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
+
+// Goal: keys, timers and events survive a restart and both kinds of backup. Method: one member on real files.
+
+/** A timer ticks until the test ends, so one is pending in every backup. */
+function apply(_: unknown, command: string, { now, schedule, emit }: CommandContext): Date {
+  if (command === 'tick') schedule('tick', now + 30, 'tick')
+  emit(command)
+  return new Date(now)
+}
+
+const kinds: [string, StorageMachine<unknown, string, Date>][] = [
+  ['a database', sqlite({ migrations: ['CREATE TABLE jobs (id)'], apply })],
+  ['collections', collections({ jobs: table() }, apply)],
+]
+
+test.each(kinds)('keys, timers and events are restored with %s', async (_kind, machine) => {
+  const cluster = await LocalCluster.create()
+  const optionsIn = (folder: string) => ({ ...cluster.options('a', 'a', folder), machine, snapshotEntries: 4 })
+  const fileOf = (folder: string) => join(cluster.root, `${folder}.backup`)
+  const old = await cluster.start(optionsIn('old'))
+  const start = await old.read((_, { position }) => position)
+  const result = await old.propose('first', { key: 'k' })
+  await old.propose('tick')
+  await old.backup(fileOf('saved'))
+  await old.propose('later')
+  const later = await old.read((_, { position }) => position)
+  await old.close()
+  await backupFromDirectory(optionsIn('old'), fileOf('recovered'))
+  for (const folder of ['saved', 'recovered']) await restoreFromBackup(optionsIn(folder), fileOf(folder))
+
+  for (const folder of ['old', 'saved', 'saved', 'recovered']) {
+    const member = await cluster.start(optionsIn(folder))
+    const next = async (after?: string) => (await member.subscribe({ after }).next()).value.event
+    expect(await member.propose('first', { key: 'k' })).toEqual(result)
+    expect([await next(start), await next()]).toEqual(['first', 'tick'])
+    expect(await next(later).catch(({ detail }) => detail.code)).toBe(folder === 'saved' ? 'position-unknown' : 'tick')
+    await member.close()
+  }
+})

@@ -1,0 +1,43 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { Machines } from './machines.ts'
+import { workstation } from './steps.ts'
+
+const folder = join(import.meta.dirname, '../../docs/learn')
+const page = readFileSync(join(folder, 'consensus.md'), 'utf8')
+const ideas = page.split(/^### /m).slice(1)
+const commands = [...page.matchAll(/^- Run: `(.+?)` (\w+)/gm)]
+
+test('each idea has a command, a lesson and code', () => {
+  expect(ideas).not.toEqual([])
+  expect(commands).toHaveLength(ideas.length)
+  for (const idea of ideas) expect(idea).toMatch(/^- Run: .+\n- Lesson: .+\n- Code: \[`/m)
+})
+
+test('each function is declared in the file that it links to', () => {
+  const missing = [...page.matchAll(/\[`(\w+)`\]\((.+?\.ts)\)/g)].filter(([, name, file = '']) => {
+    const declaration = new RegExp(`^(export )?(function|const|class) ${name}\\b|^  (private )?${name}\\(.*\\{$`, 'm')
+    return !declaration.test(readFileSync(join(folder, file), 'utf8'))
+  })
+  expect(missing.map(([link]) => link)).toEqual([])
+})
+
+test('each lesson is linked by its name in the playground', () => {
+  for (const [, name, file = ''] of page.matchAll(/\[([^\]]+)\]\(([^)]+\.json)\)/g))
+    expect(JSON.parse(readFileSync(join(folder, file), 'utf8'))).toHaveProperty('listing.title', name)
+})
+
+for (const [, command = '', verb] of commands) {
+  test(`${command} works`, async () => {
+    using machines = await Machines.create()
+    const run = machines.start(workstation, command)
+    // The page says that a command "finds" something if it ends with a violation. A crash also exits with 1.
+    const findsViolation = verb === 'finds'
+    const code = await run.exited
+    expect({ code, output: run.output() }).toEqual({
+      code: findsViolation ? 1 : 0,
+      output: expect.stringMatching(findsViolation ? /--artefact/ : /\S/),
+    })
+  })
+}

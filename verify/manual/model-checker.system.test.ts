@@ -1,0 +1,24 @@
+import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+
+const repository = join(import.meta.dirname, '../..')
+const page = readFileSync(join(repository, 'docs/learn/model-checker.md'), 'utf8')
+const [, recipe = ''] = /^## Build your own model$.+?^```ts\n(.+?)^```$/ms.exec(page) ?? []
+
+/** Runs a program as if it were saved in `examples`. */
+async function run(program: string): Promise<string> {
+  const args = ['-C', '@synod/source', '--input-type=module-typescript', '--eval', program]
+  const options = { cwd: join(repository, 'examples'), env: { ...process.env, NO_COLOR: '1' } }
+  return (await promisify(execFile)(process.execPath, args, options)).stdout
+}
+
+test('the recipe finds that two-phase commit blocks while its coordinator is down', async () => {
+  expect(await run(recipe)).toMatch(/^resolved \[[^\]]+'a crashes'[^\]]+\]\n\{ unproven: \[\] \}\n$/)
+})
+
+test('the recipe proves both properties if crashed nodes restart', async () => {
+  expect(await run(recipe.replace('recovers: false', 'recovers: true'))).toBe('{ unproven: [] }\n')
+})

@@ -1,0 +1,106 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import { runInProcess, Searcher, type RunJob, type Search } from './campaign-search.ts'
+import { selectSearches } from './campaign-selection.ts'
+
+// Goal: a bug counts as found only if a campaign fails because of it.
+
+const module = 'packages/synod/src/core/quorum.ts'
+const [firstLine = '', secondLine = ''] = readFileSync(module, 'utf8').split('\n')
+const search: Search = { name: 'bug', campaign: 'raft', mutations: [{ module, old: 'a', new: 'b' }] }
+
+/** A campaign in which each seed takes one second, and these seeds fail. */
+function campaignWith(failing: { withBug: readonly number[]; withoutBug: readonly number[] }): RunJob {
+  return async ({ mutations, firstSeed, lastSeed = Infinity }, cpuSeconds) => {
+    const seeds = mutations.length > 0 ? failing.withBug : failing.withoutBug
+    const results = []
+    for (let seed = firstSeed; seed <= lastSeed && results.length < cpuSeconds; seed++) {
+      const isFind = seeds.includes(seed)
+      const violation = isFind ? { check: 'agreement', message: '' } : undefined
+      results.push({ seed, violation, isFind, cpuSeconds: seed - firstSeed + 1 })
+      if (isFind) break
+    }
+    return results
+  }
+}
+
+describe('a search', () => {
+  test('stops at the first seed that fails', async () => {
+    const searcher = new Searcher(11, 5, campaignWith({ withBug: [13, 14], withoutBug: [] }))
+
+    const result = await searcher.search(search)
+
+    expect(result).toEqual({ outcome: 'found', seed: 13, runs: 3, cpuSeconds: 3, detail: 'agreement' })
+  })
+
+  test('reports a seed that also fails without the bug, and continues with the remaining time', async () => {
+    const campaign = campaignWith({ withBug: [2, 6], withoutBug: [2] })
+    const short = new Searcher(1, 5, campaign)
+    const long = new Searcher(1, 6, campaign)
+
+    expect(await short.search(search)).toMatchObject({ outcome: 'missed', runs: 5 })
+    expect(await long.search(search)).toMatchObject({ outcome: 'found', seed: 6 })
+    expect(long.failingSeeds).toEqual(['raft --seed 2: agreement'])
+  })
+
+  test('does not count a module that cannot be loaded', async () => {
+    const broken = { ...search, mutations: [{ module, old: firstLine, new: '{{' }] }
+
+    const result = await new Searcher(1, 60).search(broken)
+
+    expect(result).toMatchObject({ outcome: 'error', detail: expect.stringContaining('SyntaxError') })
+  })
+
+  test('does not count a name that the source lacks', async () => {
+    const old = 'this.faultInjector.schedule(fault)'
+    const mutations = [{ module: 'packages/synod/src/simulator/run.ts', old, new: 'this.guarded(() => renamed)' }]
+
+    const results = await runInProcess({ campaign: 'raft', mutations, firstSeed: 1, lastSeed: 1 }, 60)
+
+    expect(results).toMatchObject([{ isFind: false, violation: { message: 'renamed is not defined' } }])
+  })
+
+  test('ends a mutant that loops', async () => {
+    const looping = { ...search, mutations: [{ module, old: firstLine, new: `for (;;);\n${firstLine}` }] }
+
+    expect(await new Searcher(1, 2).search(looping)).toMatchObject({ outcome: 'missed', runs: 0 })
+  })
+})
+
+describe('the selection', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'synod-campaigns-'))
+  afterAll(() => rmSync(folder, { recursive: true }))
+
+  function fileWith(name: string, lines: readonly string[]): string {
+    const path = join(folder, name)
+    writeFileSync(path, `${lines.join('\n')}\n`)
+    return path
+  }
+
+  test('reads a patch without changing the source', () => {
+    const source = readFileSync(module, 'utf8')
+    const hunk = ['@@ -1,2 +1,3 @@', ` ${firstLine}`, '+// planted', ` ${secondLine}`]
+    const patch = fileWith('bug.patch', [`--- a/${module}`, `+++ b/${module}`, ...hunk])
+
+    const searches = selectSearches([patch], { campaign: 'pbft', check: '' })
+
+    const mutation = { module, old: source, new: source.replace('\n', '\n// planted\n') }
+    expect(searches).toEqual([{ name: 'bug', campaign: 'pbft', mutations: [mutation] }])
+    expect(readFileSync(module, 'utf8')).toBe(source)
+    expect(() => selectSearches([patch], { campaign: '', check: '' })).toThrow('add --campaign')
+  })
+
+  test('makes one search for each campaign line in an extra file', () => {
+    const head = ['## bug', 'it is wrong', `module: ${module}`, 'campaign: raft', 'campaign: server, check: a, and b']
+    const file = fileWith('extra.txt', [...head, '--- old', firstLine, secondLine, '--- new'])
+
+    const searches = selectSearches([file], { campaign: '', check: '' })
+
+    expect(searches).toMatchObject([
+      { campaign: 'raft', check: undefined },
+      { campaign: 'server', check: 'a, and b' },
+    ])
+  })
+})
