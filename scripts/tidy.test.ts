@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { entryPointsOf } from './api/surface.ts'
 import { platformModules, modules, serverModules } from './modules.ts'
 import {
@@ -67,11 +67,6 @@ describe('the files of this project', () => {
 
   test('check types in a way that works for values of every realm', () => {
     expect(files.flatMap(realmBoundChecks)).toEqual([])
-  })
-
-  // Only a hint: two classes that were made of one for their length alone are harder to read.
-  afterAll(() => {
-    for (const file of longFiles(files)) console.warn(`${file}: does it have one job?`)
   })
 
   test('have names that say what is inside', () => {
