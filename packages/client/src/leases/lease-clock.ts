@@ -2,15 +2,18 @@
 const certainPart = 0.9
 
 /**
- * The time until which a lease is certainly valid, on this process's monotonic clock. The thread that renews the lease
- * and the thread that uses it share this memory, so neither has to wait for the other.
+ * The time until which a lease is certainly valid, on the monotonic clock of the thread that holds it. The thread that
+ * renews the lease shares this memory, so neither has to wait for the other.
  */
 export class LeaseClock {
   readonly memory: SharedArrayBuffer
+  /** Returns the holder's time in nanoseconds. Another thread must not use its own, which may have another origin. */
+  readonly now: () => bigint
   private readonly end: BigInt64Array
 
-  constructor(memory: SharedArrayBuffer = new SharedArrayBuffer(8)) {
+  constructor(memory: SharedArrayBuffer = new SharedArrayBuffer(8), now: () => bigint = () => process.hrtime.bigint()) {
     this.memory = memory
+    this.now = now
     this.end = new BigInt64Array(memory)
   }
 
@@ -24,6 +27,6 @@ export class LeaseClock {
 
   /** The remaining time in milliseconds. At 0 or below, the lease may have expired. */
   get left(): number {
-    return Number(Atomics.load(this.end, 0) - process.hrtime.bigint()) / 1e6
+    return Number(Atomics.load(this.end, 0) - this.now()) / 1e6
   }
 }

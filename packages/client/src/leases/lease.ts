@@ -29,7 +29,7 @@ export class Leases {
     if (this.isClosed) throw new Rejected('the client is closed', Code.cancelled)
     if (this.renewer instanceof RenewalThread) await unlessAborted(this.renewer.start(), signal)
     const clock = new LeaseClock()
-    const sentAt = process.hrtime.bigint()
+    const sentAt = clock.now()
     const write = (out: Parameters<typeof writeLeaseGrant>[0]): void => writeLeaseGrant(out, { ttl: seconds, id: 0n })
     const path = '/etcdserverpb.Lease/LeaseGrant'
     const { timelines } = this.cluster
@@ -98,7 +98,7 @@ export class Lease implements AsyncDisposable {
    * lease before then. It is also aborted when the client finds that the cluster was recovered or replaced.
    *
    * The `abort` event is driven by a timer, so it can be late after a long computation or a process pause. `aborted`
-   * and `throwIfAborted()` read the clock, so they are never late.
+   * and `throwIfAborted()` read the clock, so they are never late. A signal from `AbortSignal.any` follows the event.
    */
   get signal(): AbortSignal {
     this.checkClock()
@@ -112,7 +112,8 @@ export class Lease implements AsyncDisposable {
   private lookAtClockWhenAsked(signal: AbortSignal): void {
     const aborted = (): boolean => {
       this.checkClock()
-      return this.isLost
+      // The signal's own state, not `isLost`: Deno's `abort()` reads this property, and does nothing if it is true.
+      return Reflect.get(AbortSignal.prototype, 'aborted', signal)
     }
     Object.defineProperties(signal, {
       aborted: { get: aborted },

@@ -1,5 +1,6 @@
-/** A message to the thread that renews leases. */
+/** A message to the thread that renews leases. Each `keep` follows a `time`, with a reading of the holder's clock. */
 export type RenewalOrder =
+  | { readonly type: 'time'; readonly now: bigint }
   | {
       readonly type: 'keep'
       readonly id: bigint

@@ -52,7 +52,9 @@ export class RenewalThread {
       if (said.type === 'ended') return this.end(said.id, said.why)
       isReady = true
       worker.unref()
-      for (const [id, kept] of this.kept) this.order(keeping(id, kept))
+      // The thread uses the reading that arrives quickest, so one delayed message does not shorten a lease.
+      this.sendTime()
+      for (const [id, kept] of this.kept) this.sendLease(id, kept)
       resolve()
     })
     worker.on('error', (error) => {
@@ -72,7 +74,7 @@ export class RenewalThread {
 
   keep(id: bigint, kept: Kept): void {
     this.kept.set(id, kept)
-    this.order(keeping(id, kept))
+    this.sendLease(id, kept)
   }
 
   drop(id: bigint): void {
@@ -83,6 +85,15 @@ export class RenewalThread {
     const kept = this.kept.get(id)
     this.kept.delete(id)
     kept?.ended(why)
+  }
+
+  private sendLease(id: bigint, { seconds, clusterId, clock }: Kept): void {
+    this.sendTime()
+    this.order({ type: 'keep', id, seconds, clusterId, memory: clock.memory })
+  }
+
+  private sendTime(): void {
+    this.order({ type: 'time', now: process.hrtime.bigint() })
   }
 
   private order(order: RenewalOrder): void {
@@ -96,8 +107,4 @@ export class RenewalThread {
     this.kept.clear()
     void worker?.terminate()
   }
-}
-
-function keeping(id: bigint, { seconds, clusterId, clock }: Kept): RenewalOrder {
-  return { type: 'keep', id, seconds, clusterId, memory: clock.memory }
 }

@@ -1,6 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { Cluster } from '../cluster/cluster.ts'
 import type { ClusterOptions } from '../cluster/cluster.ts'
+import { HolderTime } from './holder-time.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { Renewals } from './renewal.ts'
 import type { RenewalOrder, RenewalReport } from './renewal-orders.ts'
@@ -9,15 +10,19 @@ import type { RenewalOrder, RenewalReport } from './renewal-orders.ts'
 // blocks its event loop for longer than their TTL.
 
 const renewals = new Renewals(new Cluster(workerData as ClusterOptions))
+const holderTime = new HolderTime()
 
 function report(said: RenewalReport): void {
   parentPort?.postMessage(said, [])
 }
 
 parentPort?.on('message', (order: RenewalOrder) => {
-  const { id } = order
-  if (order.type === 'drop') return renewals.drop(id)
+  if (order.type === 'time') return holderTime.observe(order.now)
+  if (order.type === 'drop') return renewals.drop(order.id)
+
+  const { id, seconds, clusterId, memory } = order
+  const clock = new LeaseClock(memory, () => holderTime.now())
   const ended = (why: string): void => report({ type: 'ended', id, why })
-  renewals.keep(id, { seconds: order.seconds, clusterId: order.clusterId, clock: new LeaseClock(order.memory), ended })
+  renewals.keep(id, { seconds, clusterId, clock, ended })
 })
 report({ type: 'ready' })

@@ -93,7 +93,7 @@ class Renewal {
     const { left } = this.clock
     // The holder already considers the lease lost.
     if (left <= 0) return this.stop()
-    const sentAt = process.hrtime.bigint()
+    const sentAt = this.clock.now()
     const { signal } = this.stopped
     let pause = pauseMs
     let hasMetOtherCluster = false

@@ -1,0 +1,54 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Cluster } from '../cluster/cluster.ts'
+import { HolderTime } from './holder-time.ts'
+import { LeaseClock } from './lease-clock.ts'
+import { Renewals } from './renewal.ts'
+
+const millisecond = 1_000_000n
+const hour = 3_600_000n * millisecond
+
+/** Fakes this thread's clock, and returns that of a holder whose origin is `offset` earlier. */
+function holderClock(offset: bigint): () => bigint {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'hrtime'] })
+  onTestFinished(() => void vi.useRealTimers())
+  vi.advanceTimersByTime(2 * 3_600_000)
+  return () => process.hrtime.bigint() + offset
+}
+
+test("the holder's time lags by the delay of the quickest message", () => {
+  const holderNow = holderClock(hour)
+  const time = new HolderTime()
+
+  const lags = [300, 2, 5000].map((delay) => {
+    const reading = holderNow()
+    vi.advanceTimersByTime(delay)
+    time.observe(reading)
+    return (holderNow() - time.now()) / millisecond
+  })
+
+  expect(lags).toEqual([300n, 2n, 2n])
+})
+
+test.for([hour, -hour])(
+  'a lease lasts as long as it is renewed, whatever the origin of its holder (%s)',
+  async (offset) => {
+    const holderNow = holderClock(offset)
+    const held = new LeaseClock(undefined, holderNow)
+    held.renewed(held.now(), 10)
+
+    const time = new HolderTime()
+    time.observe(holderNow())
+    const cluster = new Cluster({ endpoints: [], timeout: 10_000 })
+    vi.spyOn(cluster, 'ask').mockResolvedValue({ id: 1n, ttl: 10 })
+    const renewals = new Renewals(cluster)
+    const clock = new LeaseClock(held.memory, () => time.now())
+    renewals.keep(1n, { seconds: 10, clock, clusterId: 1n, ended: () => undefined })
+
+    await vi.advanceTimersByTimeAsync(30_000)
+    expect(held.left).toBeGreaterThan(0)
+
+    renewals.close()
+    await vi.advanceTimersByTimeAsync(9000)
+    expect(held.left).toBeLessThanOrEqual(0)
+  },
+)

@@ -1,0 +1,25 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Cluster } from '../cluster/cluster.ts'
+import { LeaseClock } from './lease-clock.ts'
+import { Lease } from './lease.ts'
+
+test("a lost lease fires `abort` on a runtime whose `abort()` reads the signal's `aborted`, such as Deno", () => {
+  const { prototype } = AbortController
+  const abort = Reflect.get(prototype, 'abort')
+  const spy = vi.spyOn(prototype, 'abort').mockImplementation(function (this: AbortController, reason) {
+    if (!this.signal.aborted) abort.call(this, reason)
+  })
+  onTestFinished(() => spy.mockRestore())
+
+  const clock = new LeaseClock()
+  clock.renewed(clock.now(), 600)
+  const lease = new Lease(new Cluster({ endpoints: [], timeout: 1 }), 1n, clock, () => undefined)
+  const listener = vi.fn<() => void>()
+  lease.signal.addEventListener('abort', listener)
+  const derived = AbortSignal.any([lease.signal])
+
+  lease.lose('it was revoked')
+
+  expect(listener).toHaveBeenCalledOnce()
+  expect([lease.signal.aborted, derived.aborted]).toEqual([true, true])
+})
