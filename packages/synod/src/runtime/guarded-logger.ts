@@ -1,10 +1,12 @@
 import { inspect } from 'node:util'
-import { isInstance } from '../core/index.ts'
+import { isInstance, printable } from '../core/index.ts'
 import type { Logger } from '../core/index.ts'
 
 /**
  * Wraps an application's logger so that it cannot stop a member by throwing or rejecting. The log cannot report its own
  * failure, so the 1st, 10th, 100th and so on become process warnings.
+ *
+ * A message may quote what a client or a peer has sent, so its control characters are escaped.
  */
 export function guardedLogger(log: Logger): Logger {
   let failures = 0
@@ -18,12 +20,13 @@ export function guardedLogger(log: Logger): Logger {
   const methods: Record<keyof Logger, (...line: Parameters<Logger['info']>) => unknown> = log
   const guarded =
     (level: keyof Logger): Logger['info'] =>
-    (...line) => {
+    (text, ...fields) => {
+      const message = printable(text)
       try {
-        const result = methods[level](...line)
-        if (isInstance(result, Promise)) result.catch((error: unknown) => failed(line[0], error))
+        const result = methods[level](message, ...fields)
+        if (isInstance(result, Promise)) result.catch((error: unknown) => failed(message, error))
       } catch (error) {
-        failed(line[0], error)
+        failed(message, error)
       }
     }
   return { debug: guarded('debug'), info: guarded('info'), warn: guarded('warn'), error: guarded('error') }
