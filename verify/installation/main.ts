@@ -6,10 +6,12 @@ import { artifacts, root } from '../../scripts/release/artifacts.ts'
 import { Checklist } from '../checklist.ts'
 import { assertRefusesProtocol, command, tryCommands, tryExercise, trySimulation } from './commands.ts'
 import { firstSteps, type Usage } from './first-steps.ts'
+import { tryJest } from './jest.ts'
 import { assertManualImports } from './manual-imports.ts'
 import { assertOnlyNode20Api } from './node-api.ts'
 import { assertTypesResolve } from './package-types.ts'
 import { Project } from './project.ts'
+import { tryCrashes, tryLocks } from './runtimes.ts'
 
 // Goal: each documented installation works on each supported runtime, and leaves the user's Node.js alone. Method:
 // install the release artifacts into an empty project, follow the README, and import what the manual imports. The
@@ -53,6 +55,14 @@ function nodeOf(version: string): string {
   }
   assert.ok(tools.run(join(directory, 'node'), '--version').startsWith(`v${version}`))
   return directory
+}
+
+/** Installs Bun and Deno, and returns the commands that run a program on them. */
+function bunAndDeno(): string[][] {
+  return [
+    [tool('bun@1'), '--no-install'],
+    [tool('deno@2'), 'run', '--allow-all'],
+  ]
 }
 
 function built(artifact: string): string {
@@ -141,14 +151,23 @@ await check(`from git on Node.js ${oldestToBuild}`, async (project) => {
 })
 await check(`the tarballs on Bun, Deno and Node.js ${newer.join(', ')}`, async () => {
   const project = installedWithNpm()
-  const others = [
-    [tool('bun@1'), '--no-install'],
-    [tool('deno@2'), 'run', '--allow-all'],
-  ]
+  const others = bunAndDeno()
   for (const version of newer) {
     project.path = [nodeOf(version)]
     const runtimes = [['node'], ...(version === newer.at(-1) ? others : [])]
     await firstSteps(project, { ...installed, members: 3, runtimes })
   }
+})
+await check('locks and crashes on Node.js 26, Bun and Deno', async () => {
+  const project = installedWithNpm()
+  project.path = [nodeOf('26')]
+  const runtimes = [['node'], ...bunAndDeno()]
+  await tryLocks(project, runtimes)
+  for (const runtime of runtimes) await tryCrashes(project, runtime)
+})
+await check('the tarballs under Jest', async () => {
+  const project = installedWithNpm()
+  project.path = [nodeOf('26')]
+  await tryJest(project, tool('jest@30'))
 })
 process.exitCode = list.finish()

@@ -1,3 +1,4 @@
+import timerPromises, { setTimeout as sleep } from 'node:timers/promises'
 import { isError } from 'synod/internal/core'
 import { loadReplicate } from 'synod/internal/replicate'
 import { prepareFetch } from './node/fetch.ts'
@@ -71,10 +72,21 @@ async function* playHere(setup: Setup, tasks: Iterable<SeedTask>): AsyncGenerato
   await prepareFetch()
   const restore = intercept()
   try {
+    checkNamedImports()
     for (const task of tasks) yield await playSeed(setup, task)
   } finally {
     restore()
   }
+}
+
+/** Jest gives each test file copies of the named exports of Node.js, so it would keep the real timers. */
+function checkNamedImports(): void {
+  if (sleep === timerPromises.setTimeout) return
+  throw new Error(
+    'simulateCluster cannot run a function here, because this test runner does not let it replace the timers of ' +
+      'Node.js. Under Jest, make the scenario the default export of a module, and pass its URL: ' +
+      "simulateCluster(options, new URL('./scenario.mjs', import.meta.url))",
+  )
 }
 
 async function summarize(passes: AsyncIterable<Pass>, options: SimulateClusterOptions): Promise<SimulationSummary> {

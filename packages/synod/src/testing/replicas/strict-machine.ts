@@ -2,6 +2,7 @@ import { isInstance } from '../../core/index.ts'
 import { canonicalText, encodeValue, PlainMachine, plainText, Reply, storageMachineOf } from '../../machine/index.ts'
 import type { AnyMachine, CommandContext, Definition, StorageMachine } from '../../machine/index.ts'
 import { rewindCommand } from '../../replicate/ambient/command-scope.ts'
+import { nondeterminism } from './nondeterminism.ts'
 import { repeatable, type Fault } from './repeatable.ts'
 import { strictStorageMachine } from './strict-storage.ts'
 
@@ -76,11 +77,9 @@ class StrictDefinition implements Definition {
     const first = this.attempt(() => run(real))
     rewindCommand()
     const second = this.attempt(() => run(trial))
-    if (first.text !== second.text)
-      this.fault(`\`${name}\` is not deterministic ${at}: it gives ${first.text}, and then ${second.text}`)
+    if (first.text !== second.text) this.fault(nondeterminism(name, at, `gives ${first.text}, and then ${second.text}`))
     const [requested, again] = [realRequests, trialRequests].map((requests) => encodeValue(requests, 'the requests'))
-    if (requested !== again)
-      this.fault(`\`${name}\` is not deterministic ${at}: it requests ${requested}, and then ${again}`)
+    if (requested !== again) this.fault(nondeterminism(name, at, `requests ${requested}, and then ${again}`))
     if ('error' in first) {
       const { error } = first
       if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)

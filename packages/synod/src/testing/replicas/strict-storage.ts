@@ -10,6 +10,7 @@ import type {
   StorageProgress,
 } from '../../machine/index.ts'
 import { rewindCommand } from '../../replicate/ambient/command-scope.ts'
+import { nondeterminism } from './nondeterminism.ts'
 import { repeatable, type Fault } from './repeatable.ts'
 
 type AnyStorage = Storage<unknown, unknown, unknown, unknown>
@@ -87,8 +88,7 @@ class StrictStorage implements AnyStorage {
     if (sumOf(storage.digest()) !== before) this.fault(`a rollback does not restore the state ${at}`)
     rewindCommand()
     const second = attempt(() => run(contexts.real), contexts.realRequests)
-    if (first.text !== second.text)
-      this.fault(`\`${name}\` is not deterministic ${at}: it gives ${first.text}, and then ${second.text}`)
+    if (first.text !== second.text) this.fault(nondeterminism(name, at, `gives ${first.text}, and then ${second.text}`))
     if ('result' in second) return second.result
     const { error } = second
     if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)

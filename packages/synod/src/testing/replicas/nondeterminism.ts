@@ -1,0 +1,9 @@
+const jestAdvice = ". Under Jest, a random function that is imported by name needs `setupFiles: ['synod/jest']`"
+
+/** Describes how two runs of the function `name` differed. `difference` completes "it …". */
+export function nondeterminism(name: string, at: string, difference: string): string {
+  const { process } = globalThis as { process?: { env?: Record<string, string | undefined> } }
+  const isUnderJest = process?.env?.['JEST_WORKER_ID'] !== undefined
+
+  return `\`${name}\` is not deterministic ${at}: it ${difference}${isUnderJest ? jestAdvice : ''}`
+}
