@@ -48,7 +48,7 @@ export interface Usage {
   /** The commands that run a program, such as `node`. */
   readonly runtimes: readonly (readonly string[])[]
   readonly synod: readonly string[]
-  /** The client's module, which has another name after an installation from git. */
+  /** The client's module. Only the tarballs also have it under the name of its package. */
   readonly client: string
 }
 

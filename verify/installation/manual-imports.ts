@@ -61,8 +61,8 @@ await simulateCluster({ members: 1, seeds: 1, faults: [] }, async (world) => {
 /** Asserts that everything the manual imports from Synod exists in the project, with types. */
 export function assertManualImports(project: Project): void {
   const imports = filesOf(root).filter(isForUsers).flatMap(importsIn)
-  const names = imports.flatMap((one) => one.names)
-  assert.ok(names.includes('simulateCluster') && names.includes('startServer'), 'the imports were not found')
+  const names = new Set(imports.flatMap((one) => one.names))
+  assert.ok(names.has('simulateCluster') && names.has('startServer'), 'the imports were not found')
 
   const links = peers.map((name) => {
     const link = join(project.folder, 'node_modules', name)
