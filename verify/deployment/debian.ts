@@ -1,20 +1,5 @@
-import { hash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { root } from '../../scripts/release/artifacts.ts'
+import { cached } from '../cache.ts'
 import { run } from './programs.ts'
-
-/** Returns a folder in the cache. `fill` writes it again if `inputs` have changed, or if it was left unfinished. */
-export function cached(name: string, inputs: unknown, fill: (folder: string) => void): string {
-  const folder = join(root, '.cache/deployment', name)
-  const [stamp, digest] = [`${folder}.inputs`, hash('sha256', JSON.stringify(inputs))]
-  if (existsSync(stamp) && existsSync(folder) && readFileSync(stamp, 'utf8') === digest) return folder
-  for (const path of [stamp, folder]) rmSync(path, { recursive: true, force: true })
-  mkdirSync(folder, { recursive: true })
-  fill(folder)
-  writeFileSync(stamp, digest)
-  return folder
-}
 
 /** Makes the packages that were extracted into $1 count as installed. Running their scripts would triple the time. */
 const registerPackages = `
@@ -42,7 +27,7 @@ export function debianBase(): string {
     `--extract-hook=${registerPackages}`,
     'bookworm',
   ]
-  return cached('base', options, (folder) => {
+  return cached('deployment/base', options, (folder) => {
     run(['unshare', '--mount', 'mmdebstrap', ...options, folder, 'deb http://deb.debian.org/debian bookworm main'])
   })
 }
@@ -50,7 +35,7 @@ export function debianBase(): string {
 /** A Debian host with systemd, and with Debian's etcd, which has never been started. */
 export function debianHost(): string {
   const packages = ['systemd', 'etcd-server', 'etcd-client', 'libatomic1']
-  return cached('host', [packages, registerPackages], (folder) => {
+  return cached('deployment/host', [packages, registerPackages], (folder) => {
     run(['cp', '--archive', `${debianBase()}/.`, folder])
     const install = ['apt-get', 'install', '--yes', '--no-install-recommends', ...packages]
     run(['env', 'DEBIAN_FRONTEND=noninteractive', 'chroot', folder, ...install])

@@ -1,7 +1,8 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '../../scripts/release/artifacts.ts'
-import { cached, debianBase, debianHost } from './debian.ts'
+import { cached } from '../cache.ts'
+import { debianBase, debianHost } from './debian.ts'
 import { releasedExecutable, run } from './programs.ts'
 
 // Builds packaging/Containerfile without a registry, and runs the result without a container engine.
@@ -40,7 +41,7 @@ function storageWithBase(inputs: unknown): string {
     cp --archive "$TREE/." "$files"
     "$@" config --env PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin $container
     "$@" commit --quiet --rm --format docker $container $NAME`
-  return cached('storage', inputs, (folder) => void script(folder, commit, { NAME, TREE: debianBase() }))
+  return cached('deployment/storage', inputs, (folder) => void script(folder, commit, { NAME, TREE: debianBase() }))
 }
 
 /** Builds one of the Containerfile's images. The released executable replaces the stage that would compile it. */
@@ -48,7 +49,7 @@ export function builtImage(target: 'synod' | 'etcd' = 'synod'): Image {
   const executable = releasedExecutable()
   const text = readFileSync(containerfile, 'utf8')
   const inputs = [text, statSync(executable).mtimeMs]
-  const image = cached(`image-${target}`, inputs, (folder) => {
+  const image = cached(`deployment/image-${target}`, inputs, (folder) => {
     const storage = storageWithBase(inputs)
     const standIns = join(folder, 'stand-ins')
     const add = (from: string, to: string): void => cpSync(from, join(standIns, to), { preserveTimestamps: true })

@@ -1,6 +1,6 @@
 import { lstatSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { cached } from '../../deployment/debian.ts'
+import { cached } from '../../cache.ts'
 import { builtImage } from '../../deployment/image.ts'
 import type { Container, Image } from '../../deployment/image.ts'
 import { chartRelease, releasedBuild, whyUnavailable } from '../../released/builds.ts'
@@ -21,7 +21,9 @@ export async function images(): Promise<Images> {
   if (whyUnavailable(chartRelease) !== undefined) return all
   const { root, command } = await releasedBuild(chartRelease)
   const script = `#!/bin/sh\nexec /opt/node /opt/synod/${relative(root, command)} "$@"\n`
-  const launcher = cached('launcher', script, (folder) => writeFileSync(join(folder, 'synod'), script, { mode: 0o755 }))
+  const launcher = cached('deployment/launcher', script, (folder) =>
+    writeFileSync(join(folder, 'synod'), script, { mode: 0o755 }),
+  )
   const mounts = [
     { source: process.execPath, target: '/opt/node', readOnly: true },
     { source: root, target: '/opt/synod', readOnly: true },
