@@ -6,6 +6,9 @@ import { DiskError } from '../../core/index.ts'
 import { createDirectory, NodeDisk } from './node-disk.ts'
 import { QuickSyncs } from './quick-syncs.ts'
 
+/** It has no file modes, and never syncs a directory. */
+const isWindows = process.platform === 'win32'
+
 let directory: string
 let disk: NodeDisk
 beforeEach(() => {
@@ -40,7 +43,7 @@ test('a read returns what was written, up to the end of the file', async () => {
   expect(text(await outcome((done) => disk.read('log', 7, 3, done)))).toBe('wor')
   expect(text(await outcome((done) => disk.read('log', 50, 3, done)))).toBe('')
   expect(await outcome((done) => disk.size('log', done))).toBe(12)
-  expect(fs.statSync(join(directory, 'log')).mode & 0o777).toBe(0o600)
+  if (!isWindows) expect(fs.statSync(join(directory, 'log')).mode & 0o777).toBe(0o600)
 })
 
 test('few files stay open, but a file with unsynced writes always does', async () => {
@@ -99,9 +102,16 @@ test('a name outside the directory or reserved for the runtime fails an assertio
 })
 
 test('a full device gives no-space for writes and allocations, and leaves nothing behind', async () => {
-  fs.symlinkSync('/dev/full', join(directory, 'full'))
+  const full = Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' })
+  vi.spyOn(fs, 'writeSync').mockImplementation(() => {
+    throw full
+  })
+  vi.spyOn(fs, 'write').mockImplementation((...all: unknown[]) => {
+    const done = all.at(-1)
+    if (typeof done === 'function') setImmediate(() => void done(full, 0))
+  })
+
   expect(disk.write('full', 0, bytes('x'))).toMatchObject({ code: 'no-space' })
-  fs.symlinkSync('/dev/full', join(directory, '.filling-spare'))
   const error = await outcome<DiskError | undefined>((done) => disk.allocate('spare', 4096, done))
   expect(error).toMatchObject({ code: 'no-space' })
   expect(fs.readdirSync(directory)).toEqual(['full'])
@@ -296,7 +306,7 @@ test('closing waits for operations in progress, and releases every descriptor', 
 test('a new directory is private, and a path that is a file is refused', () => {
   const inner = join(directory, 'x', 'y')
   createDirectory(inner)
-  expect(fs.statSync(inner).mode & 0o777).toBe(0o700)
+  if (!isWindows) expect(fs.statSync(inner).mode & 0o777).toBe(0o700)
   createDirectory(inner)
   fs.writeFileSync(join(directory, 'file'), '')
   expect(() => createDirectory(join(directory, 'file'))).toThrow(join(directory, 'file'))
@@ -332,7 +342,7 @@ describe('syncing a directory', () => {
     expect(await outcome((done) => disk.syncDirectory(done))).toBeUndefined()
   })
 
-  test.each(['EIO', 'EPERM'])('fails with %s', async (code) => {
+  test.skipIf(isWindows).each(['EIO', 'EPERM'])('fails with %s', async (code) => {
     failSyncs(code)
     expect(() => createDirectory(join(directory, 'a'))).toThrow(code)
     expect(await outcome((done) => disk.syncDirectory(done))).toMatchObject({ code: 'io' })
