@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path'
+import { dirname, join } from 'node:path/posix'
 import { isCode, type SourceFile } from './tidy.ts'
 
 /** A link's target, with its path relative to the root of the project. */

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { basename, dirname, extname, join, normalize, relative } from 'node:path'
+import { basename, extname, join, posix, relative } from 'node:path'
 
 /** A file of the project: its path relative to the root, with slashes, and its text. */
 export interface SourceFile {
@@ -137,10 +137,10 @@ export function deadTestdata(files: readonly SourceFile[]): string[] {
   const read = new Set<string>()
   for (const file of files.filter(isCode)) {
     for (const [, literal = ''] of file.text.matchAll(/['"`]([^'"`\n]*testdata[^'"`\n]*)['"`]/g)) {
-      read.add(normalize(join(dirname(file.path), literal)).replace(/\/$/, ''))
+      read.add(posix.join(posix.dirname(file.path), literal).replace(/\/$/, ''))
     }
   }
-  const isRead = (path: string): boolean => path !== '.' && (read.has(path) || isRead(dirname(path)))
+  const isRead = (path: string): boolean => path !== '.' && (read.has(path) || isRead(posix.dirname(path)))
   return files
     .filter(({ path }) => /(^|\/)testdata\//.test(path) && !/^(README|LICENSE)/.test(basename(path)))
     .flatMap(({ path }) => (isRead(path) ? [] : [`${path}: no test reads it`]))

@@ -9,6 +9,8 @@ import { CheckedFile } from './checked-file.ts'
 // Goal: damaged files are never taken for intact, nor intact ones for damaged. Method: edit a real database's files.
 
 const corrupt: unknown = expect.objectContaining({ name: 'StorageFailure', code: 'corrupt' })
+/** Windows refuses to delete a file that SQLite has open. */
+const canDeleteOpenFiles = process.platform !== 'win32'
 const frameBytes = 24 + 4096
 const fileIn = (directory: string, suffix = ''): string => join(directory, `state.sqlite${suffix}`)
 
@@ -155,7 +157,7 @@ test('a database that an earlier release has changed gets a new checksum', () =>
   expect(() => open(directory)).toThrow(corrupt)
 })
 
-test('a deleted WAL does not count as synced, and the next commit saves its contents', async () => {
+test.runIf(canDeleteOpenFiles)('a deleted WAL does not count as synced, and the next commit saves its contents', async () => {
   const directory = filled()
   const store = open(directory)
   const sync = async (): Promise<Error | undefined> => new Promise((done) => store.files?.sync(done))
@@ -167,7 +169,7 @@ test('a deleted WAL does not count as synced, and the next commit saves its cont
   expect(values(open(afterCrash(directory)))).toEqual([1, 2, 3, 4])
 })
 
-test('a database that is deleted while it is open is a failure', () => {
+test.runIf(canDeleteOpenFiles)('a database that is deleted while it is open is a failure', () => {
   const directory = filled()
   const store = open(directory)
   rmSync(fileIn(directory))

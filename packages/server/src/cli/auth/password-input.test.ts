@@ -1,4 +1,3 @@
-import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { readPasswordLine } from './password-input.ts'
@@ -10,5 +9,6 @@ test.each(['secret', 'secret\r\n', 'пароль\n'])('%j is a password in UTF-8
 })
 
 test('endless input is refused', async () => {
-  await expect(readPasswordLine(createReadStream('/dev/zero'))).rejects.toThrow('longer than 1 MB')
+  const zeros: Readable = new Readable({ read: (size) => void zeros.push(Buffer.alloc(size)) })
+  await expect(readPasswordLine(zeros)).rejects.toThrow('longer than 1 MB')
 })
