@@ -13,7 +13,7 @@ export function lessonFiles(): Plugin {
     name: 'lesson-files',
     async generateBundle() {
       const lessons = readFolder<Lesson>('scenarios')
-      this.emitFile({ type: 'asset', fileName: 'lessons.json', source: JSON.stringify(lessons.map(([name]) => name)) })
+      this.emitFile({ type: 'asset', fileName: 'lessons.json', source: JSON.stringify(lessons.map(indexEntry)) })
       const links = [
         ...lessons.map(([, { source }]) => source),
         ...readFolder<Rule>('rules').flatMap(([, { edits }]) => edits[0]?.module ?? []),
@@ -34,6 +34,11 @@ export function lessonFiles(): Plugin {
       highlighter.dispose()
     },
   }
+}
+
+/** What `synod play` needs to find a lesson by its name, its chapter or its protocol. */
+function indexEntry([name, { listing, plan }]: readonly [string, Lesson]): object {
+  return { name, chapter: listing.chapter, position: listing.position, protocol: plan?.protocol }
 }
 
 function declarationLine(module: string, code: string, name: string): number {

@@ -68,10 +68,10 @@ function addPlay(program: Command, done: Done): void {
       environment: false,
     },
   ])
-    .argument('[artefact]', 'Name of a lesson, or a replay file from `synod simulate` or `synod explore`')
+    .argument('[artefact]', 'A lesson, chapter or protocol, or a replay file from `synod simulate` or `synod explore`')
     .addHelpText(
       'after',
-      '\nExamples:\n  synod play\n  synod play figure-8\n  synod play synod-paxos-7.json --no-open\n  synod play synod-paxos-7.json --protocol ./paxos.ts',
+      '\nExamples:\n  synod play\n  synod play raft\n  synod play figure-8\n  synod play synod-paxos-7.json --no-open\n  synod play synod-paxos-7.json --protocol ./paxos.ts',
     )
     .action(async (artefact: string | undefined, options: PlayOptions) =>
       done(await (await import('./play/play.ts')).play(artefact, options)),

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { chromium, type Browser, type Page } from 'playwright'
@@ -320,6 +320,17 @@ test.each([
   await page.close()
   own.signal('SIGINT')
   await own.ended()
+})
+
+test('synod play opens the first lesson of a chapter, even beside a folder of that name', async () => {
+  using folder = temporaryFolder()
+  mkdirSync(join(folder.path, 'raft'))
+
+  const own = synod(['play', 'raft', '--no-open'], { directory: folder.path })
+  onTestFinished(() => own.kill())
+
+  const [, lesson] = await own.said(/#s=(\S+)\n/)
+  expect(lesson).toBe('a-leader-is-lost')
 })
 
 test('synod play opens a lesson by its name, and suggests one for a typo', async () => {

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { isError } from 'synod/internal/core'
@@ -10,7 +10,6 @@ import { valueText, writeArtefact } from 'synod/internal/simulator'
 import { printLine } from '../../cli/output.ts'
 import { CommandError, exitCodes, UsageError } from '../../config/exit.ts'
 import { readText } from '../../config/input.ts'
-import { closest } from '../../config/suggestions.ts'
 import { builtSite, type Site } from '../../http/site.ts'
 import { explorationIn } from '../explore/artefact.ts'
 import { modelNamed, spaceOf } from '../explore/models.ts'
@@ -22,6 +21,7 @@ import { checkPlan } from '../simulate/plan-shape.ts'
 import { subjectOfFile } from '../simulate/protocol-file.ts'
 import { protocolOf } from '../simulate/protocols.ts'
 import { checkRun } from './check-run.ts'
+import { findLesson, type ListedLesson } from './find-lesson.ts'
 import { stepTapeIn, withTape } from './tape-format.ts'
 import { recordTape } from './tape.ts'
 
@@ -67,16 +67,18 @@ async function pageFor(
 ): Promise<{ fragment: string; run?: string }> {
   if (module !== undefined) return { fragment: '#file', run: await ownRun(argument, module) }
   if (argument === undefined) return { fragment: '' }
-  const isLesson = /^[\w-]+$/.test(argument) && !existsSync(argument)
-  return isLesson ? { fragment: `#s=${checkedLesson(argument)}` } : { fragment: '#file', run: checkedRun(argument) }
+  if (namesLesson(argument)) return { fragment: `#s=${findLesson(argument, lessons())}` }
+  return { fragment: '#file', run: checkedRun(argument) }
 }
 
-function checkedLesson(name: string): string {
-  const lessons = JSON.parse(new TextDecoder().decode(playground().get('/lessons.json')?.bytes)) as string[]
-  if (lessons.includes(name)) return name
-  const meant = closest(name, lessons)
-  const advice = meant === undefined ? `the lessons are ${lessons.join(', ')}` : `did you mean ${meant}?`
-  throw new UsageError(`there is no file or lesson named ${JSON.stringify(name)}: ${advice}`)
+/** A file takes precedence over a lesson, but a student's folder called `raft` does not. */
+function namesLesson(argument: string): boolean {
+  if (!/^[\w-]+$/.test(argument)) return false
+  return statSync(argument, { throwIfNoEntry: false })?.isDirectory() ?? true
+}
+
+function lessons(): readonly ListedLesson[] {
+  return JSON.parse(new TextDecoder().decode(playground().get('/lessons.json')?.bytes)) as ListedLesson[]
 }
 
 function checkedRun(file: string): string {
