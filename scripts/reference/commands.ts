@@ -12,7 +12,7 @@ const clientFlags: ReadonlySet<string | undefined> = new Set(clientSettings.map(
 /** The pages that are generated from the command line's definition. */
 export async function commandPages(): Promise<Pages> {
   const program = createProgram([], {}, () => undefined)
-  for (const name of ['simulate', 'explore']) await addRegisteredProtocols(program, ['node', 'synod', name])
+  for (const name of ['simulate', 'explore']) await addRegisteredProtocols(program, ['node', 'synod', name, '--help'])
   return new Map([
     ['commands.md', commandsPage(program)],
     ['configuration.md', configurationPage(subcommand(program, 'start'))],

@@ -25,6 +25,7 @@ import { Interruption } from '../../cli/interruption.ts'
 import { printJson, printLine } from '../../cli/output.ts'
 import { ProgressLine } from '../../cli/progress-line.ts'
 import { quoted } from '../../cli/shell.ts'
+import { goalText } from '../goal-text.ts'
 import { isFile } from '../simulate/protocol-file.ts'
 import { replayHint } from './replay-hint.ts'
 import { checkOutputPath, writeExplorationFile } from './artefact.ts'
@@ -190,31 +191,45 @@ function progressText({ states, depth }: Progress, seconds: number): string {
   return `${grouped(states, 0)} states, depth ${depth}, ${rate} states/s`
 }
 
-function printReport(
-  { model, chosen, space, report, seconds, violation, artefact, walked }: Searched,
-  module?: string,
-): void {
-  const bounds = Object.entries(chosen).map(([name, value]) => `--${name} ${value}`)
-  printLine(`${model.name} ${bounds.join(' ')}`)
-  const rate = grouped(Math.round(report.states / seconds), 0)
-  printLine(
-    `${report.states} distinct states, ${report.generated} transitions in ${seconds.toFixed(1)} s (${rate} states/s)`,
-  )
-  if (report.depth > 0) printLine(`Search depth: ${report.depth}; terminal states: ${report.ends}`)
-  if (walked !== undefined) printLine(`Random walks then sampled ${walked.states} states, up to depth ${walked.depth}`)
-  const statistics = Object.entries(space.statistics()).map(([what, count]) => `${what}: ${count}`)
-  printLine(`Statistics: ${statistics.join(', ')}`)
-  printLine(`Probability of a 64-bit fingerprint collision: at most ${collisionBound(report.states).toExponential(1)}`)
-  for (const { kind, property, path } of report.findings)
-    if (kind === 'sometimes') printLine(`Reached: ${property}, after ${counted(path.length, 'event')}`)
-  for (const property of unseen(space, report)) printLine(`Never reached: ${property}`)
-  if (!report.complete) printLine(`Not explored: ${remainder(report)}`)
-  for (const what of space.leftOut()) printLine(`Not explored: ${readable(what)}`)
-  if (module !== undefined && violation === undefined && report.pending > 0)
+function printReport(searched: Searched, module?: string): void {
+  const { model, chosen, space, report, seconds, violation, artefact, walked } = searched
+
+  printLine([model.name, ...boundFlags(model, chosen)].join(' '))
+  const depth = report.depth > 0 ? `, to a depth of ${report.depth},` : ''
+  printLine(`Checked ${counted(report.states, 'distinct state')}${depth} in ${seconds.toFixed(1)} s.`)
+  if (walked !== undefined)
+    printLine(`Random walks then sampled ${counted(walked.states, 'state')}, to a depth of ${walked.depth}.`)
+
+  // A counterexample is valid whatever the search has left out.
+  if (violation !== undefined) {
+    printViolation(violation)
+    printLine(replayHint(artefact, module))
+    return
+  }
+
+  const reached = report.findings.filter(({ kind }) => kind === 'sometimes').map(({ property }) => property)
+  const omitted = [...(report.complete ? [] : [remainder(report)]), ...space.leftOut()]
+  printList('Reached', reached.map(goalText))
+  printList('Never reached', unseen(space, report).map(goalText))
+  printList('Not explored', omitted.map(readable))
+
+  printLine('')
+  if (module !== undefined && report.pending > 0)
     printLine('To finish the search, lower a bound or raise --max-states.')
-  if (violation === undefined) return printLine(verdict(report))
-  printViolation(violation)
-  printLine(replayHint(artefact, module))
+  printLine(verdict(report))
+}
+
+/** The flags that repeat a search. They omit the features that are off, unless the default is on. */
+function boundFlags({ parameters }: Explorable, chosen: Chosen): string[] {
+  const relevant = parameters.filter(({ name, fallback }) => chosen[name] !== 0 || fallback !== 0)
+  return relevant.map(({ name }) => `--${name} ${chosen[name]}`)
+}
+
+function printList(heading: string, items: readonly string[]): void {
+  if (items.length === 0) return
+
+  printLine(`\n${heading}:`)
+  for (const item of items) printLine(`  ${item}`)
 }
 
 /** Many readers take the last line for the whole result, so it must not claim more than was searched. */
@@ -232,7 +247,7 @@ function verdict({
 
 function remainder({ pending }: SearchReport): string {
   // Random walks do not count the states that they miss.
-  return pending === 0 ? 'states that the walks did not reach' : `the successors of ${pending} states`
+  return pending === 0 ? 'states that the walks did not reach' : `the successors of ${counted(pending, 'state')}`
 }
 
 function printViolation({ property, text, start, path }: Finding): void {

@@ -46,8 +46,8 @@ function file(name: string): string {
 test('reports the published number of states, and what was not explored', async () => {
   const { code, out } = await synod('paxos-register', '--clients', '2', '--artefact', file('paxos.json'))
   expect(code).toBe(0)
-  expect(out).toContain('16668 distinct states')
-  expect(out).toContain('Not explored: crashes')
+  expect(out).toContain('16,668 distinct states')
+  expect(out).toMatch(/^Not explored:\n( {2}.*\n)* {2}crashes$/m)
   expect(out).toMatch(/\nNo violation within these bounds\.\n$/)
 })
 
@@ -138,7 +138,7 @@ test('random walks and --max-states report an incomplete search', async () => {
   expect(walked.code).toBe(0)
   expect(JSON.parse(walked.out)).toMatchObject({ model: 'raft', complete: false })
   const { out } = await synod('raft', '--max-states', '500', '--artefact', file('r.json'))
-  expect(out).toMatch(/Not explored: the successors of \d+ states/)
+  expect(out).toMatch(/Not explored:\n {2}the successors of [\d,]+ states?/)
   expect(out).toMatch(/\nNo violation so far, but the search is incomplete: stopped at --max-states\.\n$/)
 })
 
@@ -161,8 +161,8 @@ test('Ctrl-C exits with 130 and reports partial results', async () => {
   process.emit('SIGINT')
   const { code, out } = await going
   expect(code).toBe(130)
-  expect(out).toMatch(/\d+ distinct states/)
-  expect(out).toMatch(/Not explored: the successors of \d+ states/)
+  expect(out).toMatch(/Checked [\d,]+ distinct states?/)
+  expect(out).toMatch(/Not explored:\n {2}the successors of [\d,]+ states?/)
   expect(out).toMatch(/\nNo violation so far, but the search is incomplete: interrupted\.\n$/)
 })
 
@@ -177,11 +177,11 @@ test('running out of memory exits with 3', async () => {
   try {
     const { code, out } = await synod('raft', '--artefact', file('m.json'))
     expect(code).toBe(3)
-    expect(out).toMatch(/Not explored: the successors of \d+ states/)
+    expect(out).toMatch(/Not explored:\n {2}the successors of [\d,]+ states?/)
     expect(out).toMatch(/\nNo violation so far, but the search is incomplete: out of memory\.\n$/)
     const walked = await synod('raft', '--order', 'random', '--artefact', file('m.json'))
     expect(walked.code).toBe(3)
-    expect(walked.out).toContain('Not explored: states that the walks did not reach')
+    expect(walked.out).toContain('Not explored:\n  states that the walks did not reach')
   } finally {
     vi.unstubAllGlobals()
   }
@@ -227,10 +227,11 @@ describe('invalid arguments exit with 2', () => {
 test.each([
   ['explore', '--help'],
   ['help', 'explore'],
-])('synod %s %s names the models that take each bound', async (...words) => {
+])('synod %s %s leaves the bounds to the help of each model', async (...words) => {
   const { out } = await command(...words)
-  expect(out).toMatch(/--managers <number> +Bound for two-phase-commit, transaction-commit\n/)
-  expect(out).toMatch(/--terms <number> +Bound for raft\n/)
+
+  expect([...boundNames].filter((bound) => out.includes(`\n  --${bound} <`))).toEqual([])
+  expect(out).toContain('`synod explore MODEL --help`')
 })
 
 test.each(models)("synod explore $name --help lists only that model's bounds", async ({ name, parameters }) => {
@@ -240,11 +241,30 @@ test.each(models)("synod explore $name --help lists only that model's bounds", a
   expect(code).toBe(0)
 })
 
-test('the list names every model and every bound, and the shell completes the bounds', async () => {
-  const bounds = models.flatMap(({ parameters }) => parameters.map(({ name }) => `--${name}`))
+test('the list has one line for each model', async () => {
   const { code, out } = await synod()
+
+  const names = out.split('\n').map((line) => line.split(' ')[0])
+  expect(names.slice(0, models.length)).toEqual(models.map(({ name }) => name))
   expect(code).toBe(0)
-  for (const text of [...bounds, ...models.map(({ name }) => name)]) expect(out).toContain(text)
-  const completion = await command('completion', 'bash')
-  for (const bound of bounds) expect(completion.out).toContain(bound)
+})
+
+test('the shell completes the bounds', async () => {
+  const { out } = await command('completion', 'bash')
+
+  for (const bound of boundNames) expect(out).toContain(`--${bound}`)
+})
+
+test('a search leaves its statistics and the text of its prepared events to --json', async () => {
+  const words = ['raft', '--begin', '1', '--max-states', '100']
+  const { out } = await synod(...words, '--artefact', file('prepared.json'))
+  const json = await synod(...words, '--artefact', file('prepared.json'), '--json')
+
+  expect(out).not.toMatch(/fingerprint|handler|"type"|--reads 0/)
+  expect(out).toContain('runs that do not start with the events of --begin')
+  expect(JSON.parse(json.out)).toMatchObject({
+    statistics: { 'handler runs': expect.any(Number) },
+    collisionBound: expect.any(Number),
+    notExplored: expect.arrayContaining([expect.stringContaining('"type":"')]),
+  })
 })

@@ -13,39 +13,39 @@ const exitCodesText = `Exit codes:
   130  interrupted`
 
 const examples: readonly string[] = [
-  'paxos-register --clients 2',
-  'raft --terms 2 --crashes 1 --max-states 5000000',
-  'raft --order random --seed 3 --walks 100000',
-  'multi-paxos --elections 3',
-  'ben-or --ones 0 --sleep-sets',
-  'flp --steps 1000',
+  'raft --elections 1 --crashes 1     # every order of events',
+  'raft --order random --walks 10000  # a sample of longer runs',
   'dolev-strong --rounds 1            # f rounds are not enough',
   'pbft --liars 2                     # two faulty replicas of four',
-  'single-copy-register --servers 2   # not linearizable',
   './raft.ts --timeouts 3             # your own protocol',
-  '--artefact synod-explore-single-copy-register.json',
+  '--artefact synod-explore-pbft.json # replay a counterexample',
 ]
 
+const modelsHint = `Each model has its own bounds, such as --servers or --crashes.
+Run \`synod explore\` to list the models, and \`synod explore MODEL --help\` for its bounds.`
+
 /**
- * Adds the models' bounds as flags, and the help text. If `argv` asks for help on one model, only that model's bounds
- * are added. Otherwise all bounds are accepted, so that `chosenBy` can explain a bound of the wrong model.
+ * Adds the models' bounds as flags, and the help text. The help lists only the bounds of the model that `argv` names.
+ * A search accepts all bounds, so that `chosenBy` can explain a bound of the wrong model.
  */
 export function addModels(command: Command, argv: readonly string[]): void {
   const wantsHelp = argv[2] === 'help' || argv.includes('--help') || argv.includes('-h')
+  if (!wantsHelp) return addAllBounds(command)
+
   const words = argv.slice(3)
   const model = models.find(({ name }) => words.includes(name)) ?? (words.some(isFile) ? anyFile : undefined)
-  if (!wantsHelp || model === undefined) addAllModels(command)
-  else addOneModel(command, model)
+  if (model !== undefined) return addOneModel(command, model)
+
+  command.addHelpText('after', `\n${modelsHint}\n\n${exitCodesText}\n\n${examplesText(examples)}`)
 }
 
-function addAllModels(command: Command): void {
+function addAllBounds(command: Command): void {
   const settings = [...boundNames].map((bound) => {
     const withBound = [...models, anyFile].filter(({ parameters }) => parameters.some(({ name }) => name === bound))
+    // Shell completion shows this description.
     return boundSetting(bound, `Bound for ${withBound.map(({ name }) => name).join(', ')}`)
   })
-  const hint =
-    "Run `synod explore` to list the models, and `synod explore MODEL --help` to see\nwhat one model's bounds mean."
-  addSettings(command, settings).addHelpText('after', `\n${hint}\n\n${exitCodesText}\n\n${examplesText(examples)}`)
+  addSettings(command, settings)
 }
 
 function addOneModel(command: Command, { name, description, parameters }: Explorable): void {
@@ -67,12 +67,8 @@ function examplesText(lines: readonly string[]): string {
   return ['Examples:', ...lines.map((line) => `  synod explore ${line}`)].join('\n')
 }
 
-/** Lists the models, with each bound's default and meaning. */
+/** Lists the models, one per line. */
 export function listText(): string {
-  return [...models, anyFile]
-    .map(({ name, description, parameters }) => {
-      const rows = parameters.map((one) => [`  --${one.name}`, String(one.fallback), one.description])
-      return `${name}: ${description}\n${table(rows)}\n`
-    })
-    .join('\n')
+  const rows = [...models, anyFile].map(({ name, description }) => [name, description])
+  return `${table(rows)}\n\nRun \`synod explore MODEL\` to check one, and add --help to see its bounds.\n`
 }

@@ -97,7 +97,7 @@ test.each([
   ['Date.now()', 2, 'it called Date.now'],
   ['setTimeout(() => {})', 2, 'use env.setTimer'],
   ['this.env.now()', 2, 'has no clock'],
-  ['this.env.choose(1000)', 0, 'Not explored: results of choose(n)'],
+  ['this.env.choose(1000)', 0, '\n  results of choose(n)'],
   ['this.env.respond(request, 1)', 1, 'needs the id of a request'],
   ['request.missing.field', 1, 'Violated: assertions'],
 ])('the model checker explains `%s` in a handler', async (statement, exitCode, message) => {
@@ -117,7 +117,7 @@ test('an invariant that must see every event is skipped, instead of raising a fa
   const { code, stdout } = await explore(
     variant('pace: 100,', `invariants: [{ name: 'starts empty', watch: ${watch} }],`),
   )
-  expect(stdout).toContain('Not explored: the invariant "starts empty"')
+  expect(stdout).toContain('\n  the invariant "starts empty"')
   expect(code).toBe(0)
 })
 

@@ -17,6 +17,8 @@ test.each([
     'b hears view-changes of c for 1, and loses patience',
     'b receives view-change messages from c for 1, and times out',
   ],
+  ['more timeouts of election than 2, 484191 times', 'more election timeouts than 2'],
+  ['239697 transitions beyond term 1 or 1 rounds', 'states beyond term 1 or 1 round'],
   ['a: what was written is durable', 'a: the disk sync completes'],
 ])('%j', (text, expected) => {
   expect(readable(text)).toBe(expected)

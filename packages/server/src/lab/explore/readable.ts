@@ -23,8 +23,12 @@ const phrases: readonly (readonly [RegExp, string])[] = [
   [/ hears (pre-prepare|new-view) /, ' receives $1 '],
   [/ hears (prepare|commit) /, ' receives a quorum of $1s for '],
   [/ loses patience/, ' times out'],
-  [/^runs that begin otherwise than: /, 'runs that do not begin with: '],
-  [/^(more .* than \d+), (\d+) times$/, '$1 (limit reached $2 times)'],
+  [/^runs that begin otherwise than: .*/, 'runs that do not start with the events of --begin, which --json lists'],
+  [/^these events: .*/, 'the events that --begin leaves out, which --json lists'],
+  [/^more timeouts of (\S+) than (\d+), \d+ times$/, 'more $1 timeouts than $2'],
+  [/^(more .* than \d+), \d+ times$/, '$1'],
+  [/^\d+ transitions beyond /, 'states beyond '],
+  [/ or 1 rounds\b/, ' or 1 round'],
 ]
 
 const stringToken = /"(?:[^"\\]|\\.)*"/.source

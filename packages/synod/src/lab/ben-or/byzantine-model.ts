@@ -312,8 +312,7 @@ class ByzantineSpace extends ModelSpace<BenOrState, null, never> {
 /** The model for `synod explore`. */
 export const explorableByzantineBenOr: Explorable = describeModel({
   name: 'ben-or-byzantine',
-  description:
-    "Ben-Or's randomized consensus with six nodes, one of them Byzantine; each exchange of messages is one step",
+  description: 'Ben-Or with one Byzantine node of six; each exchange is one step',
   bounds: {
     ones: integer('Number of nodes that start with 1; the others start with 0', 2, 0, 5),
     rounds: integer('Highest round', 2, 1, 9),

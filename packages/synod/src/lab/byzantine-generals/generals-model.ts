@@ -143,7 +143,7 @@ export function signedModel(bounds: GeneralsBounds): LockStepModel<SignedState, 
 /** The model for `synod explore`. */
 export const explorableGenerals: Explorable = describeModel({
   name: 'byzantine-generals',
-  description: 'The OM(m) and SM(m) algorithms of Lamport, Shostak and Pease; traitors may send anything',
+  description: 'The OM(m) and SM(m) algorithms; traitors may send anything',
   bounds: {
     participants: integer('Number of generals; a is the commander', 4, 3, 7),
     faults: integer('Number of traitors that the algorithm tolerates (m)', 1, 0, 2),

@@ -168,7 +168,7 @@ const stepwise: ReadonlySet<string> = new Set(['monotonicity', 'one proposal a r
 /** The model for `synod explore`. */
 export const explorableChandraToueg: Explorable = describeModel({
   name: 'chandra-toueg',
-  description: 'Consensus with an unreliable failure detector (Chandra and Toueg 1996, figure 6)',
+  description: 'Consensus with an unreliable failure detector (Chandra and Toueg)',
   bounds: {
     servers: integer('Number of nodes', 3, 2, 5),
     rounds: integer('Highest round', 2, 1, 9),

@@ -120,7 +120,7 @@ export function producersModel(bounds: ProducersBounds): Model<null, readonly nu
 /** The model for `synod explore`. */
 export const explorableProducers: Explorable = describeModel({
   name: 'delegated-proof-of-stake',
-  description: 'Delegated proof of stake with honest producers that miss no turn, and arbitrary message delays',
+  description: 'Honest producers that miss no turn, with arbitrary message delays',
   bounds: {
     producers: integer('Number of producers', 4, 1, 5),
     turns: integer('Number of blocks produced', 9, 1, 14),

@@ -60,7 +60,7 @@ export function dolevStrongModel(bounds: DolevStrongBounds): LockStepModel<Dolev
 /** The model for `synod explore`. */
 export const explorableDolevStrong: Explorable = describeModel({
   name: 'dolev-strong',
-  description: 'Dolev-Strong broadcast with signatures; faulty nodes send anything that they can sign',
+  description: 'Dolev-Strong broadcast; faulty nodes send anything that they can sign',
   bounds: {
     participants: integer('Number of nodes; a is the sender', 4, 2, 5),
     faults: integer('Number of faulty nodes that the protocol tolerates (f)', 1, 0, 4),

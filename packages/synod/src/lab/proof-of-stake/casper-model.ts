@@ -105,7 +105,7 @@ export function casperModel(validators: number, liars: number): Model<Validator,
 /** The model for `synod explore`. */
 export const explorableCasper: Explorable = describeModel({
   name: 'casper',
-  description: 'Casper FFG finality, with two branches of two epochs and votes in any order',
+  description: 'Casper FFG finality: two branches of two epochs, and votes in any order',
   bounds: {
     participants: integer('Number of validators, all with equal stake', 4, 1, 5),
     liars: integer('Number of Byzantine validators; a third or more can finalize both branches', 1, 0, 5),

@@ -46,6 +46,16 @@ const oneEntryDecided = [...elected('a', 1, 'b'), ...decided('a', 'b')]
 /** c loses the election in term 1, and wins in term 2. */
 const cInTerm2 = [fires('c'), ...elected('c', 2, 'b')]
 
+/** a returns as the leader of term 3, and learns that b lacks its entry from term 1. */
+const aInTerm3 = [
+  ...elected('a', 1, 'b'),
+  ...cInTerm2,
+  gets('a', 'requestVote', 'c', '"term":2,'),
+  ...elected('a', 3, 'b'),
+  gets('b', 'appendEntries', 'a', '"term":3,'),
+  gets('a', 'appended', 'b'),
+]
+
 /** a leads term 1, and all servers have decided its first entry. */
 const aLeads = [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll]
 
@@ -103,14 +113,7 @@ export const beginnings: readonly Beginning[] = [
   },
   {
     what: 'c led term 2 without replicating its entry; a has an entry from term 1, and leads term 3 with the vote of b, which lacks that entry',
-    events: [
-      ...elected('a', 1, 'b'),
-      ...cInTerm2,
-      gets('a', 'requestVote', 'c', '"term":2,'),
-      ...elected('a', 3, 'b'),
-      gets('b', 'appendEntries', 'a', '"term":3,'),
-      gets('a', 'appended', 'b'),
-    ],
+    events: aInTerm3,
   },
   {
     what: "a leads term 1, and has decided its first entry with b; b leads term 2 with c's vote",
@@ -232,5 +235,10 @@ export const beginnings: readonly Beginning[] = [
     what: 'learner: of four servers, d is a learner; a leads term 1 and reaches only d, and b may replace it',
     events: [...aLeads, asked('a', 'demote d'), exchange('a', 'b', 'c', 'd'), loseAll],
     excluded: [fires('c'), fires('d'), timeouts('heartbeat'), ...links('a', 'b', 'c')],
+  },
+  {
+    what: 'Figure 8: a leads term 3 and sends b its entry from term 1; c, which has an entry from term 2, may campaign',
+    events: [...aInTerm3, { each: [' is lost'], except: [['"term":3,']] }],
+    excluded: [fires('a'), fires('b'), timeouts('heartbeat')],
   },
 ]

@@ -24,7 +24,7 @@ import {
 } from '../log-engine/engine-bounds.ts'
 import { engineProperties } from '../log-engine/engine-properties.ts'
 import { enginePast, type AsksReads, type EnginePast } from '../log-engine/engine-past.ts'
-import { raftProperties, raftSteps } from './raft-properties.ts'
+import { majorityOverruled, raftProperties, raftSteps } from './raft-properties.ts'
 
 /** The bounds for exploring Raft. */
 export interface RaftBounds extends RaftInputs, EngineFeatures {
@@ -73,6 +73,9 @@ export const plainRaft: Omit<RaftBounds, 'servers' | 'terms' | 'rounds' | 'elect
   begin: 0,
 }
 
+/** Figure 8 takes this many terms. Shorter searches would only report it as never reached. */
+const figure8Terms = 4
+
 /** The production class as a server runs it, except for the forwarding of commands. */
 export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & AsksReads, EnginePast> {
   const nodes = nodeNames(bounds.servers)
@@ -93,7 +96,11 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
     sets: ['voters', 'outgoing', 'learners', 'learnersNext'],
     sync: lateDisk ? 'event' : 'at once',
     history: enginePast,
-    properties: [...raftProperties, ...engineProperties(make, bounds)],
+    properties: [
+      ...raftProperties,
+      ...engineProperties(make, bounds),
+      ...(terms >= figure8Terms ? [majorityOverruled] : []),
+    ],
     steps: raftSteps,
     bounds: {
       crashes,

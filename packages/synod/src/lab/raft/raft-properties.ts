@@ -59,6 +59,30 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
   { kind: 'sometimes', name: 'an entry is overwritten', seen: ({ nodes }) => nodes.some(isBehind) },
 ]
 
+/** The coverage goal of Figure 8 (d), which shows why counting the replicas of an earlier term's entry is unsafe. */
+export const majorityOverruled: SystemProperty<RaftState, Message, EnginePast> = {
+  kind: 'sometimes',
+  name: 'a new leader lacks an entry that a majority has stored (Figure 8)',
+  seen: ({ nodes }) => {
+    const states = nodes.map(({ state }) => state)
+    const newestTerm = Math.max(...states.map(({ currentTerm }) => currentTerm))
+    const leader = states.find(({ role, currentTerm }) => role === 'leader' && currentTerm === newestTerm)
+    return leader !== undefined && lacksEntryOfMajority(leader, states)
+  },
+}
+
+function lacksEntryOfMajority(leader: RaftState, states: readonly RaftState[]): boolean {
+  return states.some(({ log, compacted }) =>
+    log.some(({ term }, offset) => {
+      const index = compacted.index + offset + 1
+      if (index <= leader.compacted.index || termAt(leader, index) === term) return false
+
+      const holders = states.filter((state) => termAt(state, index) === term)
+      return 2 * holders.length > states.length
+    }),
+  )
+}
+
 /**
  * If a leader has appended an uncommitted membership, a single state does not show whether its last commit used that
  * membership or the previous one. So an invariant about quorums is violated only if it fails under both.
