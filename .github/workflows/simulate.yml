@@ -30,7 +30,7 @@ jobs:
           node-version: 24
           cache: npm
       - run: npm ci
-      - run: npx synod simulate ${{ matrix.subject }} --hours ${{ matrix.hours }} --seed ${{ github.run_number }}00000
+      - run: npx synod simulate ${{ matrix.subject }} --hours ${{ matrix.hours }} --seed ${{ github.run_number }}00000 --verbose
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

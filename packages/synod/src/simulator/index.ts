@@ -28,7 +28,7 @@ export {
 } from './plan/plan-text.ts'
 export { lastingFaultTypes, partitionShapes } from './plan/faults.ts'
 export type { Fault, FaultName, FaultType, LastingFault } from './plan/faults.ts'
-export { strikeText } from './plan/strike-text.ts'
+export { momentTexts, strikeText } from './plan/strike-text.ts'
 export { moments, roles } from './plan/strikes.ts'
 export type { Moment, Step, Strike } from './plan/strikes.ts'
 export type { CurrentRoles, StrikeTarget } from './strikes/strike-target.ts'

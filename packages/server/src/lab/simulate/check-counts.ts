@@ -14,15 +14,24 @@ export class CheckCounts {
     }
   }
 
+  /** The checks that were in force in at least one run. */
+  get tested(): string[] {
+    return [...this.runsInForce].filter(([, runs]) => runs > 0).map(([name]) => name)
+  }
+
+  get untested(): string[] {
+    return this.namesWith(0)
+  }
+
   json(): { checksInForce: Record<string, number>; neverInForce: string[] } {
-    return { checksInForce: Object.fromEntries(this.runsInForce), neverInForce: this.namesWith(0) }
+    return { checksInForce: Object.fromEntries(this.runsInForce), neverInForce: this.untested }
   }
 
   /** Returns at most three lines. The checks that were always in force are only counted. */
   lines(): string[] {
     if (this.runsInForce.size === 0) return []
     const always = this.namesWith(this.runs)
-    const never = this.namesWith(0)
+    const never = this.untested
     const sometimes = [...this.runsInForce]
       .filter(([, runs]) => runs > 0 && runs < this.runs)
       .toSorted(([, a], [, b]) => b - a)

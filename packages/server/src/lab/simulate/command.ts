@@ -5,7 +5,6 @@ import { isExploration } from 'synod/internal/explorer'
 import { counted, type Artefact } from 'synod/internal/simulator'
 import { checkWritable } from '../../cli/check-writable.ts'
 import { Interruption } from '../../cli/interruption.ts'
-import { printableLines, printJson, printLine } from '../../cli/output.ts'
 import { ProgressLine } from '../../cli/progress-line.ts'
 import { quoted } from '../../cli/shell.ts'
 import { exitCodes, UsageError } from '../../config/exit.ts'
@@ -14,21 +13,21 @@ import { threadProgram } from '../../config/package-files.ts'
 import { explorationIn } from '../explore/artefact.ts'
 import { replayExploration } from '../explore/replay.ts'
 import { artefactIn, checkFree } from './artefact-file.ts'
-import { campaign, type SeedRange, type Finding } from './campaign.ts'
+import { campaign, type SeedRange } from './campaign.ts'
 import { Coverage } from './coverage.ts'
 import { isFile } from './protocol-file.ts'
 import { plotOf } from './figures-plot.ts'
-import { saveFailure, savedFailureJson, savedFailureText, replayCommand, type SavedFailure } from './finding.ts'
+import { saveFailure } from './finding.ts'
 import { checkPlan } from './plan-shape.ts'
 import { findProtocol, type Protocol } from './protocols.ts'
 import { replay } from './replay.ts'
+import { report, showsTimeline, type CampaignResult } from './report.ts'
 import { readScenario, type Scenario } from './scenario.ts'
+import { seedRangeOf } from './seed-range.ts'
 import { simulateServer } from './server.ts'
 import { type SimulateOptions, seedMax } from './settings.ts'
-import { overlapWarning, progressText, summaryJson, summaryText } from './summary.ts'
-import type { Result } from './tasks.ts'
+import { progressText } from './summary.ts'
 import { Thread } from './thread.ts'
-import { fullTimelineText, endingText, eventsText, headingText, violationText } from './timeline.ts'
 
 /** The command's dependencies. Tests substitute faulty protocols. */
 export interface SimulateEnvironment {
@@ -45,7 +44,6 @@ const production: SimulateEnvironment = {
 }
 
 const defaultProtocol = 'raft'
-const defaultSeeds = 100
 
 /** `synod simulate`: runs a range of seeds, or replays a file. Throws `UsageError`. */
 export async function simulate(
@@ -54,7 +52,11 @@ export async function simulate(
   environment: SimulateEnvironment = production,
 ): Promise<number> {
   const options = shareOf(given)
-  if (name === 'server') return simulateServer(options, seedRangeOf(options), { ...environment, jobs: jobsOf(options) })
+  if (name === 'server') {
+    const seedRange = seedRangeOf(name, options)
+    return simulateServer(options, seedRange, { ...environment, jobs: jobsOf(options, seedRange) })
+  }
+
   return options.artefact !== undefined && campaignFlags(options).length === 0
     ? replayFile(options.artefact, name, options, environment)
     : runCampaign(name ?? defaultProtocol, options, environment)
@@ -138,8 +140,8 @@ async function runCampaign(name: string, options: SimulateOptions, environment: 
   const scenario = options.scenario === undefined ? {} : readScenario(options.scenario, protocol)
   if (options.artefact !== undefined) checkFree(options.artefact, campaignFlags(options))
   if (options.svg !== undefined) checkWritable(options.svg)
-  const seedRange = seedRangeOf(options)
-  return withThreads(environment, protocol, scenario, jobsOf(options), async (threads, interruption) => {
+  const seedRange = seedRangeOf(protocol.argument, options)
+  return withThreads(environment, protocol, scenario, jobsOf(options, seedRange), async (threads, interruption) => {
     const result = await play(protocol, options, seedRange, threads, interruption)
     report(protocol, options, result)
     if (options.svg !== undefined) draw(options.svg, protocol, result)
@@ -154,13 +156,8 @@ function draw(file: string, { name }: Protocol, { coverage: { figures, seeds } }
   writeFileSync(file, plotOf(figures, `${name}: ${counted(seeds, 'run')}`))
 }
 
-function seedRangeOf({ seeds, seed, hours }: SimulateOptions): SeedRange {
-  const usual = seed === undefined ? defaultSeeds : 1
-  return { first: seed ?? 1, seeds: seeds ?? (hours === undefined ? usual : undefined), hours }
-}
-
-function jobsOf(options: SimulateOptions): number {
-  return Math.min(options.jobs ?? availableParallelism(), seedRangeOf(options).seeds ?? Infinity)
+function jobsOf({ jobs }: SimulateOptions, { seeds }: SeedRange): number {
+  return Math.min(jobs ?? availableParallelism(), seeds ?? Infinity)
 }
 
 /** Starts threads for `use`, and stops them afterwards. Ctrl-C stops the current work. */
@@ -179,14 +176,6 @@ async function withThreads(
     await Promise.all(threads.map((thread) => thread.stop()))
     interruption.release()
   }
-}
-
-/** The result of a campaign. */
-interface CampaignResult {
-  readonly coverage: Coverage
-  readonly info: Parameters<typeof summaryText>[1]
-  readonly finding: Finding | undefined
-  readonly saved: SavedFailure | undefined
 }
 
 async function play(
@@ -220,64 +209,6 @@ function beginning({ name }: Protocol, { first, seeds, hours }: SeedRange, threa
   const which = seeds === 1 ? `seed ${first}` : `seeds ${first}${last}`
   const until = hours === undefined ? '' : `, until ${hours} hours are simulated`
   return `${name}: ${which}${until}, on ${counted(threads, 'thread')}`
-}
-
-/** A single seed is described in detail. */
-function showsTimeline({ seed, seeds, hours, json }: SimulateOptions): boolean {
-  return seed !== undefined && seeds === undefined && hours === undefined && json !== true
-}
-
-function report(
-  protocol: Protocol,
-  options: SimulateOptions,
-  { coverage, info, finding, saved }: CampaignResult,
-): void {
-  const replayHint = finding === undefined ? undefined : replayCommand(saved, finding.seed, protocol, options.scenario)
-  if (options.json === true) {
-    printJson({ ...summaryJson(coverage, info), violation: findingJson(finding, saved, replayHint) })
-    return
-  }
-  const { lastRun } = coverage
-  if (showsTimeline(options) && lastRun !== undefined)
-    process.stdout.write(printableLines(detail(lastRun, protocol, options.quiet === true)))
-  if (finding !== undefined) printLine(`seed ${finding.seed}: ${findingText(finding)}\n`)
-  process.stdout.write(summaryText(coverage, info))
-  const warning = finding === undefined ? overlapWarning(coverage) : undefined
-  if (warning !== undefined) printLine(`\n${warning}`)
-  if (finding === undefined) printLine(`\nNo violation in ${counted(coverage.seeds, 'run')}.`)
-  if (saved !== undefined) process.stdout.write(printableLines(`\n${savedFailureText(saved, protocol)}`))
-  if (saved?.place.file !== undefined) {
-    const module = saved.place.needsModule ? ` --protocol ${quoted(protocol.argument)}` : ''
-    printLine(`\nView it in a browser:\n  npx synod play ${quoted(saved.place.file)}${module}`)
-  }
-  if (replayHint !== undefined) printLine(`\nReplay it:\n  ${replayHint}`)
-}
-
-function detail(result: Result, protocol: Protocol, quiet: boolean): string {
-  const { plan } = result
-  const happened = quiet ? eventsText(plan, protocol) : fullTimelineText(result, protocol)
-  const ending = result.violation === undefined ? `${endingText(result)}\n` : ''
-  return `${headingText(plan)}${happened}${ending}\n`
-}
-
-function findingText({ result, death }: Finding): string {
-  if (result?.violation !== undefined) return violationText(result.violation)
-  return `the worker thread died\n  ${death}`
-}
-
-function findingJson(
-  finding: Finding | undefined,
-  saved: SavedFailure | undefined,
-  replayHint: string | undefined,
-): object | null {
-  if (finding === undefined) return null
-  const { seed, result, death } = finding
-  return {
-    seed,
-    ...(death === undefined ? result?.violation : { death }),
-    ...(saved === undefined ? {} : savedFailureJson(saved)),
-    replay: replayHint,
-  }
 }
 
 /**

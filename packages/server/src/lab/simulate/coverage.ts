@@ -1,6 +1,7 @@
 import type { Plan } from 'synod/internal/simulator'
 import { CheckCounts } from './check-counts.ts'
 import { Figures } from './figures.ts'
+import { isObject } from './json-shape.ts'
 import type { Result } from './tasks.ts'
 
 const hour = 3_600_000
@@ -29,6 +30,9 @@ export class Coverage {
   readonly overlap: { measured: number; overlapped: number } = { measured: 0, overlapped: 0 }
   readonly figures: Figures = new Figures()
   readonly checks: CheckCounts = new CheckCounts()
+  /** The numbers of nodes with which runs have started. */
+  readonly sizes: Set<number> = new Set()
+  byzantineRuns = 0
   seeds = 0
   events = 0
   /** How often all faults took effect. */
@@ -64,6 +68,8 @@ export class Coverage {
     this.lastSeed = Math.max(seed, this.lastSeed ?? seed)
     this.simulated += result.simulated
     this.events += result.events
+    this.sizes.add(result.plan.nodes.length)
+    if (hasByzantineNodes(result.plan)) this.byzantineRuns++
     for (const how of ['ok', 'rejected', 'unknown', 'unsent'] as const) {
       this.operations[how] += result.answers[how]
       this.errands[how] += result.errands[how]
@@ -125,6 +131,14 @@ export class Coverage {
   get inProgress(): { readonly seed: number; readonly seconds: number }[] {
     return [...this.startedAt].map(([seed, began]) => ({ seed, seconds: (this.clock() - began) / 1000 }))
   }
+}
+
+/** A built-in protocol lists its Byzantine nodes in the setting `liars`, and `describeProtocol` in `byzantine`. */
+function hasByzantineNodes({ settings }: Plan): boolean {
+  if (!isObject(settings)) return false
+
+  const nodes = settings['liars'] ?? settings['byzantine']
+  return typeof nodes === 'object' && nodes !== null && Object.keys(nodes).length > 0
 }
 
 function typesOf({ faults, errands }: Plan): Set<string> {

@@ -44,7 +44,7 @@ test('the command prints and plots measurements, and rejects --svg if there are 
   using folder = temporaryFolder()
   const svg = join(folder.path, 'quality.svg')
   const command = async (name: string): ReturnType<typeof run> =>
-    run(['simulate', name, '--seeds', '2', '--jobs', '1', '--svg', svg])
+    run(['simulate', name, '--seeds', '2', '--jobs', '1', '--verbose', '--svg', svg])
   const measured = await command('failure-detectors')
   expect(measured.code).toBe(0)
   expect(measured.stdout).toMatch(/^Measurements: median \(p99\) +detection time, ms +mistake rate/m)

@@ -12,6 +12,7 @@ export interface SimulateOptions {
   readonly scenario?: string
   readonly artefact?: string
   readonly quiet?: boolean
+  readonly verbose?: boolean
   readonly svg?: string
   readonly json?: boolean
 }
@@ -24,7 +25,8 @@ export const simulateSettings: readonly Setting[] = [
     flag: '--seeds',
     argument: 'count',
     parse: whole(1, seedMax),
-    description: 'Number of seeds to run, starting at 1 or at --seed (default: 100)',
+    description:
+      'Number of seeds to run, starting at 1 or at --seed (default: 100, or fewer for a first look; see below)',
   },
   {
     flag: '--seed',
@@ -70,11 +72,16 @@ export const simulateSettings: readonly Setting[] = [
       "Plot the protocol's measurements, if it has any (failure-detectors: detection time against mistake rate)",
   },
   { flag: '--quiet', description: 'Omit node logs and responses from the timeline' },
+  { flag: '--verbose', description: 'List every fault, check, coverage goal and measurement, with counts' },
   { flag: '--json', description: 'Print the result as one JSON object' },
 ].map((setting) => Object.assign({ environment: false }, setting))
 
 export const simulateHelp = `
 Each seed generates one run, with its own nodes, client requests and faults.
+A first look at a built-in protocol, with no flag but --jobs, --quiet or --verbose,
+runs only as many seeds as take about ten seconds. That number is fixed for each
+protocol, so the result does not depend on the machine.
+
 A scenario file fixes parts of every run. It is a JSON object with any of:
   nodes     number of nodes, which are named a, b, c, ...
   duration  how long faults and clients are active, in milliseconds
@@ -94,7 +101,8 @@ Exit codes:
   130  interrupted
 
 Examples:
-  synod simulate                                    # Raft, seeds 1 to 100
+  synod simulate                                    # a first look at Raft
+  synod simulate paxos --verbose
   synod simulate raft --hours 10 --jobs 8
   synod simulate multi-paxos --seeds 500
   synod simulate server --hours 1                   # the server and its clients

@@ -69,6 +69,19 @@ describe('a campaign', () => {
     expect([code, stdout.trimEnd().split('\n').at(-1)]).toEqual([0, 'No violation in 2 runs.'])
   })
 
+  test('without flags prints the overview that the manual shows', async () => {
+    const page = readFileSync(join(import.meta.dirname, '../../../../../docs/learn/simulator.md'), 'utf8')
+    const [, sample = ''] = /^```text\n(Simulated .+?)^```$/ms.exec(page) ?? []
+
+    const { code, stdout } = await run(['simulate'])
+
+    // The numbers and the kinds of faults change with the simulator.
+    const outline = (text: string): string =>
+      text.replaceAll(/\d[\d,.]*|…/g, 'N').replaceAll(/^( {2}[A-Z]\w+) .*/gm, '$1')
+    expect(outline(stdout)).toBe(outline(sample))
+    expect(code).toBe(0)
+  })
+
   test('reports the same coverage with one thread and with two', async () => {
     const args = ['simulate', 'raft', '--seeds', '3', '--scenario', scenario(small), '--json']
     const [one, two] = await Promise.all(['1', '2'].map(async (jobs) => run([...args, '--jobs', jobs])))
@@ -91,7 +104,7 @@ describe('a campaign', () => {
     expect(counts[0].operations.ok).toBeGreaterThan(10)
   })
 
-  test('prints the seeds, the faults, and the coverage goals that were never reached', async () => {
+  test('with --verbose prints the seeds, the faults, and the coverage goals that were never reached', async () => {
     const idle = { type: 'loss', at: 1500, for: 300, links: ['a>b'], share: 0 }
     const tame = { ...small, faults: [...(small.faults ?? []), idle] }
     const { code, stdout, stderr } = await run([
@@ -100,15 +113,17 @@ describe('a campaign', () => {
       '2',
       '--seed',
       '7',
+      '--verbose',
       '--scenario',
       scenario(tame),
     ])
     expect(stderr).toMatch(/^raft: seeds 7 to 8, on \d+ threads?\n$/)
     expect(stdout).toMatch(/^raft, seeds 7 to 8: 2 runs in /)
     expect(stdout).toMatch(/^Liveness: checked in 2 runs; progress took [\d,]+ ms \(median\)/m)
-    expect(stdout).toMatch(/^loss +2 +0 +2$/m)
+    expect(stdout).toMatch(/^loss +2 +0 +2 +messages are lost$/m)
     expect(stdout).toContain('Planned, but never took effect: loss\n')
-    expect(stdout).toMatch(/^a hole was found in a log +never$/m)
+    expect(stdout).toMatch(/^never +a member found that its log had lost entries$/m)
+    expect(stdout).toMatch(/^2 +election safety: no term has two leaders$/m)
     expect(code).toBe(0)
   })
 
@@ -165,9 +180,8 @@ describe('a campaign', () => {
     await running.said(/on \d+ thread/)
     running.signal('SIGINT')
     const { code, stdout } = await running.ended()
-    expect(stdout).toMatch(/^Interrupted\. raft, (no seed|seed)/)
-    expect(stdout).toMatch(/^Still running: seed \d+ for [\d.]+ s/m)
-    expect(stdout).toContain('simulated hours')
+    expect(stdout).toMatch(/^Interrupted\. Still running: seed \d+ for [\d.]+ s/)
+    expect(stdout).toMatch(/^(No run of raft has finished\.\n$|Simulated \d+ runs? of raft )/m)
     expect(code).toBe(130)
   })
 })
@@ -296,7 +310,11 @@ describe('a violation', () => {
 
   test('is reported if a thread dies', async () => {
     const place = directory()
-    const { code, stdout } = await faulty('dies', { seeds: 3, jobs: 1, scenario: scenario(small) }, place).ended()
+    const { code, stdout } = await faulty(
+      'dies',
+      { seeds: 3, jobs: 1, verbose: true, scenario: scenario(small) },
+      place,
+    ).ended()
     expect(stdout).toMatch(/^seed 2: the worker thread died\n {2}it exited with code 7$/m)
     expect(stdout).toMatch(/^dies, seed 1: 1 run /m)
     expect(stdout).toMatch(/synod simulate dies --seed 2 --scenario \S+\n$/)

@@ -1,6 +1,9 @@
 import { counted, grouped } from 'synod/internal/simulator'
 import { table } from '../../cli/output.ts'
+import { goalText } from '../goal-text.ts'
+import { checkText } from './check-text.ts'
 import type { Coverage } from './coverage.ts'
+import { faultMeaning } from './fault-text.ts'
 import { median, rough } from './numbers.ts'
 
 /** The facts about a campaign that `Coverage` does not hold. */
@@ -48,16 +51,14 @@ function rounded(value: number): number {
   return Math.round(value * 1e6) / 1e6
 }
 
-/** The coverage of a campaign as text. */
+/** The coverage of a campaign as text, for `--verbose`. */
 export function summaryText(
   coverage: Coverage,
   { protocol, first, threads, seconds, interrupted }: CampaignInfo,
 ): string {
   const { seeds, hours, events, operations, errands, last, progress, overlap } = coverage
-  const range =
-    last === undefined ? 'no seeds finished' : last === first ? `seed ${first}` : `seeds ${first} to ${last}`
   const lines = [
-    `${interrupted ? 'Interrupted. ' : ''}${protocol}, ${range}: ${counted(seeds, 'run')} in ${grouped(seconds, 1)} s on ${counted(threads, 'thread')} (${rough(seeds / seconds)} runs/s)`,
+    `${interrupted ? 'Interrupted. ' : ''}${protocol}, ${seedsText(first, last)}: ${counted(seeds, 'run')} in ${grouped(seconds, 1)} s on ${counted(threads, 'thread')} (${rough(seeds / seconds)} runs/s)`,
     ...(interrupted ? [inProgressText(coverage)] : []),
     `${grouped(hours, 2)} simulated hours (${rough(hours / seconds)} hours/s), ${counted(events, 'event')}`,
     `Client operations: ${tallyText(operations)}`,
@@ -68,9 +69,13 @@ export function summaryText(
           `Faults overlapped the protocol's work in ${grouped(overlap.overlapped)} of ${counted(overlap.measured, 'run')} with faults`,
         ]),
     `Liveness: ${progress.length === 0 ? 'not confirmed in any run' : `checked in ${counted(progress.length, 'run')}; progress took ${milliseconds(median(progress) ?? 0)} (median), ${milliseconds(Math.max(...progress))} (worst)`}`,
-    ...coverage.checks.lines(),
   ]
-  return `${lines.join('\n')}\n${faultsText(coverage)}${goalsText(coverage)}${coverage.figures.text()}`
+  return `${lines.join('\n')}\n${faultsTable(coverage)}${checksTable(coverage)}${goalsTable(coverage)}${coverage.figures.text()}`
+}
+
+export function seedsText(first: number, last: number | undefined): string {
+  if (last === undefined) return 'no seeds finished'
+  return last === first ? `seed ${first}` : `seeds ${first} to ${last}`
 }
 
 /** Returns a warning if most runs have passed only because their faults missed the protocol's work. */
@@ -83,7 +88,7 @@ export function overlapWarning({ overlap: { measured, overlapped } }: Coverage):
   )
 }
 
-function inProgressText({ inProgress }: Coverage): string {
+export function inProgressText({ inProgress }: Coverage): string {
   const runs = inProgress.map(({ seed, seconds }) => `seed ${seed} for ${grouped(seconds, 1)} s`)
   return `Still running: ${runs.length === 0 ? 'none' : runs.join(', ')}`
 }
@@ -96,25 +101,40 @@ function milliseconds(value: number): string {
   return `${grouped(Math.ceil(value))} ms`
 }
 
-function faultsText(coverage: Coverage): string {
+function faultsTable(coverage: Coverage): string {
   if (coverage.faults.size === 0) return '\nNo faults or admin operations were planned.\n'
   const rows = byName(coverage.faults).map(([name, { runs, fired, silentRuns }]) => [
     name,
     grouped(runs),
     grouped(fired),
     silentRuns === 0 ? '' : grouped(silentRuns),
+    faultMeaning(name) ?? '',
   ])
   const never = withoutEffect(coverage)
-  return `\n${table([['Fault or admin operation', 'Runs', 'Took effect', 'Runs without effect'], ...rows])}\n${
+  return `\n${table([['Fault or admin operation', 'Runs', 'Took effect', 'Runs without effect', 'Meaning'], ...rows])}\n${
     never.length === 0 ? '' : `Planned, but never took effect: ${never.join(', ')}\n`
   }`
 }
 
-function goalsText(coverage: Coverage): string {
-  const { situations, reached } = coverage
-  if (situations.size === 0) return ''
-  const rows = [...situations].map(([name, runs]) => [name, runs === 0 ? 'never' : grouped(runs)])
-  return `\n${table([[`Coverage goals (${reached} of ${situations.size} reached)`, 'Runs'], ...rows])}\n`
+function checksTable({ checks }: Coverage): string {
+  const counts = Object.entries(checks.json().checksInForce)
+  const heading = `Checks (${checks.tested.length} of ${counts.length} were in force, so that they could have failed)`
+  return runsTable(heading, counts, checkText)
+}
+
+function goalsTable({ situations, reached }: Coverage): string {
+  return runsTable(`Coverage goals (${reached} of ${situations.size} reached)`, [...situations], goalText)
+}
+
+function runsTable(
+  heading: string,
+  counts: readonly (readonly [name: string, runs: number])[],
+  describe: (name: string) => string,
+): string {
+  if (counts.length === 0) return ''
+
+  const rows = counts.map(([name, runs]) => [runs === 0 ? 'never' : grouped(runs), describe(name)])
+  return `\n${table([['Runs', heading], ...rows])}\n`
 }
 
 function withoutEffect({ faults }: Coverage): string[] {

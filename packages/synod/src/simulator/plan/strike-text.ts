@@ -1,7 +1,8 @@
 import { counted, grouped } from './plan-text.ts'
 import type { Action, AimedLinks, Moment, Role, Step, Strike } from './strikes.ts'
 
-const momentTexts: Readonly<Record<Moment, string>> = {
+/** What a member does at each moment. */
+export const momentTexts: Readonly<Record<Moment, string>> = {
   campaign: 'starts an election',
   vote: 'has voted',
   elected: 'is elected',
