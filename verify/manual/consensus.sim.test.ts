@@ -9,10 +9,10 @@ const page = readFileSync(join(folder, 'consensus.md'), 'utf8')
 const ideas = page.split(/^### /m).slice(1)
 const commands = [...page.matchAll(/^- Run: `(.+?)` (\w+)/gm)]
 
-test('each idea has a command, a lesson and code', () => {
+test('each idea has a lesson, a command and code', () => {
   expect(ideas).not.toEqual([])
   expect(commands).toHaveLength(ideas.length)
-  for (const idea of ideas) expect(idea).toMatch(/^- Run: .+\n- Lesson: .+\n- Code: \[`/m)
+  for (const idea of ideas) expect(idea).toMatch(/^- Watch: `synod play .+\n- Run: .+\n- Code: \[`/m)
 })
 
 test('each function is declared in the file that it links to', () => {
@@ -23,9 +23,12 @@ test('each function is declared in the file that it links to', () => {
   expect(missing.map(([link]) => link)).toEqual([])
 })
 
-test('each lesson is linked by its name in the playground', () => {
-  for (const [, name, file = ''] of page.matchAll(/\[([^\]]+)\]\(([^)]+\.json)\)/g))
-    expect(JSON.parse(readFileSync(join(folder, file), 'utf8'))).toHaveProperty('listing.title', name)
+test('each command that opens a lesson is followed by a link to it, under its title in the playground', () => {
+  const lessons = [...page.matchAll(/`synod play ([\w-]+)` \(\[(.+?)\]\(([^)]+\/\1\.json)\)\)/g)]
+  expect(lessons).toHaveLength(page.split('`synod play ').length - 1)
+
+  for (const [, , title, file = ''] of lessons)
+    expect(JSON.parse(readFileSync(join(folder, file), 'utf8'))).toHaveProperty('listing.title', title)
 })
 
 for (const [, command = '', verb] of commands) {
@@ -39,5 +42,6 @@ for (const [, command = '', verb] of commands) {
       code: findsViolation ? 1 : 0,
       output: expect.stringMatching(findsViolation ? /--artefact/ : /\S/),
     })
+    if (verb === 'reaches') expect(run.output()).toMatch(/^Reached:\n( {2}.*\n)* {2}.*Figure 8/m)
   })
 }
