@@ -106,8 +106,13 @@ const notApi = { regex: '/internal/', message: 'Examples use only the public API
 const outsiders: OxlintOverride[] = [
   {
     files: ['packages/{client,server,web}/**/*.{ts,tsx}', 'bench/**/*.ts'],
-    // The client and the console's page are tested against the server's own test nodes.
-    excludeFiles: ['packages/client/**/*.test.ts', 'packages/server/src/console/console.system.test.ts'],
+    // The client and the console's page are tested against the server's own test nodes, and the timeouts of the
+    // library's gRPC server in the server's simulator.
+    excludeFiles: [
+      'packages/client/**/*.test.ts',
+      'packages/server/src/console/console.system.test.ts',
+      'packages/server/test/grpc/*.ts',
+    ],
     rules: { 'no-restricted-imports': ['error', { patterns: [byName] }] },
   },
   {

@@ -153,7 +153,9 @@ test('a flag that is left on never splits the cluster, and a second recovery nee
   await hasKeys(cluster, 1, 6)
 
   await Promise.all([survivor.stop(), added.stop()])
-  await expect(survivor.start({ ...survivor.flags, electionTimeout: 150 })).rejects.toThrow(/no quorum.*rm \S+forced/)
+  await expect(survivor.start({ ...survivor.flags, heartbeatInterval: 30, electionTimeout: 150 })).rejects.toThrow(
+    /no quorum.*rm \S+forced/,
+  )
   expect(oldFiles(survivor)).toHaveLength(1)
   rmSync(join(survivor.directory, 'forced'))
   await survivor.start()

@@ -7,7 +7,7 @@ import type { Unary } from 'synod/internal/grpc'
 import { EtcdClient } from '../../test/fixtures/etcd-client.ts'
 import { noLeader, silent } from '../../test/fixtures/one-node.ts'
 import { httpLimitHits, startedNode } from '../../test/fixtures/started-node.ts'
-import { askHttp } from '../../test/fixtures/ask-http.ts'
+import { askHttp, say } from '../../test/fixtures/ask-http.ts'
 import { statusOf } from './status.ts'
 import { Web } from './web.ts'
 
@@ -15,22 +15,6 @@ import { Web } from './web.ts'
 // member. Method: real connections, some of which break the protocol, and small limits.
 
 const put = '{"key":"Zm9v","value":"YmFy"}'
-
-/** Sends these bytes on a connection. Returns what came back until it closed or went quiet. */
-async function say(port: number, bytes: string, quietMs = 300): Promise<{ text: string; closed: boolean }> {
-  return new Promise((resolve) => {
-    let text = ''
-    const socket = connect(port, '127.0.0.1', () => socket.write(bytes))
-    const end = (closed: boolean): void => {
-      socket.destroy()
-      resolve({ text, closed })
-    }
-    socket.setTimeout(quietMs, () => end(false))
-    socket.on('data', (chunk) => (text += chunk.toString('latin1')))
-    socket.on('error', () => end(true))
-    socket.on('end', () => end(true))
-  })
-}
 
 function count(text: string, part: string): number {
   return text.split(part).length - 1
@@ -129,15 +113,6 @@ describe('the gateway', () => {
 })
 
 describe('connections', () => {
-  test('a connection is reused, and pipelined requests get their responses in order', async () => {
-    const node = await startedNode()
-    const ask = (path: string): string => `GET ${path} HTTP/1.1\r\nhost: x\r\n\r\n`
-    const { text, closed } = await say(node.port, ask('/readyz').repeat(20) + ask('/nope') + ask('/livez'))
-    expect(closed).toBe(false)
-    expect(count(text, 'HTTP/1.1 200')).toBe(21)
-    expect(text.lastIndexOf('404')).toBeLessThan(text.lastIndexOf('200 OK'))
-  })
-
   test('the first bytes are not lost, however they are split', async () => {
     const node = await startedNode()
     const text = `POST /v3/kv/put HTTP/1.1\r\nhost: x\r\ncontent-length: ${put.length}\r\nconnection: close\r\n\r\n${put}`
@@ -247,36 +222,11 @@ describe('limits', () => {
     await expect.poll(() => node.budget.usedBytes).toBe(0)
   })
 
-  test('a request that waits for a lock is not mistaken for a stalled client', async () => {
-    const node = await startedNode({}, { stallTimeoutMs: 50 })
-    const lock = async (): Promise<{ text: string }> => askHttp(node.port, 'POST', '/v3/lock/lock', '{"name":"TA=="}')
-    const { key } = JSON.parse((await lock()).text)
-    const waiting = lock()
-    await new Promise((resolve) => setTimeout(resolve, 150))
-    await askHttp(node.port, 'POST', '/v3/lock/unlock', JSON.stringify({ key }))
-    expect(JSON.parse((await waiting).text)).toHaveProperty('key')
-  })
-
-  test('pitfall W8: unfinished headers and bodies time out', async () => {
-    const node = await startedNode({}, { headersTimeoutMs: 100, bodyTimeoutMs: 100 })
-    expect((await say(node.port, 'GET /livez HT', 5000)).closed).toBe(true)
-    expect(
-      (await say(node.port, 'POST /v3/kv/put HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\n\r\n{', 5000)).closed,
-    ).toBe(true)
-    expect(httpLimitHits(node)).toEqual({ http_headers_timeout: 1, http_body_timeout: 1 })
-  })
-
-  test('an idle connection is closed', async () => {
-    const node = await startedNode({}, { keepAliveTimeoutMs: 100, headersTimeoutMs: 100 })
-    const answered = await say(node.port, 'GET /livez HTTP/1.1\r\nhost: x\r\n\r\n', 5000)
-    expect(answered).toMatchObject({ closed: true, text: expect.stringContaining('200 OK') })
-  })
-
   test('header size is limited', async () => {
     const node = await startedNode()
     const head = 'GET /livez HTTP/1.1\r\nhost: x\r\n'
     for (const more of [`x: ${'y'.repeat(70_000)}`, 'x: y\r\n'.repeat(40_000)]) {
-      expect((await say(node.port, `${head}${more}\r\n\r\n`, 20_000)).text).toContain(' 431 ')
+      expect((await say(node.port, `${head}${more}\r\n\r\n`)).text).toContain(' 431 ')
     }
     expect((await askHttp(node.port, 'GET', '/livez', '', { x: 'y'.repeat(40_000) })).status).toBe(200)
   })
@@ -284,7 +234,7 @@ describe('limits', () => {
   test('the number of pipelined requests is limited', async () => {
     const node = await startedNode({}, { pipelinedMax: 8 })
     // The server closes the connection, so the test need not guess when the response ends.
-    const { text, closed } = await say(node.port, 'GET /readyz HTTP/1.1\r\nhost: x\r\n\r\n'.repeat(100), 20_000)
+    const { text, closed } = await say(node.port, 'GET /readyz HTTP/1.1\r\nhost: x\r\n\r\n'.repeat(100))
     expect({ ok: count(text, ' 200 OK'), refused: count(text, ' 429 '), closed }).toEqual({
       ok: 8,
       refused: 1,

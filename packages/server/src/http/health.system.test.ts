@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { Unknown } from 'synod/internal/core'
 import { OneNode } from '../../test/fixtures/one-node.ts'
 import { askHttp } from '../../test/fixtures/ask-http.ts'
@@ -145,7 +145,7 @@ describe('a separate metrics port', () => {
     for (const path of ['/v3/kv/range', '/v3/kv/put', '/v3beta/kv/range']) expect(await status('POST', path)).toBe(404)
     await node.web.drain(100)
     // While a test in another thread starts a process, that has a copy of the socket until its program is loaded.
-    await vi.waitFor(async () => expect(status('GET', '/livez')).rejects.toThrow('ECONNREFUSED'))
+    await expect.poll(async () => status('GET', '/livez').then(String, String)).toContain('ECONNREFUSED')
   })
 
   test('a browser gets a welcome page, and other clients get the same response as from etcd', async () => {

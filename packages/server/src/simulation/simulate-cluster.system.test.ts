@@ -95,7 +95,7 @@ describe('time and randomness', () => {
       while (outside === undefined) await sleep(1)
     })
     const start = Date.now()
-    await vi.waitUntil(() => setTimeout !== savedSetTimeout)
+    await vi.waitUntil(() => setTimeout !== savedSetTimeout, { timeout: 60_000 })
     await sleep(1)
     outside = Date.now()
     await simulation

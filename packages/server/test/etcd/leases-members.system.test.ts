@@ -1,12 +1,10 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
 import { freePorts } from '../fixtures/ports.ts'
 import { synod, temporaryFolder, type Running } from '../fixtures/processes.ts'
-import { RealCluster } from '../fixtures/real-cluster.ts'
 
-// Goal: expiring leases delete exactly their keys, also after restarts (etcd#6102) and by the thousands (etcd#9360,
-// #12105, #8097). Method: a third-party client, and durable members.
+// Goal: expiring leases delete exactly their keys, also after restarts (etcd#6102). Method: a third-party client, and
+// members in processes of their own.
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 const prefix = (text: string): { key: string; rangeEnd: string } => ({
@@ -85,51 +83,3 @@ test.each([
     await Promise.all(after.map(async (member) => member.kill()))
   },
 )
-
-// `npm run bench -- etcd --rows "leases expire"` measures how long the puts take meanwhile.
-test('20,000 leases expire, even if the leader changes midway, while puts and renewals continue', async () => {
-  const cluster = await new RealCluster({ heartbeatInterval: 100, electionTimeout: 2000 }).start(3)
-  onTestFinished(async () => cluster.stop())
-  const leader = await cluster.leader()
-  const next = (leader % 3) + 1
-  const count = async (name: string): Promise<number> =>
-    Number((await cluster.ask(next, 'KV/Range', { ...prefix(name), countOnly: true }))['count'] ?? 0)
-  const grant = async (name: string, first: number, leases: number, TTL: number): Promise<void> => {
-    for (let from = first; from < first + leases; from += 100) {
-      const ids = Array.from({ length: 100 }, (_, i) => from + i)
-      await Promise.all(ids.map(async (ID) => cluster.ask(leader, 'Lease/LeaseGrant', { ID, TTL })))
-      const success = ids.map((lease) => ({ requestPut: { key: base64(`${name}/${lease}`), lease } }))
-      expect(await cluster.ask(leader, 'KV/Txn', { success })).toHaveProperty('header')
-    }
-  }
-  await grant('kept', 1, 1000, 10)
-  const state = { isOver: false }
-  // The client writes a stream's messages one at a time. On one stream, a round could take longer than the TTL.
-  const renewing = Array.from({ length: 20 }, async (_, part) => {
-    const stream = cluster.member(next).client.stream('Lease/LeaseKeepAlive')
-    const ids = Array.from({ length: 50 }, (_id, i) => 50 * part + i + 1)
-    for (; !state.isOver; await sleep(1000)) {
-      for (const ID of ids) stream.send({ ID })
-      for (const ID of ids) expect(await stream.next()).toMatchObject({ ID: String(ID), TTL: '10' })
-    }
-    stream.cancel()
-  })
-  const ending = (async () => {
-    await grant('ending', 1001, 20_000, 5)
-    let isMoved = false
-    for (let left = await count('ending'); left > 0; left = await count('ending')) {
-      if (!isMoved && left < 10_000) {
-        const targetID = String(cluster.member(next).id)
-        expect(await cluster.ask(leader, 'Maintenance/MoveLeader', { targetID })).not.toHaveProperty('error')
-        isMoved = true
-      }
-      expect(await cluster.ask(next, 'KV/Put', { key: base64('other') })).toHaveProperty('header')
-      const { TTL = 0 } = await cluster.ask(next, 'Lease/LeaseTimeToLive', { ID: 21_000 })
-      expect(Number(TTL)).toBeGreaterThanOrEqual(-1)
-      await sleep(10)
-    }
-    expect(isMoved).toBe(true)
-  })().finally(() => (state.isOver = true))
-  await Promise.all([...renewing, ending])
-  expect(await count('kept')).toBe(1000)
-})

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { testSeed } from '../../../../scripts/seed.ts'
 import { extremeRequests, extremeTransactions, nested } from '../fixtures/hostile-requests.ts'
 import { RealCluster } from '../fixtures/real-cluster.ts'
@@ -69,32 +69,4 @@ test('random bytes in place of each request', async () => {
     }
   }
   await expectAlike()
-})
-
-test("every member reports a lease's remaining time as the leader tracks it", async () => {
-  await cluster.ask(1, 'Lease/LeaseGrant', { ID: '4711', TTL: '100' })
-  await cluster.ask(1, 'KV/Put', { key: 'YQ==', lease: '4711' })
-  for (const member of [1, 2, 3]) {
-    const answer = await cluster.ask(member, 'Lease/LeaseTimeToLive', { ID: '4711', keys: true })
-    expect(answer).toMatchObject({ ID: '4711', grantedTTL: '100', keys: ['YQ=='] })
-    expect(Number(answer['TTL'])).toBeGreaterThan(90)
-    expect(Number(answer['TTL'])).toBeLessThanOrEqual(100)
-    expect(await cluster.ask(member, 'Lease/LeaseTimeToLive', { ID: '999' })).toMatchObject({ ID: '999', TTL: '-1' })
-    const { leases } = await cluster.ask(member, 'Lease/LeaseLeases')
-    expect(JSON.stringify(leases)).toContain('"4711"')
-  }
-})
-
-test('an alarm that one member raises is activated and cleared on all', async () => {
-  const alarm = { memberID: String(cluster.member(2).id), alarm: 'NOSPACE' }
-  await cluster.ask(2, 'Maintenance/Alarm', { ...alarm, action: 'ACTIVATE' })
-  for (const member of [1, 2, 3]) {
-    expect(await cluster.ask(member, 'Maintenance/Alarm')).toMatchObject({ alarms: [alarm] })
-    expect(await cluster.ask(member, 'KV/Put', { key: 'YQ==' })).toMatchObject({ error: { code: 8 } })
-  }
-  await cluster.ask(3, 'Maintenance/Alarm', { ...alarm, action: 'DEACTIVATE' })
-  // A write is accepted as soon as its member has learned that the alarm is cleared.
-  await vi.waitFor(async () => expect(await cluster.ask(1, 'KV/Put', { key: 'YQ==' })).not.toHaveProperty('error'), {
-    timeout: 10_000,
-  })
 })

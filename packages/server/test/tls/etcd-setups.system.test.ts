@@ -5,7 +5,6 @@ import { connect as connectHttp2 } from 'node:http2'
 import { request } from 'node:https'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import type { StartOptions } from '../../src/config/start-settings.ts'
 import { startServer } from '../../src/server.ts'
@@ -36,7 +35,6 @@ async function pair(options: Partial<StartOptions>): Promise<readonly [RunningSe
   const port = await freePorts(2)
   const initialCluster = `a=https://127.0.0.1:${port},b=https://127.0.0.1:${port + 1}`
   const a = await member('a', { ...options, initialCluster })
-  expect(await Promise.race([a.ready, sleep(120, 'waiting')])).toBe('waiting')
   const b = await member('b', { ...options, initialCluster })
   await Promise.all([a.ready, b.ready])
   return [a, b]

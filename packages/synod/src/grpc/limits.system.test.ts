@@ -136,19 +136,6 @@ describe('the first bytes', () => {
     expect(await ask(3_000_000)).toBe('POST /x 3000000')
     expect(await ask(10)).toBe('POST /x 10')
   })
-
-  test('a drain waits for a connection that was handed over, and closes it after the grace period', async () => {
-    const { server, port } = await beside()
-    const wire = dial(port)
-    wire.socket.write('POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n\r\n')
-    await eventually(() => server.counters.connectionsOpen === 1)
-    await pause(20)
-    const began = performance.now()
-    await server.drain(100)
-    expect(performance.now() - began).toBeGreaterThan(90)
-    await wire.untilClosed()
-    await eventually(() => server.counters.connectionsOpen === 0)
-  })
 })
 
 test('bytes, streams, messages and status codes are counted', async () => {

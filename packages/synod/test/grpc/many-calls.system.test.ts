@@ -1,9 +1,8 @@
 /** One connection with many calls, or with large ones. */
 import { afterEach, expect, test } from 'vitest'
-import { ErrorCode, FrameType } from '../../src/grpc/http2/frames.ts'
 import { Code, MemoryBudget, type Route, type Unary } from '../../src/grpc/index.ts'
-import { frame, hello, isAnswer, number, request } from '../fixtures/grpc/raw-client.ts'
-import { channelTo, closeAll, dial, listening, pause, start } from '../fixtures/grpc/sample-servers.ts'
+import { hello, request } from '../fixtures/grpc/raw-client.ts'
+import { channelTo, closeAll, dial, listening, start } from '../fixtures/grpc/sample-servers.ts'
 import { eventually } from '../fixtures/grpc/stream-samples.ts'
 
 afterEach(closeAll)
@@ -33,18 +32,6 @@ test('streams beyond the memory for open calls are refused, while unary calls an
   expect(new Set(codes)).toEqual(new Set([Code.resourceExhausted]))
   expect(server.counters).toMatchObject({ streamsOpen: 30 - codes.length, limitHits: { open_calls: codes.length } })
   expect(server.counters.streamsOpen).toBeGreaterThan(15)
-})
-
-test('cancelling many long-lived calls at once is not a rapid reset', async () => {
-  const { port, calls } = await start({ resetsPerSecondMax: 10 })
-  const wire = dial(port)
-  const ids = Array.from({ length: 100 }, (_, i) => 2 * i + 1)
-  wire.socket.write(Buffer.concat([hello, ...ids.map((id) => request(id, '/t.T/Keep'))]))
-  await eventually(() => calls.length === 100)
-  await pause(1100)
-  const resets = ids.map((id) => frame(FrameType.rstStream, 0, id, number(ErrorCode.cancel)))
-  wire.socket.write(Buffer.concat([...resets, request(201)]))
-  expect(isAnswer(201)(await wire.until(isAnswer(201)))).toBe(true)
 })
 
 test('large requests that together exceed the limit for partial requests wait for their turn', async () => {

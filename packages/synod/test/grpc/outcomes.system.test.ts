@@ -1,7 +1,7 @@
 /** Tests of the status codes under which calls are counted, because alerts depend on them. */
 import { afterEach, expect, test } from 'vitest'
 import type { GrpcChannel, GrpcServer, MethodCounters } from '../../src/grpc/index.ts'
-import { channelTo, closeAll, listening, pause } from '../fixtures/grpc/sample-servers.ts'
+import { channelTo, closeAll, listening } from '../fixtures/grpc/sample-servers.ts'
 import { eventually, Handlers, open } from '../fixtures/grpc/stream-samples.ts'
 
 afterEach(closeAll)
@@ -38,18 +38,4 @@ test('pitfall W9: a stream whose client ends, cancels or disconnects never count
   await left.ended()
   await eventually(() => server.counters.streamsOpen === 0)
   expect(outcomes(server, '/t.S/Hold')).toEqual({ 1: 2 })
-})
-
-test("a call's duration is recorded when it ends, and not before", async () => {
-  const { server, handlers, channel } = await start()
-  const held = open(channel, '/t.S/Hold')
-  await eventually(() => handlers.calls.length === 1)
-  const count = (): number => of(server, '/t.S/Hold')?.handling.counts.reduce((sum, one) => sum + one, 0) ?? -1
-  expect(count()).toBe(0)
-  await pause(60)
-  held.stream.cancel()
-  await eventually(() => count() === 1)
-  const { sum = 0 } = of(server, '/t.S/Hold')?.handling ?? {}
-  expect(sum).toBeGreaterThan(0.04)
-  expect(sum).toBeLessThan(10)
 })

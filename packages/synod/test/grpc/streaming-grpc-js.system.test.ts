@@ -7,7 +7,7 @@ import {
   type ServiceDefinition,
   type ServiceError,
 } from '@grpc/grpc-js'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { GrpcChannel, GrpcServer } from '../../src/grpc/index.ts'
 import { number } from '../fixtures/grpc/raw-client.ts'
 import { atEnd, channelTo, closeAll, listening, pause } from '../fixtures/grpc/sample-servers.ts'
@@ -75,9 +75,17 @@ describe('grpc-js and our server', () => {
     stream.cancel()
     expect(await failed).toMatchObject({ code: 1 })
     await eventually(() => handlers.seen.length === 1)
-    const late = js.makeBidiStreamRequest('/t.S/Hold', same, same, { deadline: Date.now() + 100 })
-    const over = await new Promise<ServiceError>((resolve) => void late.on('error', (e) => resolve(e as ServiceError)))
-    expect(over).toMatchObject({ code: 4 })
+
+    // The deadline must not pass before the server has the call.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+    atEnd(() => void vi.useRealTimers())
+    const late = js.makeBidiStreamRequest('/t.S/Hold', same, same, { deadline: Date.now() + 600_000 })
+    const over = new Promise<ServiceError>((resolve) => void late.on('error', (e) => resolve(e as ServiceError)))
+    await expect.poll(() => handlers.calls).toHaveLength(2)
+    vi.advanceTimersByTime(600_000)
+    vi.useRealTimers()
+
+    expect(await over).toMatchObject({ code: 4 })
     await eventually(() => handlers.seen.length === 2)
     expect(handlers.seen).toEqual(['cancelled', 'cancelled'])
   })

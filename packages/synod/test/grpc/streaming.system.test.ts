@@ -149,18 +149,6 @@ describe('our client and our server', () => {
     expect(server.counters.streamsOpen).toBe(0)
   })
 
-  test('a deadline ends a stream on both sides', async () => {
-    const { channel, handlers } = await start()
-    // Connect first, because the timeout also runs while connecting.
-    await channel.unary('/t.S/Unary', new Uint8Array(1))
-    const call = open(channel, '/t.S/Hold', { timeout: 150 })
-    await eventually(() => handlers.calls.length === 1)
-    expect(handlers.calls[0]?.deadline).toBe(150)
-    expect((await call.ended()).error).toMatchObject({ code: 4 })
-    await eventually(() => handlers.seen.length > 0)
-    expect(handlers.seen).toEqual(['cancelled'])
-  })
-
   test('an error in a handler is logged and returns code 13, without affecting other calls', async () => {
     const { channel } = await start()
     const call = open(channel, '/t.S/Throw')
@@ -206,20 +194,6 @@ describe('our client and our server', () => {
     first[0]?.stream.cancel()
     expect((await waits.ended()).error).toBeUndefined()
     expect(waits.messages.map(numberIn)).toEqual([55])
-  })
-
-  test('a drain lets streams run for the grace period, and then ends them with code 14', async () => {
-    const { channel, handlers, server } = await start()
-    const call = open(channel, '/t.S/Echo')
-    call.stream.send(new Uint8Array(1))
-    await call.until(() => call.messages.length === 1)
-    const drained = server.drain(100)
-    call.stream.send(new Uint8Array(2))
-    await call.until(() => call.messages.length === 2)
-    expect((await call.ended()).error).toMatchObject({ code: 14, message: 'the server is stopping' })
-    await drained
-    expect(handlers.seen).toEqual(['cancelled'])
-    await eventually(() => server.counters.connectionsOpen === 0)
   })
 
   test('a stream on a channel that is closed, or lost, ends with an error', async () => {

@@ -43,10 +43,13 @@ test('health: a user needs no permissions, but the member still needs a quorum',
   const { url, replica } = await startedNode({ bcryptCost: 4 })
   for (const words of ['user add web:pw', 'user add root:pw', 'user grant-role root root', 'auth enable'])
     await runHere([...words.split(' '), '--endpoints', url])
-  const command = ['endpoint', 'health', '--user', 'web:pw', '--command-timeout', '2s', '--endpoints', url]
-  expect(await runHere(command)).toMatchObject({ code: 0, stdout: expect.stringContaining('is healthy') })
+  const command = ['endpoint', 'health', '--user', 'web:pw', '--endpoints', url]
+  expect(await runHere([...command, '--command-timeout', '60s'])).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('is healthy'),
+  })
   replica.failure = noLeader
-  expect(await runHere(command)).toMatchObject({ code: 1 })
+  expect(await runHere([...command, '--command-timeout', '2s'])).toMatchObject({ code: 1 })
 })
 
 test('hashkv: compares at a common revision, and fails if members differ', async () => {

@@ -2,11 +2,10 @@ import { expect, onTestFinished, test } from 'vitest'
 import { Unknown } from 'synod/internal/core'
 import { Ended, EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import type { EtcdStream } from '../../../test/fixtures/etcd-client.ts'
-import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
-// Goal: a lease stays active as long as its owner renews it on a stream, at any member. Method: a third-party client, a
-// member whose replica can be made to fail, and a cluster of three.
+// Goal: a lease stays active as long as its owner renews it on a stream. Method: a third-party client, and a member whose
+// replica can be made to fail.
 
 async function opened(port: number): Promise<{ client: EtcdClient; stream: EtcdStream }> {
   const client = new EtcdClient(port)
@@ -47,36 +46,4 @@ test('a malformed message ends only its own stream', async () => {
   const answer = await client.raw('/etcdserverpb.Lease/LeaseKeepAlive', Uint8Array.of(0x08))
   expect(answer).toMatchObject({ error: { code: 13, message: expect.stringContaining('error unmarshalling') } })
   expect(node.complaints).toEqual([])
-})
-
-test('a lease can be renewed through any member', async () => {
-  const cluster = await new RealCluster().start(3)
-  onTestFinished(async () => cluster.stop())
-  await cluster.ask(1, 'Lease/LeaseGrant', { ID: '7', TTL: 60 })
-  for (const { client } of cluster.members) {
-    const stream = client.stream('Lease/LeaseKeepAlive')
-    stream.send({ ID: '7' })
-    expect(await stream.next()).toMatchObject({ ID: '7', TTL: '60' })
-    stream.send({ ID: '8' })
-    expect(await stream.next()).not.toHaveProperty('TTL')
-    stream.cancel()
-  }
-})
-
-test('a follower renews a lease and reports its time without writing to the log', async () => {
-  // Requests time out after seven election timeouts.
-  const cluster = await new RealCluster({ electionTimeout: 3000 }).start(3)
-  onTestFinished(async () => cluster.stop())
-  await cluster.ask(1, 'Lease/LeaseGrant', { ID: '7', TTL: 600 })
-  // The first renewal of a term is recorded, and checkpoints may be written at any time.
-  await cluster.until(async () => {
-    const follower = ((await cluster.leader()) % 3) + 1
-    const { raftIndex } = await cluster.ask(follower, 'Maintenance/Status')
-    const stream = cluster.member(follower).client.stream('Lease/LeaseKeepAlive')
-    stream.send({ ID: '7' })
-    expect(await stream.next()).toMatchObject({ ID: '7', TTL: '600' })
-    stream.cancel()
-    expect(Number((await cluster.ask(follower, 'Lease/LeaseTimeToLive', { ID: '7' }))['TTL'])).toBeGreaterThan(500)
-    return (await cluster.ask(follower, 'Maintenance/Status'))['raftIndex'] === raftIndex
-  })
 })

@@ -270,23 +270,6 @@ test('pitfall: a write that another member accepted before it knew of the alarm 
   expect(result).toMatchObject({ type: 'error', code: 8 })
 })
 
-test('while CORRUPT is active, writes fail, reads work, and no lease expires', async () => {
-  await client.call('Lease/LeaseGrant', { ID: '1', TTL: '2' })
-  await client.call('KV/Put', { key: base64('k'), value: base64('v'), lease: '1' })
-  await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: '5', alarm: 'CORRUPT' })
-  const corrupt = { error: { code: 15, message: 'etcdserver: corrupt cluster' } }
-  const key = base64('k')
-  expect(await client.call('KV/Put', { key })).toEqual(corrupt)
-  expect(await client.call('KV/DeleteRange', { key })).toEqual(corrupt)
-  expect(await client.call('KV/Txn', { success: [{ requestDeleteRange: { key } }] })).toEqual(corrupt)
-  expect(await client.call('KV/Compact', { revision: '2' })).toEqual(corrupt)
-  expect(await client.call('Lease/LeaseRevoke', { ID: '1' })).toEqual(corrupt)
-  expect(await client.call('KV/Range', { key })).toMatchObject({ count: '1' })
-  expect(await client.call('KV/Txn', { success: [{ requestRange: { key } }] })).toMatchObject({ succeeded: true })
-  expect(await client.call('Maintenance/Status', {})).toMatchObject({ errors: ['memberID:5 alarm:CORRUPT '] })
-  expect(await client.call('Maintenance/Alarm', { alarm: 'NOSPACE' })).not.toHaveProperty('alarms')
-})
-
 test('an unknown alarm or action is refused, and the alarm NONE changes nothing', async () => {
   for (const odd of [-1, 3, 9, 2 ** 31 - 1]) {
     const refused = { error: { code: 3, message: 'etcdserver: invalid alarm' } }

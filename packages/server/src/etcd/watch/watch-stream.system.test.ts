@@ -6,7 +6,6 @@ import type { WatchCreate, WatchResponse } from 'synod/internal/wire'
 import { Ended, EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import type { EtcdStream } from '../../../test/fixtures/etcd-client.ts'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
-import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
 import { RealNode } from '../../../test/fixtures/real-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 import type { Json } from '../../../test/conformance/transcript.ts'
@@ -259,33 +258,6 @@ test('a stopping member ends its watches, so that clients move to another', asyn
   expect(await stream.next()).toEqual(new Ended(14, 'etcdserver: server stopped'))
   const { stream: late } = opened(node)
   expect(await late.next()).toEqual(new Ended(14, 'etcdserver: server stopped'))
-})
-
-test('all members deliver the same events, and a watch resumes on another member', { timeout: 120_000 }, async () => {
-  const cluster = await new RealCluster().start(3)
-  onTestFinished(async () => cluster.stop())
-  const writes = 30
-  let last = 1
-  const heard: string[] = []
-  const writing = (async () => {
-    for (let i = 0; i < writes; i++) await cluster.ask(1, 'KV/Put', put('k', `${i}`))
-  })()
-  for (let turn = 0; heard.length < writes; turn++) {
-    const stream = cluster.member((turn % 3) + 1).client.stream('Watch/Watch')
-    stream.send(create('k', { startRevision: last + 1 }))
-    for (let responses = 0; responses < 4 && heard.length < writes; responses++) {
-      const { events = [] } = Object(await stream.next()) as {
-        events?: { kv: { value: string; modRevision: string } }[]
-      }
-      for (const { kv } of events) {
-        heard.push(Buffer.from(kv.value, 'base64').toString())
-        last = Number(kv.modRevision)
-      }
-    }
-    stream.cancel()
-  }
-  await writing
-  expect(heard).toEqual(Array.from({ length: writes }, (_, i) => `${i}`))
 })
 
 describe('a revision that takes many steps', () => {

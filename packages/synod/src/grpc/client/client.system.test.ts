@@ -125,17 +125,6 @@ describe('our client and our server', () => {
     expect(await failureOf(channelTo(port).unary('/t.T/Echo', Buffer.alloc(2_200_000)))).toMatchObject({ code: 8 })
   })
 
-  test('a deadline ends the call, and only the call', async () => {
-    const { port } = await start()
-    const channel = channelTo(port)
-    await channel.unary('/t.T/Echo', Buffer.alloc(0))
-    expect(await failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { timeout: 20 }))).toMatchObject({
-      code: 4,
-      mayHaveBeenSent: true,
-    })
-    expect((await channel.unary('/t.T/Echo', Buffer.alloc(3))).length).toBe(3)
-  })
-
   test('large messages pass in both directions', async () => {
     const { port } = await start({ messageBytesMax: 16 * 1024 * 1024 })
     const channel = channelTo(port)

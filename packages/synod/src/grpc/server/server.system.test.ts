@@ -1,8 +1,7 @@
 import http2 from 'node:http2'
 import net from 'node:net'
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import type { Logger } from '../../core/index.ts'
-import { preface } from '../http2/frames.ts'
 import { serve, type GrpcServer, type ServeOptions, type Unary } from '../index.ts'
 import { atEnd, closeAll, listening } from '../../../test/fixtures/grpc/sample-servers.ts'
 
@@ -318,7 +317,7 @@ test('a drain completes calls in flight, accepts no new ones, and closes the con
   const connected = async (): Promise<unknown> =>
     new Promise((resolve, reject) => net.connect(port, '127.0.0.1', () => resolve('connected')).on('error', reject))
   // A process that another test is starting holds a copy of the socket until its program is loaded.
-  await vi.waitFor(async () => expect(connected()).rejects.toThrow('ECONNREFUSED'))
+  await expect.poll(async () => connected().catch(String)).toContain('ECONNREFUSED')
 })
 
 test('a drain closes the connections after its grace period', async () => {
@@ -352,29 +351,3 @@ test('listening fails if the address is in use', async () => {
 })
 
 /** Connects, sends these bytes, and returns what arrives. */
-function listen(port: number, said: Uint8Array): { socket: net.Socket; closed: Promise<Buffer> } {
-  const pieces: Buffer[] = []
-  const socket = net.connect(port, '127.0.0.1', () => void socket.write(said))
-  atEnd(() => void socket.destroy())
-  socket.on('error', () => {})
-  socket.on('data', (piece: Buffer) => pieces.push(piece))
-  const closed = new Promise<Buffer>((resolve) => void socket.on('close', () => resolve(Buffer.concat(pieces))))
-  return { socket, closed }
-}
-
-const settings = Buffer.from('000000040000000000', 'hex')
-
-test('a client that sends no preface, or half of one, is disconnected', async () => {
-  const { port } = await start({ limits: { handshakeTimeoutMs: 50 } })
-  await Promise.all([listen(port, Buffer.alloc(0)).closed, listen(port, preface.subarray(0, 10)).closed])
-  expect((await listen(port, preface).closed).toString('latin1')).toContain('no SETTINGS arrived')
-})
-
-test('a silent client is disconnected unless it acknowledges a PING', async () => {
-  const { server, port } = await start({ limits: { keepaliveIntervalMs: 50, keepaliveTimeoutMs: 50 } })
-  const alive = listen(port, Buffer.concat([preface, settings]))
-  const pong = Buffer.concat([Buffer.from('000008060100000000', 'hex'), Buffer.alloc(8)])
-  alive.socket.on('data', () => alive.socket.write(pong))
-  await listen(port, Buffer.concat([preface, settings])).closed
-  expect(server.connections).toBe(1)
-})

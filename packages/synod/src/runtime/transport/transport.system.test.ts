@@ -313,15 +313,21 @@ test('an oversized frame closes the connection, after earlier frames were delive
   expect(a.warnings.join()).toContain(`a frame of ${frameMax + 1} bytes exceeds the limit`)
 })
 
-test('a slow handshake is closed, and so is the oldest of too many', async () => {
-  const a = await start('a', {}, { handshakeTimeout: 50, strangersMax: 2 })
+test('a slow handshake is closed', async () => {
+  const a = await start('a', {}, { handshakeTimeout: 50 })
   const slow = await dial(a.port)
   slow.write(greeting().subarray(0, 7))
   await closed(slow)
   expect(a.warnings.join()).toContain('handshake not completed within 50 ms')
-  const crowd = await Promise.all([dial(a.port), dial(a.port), dial(a.port)])
+})
+
+test('the oldest of too many handshakes is closed', async () => {
+  const a = await start('a', {}, { handshakeTimeout: 3_600_000, strangersMax: 2 })
+  const oldest = await dial(a.port)
+  await Promise.all([dial(a.port), dial(a.port)])
+
   await eventually(() => expect(a.warnings.join()).toContain('more than 2 connections'))
-  await Promise.all(crowd.map(closed))
+  await closed(oldest)
 })
 
 test('a greeting in single bytes is understood', async () => {

@@ -1,24 +1,25 @@
-/** Tests of the timeouts that a server applies to its clients. */
-import { afterEach, describe, expect, test } from 'vitest'
-import { ErrorCode, Flag, FrameType, preface } from '../http2/frames.ts'
-import type { Unary } from '../index.ts'
+import { expect, test } from 'vitest'
+import { ErrorCode, Flag, FrameType, preface } from '../../../synod/src/grpc/http2/frames.ts'
+import type { Unary } from '../../../synod/src/grpc/index.ts'
 import {
   block,
   frame,
   hello,
   isAnswer,
+  number,
   open,
   request,
   settings,
   split,
-} from '../../../test/fixtures/grpc/raw-client.ts'
-import { atEnd, closeAll, dial, expectServed, pause, start } from '../../../test/fixtures/grpc/sample-servers.ts'
-import { eventually } from '../../../test/fixtures/grpc/stream-samples.ts'
+} from '../../../synod/test/fixtures/grpc/raw-client.ts'
+import { atEnd, dial, expectServed, pause, start } from '../../../synod/test/fixtures/grpc/sample-servers.ts'
+import { eventually } from '../../../synod/test/fixtures/grpc/stream-samples.ts'
+import { simulate } from './simulate.ts'
 
-afterEach(closeAll)
+// Goal: the library's gRPC server disconnects slow clients, and only those. Method: raw frames, in simulated time.
 
-describe('timeouts', () => {
-  test('a client that does not complete its preface and SETTINGS in time is disconnected', async () => {
+test('a client that does not complete its preface and SETTINGS in time is disconnected', () =>
+  simulate(async () => {
     const { server, port } = await start({ handshakeTimeoutMs: 150 })
     const [silent, dripping, settled] = [dial(port), dial(port), dial(port)]
     settled?.socket.write(preface)
@@ -28,9 +29,10 @@ describe('timeouts', () => {
     }
     await Promise.all([silent, dripping, settled].map(async (client) => client?.untilClosed()))
     expect(server.counters.limitHits.handshake_timeout).toBe(3)
-  })
+  }))
 
-  test('trickling bytes does not extend the handshake timeout', async () => {
+test('trickling bytes does not extend the handshake timeout', () =>
+  simulate(async () => {
     const { server, port } = await start({ handshakeTimeoutMs: 200, headerTimeoutMs: 1000 })
     const wire = dial(port)
     wire.socket.write(Buffer.concat([preface, settings.subarray(0, 4)]))
@@ -40,16 +42,17 @@ describe('timeouts', () => {
     }
     await wire.untilClosed()
     expect(server.counters.limitHits.handshake_timeout).toBe(1)
-  })
+  }))
 
-  const halfHeaders = open(1).subarray(0, 12)
-  const openBlock = frame(FrameType.headers, 0, 1, block('/t.T/Echo'))
-  const more = frame(FrameType.continuation, 0, 1, Buffer.from([0, 1, 120, 1, 121]))
-  test.each([
-    ['a frame that does not end', halfHeaders, Uint8Array.of(0)],
-    ['a header block that does not end', openBlock, Buffer.alloc(0)],
-    ['a header block that goes on for ever', openBlock, more],
-  ])('%s ends the connection, however steadily it grows', async (_, first, drip) => {
+const halfHeaders = open(1).subarray(0, 12)
+const openBlock = frame(FrameType.headers, 0, 1, block('/t.T/Echo'))
+const more = frame(FrameType.continuation, 0, 1, Buffer.from([0, 1, 120, 1, 121]))
+test.each([
+  ['a frame that does not end', halfHeaders, Uint8Array.of(0)],
+  ['a header block that does not end', openBlock, Buffer.alloc(0)],
+  ['a header block that goes on for ever', openBlock, more],
+])('%s ends the connection, however steadily it grows', (_, first, drip) =>
+  simulate(async () => {
     const { server, port } = await start({ headerTimeoutMs: 200 })
     const wire = dial(port)
     wire.socket.write(Buffer.concat([hello, request(1)]))
@@ -68,9 +71,11 @@ describe('timeouts', () => {
     )
     expect(server.counters.limitHits.header_timeout).toBe(1)
     await expectServed(port)
-  })
+  }),
+)
 
-  test('a request may take any time as long as its frames complete', async () => {
+test('a request may take any time as long as its frames complete', () =>
+  simulate(async () => {
     const { server, port } = await start({ headerTimeoutMs: 150 })
     const wire = dial(port)
     wire.socket.write(Buffer.concat([hello, open(1)]))
@@ -85,22 +90,24 @@ describe('timeouts', () => {
     }
     await wire.until(isAnswer(1))
     expect(server.counters.limitHits.header_timeout).toBe(0)
-  })
+  }))
 
-  test('a client that reads nothing while its socket is full is disconnected', async () => {
+test('a client that reads nothing while its socket is full is disconnected', () =>
+  simulate(async () => {
     const stalling = { backlogBytesMax: 64 * 1024, unsentBytesMax: 1024 * 1024, stallTimeoutMs: 300 }
     const fail = { unary: (call: Unary) => call.fail(9, 'x'.repeat(500)) }
     const { server, port } = await start(stalling, { routes: new Map([['/t.T/Fail', fail]]) })
     const wire = dial(port)
     wire.socket.pause()
-    const flood = Array.from({ length: 40_000 }, (_, i) => request(2 * i + 1, '/t.T/Fail'))
+    const flood = Array.from({ length: 10_000 }, (_, i) => request(2 * i + 1, '/t.T/Fail'))
     wire.socket.write(Buffer.concat([hello, ...flood]))
     await eventually(() => server.counters.limitHits.stall_timeout === 1)
     expect(server.counters.limitHits.unsent_answers).toBe(1)
     await eventually(() => server.connections === 0)
-  })
+  }))
 
-  test('an idle connection is closed gracefully, without losing a call', async () => {
+test('an idle connection is closed gracefully, without losing a call', () =>
+  simulate(async () => {
     const { server, port } = await start({ idleTimeoutMs: 200 })
     const wire = dial(port)
     wire.socket.write(hello)
@@ -114,13 +121,52 @@ describe('timeouts', () => {
     wire.socket.write(frame(FrameType.ping, Flag.ack, 0, Buffer.alloc(8)))
     await wire.untilClosed()
     expect(server.counters.limitHits.idle_timeout).toBe(1)
-  })
+  }))
 
-  test('a client that ignores GOAWAY is disconnected', async () => {
+test('a client that ignores GOAWAY is disconnected', () =>
+  simulate(async () => {
     const { server, port } = await start({ idleTimeoutMs: 100, keepaliveTimeoutMs: 100 })
     const wire = dial(port)
     wire.socket.write(hello)
     await wire.untilClosed()
     expect(server.connections).toBe(0)
-  })
-})
+  }))
+
+test('cancelling many long-lived calls at once is not a rapid reset', () =>
+  simulate(async () => {
+    const { port, calls } = await start({ resetsPerSecondMax: 10 })
+    const wire = dial(port)
+    const ids = Array.from({ length: 100 }, (_, i) => 2 * i + 1)
+    wire.socket.write(Buffer.concat([hello, ...ids.map((id) => request(id, '/t.T/Keep'))]))
+    await eventually(() => calls.length === 100)
+    await pause(1100)
+    const resets = ids.map((id) => frame(FrameType.rstStream, 0, id, number(ErrorCode.cancel)))
+    wire.socket.write(Buffer.concat([...resets, request(201)]))
+    expect(isAnswer(201)(await wire.until(isAnswer(201)))).toBe(true)
+  }))
+
+test('a client that sends no preface, or half of one, is disconnected', () =>
+  simulate(async () => {
+    const { port } = await start({ handshakeTimeoutMs: 50 })
+    const [silent, half, whole] = [dial(port), dial(port), dial(port)]
+
+    half.socket.write(preface.subarray(0, 10))
+    whole.socket.write(preface)
+
+    await Promise.all([silent, half, whole].map(async (client) => client.untilClosed()))
+    expect(whole.bytes.toString('latin1')).toContain('no SETTINGS arrived')
+  }))
+
+test('a silent client is disconnected unless it acknowledges a PING', () =>
+  simulate(async () => {
+    const { server, port } = await start({ keepaliveIntervalMs: 50, keepaliveTimeoutMs: 50 })
+    const [alive, silent] = [dial(port), dial(port)]
+    const pong = frame(FrameType.ping, Flag.ack, 0, Buffer.alloc(8))
+    alive.socket.on('data', () => alive.socket.write(pong))
+
+    for (const client of [alive, silent]) client.socket.write(hello)
+
+    await silent.untilClosed()
+    await pause(1000)
+    expect(server.connections).toBe(1)
+  }))

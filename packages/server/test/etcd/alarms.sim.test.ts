@@ -1,0 +1,62 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { simulateMembers } from '../fixtures/simulated-cluster.ts'
+
+// Goal: an alarm restricts every member until it is cleared. Method: simulated members.
+
+test('one full member raises the alarm for all, and a compaction clears it automatically', () =>
+  simulateMembers(3, { quotaBackendBytes: 200_000 }, async (cluster) => {
+    // Writes are rejected while less than a sixteenth of the quota is free. With more, the leader clears the alarm.
+    const request = { key: 'YQ==', value: Buffer.alloc(10_000, 'v').toString('base64') }
+    const put = async (member: number): Promise<boolean> => !('error' in (await cluster.ask(member, 'KV/Put', request)))
+    const alarms = async (member: number): Promise<unknown> =>
+      (await cluster.ask(member, 'Maintenance/Alarm'))['alarms']
+
+    let written = 0
+    while (await put(2)) expect(++written).toBeLessThan(25)
+    const alarm = { memberID: String(cluster.member(2).id), alarm: 'NOSPACE' }
+    for (const member of [1, 2, 3]) {
+      // Each member lists the alarms that it has applied.
+      await cluster.until(async () => (await alarms(member)) !== undefined)
+      expect(await alarms(member)).toEqual([alarm])
+      expect(await cluster.ask(member, 'KV/Put', { key: 'Yg==' })).toMatchObject({ error: { code: 8 } })
+    }
+    const { header } = await cluster.ask(3, 'KV/Range', { key: 'YQ==' })
+    await cluster.ask(3, 'KV/Compact', { revision: Object(header).revision as string })
+    await cluster.until(async () => (await alarms(1)) === undefined)
+    for (const member of [1, 2, 3]) expect(await put(member)).toBe(true)
+  }))
+
+test('an alarm that one member raises is activated and cleared on all', () =>
+  simulateMembers(3, {}, async (cluster) => {
+    const alarm = { memberID: String(cluster.member(2).id), alarm: 'NOSPACE' }
+    await cluster.ask(2, 'Maintenance/Alarm', { ...alarm, action: 'ACTIVATE' })
+    for (const member of [1, 2, 3]) {
+      expect(await cluster.ask(member, 'Maintenance/Alarm')).toMatchObject({ alarms: [alarm] })
+      expect(await cluster.ask(member, 'KV/Put', { key: 'YQ==' })).toMatchObject({ error: { code: 8 } })
+    }
+    await cluster.ask(3, 'Maintenance/Alarm', { ...alarm, action: 'DEACTIVATE' })
+    // A write is accepted as soon as its member has learned that the alarm is cleared.
+    await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: 'YQ==' })))
+  }))
+
+test('while CORRUPT is active, writes fail, reads work, and no lease expires', () =>
+  simulateMembers(1, {}, async (cluster) => {
+    const { client } = cluster.member(1)
+    await client.call('Lease/LeaseGrant', { ID: '1', TTL: '2' })
+    await client.call('KV/Put', { key: btoa('k'), value: btoa('v'), lease: '1' })
+    await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: '5', alarm: 'CORRUPT' })
+    const corrupt = { error: { code: 15, message: 'etcdserver: corrupt cluster' } }
+    const key = btoa('k')
+    expect(await client.call('KV/Put', { key })).toEqual(corrupt)
+    expect(await client.call('KV/DeleteRange', { key })).toEqual(corrupt)
+    expect(await client.call('KV/Txn', { success: [{ requestDeleteRange: { key } }] })).toEqual(corrupt)
+    expect(await client.call('KV/Compact', { revision: '2' })).toEqual(corrupt)
+    expect(await client.call('Lease/LeaseRevoke', { ID: '1' })).toEqual(corrupt)
+
+    await sleep(10_000)
+    expect(await client.call('KV/Range', { key })).toMatchObject({ count: '1' })
+    expect(await client.call('KV/Txn', { success: [{ requestRange: { key } }] })).toMatchObject({ succeeded: true })
+    expect(await client.call('Maintenance/Status', {})).toMatchObject({ errors: ['memberID:5 alarm:CORRUPT '] })
+    expect(await client.call('Maintenance/Alarm', { alarm: 'NOSPACE' })).not.toHaveProperty('alarms')
+  }))

@@ -1,0 +1,41 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { simulateMembers } from '../fixtures/simulated-cluster.ts'
+
+// Goal: a member that has just started, and does not know yet that authentication is enabled, still requires a token.
+// Method: simulated members that restart, the first of them without a quorum.
+
+/** The election must end within the two seconds after which a restarted member serves its own data. */
+const flags = { bcryptCost: 4, electionTimeout: 500 }
+
+test.each([
+  { first: 1, history: 'enabled authentication' },
+  { first: 3, history: 'was down when authentication was enabled' },
+])('a member that $history refuses the calls without a token that waited for a leader', ({ first }) =>
+  simulateMembers(3, flags, async (cluster) => {
+    const { id } = cluster.member(3)
+    await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
+    await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
+    await cluster.member(3).stop(5000)
+    await cluster.ask(1, 'Auth/UserAdd', { name: 'root', password: 'root' })
+    await cluster.ask(1, 'Auth/UserGrantRole', { user: 'root', role: 'root' })
+    expect(await cluster.ask(1, 'Auth/AuthEnable')).toHaveProperty('header')
+    await cluster.stop()
+
+    await cluster.member(first).start()
+    const calls = [
+      cluster.ask(first, 'Cluster/MemberAdd', { peerURLs: ['http://127.0.0.1:1'], isLearner: true }),
+      cluster.ask(first, 'Cluster/MemberUpdate', { ID: String(id), peerURLs: ['http://127.0.0.1:2'] }),
+      cluster.ask(first, 'KV/Compact', { revision: '3' }),
+      cluster.ask(first, 'Maintenance/Alarm', { action: 'ACTIVATE', alarm: 'NOSPACE' }),
+      cluster.ask(first, 'Maintenance/HashKV'),
+    ]
+    // The calls arrive while there is no quorum.
+    await sleep(100)
+    const others = cluster.members.filter(({ running }) => !running)
+    await Promise.all(others.map(async (member) => member.start()))
+
+    const refused = { error: { code: 3, message: 'etcdserver: user name is empty' } }
+    expect(await Promise.all(calls)).toMatchObject([refused, refused, refused, refused, refused])
+  }),
+)
