@@ -13,7 +13,7 @@ export interface SeedTask {
 }
 
 /** A seed that has passed. */
-export interface Pass extends Pick<Run, 'duration' | 'faults'> {
+export interface Pass extends Pick<Run, 'duration' | 'faults' | 'sideEffects'> {
   /** The report on a second run that was different. */
   readonly difference: string | undefined
 }
@@ -33,12 +33,15 @@ export async function playSeed(setup: Setup, { seed, onlyFaults, isRepeated }: S
     throw new Error(
       `onlyFaults: fault ${missed} did not occur in seed ${seed}. Remove onlyFaults, and run the seed again`,
     )
-  const { duration, faults } = run
-  if (!isRepeated) return { duration, faults, difference: undefined }
+
+  const { duration, faults, sideEffects } = run
+  // A second run would repeat the side effects, and find the files of the first.
+  if (!isRepeated || sideEffects.size > 0) return { duration, faults, sideEffects, difference: undefined }
+
   const again = await play()
   if (again.failure !== undefined)
     throw errorOf({ run: again, remark: `This seed passed, and failed when it was repeated. ${differenceCauses}` })
-  return { duration, faults, difference: differenceBetween(run, again) }
+  return { duration, faults, sideEffects, difference: differenceBetween(run, again) }
 }
 
 function errorOf(failure: Failure): Error {

@@ -36,6 +36,8 @@ export interface Run {
   readonly faults: number
   /** The world time at which the run ended, in milliseconds. */
   readonly duration: number
+  /** Each host's first call that changed a real file or ran a real program. */
+  readonly sideEffects: ReadonlyMap<string, string>
   readonly callbacks: number
   readonly checksum: number
 }
@@ -47,7 +49,7 @@ export async function runSeed(setup: Setup, seed: number, only?: readonly number
   const { configs, faults, timeLimit, scenario, hasFullTimeline } = setup
   const waits: string[] = []
   const world = new SimulatedWorld(seed, configs, setup.bottlenecks, setup.speeds)
-  const { loop, machines } = world.site
+  const { loop, machines, sideEffects } = world.site
   const overdue = `the scenario did not finish within ${timeLimit} ms of simulated time: it hangs, or needs a higher timeLimit`
   void world.process(scenarioHost, async () => {
     const slow = `the members elected no leader within ${startupMs} ms of simulated time: their links or disks are too slow`
@@ -80,6 +82,7 @@ export async function runSeed(setup: Setup, seed: number, only?: readonly number
     randomFaults,
     faults: records.length,
     duration,
+    sideEffects,
     callbacks,
     checksum,
   }

@@ -6,6 +6,7 @@ import { intercept, interceptSavedFunctions } from './node/interception.ts'
 import { checkSimulateOptions, randomFaultTypes, setupOf } from './options.ts'
 import type { SimulateClusterOptions } from './options.ts'
 import { running } from './os/process.ts'
+import { scenarioHost } from './os/speeds.ts'
 import { abortedIn, playSeed } from './play-seed.ts'
 import type { Pass, SeedTask } from './play-seed.ts'
 import type { Setup } from './run.ts'
@@ -92,7 +93,9 @@ function checkNamedImports(): void {
 async function summarize(passes: AsyncIterable<Pass>, options: SimulateClusterOptions): Promise<SimulationSummary> {
   const summary = { seeds: 0, simulatedTime: 0, faults: 0 }
   let hasWarned = false
-  for await (const { duration, faults, difference } of passes) {
+  let sideEffectWarning: string | undefined
+  for await (const { duration, faults, sideEffects, difference } of passes) {
+    sideEffectWarning ??= warningAbout(sideEffects)
     summary.seeds++
     summary.simulatedTime += duration
     summary.faults += faults
@@ -101,6 +104,8 @@ async function summarize(passes: AsyncIterable<Pass>, options: SimulateClusterOp
     process.emitWarning(`simulateCluster: ${difference}`)
     hasWarned = true
   }
+
+  if (sideEffectWarning !== undefined) process.emitWarning(sideEffectWarning)
   if (summary.faults === 0 && randomFaultTypes(options).length > 0 && summary.seeds > 1) {
     process.emitWarning(
       'simulateCluster: every scenario finished or healed the world before its first fault. ' +
@@ -108,4 +113,16 @@ async function summarize(passes: AsyncIterable<Pass>, options: SimulateClusterOp
     )
   }
   return summary
+}
+
+/** The scenario may well write a report. But a process that keeps its data in real files is not tested under faults. */
+function warningAbout(sideEffects: Pass['sideEffects']): string | undefined {
+  const first = [...sideEffects].find(([host]) => host !== scenarioHost)
+  if (first === undefined) return undefined
+
+  const [host, call] = first
+  return (
+    `simulateCluster: process "${host}" called ${call}, which is not simulated. No fault hits it, and its effects ` +
+    'outlast the seed. Replace it with a fake that the scenario creates.'
+  )
 }

@@ -61,7 +61,17 @@ export class SimulatedWorld implements World {
     const network = new Network(loop.schedule, draws.for('network'), speeds)
     const timeline = new Timeline(loop)
     const history = new StoreHistory(loop, timeline)
-    this.site = { loop, draws, bottlenecks, speeds, network, timeline, history, machines: new Map() }
+    this.site = {
+      loop,
+      draws,
+      bottlenecks,
+      speeds,
+      network,
+      timeline,
+      history,
+      machines: new Map(),
+      sideEffects: new Map(),
+    }
     this.operator = new Operator(this.site, this.programs, () => this.leaderOf(this.majority))
     this.faults = new FaultInjector(this.site, this.operator)
     for (const one of planned) timeline.note('bottleneck', bottleneckText(one), 'fault')

@@ -13,7 +13,7 @@ import { redirectOutputDescriptors } from './output.ts'
 import { fillIn, randomBytesIn, randomFillIn, randomIntIn, randomUuidIn, timedUuidIn } from './random.ts'
 import { realIoDetector } from './real-io.ts'
 import { keepReplacements, redirect, redirectMethod, replace, restoreOriginals } from './redirect.ts'
-import { refuseSideEffects } from './refusals.ts'
+import { redirectSideEffects } from './side-effects.ts'
 import * as simulated from './timers.ts'
 
 let simulations = 0
@@ -59,8 +59,8 @@ function redirectFunctions(): void {
   redirectTimers()
   redirectClocks()
   redirectRandomness()
-  refuseSideEffects()
-  // This exempts standard output from the refusal of file writes, so it must come after it.
+  redirectSideEffects()
+  // A write to standard output is not a file change, so this must come afterwards.
   redirectOutputDescriptors()
 }
 

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import dns from 'node:dns'
 import { once } from 'node:events'
 import fs from 'node:fs'
@@ -25,7 +25,6 @@ const saved = {
   setImmediate: Object.getPrototypeOf(setImmediate) as typeof setImmediate,
   connect: net.connect,
   fs: { ...fs },
-  execFileSync,
 }
 const sharedLog = pino()
 
@@ -396,13 +395,9 @@ describe('other I/O', () => {
   })
 
   test.each<[string, (path: string) => unknown]>([
-    ['fs.writeFileSync(). Files are not simulated', (path) => fs.writeFileSync(path, 'a')],
-    ['fs.mkdirSync()', (path) => fs.mkdirSync(path)],
-    ['fs.openSync() for writing', (path) => fs.openSync(path, 'a')],
-    ['a child process', (path) => execFileSync('touch', [path])],
-    ['fs.writeFileSync()', (path) => saved.fs.writeFileSync(path, 'a')],
+    ['fs.writeFile(). Files are not simulated', (path) => fs.promises.writeFile(path, 'a')],
+    ['a child process. Do it before', (path) => execFile('touch', [path])],
     ['fs.mkdir()', (path) => saved.fs.mkdir(path, () => undefined)],
-    ['a child process. Do it before', (path) => saved.execFileSync('touch', [path])],
     ['a Unix domain socket', (path) => plainServer().listen(path)],
     ['a MessageChannel', () => new MessageChannel()],
   ])('is refused with a reason: %s', async (what, call) => {

@@ -19,6 +19,8 @@ export interface Site {
   readonly timeline: Timeline
   readonly history: StoreHistory
   readonly machines: Map<string, Machine>
+  /** Each host's first call that changed a real file or ran a real program. */
+  readonly sideEffects: Map<string, string>
 }
 
 /** The program of a machine. */
