@@ -31,7 +31,7 @@ export interface TlsSettings {
   /** In OpenSSL's form. */
   readonly ciphers: string | undefined
   /** The key exchange groups, in OpenSSL's form. */
-  readonly curves: string | undefined
+  readonly curves?: string | undefined
 }
 
 const versions: Readonly<Record<string, TlsVersion>> = { 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' }

@@ -5,7 +5,8 @@
  */
 export type { AddressOptions, MemberTls } from '../runtime/member-addresses.ts'
 export { runParticipant } from '../runtime/run-participant.ts'
-export type { MachineEnvironment, RunningParticipant, RunParticipantOptions } from '../runtime/run-participant.ts'
+export type { MachineEnvironment, RunParticipantOptions } from './legacy/adapters/run-participant.ts'
+export type { RunningParticipant } from '../runtime/run-participant.ts'
 export { Ed25519Signatures, Ed25519Verifier, nativeDigest } from '../runtime/signatures.ts'
 export { StartFailed, type StartFailedDetail } from '../runtime/start-failed.ts'
 export * from './legacy/runtime.ts'

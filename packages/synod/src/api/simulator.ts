@@ -14,7 +14,7 @@
  *
  * @module
  */
-export type { ParticipantEnvironment, Responds } from '../participant/index.ts'
+export type { ParticipantEnvironment } from '../participant/index.ts'
 export type { ByzantineFaults } from '../simulator/byzantine.ts'
 export type { OutcomeCounts } from '../simulator/clients.ts'
 export { agreement, consensusInvariants, integrity, validity } from '../simulator/consensus-invariants.ts'
@@ -27,7 +27,7 @@ export type { Fault, FaultName, FaultType, PartitionShape } from '../simulator/p
 export { ArtefactUnreadable, readArtefact, writeArtefact } from '../simulator/plan/plan.ts'
 export type { AdminOperation, Artefact, ClientOperation, Json, Plan } from '../simulator/plan/plan.ts'
 export { shrink, sizeOf, type ShrinkOptions, type Shrunk } from '../simulator/plan/shrink.ts'
-export type { ProtocolDescription } from '../simulator/protocol-description.ts'
+export type { ProtocolDescription, Responds } from './legacy/adapters/protocol-description.ts'
 export { raftInvariants, type RaftView } from '../simulator/raft-invariants.ts'
 export type { ClientRequest, Requests } from '../simulator/requests.ts'
 export { simulate, type Outcome, type RunOptions, type Violation } from '../simulator/run.ts'

@@ -3,16 +3,8 @@
  *
  * @module
  */
-export { sqlite, type SqliteMachine, type SqliteOptions } from '../sqlite/index.ts'
-export type {
-  Database,
-  PrepareOptions,
-  Query,
-  ReadonlyDatabase,
-  SqlParameters,
-  SqlRow,
-  SqlValue,
-  Statement,
-} from '../sqlite/index.ts'
+export { sqlite, type SqliteMachine } from '../sqlite/index.ts'
+export type { Database, ReadonlyDatabase, SqliteOptions } from './legacy/adapters/sqlite.ts'
+export type { PrepareOptions, Query, SqlParameters, SqlRow, SqlValue, Statement } from '../sqlite/index.ts'
 export { exportDatabase } from '../sqlite/transfer/export.ts'
 export { backupFromDatabase, type DatabaseBackupOptions } from '../sqlite/transfer/import.ts'

@@ -44,6 +44,7 @@ export type {
 } from './contract.ts'
 export { isByzantineEngine, isNodeId } from './contract.ts'
 export { overlay } from './overlay.ts'
+export type { WithLater } from './with-later.ts'
 export { byzantineFaults, crashFaults } from './fault-model.ts'
 export { exp, ln, lnErfc } from './portable-math.ts'
 export { Rejected, SynodError, Unknown } from './errors.ts'

@@ -19,7 +19,10 @@ export interface Column {
 }
 
 /** Lets an ORM's adapter ask which columns a database lacks at present. */
-export const pendingColumnsOf: WeakMap<ReadonlyDatabase, () => PendingColumns | undefined> = new WeakMap()
+export const pendingColumnsOf: WeakMap<
+  Pick<ReadonlyDatabase, 'prepare'>,
+  () => PendingColumns | undefined
+> = new WeakMap()
 
 export function columnsOf(db: DatabaseSync): Column[] {
   const rows = db.prepare(

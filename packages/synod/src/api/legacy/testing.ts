@@ -39,7 +39,7 @@ export { /** @deprecated Run `synod explore`. */ type FlpPast } from '../../lab/
 export { /** @deprecated Run `synod explore`. */ type FlpSpace } from '../../lab/flp/flp-model.ts'
 export { /** @deprecated Run `synod explore`. */ pictureOf } from '../../lab/flp/picture.ts'
 export { /** @deprecated Internal, with no public replacement. */ FlpScheduler } from '../../lab/flp/scheduler.ts'
-export { /** @deprecated Internal, with no public replacement. */ type SchedulerChoice } from '../../lab/flp/scheduler.ts'
+export { /** @deprecated Internal, with no public replacement. */ type SchedulerChoice } from './adapters/scheduler-choice.ts'
 export { /** @deprecated Run `synod simulate`. */ lockStepSubject } from '../../lab/lock-step/lock-step-subject.ts'
 export { /** @deprecated Internal, with no public replacement. */ type LockStepDescription } from '../../lab/lock-step/lock-step-subject.ts'
 export { /** @deprecated Run `synod simulate`. */ type LockStepSettings } from '../../lab/lock-step/lock-step-subject.ts'

@@ -34,7 +34,7 @@ import { branchAfter, producerOf, type Branch } from './branch.ts'
 import { isPossible, isSigned, signChoice, type Choice } from './choice.ts'
 import type { Durable, Message } from './messages.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
-import { initialState, type DelegatedProofOfStakeState } from './state.ts'
+import { initialState, lockedHeight, type DelegatedProofOfStakeState } from './state.ts'
 
 /** The effects that `DelegatedProofOfStake` needs from its host. It must sign with the key for the node's name. */
 export type DelegatedProofOfStakeEnvironment = Environment<Message, Durable> & Decides & Reorganizes & Dated & Signs
@@ -111,7 +111,7 @@ export class DelegatedProofOfStake
     const { state, chain, options } = this
     const parent = present(chain.tree.get(block.parent), 'a producer builds on a block that it knows')
     state.produced = { block, height: Math.max(state.produced.height, parent.height + 1) }
-    state.locked = Math.max(state.locked, branchAfter(parent, block, options)?.proposed ?? 0)
+    state.locked = Math.max(lockedHeight(state), branchAfter(parent, block, options)?.proposed ?? 0)
   }
 
   start(): void {
@@ -192,7 +192,7 @@ export class DelegatedProofOfStake
     const last = Math.max(state.produced.block.slot, parent.block.slot)
     if (slot <= last || producerOf(slot, parent) !== env.self) return
     // The fork choice has not seen our last block if it waits for the disk, or arrived after the clock was set back.
-    if (parent.proposed < state.locked) return this.publish(state.produced.block)
+    if (parent.proposed < lockedHeight(state)) return this.publish(state.produced.block)
     // The branch may contain a block with our signature that the journal lacks, for example after a disk was replaced.
     const confirmsFrom = confirmableFrom(Math.max(state.produced.height, parent.last[env.self]?.height ?? 0))
     const payments = state.pool.payments.slice(0, options.paymentsMax)

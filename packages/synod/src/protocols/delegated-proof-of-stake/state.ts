@@ -1,20 +1,30 @@
 import { initialChain, type BlockId, type SignedChainState } from '../../chain/index.ts'
-import { encodeUtf8, sha256, type NodeId } from '../../core/index.ts'
+import { encodeUtf8, sha256, type NodeId, type WithLater } from '../../core/index.ts'
 import { delegatedProofOfStakeBlocks, type Block } from './block.ts'
 import { firstBranch, type Branch } from './branch.ts'
 import type { Choice } from './choice.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
-/** The state of a `DelegatedProofOfStake` node. */
-export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch> {
+/**
+ * The state of a `DelegatedProofOfStake` node. Its field `locked` is the greatest proposed height that this node's
+ * blocks have shown. It builds on no branch with a lower one.
+ */
+export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch>, WithLater<Lock, 'locked'> {
   /** The last irreversible block. Every later chain contains it. */
   irreversible: BlockId
   /** Each stakeholder's latest vote. */
   readonly choices: Record<NodeId, Choice>
   /** The last block that this node produced, and the greatest height of its blocks on any branch. */
   produced: { readonly block: Block; readonly height: number }
-  /** The greatest proposed height that this node's blocks have shown. It builds on no branch with a lower one. */
+}
+
+interface Lock {
   locked: number
+}
+
+/** A state that a program has built for an earlier release has no lock. */
+export function lockedHeight({ locked = 0 }: Partial<Lock>): number {
+  return locked
 }
 
 export function initialState(options: DelegatedProofOfStakeOptions): DelegatedProofOfStakeState {

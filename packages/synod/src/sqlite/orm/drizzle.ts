@@ -31,16 +31,16 @@ type Relations = RelationalSchemaConfig<TablesRelationalConfig>
  * `get()`, and each relational query with `sync()`.
  */
 export function drizzle<Schema extends Record<string, unknown> = Record<string, never>>(
-  db: Database,
+  db: Pick<Database, 'prepare'>,
   config?: Omit<DrizzleConfig<Schema>, 'cache'>,
 ): DrizzleDatabase<Schema>
 /** Wraps the database of a query or a read. */
 export function drizzle<Schema extends Record<string, unknown> = Record<string, never>>(
-  db: ReadonlyDatabase,
+  db: Pick<ReadonlyDatabase, 'prepare'>,
   config?: Omit<DrizzleConfig<Schema>, 'cache'>,
 ): ReadonlyDrizzleDatabase<Schema>
 export function drizzle(
-  db: ReadonlyDatabase,
+  db: Pick<ReadonlyDatabase, 'prepare'>,
   { schema, casing, logger = false }: DrizzleConfig<AnySchema> = {},
 ): unknown {
   const pending = pendingColumnsOf.get(db)

@@ -10,7 +10,7 @@ import { statementOf } from './statements.ts'
  * statement as one linearizable read.
  */
 export function kysely<Tables>(member?: {
-  read(query: (db: ReadonlyDatabase) => unknown[]): Promise<unknown[]>
+  read(query: (db: Pick<ReadonlyDatabase, 'prepare'>) => unknown[]): Promise<unknown[]>
 }): Kysely<Tables> {
   const connection: DatabaseConnection = {
     async executeQuery<Row>(query: CompiledQuery): Promise<QueryResult<Row>> {
@@ -45,8 +45,11 @@ export function kysely<Tables>(member?: {
  * Runs a statement synchronously in a command or a query, and returns what Kysely's `execute()` resolves to. Plugins do not
  * transform the result, because they do so asynchronously.
  */
-export function execute<Row>(db: ReadonlyDatabase, statement: Compilable<Row> | CompiledQuery<Row>): Simplify<Row>[]
-export function execute(db: ReadonlyDatabase, statement: Compilable | CompiledQuery): unknown[] {
+export function execute<Row>(
+  db: Pick<ReadonlyDatabase, 'prepare'>,
+  statement: Compilable<Row> | CompiledQuery<Row>,
+): Simplify<Row>[]
+export function execute(db: Pick<ReadonlyDatabase, 'prepare'>, statement: Compilable | CompiledQuery): unknown[] {
   const { sql, parameters, query } = 'compile' in statement ? statement.compile() : statement
   const isWrite =
     query.kind === 'InsertQueryNode' || query.kind === 'UpdateQueryNode' || query.kind === 'DeleteQueryNode'

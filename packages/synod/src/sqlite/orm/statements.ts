@@ -11,13 +11,13 @@ export interface BuiltStatement {
   run(...parameters: readonly unknown[]): RunResult
 }
 
-export function writable(db: ReadonlyDatabase | Database): Database {
+export function writable(db: Pick<ReadonlyDatabase, 'prepare'> | Database): Database {
   if ('transaction' in db) return db
   throw new Error('a read cannot write: propose a command instead')
 }
 
 /** A query builder cannot pass `readBigInts`, so an integer is a `bigint` only if a number would lose digits. */
-export function statementOf(db: ReadonlyDatabase, sql: string, returnArrays = false): BuiltStatement {
+export function statementOf(db: Pick<ReadonlyDatabase, 'prepare'>, sql: string, returnArrays = false): BuiltStatement {
   const query = (): Query<SqlRow> => db.prepare(sql, { readBigInts: true, returnArrays })
   return {
     get(...parameters) {

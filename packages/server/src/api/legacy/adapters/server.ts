@@ -1,4 +1,4 @@
-import type { Logger } from 'synod/internal/core'
+import type { Logger, WithLater } from 'synod/internal/core'
 import { authSettingsOf } from '../../../config/auth-settings.ts'
 import { corruptionCheckSettingsOf } from '../../../config/corruption-checks.ts'
 import { memoryHere, storeHeapMax } from '../../../config/memory.ts'
@@ -40,7 +40,7 @@ type Optional<Fields> = { [Name in keyof Fields]?: Fields[Name] | undefined }
 export interface GivenConfig extends Omit<FullConfig, Later>, Optional<Pick<FullConfig, Later>> {}
 
 /** A running member that serves the etcd API, as returned by {@link startServer}. */
-export interface RunningServer extends living.RunningServer {
+export interface RunningServer extends WithLater<living.RunningServer, 'identity' | 'ready'> {
   /** @deprecated Use `identity`. */
   readonly seat: { readonly cluster: string; readonly self: string }
 }

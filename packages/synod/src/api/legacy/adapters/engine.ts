@@ -1,6 +1,6 @@
 import { overlay } from '../../../core/overlay.ts'
 import * as current from '../../../core/index.ts'
-import type { EngineStatus, FaultModel, Index, Membership, NodeId, SnapshotId } from '../../../core/index.ts'
+import type { EngineStatus, FaultModel, Index, Membership, NodeId, SnapshotId, WithLater } from '../../../core/index.ts'
 
 export interface Standing extends Omit<EngineStatus, 'removedPeers' | 'unrepairable'> {
   /** @deprecated Use `removedPeers` of `EngineStatus`. */
@@ -18,9 +18,9 @@ export interface Distrust {
   publish(contact: string, sequence: number): boolean
 }
 
-export interface LogEngine<State, Message, Durable> extends Omit<
-  current.LogEngine<State, Message, Durable>,
-  'faultModel'
+export interface LogEngine<State, Message, Durable> extends WithLater<
+  Omit<current.LogEngine<State, Message, Durable>, 'faultModel'>,
+  'status'
 > {
   /** The faults that the engine tolerates. Only an engine that was written for an earlier release may omit it. */
   readonly faultModel?: FaultModel
@@ -40,13 +40,20 @@ export function standingOf(status: EngineStatus): Standing {
   return renamed(status, { parting: 'removedPeers', stranded: 'unrepairable' }) as Standing
 }
 
+type WithStatus<State, Message, Durable> = LogEngine<State, Message, Durable> & { readonly status: EngineStatus }
+
 /** The same object. It gets a `status` if it has only `standing`; any other engine is left as it is. */
 export function withStatus<State, Message, Durable>(
   engine: GivenEngine<State, Message, Durable>,
-): LogEngine<State, Message, Durable> {
-  if ('status' in engine) return engine
-  const get = (): object => renamed(engine.standing, { removedPeers: 'parting', unrepairable: 'stranded' })
-  return Object.defineProperty(engine, 'status', { get }) as LogEngine<State, Message, Durable>
+): WithStatus<State, Message, Durable> {
+  if (!('status' in engine)) {
+    if (!('standing' in engine)) throw new TypeError('an engine needs the field `status`')
+
+    const earlier = engine as { readonly standing: Standing }
+    const get = (): object => renamed(earlier.standing, { removedPeers: 'parting', unrepairable: 'stranded' })
+    Object.defineProperty(engine, 'status', { get })
+  }
+  return engine as WithStatus<State, Message, Durable>
 }
 
 /** A view and no copy, since the fields of a status change. */

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../core/index.ts'
+import type { NodeId, WithLater } from '../../../core/index.ts'
 import * as durable from '../../../protocols/multi-paxos/durable.ts'
 import * as current from '../../../protocols/multi-paxos/multi-paxos.ts'
 import * as state from '../../../protocols/multi-paxos/state.ts'
@@ -7,13 +7,14 @@ import { formerNames } from './former-names.ts'
 import { progressAliases, type WithParting } from './progress.ts'
 import { isInstance } from './instances.ts'
 
-export interface Progress extends WithParting<state.Progress> {
+interface FormerProgressNames {
   /** @deprecated Use `toldDecided`. */
   told: state.Progress['toldDecided']
 }
 
-export interface MultiPaxosState extends state.MultiPaxosState {
-  progress: Record<NodeId, Progress>
+export interface Progress extends WithParting<state.Progress>, WithLater<FormerProgressNames, 'told'> {}
+
+interface FormerNames {
   /** @deprecated Use `heardFromLeader`. */
   heard: state.MultiPaxosState['heardFromLeader']
   /** @deprecated Use `highestRoundSeen`. */
@@ -24,6 +25,10 @@ export interface MultiPaxosState extends state.MultiPaxosState {
   behind: state.MultiPaxosState['mustLearnThrough']
   /** @deprecated Use `heartbeatRounds`. */
   beats: state.MultiPaxosState['heartbeatRounds']
+}
+
+export interface MultiPaxosState extends state.MultiPaxosState, WithLater<FormerNames, keyof FormerNames> {
+  progress: Record<NodeId, Progress>
 }
 
 const aliasState = formerNames({

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../core/index.ts'
+import type { NodeId, WithLater } from '../../../core/index.ts'
 import * as durable from '../../../protocols/raft/durable.ts'
 import * as current from '../../../protocols/raft/raft.ts'
 import * as state from '../../../protocols/raft/state.ts'
@@ -9,12 +9,15 @@ import { isInstance } from './instances.ts'
 
 export type Progress = WithParting<state.Progress>
 
-export interface RaftState extends state.RaftState {
-  progress: Record<NodeId, Progress>
+interface FormerNames {
   /** @deprecated Use `heardFromLeader`. */
   heard: state.RaftState['heardFromLeader']
   /** @deprecated Use `heartbeatRounds`. */
   beats: state.RaftState['heartbeatRounds']
+}
+
+export interface RaftState extends state.RaftState, WithLater<FormerNames, keyof FormerNames> {
+  progress: Record<NodeId, Progress>
 }
 
 const aliasState = formerNames({ heard: 'heardFromLeader', beats: 'heartbeatRounds' })
