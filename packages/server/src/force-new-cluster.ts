@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { isError, simpleMembership } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
 import { syncDirectory } from 'synod/internal/runtime'
-import { quoted } from './cli/shell.ts'
+import { isForCmd, quoted } from './cli/shell.ts'
 import { CommandError, messageOf } from './config/exit.ts'
 import { restoredCluster } from './config/identity.ts'
 import type { ServerConfig } from './config/server-config.ts'
@@ -67,7 +67,8 @@ export function forcedWithoutQuorum(directory: string): CommandError {
 }
 
 function howToRepeat(directory: string): string {
-  return `To force another new cluster, run \`rm ${quoted(join(directory, marker))}\` and start the member again`
+  const remove = isForCmd() ? 'del' : 'rm'
+  return `To force another new cluster, run \`${remove} ${quoted(join(directory, marker))}\` and start the member again`
 }
 
 /** Lets the next `--force-new-cluster` take effect. */

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { Socket } from 'node:net'
 import { startTimeout } from 'synod/internal/runtime'
+import { hasProcessGroups, killProcessTree } from '../config/process-tree.ts'
 
 /** The end of the command's error output is kept for the log. */
 const outputMax = 1000
@@ -18,17 +19,17 @@ export async function runBackupCommand(
   // The variable has no SYNOD_ prefix, because the `synod` command refuses unknown variables with that prefix.
   const env = { ...process.env, BACKUP_FILE: file }
   // In its own process group, so that the shell's children can be killed with it.
-  const child = spawn(command, { shell: true, detached: true, env, stdio: ['ignore', 'ignore', 'pipe'] })
+  const detached = hasProcessGroups()
+  const child = spawn(command, { shell: true, detached, env, stdio: ['ignore', 'ignore', 'pipe'] })
   return new Promise((resolve, reject) => {
     let output = ''
     let problem: string | undefined
     const kill = (why: string): void => {
       problem ??= why
       try {
-        if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
+        if (child.pid !== undefined) killProcessTree(child.pid)
       } catch (error) {
-        // ESRCH: the whole group has already exited.
-        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') reject(error)
+        reject(error)
       }
     }
     const abort = (): void => kill('was interrupted')

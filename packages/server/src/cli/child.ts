@@ -1,7 +1,9 @@
-import { spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
-import { CommandError } from '../config/exit.ts'
+import spawn from 'cross-spawn'
+import { CommandError, messageOf } from '../config/exit.ts'
+import { killProcessTree } from '../config/process-tree.ts'
+import { printError } from './output.ts'
 
 /** The exit codes that shells use for a command that is not executable, and for one that does not exist. */
 const notExecutable = 126
@@ -9,20 +11,42 @@ const notFound = 127
 
 /** A child process that shares this terminal. */
 export interface Child {
-  readonly process: ChildProcess
+  /** Sends it a signal. Windows has no signals, so there it is killed with its descendants. */
+  kill(signal: NodeJS.Signals): void
   /** Its exit code, as a shell would report it. Rejects if the command cannot be started. */
   readonly ended: Promise<number>
 }
 
+/** Runs a command without a shell. On Windows it may be a `.cmd` file, whose arguments cross-spawn escapes. */
 export function runChild([file = '', ...args]: readonly string[], variables: Readonly<Record<string, string>>): Child {
-  const child = spawn(file, args, { stdio: 'inherit', env: { ...process.env, ...variables } })
+  let child: ChildProcess
+  try {
+    child = spawn(file, args, { stdio: 'inherit', env: { ...process.env, ...variables } })
+  } catch (error) {
+    throw cannotRun(file, error)
+  }
+
   const ended = new Promise<number>((resolve, reject) => {
-    child.on('error', (error: NodeJS.ErrnoException) => {
-      const exitCode = error.code === 'ENOENT' ? notFound : notExecutable
-      const why = error.code === 'ENOENT' ? 'command not found' : error.message
-      reject(new CommandError(`${file} cannot be run: ${why}`, exitCode))
-    })
+    child.on('error', (error) => reject(cannotRun(file, error)))
     child.on('exit', (code, signal) => resolve(code ?? 128 + (signal === null ? 0 : constants.signals[signal])))
   })
-  return { process: child, ended }
+  return { kill: (signal) => kill(child, signal), ended }
+}
+
+function kill(child: ChildProcess, signal: NodeJS.Signals): void {
+  if (process.platform !== 'win32' || child.pid === undefined) return void child.kill(signal)
+
+  // The child may be cmd.exe, and killing only that would leave the real program running.
+  try {
+    killProcessTree(child.pid)
+  } catch (error) {
+    printError(`synod: the programs that the command has started may still be running: ${messageOf(error)}`)
+    child.kill()
+  }
+}
+
+function cannotRun(file: string, error: unknown): CommandError {
+  const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
+  if (isMissing) return new CommandError(`${file} cannot be run: command not found`, notFound)
+  return new CommandError(`${file} cannot be run: ${messageOf(error)}`, notExecutable)
 }

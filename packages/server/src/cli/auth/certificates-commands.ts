@@ -10,7 +10,7 @@ import { CommandError, exitCodes, messageOf } from '../../config/exit.ts'
 import { readBytes } from '../../config/input.ts'
 import { checkName } from '../../config/server-config.ts'
 import { printJson, printLine, table } from '../output.ts'
-import { invocation, quoted } from '../shell.ts'
+import { continuedLines, invocation, isForCmd, quoted } from '../shell.ts'
 
 export interface CreateOptions {
   readonly directory: string
@@ -93,7 +93,8 @@ function printNextSteps(
     printLine(
       `\n${copy} each member’s directory to its machine, and start it there with these flags (adjust the paths if they differ):`,
     )
-    for (const [name, command] of commands) printLine(`\n  # ${name}\n  ${command}`)
+    const comment = isForCmd() ? 'rem' : '#'
+    for (const [name, command] of commands) printLine(`\n  ${comment} ${name}\n  ${command}`)
     const own = folder.place('members', 'NAME')
     printLine(
       '\nFor Byzantine fault tolerance (docs/operate/pbft.md), add these flags. `member add` also needs the last one:\n\n' +
@@ -123,13 +124,13 @@ function startCommands({ folder, members }: CreatedCertificates): ReadonlyMap<st
   return new Map(
     placed.map(({ name, client }) => [
       name,
-      [
+      continuedLines([
         `${invocation()} start`,
         `--name ${quoted(name)}`,
         `--initial-cluster ${quoted(initialCluster)}`,
         `--listen-client-urls ${client}`,
         ...certificateFlags(folder.place('members', name)).map((flag) => flag.map(quoted).join(' ')),
-      ].join(' \\\n    '),
+      ]),
     ]),
   )
 }

@@ -19,7 +19,7 @@ import { MemberProcess, severity } from './member-process.ts'
 import { reportOf } from './member-report.ts'
 import type { MemberReport } from './member-report.ts'
 import { environmentName, isYes, yesOrNo } from '../../config/options.ts'
-import { invocation, quoted } from '../shell.ts'
+import { exportCommand, invocation, isForCmd, quoted } from '../shell.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { reader, table } from '../output.ts'
 
@@ -353,7 +353,7 @@ class DevCluster {
     const [one] = this.expected
     if (one !== undefined && this.options['console'] !== 'off') this.print(`Web console: ${one.client.url}/console/\n`)
     this.print('Try, in another terminal:')
-    this.print(`  export SYNOD_ENDPOINTS=${endpoints}`)
+    this.print(`  ${exportCommand('SYNOD_ENDPOINTS', endpoints)}`)
     for (const line of this.certificates?.exports ?? []) this.print(`  ${line}`)
     const tls = this.certificates !== undefined
     const first = this.options.basePort === defaultPort ? '' : ` --endpoints 127.0.0.1:${this.options.basePort}`
@@ -363,7 +363,9 @@ class DevCluster {
     const etcd = tls
       ? `${this.expected.map(({ client }) => client.url).join(',')}${this.certificates?.clientFlags}`
       : endpoints
-    this.print(`  ETCDCTL_API=3 etcdctl --endpoints ${etcd} get greeting`)
+    // Only etcdctl before 3.4 needs the variable, and cmd.exe cannot set one for a single command.
+    const etcdctl = isForCmd() ? 'etcdctl' : 'ETCDCTL_API=3 etcdctl'
+    this.print(`  ${etcdctl} --endpoints ${etcd} get greeting`)
     this.print(`Logs are in ${join(this.options.dataDir, '*.log')}. Ctrl-C stops the cluster; its data stays.\n`)
   }
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { asArgument, certificateFlags, signingFlags } from '../../config/certificate-flags.ts'
-import { quoted } from '../shell.ts'
+import { exportCommand, quoted } from '../shell.ts'
 
 /** The certificates of a `cluster dev` cluster. */
 export interface DevCertificates {
@@ -12,7 +12,7 @@ export interface DevCertificates {
   readonly client: Readonly<Record<'cacert' | 'cert' | 'key', string>>
   /** Flags to append to a client command. Begins with a space. */
   readonly clientFlags: string
-  /** Shell `export` lines that replace those flags. */
+  /** Shell commands that set variables in place of those flags. */
   readonly exports: readonly string[]
 }
 
@@ -33,6 +33,6 @@ export async function devCertificates(dataDir: string, nodes: number): Promise<D
     signingFlagsOf: (member) => signingFlags(join(directory, 'members', member)).map(asArgument),
     client,
     clientFlags: ` --cacert ${quoted(client.cacert)} --cert ${quoted(client.cert)} --key ${quoted(client.key)}`,
-    exports: Object.entries(client).map(([name, file]) => `export SYNOD_${name.toUpperCase()}=${quoted(file)}`),
+    exports: Object.entries(client).map(([name, file]) => exportCommand(`SYNOD_${name.toUpperCase()}`, file)),
   }
 }

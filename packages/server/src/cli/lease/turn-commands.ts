@@ -100,12 +100,12 @@ async function underLock(command: readonly string[], { key, revision }: Turn, lo
   const child = runChild(command, variables)
   const end = (): void => {
     printError(`synod: terminating the command: ${messageOf(lost.reason)}`)
-    child.process.kill('SIGTERM')
+    child.kill('SIGTERM')
   }
   // A terminal sends Ctrl-C to the command itself.
   const isTerminal = process.stdin.isTTY || process.stderr.isTTY
   const pass = (signal: NodeJS.Signals): void => {
-    if (signal !== 'SIGINT' || !isTerminal) child.process.kill(signal)
+    if (signal !== 'SIGINT' || !isTerminal) child.kill(signal)
   }
   for (const signal of stopSignals) process.on(signal, pass)
   lost.addEventListener('abort', end)

@@ -4,6 +4,7 @@ import { findForeignData } from 'synod/internal/runtime'
 import type { ForeignData } from 'synod/internal/runtime'
 import { defaultEngine } from 'synod/internal/assembly/names'
 import { UsageError } from '../../config/exit.ts'
+import { hasFileModes } from '../../config/file-modes.ts'
 import type { InitialMemberOptions } from '../../config/server-config.ts'
 import { defaultClusterToken } from '../../config/start-settings.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
@@ -64,7 +65,7 @@ function importSteps(source: string, beside: string, settings: Settings): string
     : 'All members must import the same file.'
   return [
     `  synod snapshot restore ${[quoted(source), ...check, ...flags].join(' ')}`,
-    ...(isDirectory && statSync(source).uid !== process.getuid?.()
+    ...(isDirectory && hasFileModes() && statSync(source).uid !== process.getuid?.()
       ? [`  chown -R --reference=${quoted(source)} ${quoted(target)}`]
       : []),
     ...(initialCluster?.includes(',') === true ? [others] : []),
