@@ -1,4 +1,4 @@
-# Runs each job of `.ci/run --all` on its own machine.
+# Runs each job of `.ci/run --all` on its own machine, and `npm test` and the platform checks on macOS and Windows.
 name: Test
 
 on:
@@ -55,11 +55,33 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/run ${{ matrix.job }}
 
+  platform:
+    name: ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - id: install
+        run: npm ci
+      - run: npm test
+      # Its result is of use even if a test has failed.
+      - if: ${{ !cancelled() && steps.install.outcome == 'success' }}
+        run: npm run platform:check
+
   # The check to require in branch protection. It always runs, because GitHub counts a skipped job as passed.
   all:
-    needs: run
+    needs: [run, platform]
     if: always()
     runs-on: ubuntu-latest
     timeout-minutes: 5
     steps:
       - run: test '${{ needs.run.result }}' = success
+      - run: test '${{ needs.platform.result }}' = success
