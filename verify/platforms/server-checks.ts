@@ -79,7 +79,14 @@ export async function lostLockEndsTool(folder: string): Promise<void> {
 
 export async function printedCommandWorks(folder: string): Promise<void> {
   const directory = join(folder, "Ada's keys & 100%")
-  const created = await synod(['certificates', 'create', '--directory', directory, '--members', 'a=localhost']).succeeded()
+  const created = await synod([
+    'certificates',
+    'create',
+    '--directory',
+    directory,
+    '--members',
+    'a=localhost',
+  ]).succeeded()
   const [, renew = ''] = /To renew: (.*)/.exec(created) ?? []
 
   const renewed = await paste(renew).succeeded()

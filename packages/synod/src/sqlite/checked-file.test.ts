@@ -157,17 +157,20 @@ test('a database that an earlier release has changed gets a new checksum', () =>
   expect(() => open(directory)).toThrow(corrupt)
 })
 
-test.runIf(canDeleteOpenFiles)('a deleted WAL does not count as synced, and the next commit saves its contents', async () => {
-  const directory = filled()
-  const store = open(directory)
-  const sync = async (): Promise<Error | undefined> => new Promise((done) => store.files?.sync(done))
-  insert(store, 2)
-  for (const suffix of ['-wal', '-shm']) rmSync(fileIn(directory, suffix))
-  expect((await sync())?.message).toContain('another program has deleted')
-  for (const value of [3, 4]) insert(store, value)
-  expect([await sync(), existsSync(fileIn(directory, '-wal'))]).toEqual([undefined, true])
-  expect(values(open(afterCrash(directory)))).toEqual([1, 2, 3, 4])
-})
+test.runIf(canDeleteOpenFiles)(
+  'a deleted WAL does not count as synced, and the next commit saves its contents',
+  async () => {
+    const directory = filled()
+    const store = open(directory)
+    const sync = async (): Promise<Error | undefined> => new Promise((done) => store.files?.sync(done))
+    insert(store, 2)
+    for (const suffix of ['-wal', '-shm']) rmSync(fileIn(directory, suffix))
+    expect((await sync())?.message).toContain('another program has deleted')
+    for (const value of [3, 4]) insert(store, value)
+    expect([await sync(), existsSync(fileIn(directory, '-wal'))]).toEqual([undefined, true])
+    expect(values(open(afterCrash(directory)))).toEqual([1, 2, 3, 4])
+  },
+)
 
 test.runIf(canDeleteOpenFiles)('a database that is deleted while it is open is a failure', () => {
   const directory = filled()
