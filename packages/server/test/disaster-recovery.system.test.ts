@@ -29,7 +29,7 @@ async function put(cluster: RealCluster, at: number, name: string): Promise<void
   await cluster.until(async () => 'header' in (await cluster.ask(at, 'KV/Txn', txn)))
 }
 
-async function hasKeys(cluster: RealCluster, at: number, count: number): Promise<void> {
+async function expectKeys(cluster: RealCluster, at: number, count: number): Promise<void> {
   await cluster.until(async () => 'header' in (await cluster.ask(at, 'KV/Range', everything)))
   expect(await cluster.ask(at, 'KV/Range', everything)).toMatchObject({ count: String(count) })
 }
@@ -61,7 +61,7 @@ async function recovers(engine: EngineName): Promise<RealCluster> {
 
   await survivor.start({ ...flags, ...force })
   await put(cluster, 1, 'd')
-  await hasKeys(cluster, 1, 4)
+  await expectKeys(cluster, 1, 4)
   const [kept = ''] = oldFiles(survivor)
   expect((await runHere(['snapshot', 'save', file, '--data-dir', kept])).stdout).toMatch(
     /Recovered 3 keys at revision 4/,
@@ -69,7 +69,7 @@ async function recovers(engine: EngineName): Promise<RealCluster> {
   for (const more of [force, {}]) {
     await survivor.stop()
     await survivor.start({ ...flags, ...more })
-    await hasKeys(cluster, 1, 4)
+    await expectKeys(cluster, 1, 4)
   }
   return cluster
 }
@@ -82,7 +82,7 @@ for (const engine of ['raft', 'multi-paxos', 'pbft'] as const) {
     await Promise.all(old.map(async (member) => member.start()))
     await put(cluster, 2, 'only in the old cluster')
     await put(cluster, 1, 'e')
-    await hasKeys(cluster, 1, 5)
+    await expectKeys(cluster, 1, 5)
     await Promise.all(old.map(async (member) => member.stop()))
 
     const current = [cluster.member(1)]
@@ -97,14 +97,14 @@ for (const engine of ['raft', 'multi-paxos', 'pbft'] as const) {
       const initialCluster = current.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
       await added.start({ initialCluster, initialClusterState: 'existing', ...keys })
       await cluster.until(async () => !JSON.stringify(await cluster.ask(1, 'Cluster/MemberList')).includes('isLearner'))
-      await hasKeys(cluster, cluster.members.length, 5)
+      await expectKeys(cluster, cluster.members.length, 5)
     }
     // The cluster tolerates a failure again.
     const survivor = cluster.member(1)
     await survivor.stop()
     await put(cluster, cluster.members.length, 'f')
     await survivor.start()
-    await hasKeys(cluster, 1, 6)
+    await expectKeys(cluster, 1, 6)
   })
 }
 
@@ -128,7 +128,7 @@ test('a forced start raises the revision once, and refuses a bump that it would 
   await expect(survivor.start(flags)).rejects.toThrow(/needs --force-new-cluster/)
   for (let starts = 0; starts < 2; starts++) {
     await survivor.start({ ...flags, ...force })
-    await hasKeys(cluster, 1, 3)
+    await expectKeys(cluster, 1, 3)
     expect(await cluster.ask(1, 'KV/Range', everything)).toMatchObject({ header: { revision: '1004' } })
     expect(JSON.stringify(await cluster.ask(1, 'KV/Range', { ...everything, revision: 5 }))).toMatch(/compacted/)
     await survivor.stop()
@@ -150,7 +150,7 @@ test('a flag that is left on never splits the cluster, and a second recovery nee
   await survivor.stop()
   await survivor.start()
   await put(cluster, 3, 'f')
-  await hasKeys(cluster, 1, 6)
+  await expectKeys(cluster, 1, 6)
 
   await Promise.all([survivor.stop(), added.stop()])
   await expect(survivor.start({ ...survivor.flags, heartbeatInterval: 30, electionTimeout: 150 })).rejects.toThrow(
@@ -160,7 +160,7 @@ test('a flag that is left on never splits the cluster, and a second recovery nee
   rmSync(join(survivor.directory, 'forced'))
   await survivor.start()
   await put(cluster, 1, 'g')
-  await hasKeys(cluster, 1, 7)
+  await expectKeys(cluster, 1, 7)
 })
 
 test('leases expire in the new cluster, although its terms start again', async () => {
@@ -174,7 +174,7 @@ test('leases expire in the new cluster, although its terms start again', async (
   }
   await survivor.start({ ...survivor.flags, ...force })
   await cluster.until(async () => (await cluster.ask(1, 'KV/Range', everything))['count'] === '3')
-  await hasKeys(cluster, 1, 3)
+  await expectKeys(cluster, 1, 3)
 })
 
 test('a start finishes a forced start that was interrupted at any rename', async () => {
@@ -199,7 +199,7 @@ test('a start finishes a forced start that was interrupted at any rename', async
     mkdirSync(staged)
     for (const [from, to] of renames.slice(done).toReversed()) renameSync(to, from)
     await survivor.start(flags)
-    await hasKeys(cluster, 1, 4)
+    await expectKeys(cluster, 1, 4)
     await survivor.stop()
     expect(readdirSync(kept).toSorted()).toEqual(readdirSync(kept.replace(directory, copy)).toSorted())
   }

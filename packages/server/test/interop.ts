@@ -85,7 +85,7 @@ async function startEtcd(): Promise<Target> {
 
 async function startSynod(): Promise<Target> {
   // The timeouts of a server: a lease takes at least one and a half elections.
-  const cluster = await new RealCluster({ heartbeatInterval: 100, electionTimeout: 1000 }).start(3)
+  const cluster = await new RealCluster().start(3)
   return {
     endpoints: cluster.members.map(({ url }) => url).join(','),
     restart: async () => {

@@ -136,9 +136,7 @@ export class ClusterHome implements ReplayHome {
 
   static async open(scenario: Scenario): Promise<ClusterHome> {
     const alone = scenario.members === 1
-    // A lease lasts at least 1.5 election timeouts, so scenarios that grant leases need etcd's own timeouts.
-    const timing = alone ? { electionTimeout: 1000, heartbeatInterval: 100 } : {}
-    const cluster = new RealCluster({ ...timing, ...settingsOf(scenario) })
+    const cluster = new RealCluster(settingsOf(scenario))
     await cluster.start(scenario.members)
     if (!alone) await cluster.plan()
     return new ClusterHome(cluster, scenario.members)

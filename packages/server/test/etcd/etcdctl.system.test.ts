@@ -134,7 +134,7 @@ async function manageUsers(operator: Operator): Promise<void> {
 }
 
 test('every etcdctl command that contacts a server', async () => {
-  const cluster = await new RealCluster({ bcryptCost: 4, heartbeatInterval: 100, electionTimeout: 1000 }).start(3)
+  const cluster = await new RealCluster({ bcryptCost: 4 }).start(3)
   onTestFinished(async () => cluster.stop())
   const operator = new Operator(cluster.member(1).url)
   const help = await operator.run('--help', /COMMANDS/)

@@ -33,7 +33,7 @@ test('a write of more than 14 MiB is rejected until every member can receive it'
 })
 
 test('members with the default limits apply and keep what a member with the highest ones accepts', async () => {
-  const cluster = new RealCluster({ heartbeatInterval: 100, electionTimeout: 1000 })
+  const cluster = new RealCluster()
   onTestFinished(async () => cluster.stop())
   await cluster.start(3)
   await cluster.member(1).stop(5000)
