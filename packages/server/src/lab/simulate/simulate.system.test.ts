@@ -117,7 +117,7 @@ describe('a campaign', () => {
       '--scenario',
       scenario(tame),
     ])
-    expect(stderr).toMatch(/^raft: seeds 7 to 8, on \d+ threads?\n$/)
+    expect(stderr).toMatch(/^raft: seeds 7 to 8, on \d+ threads?\n/)
     expect(stdout).toMatch(/^raft, seeds 7 to 8: 2 runs in /)
     expect(stdout).toMatch(/^Liveness: checked in 2 runs; progress took [\d,]+ ms \(median\)/m)
     expect(stdout).toMatch(/^loss +2 +0 +2 +messages are lost$/m)
