@@ -1,12 +1,12 @@
 import { simpleMembership } from 'synod/internal/core'
 import { writeContact } from 'synod/internal/member'
 import { putOf } from 'synod/internal/store'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { features } from '../../src/etcd/cluster/features.ts'
 import { LocalMember } from '../../src/etcd/local-member.ts'
 import type { Json } from '../conformance/transcript.ts'
 import { ImmediateReplica } from '../fixtures/one-node.ts'
-import { RealCluster } from '../fixtures/real-cluster.ts'
+import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 
 const mebibyte = 1024 * 1024
 
@@ -32,24 +32,23 @@ test('a write of more than 14 MiB is rejected until every member can receive it'
   expect(await put(14 * mebibyte, [features.largeFrames])).toMatchObject({ type: 'put', revision: 3 })
 })
 
-test('members with the default limits apply and keep what a member with the highest ones accepts', async () => {
-  const cluster = new RealCluster()
-  onTestFinished(async () => cluster.stop())
-  await cluster.start(3)
-  await cluster.member(1).stop(5000)
-  await cluster.member(1).start({ ...cluster.member(1).flags, maxRequestBytes: 32 * mebibyte, maxTxnOps: 5000 })
-  const long = { success: Array.from({ length: 5000 }, (_, i): Json => ({ requestPut: { key: btoa(`k${i}`) } })) }
-  const large = { key: btoa('large'), value: Buffer.alloc(32 * mebibyte - 100, 7).toString('base64') }
-  expect(await cluster.ask(2, 'KV/Txn', long)).toMatchObject({
-    error: { message: expect.stringContaining('too many') },
-  })
-  // On a slow machine, a write may time out.
-  await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Txn', long)))
-  await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', large)))
-  await cluster.member(3).stop(5000)
-  await cluster.member(3).start()
-  await cluster.until(async () => {
-    const hashes = await Promise.all([1, 2, 3].map(async (i) => (await cluster.ask(i, 'Maintenance/HashKV'))['hash']))
-    return hashes.every((hash) => hash !== undefined && hash === hashes[0])
-  })
-})
+test('members with the default limits apply and keep what a member with the highest ones accepts', () =>
+  simulateMembers(3, {}, async (cluster) => {
+    await cluster.member(1).stop(5000)
+    await cluster.member(1).start({ ...cluster.member(1).flags, maxRequestBytes: 32 * mebibyte, maxTxnOps: 5000 })
+    const long = { success: Array.from({ length: 5000 }, (_, i): Json => ({ requestPut: { key: btoa(`k${i}`) } })) }
+    const large = { key: btoa('large'), value: Buffer.alloc(32 * mebibyte - 100, 7).toString('base64') }
+    expect(await cluster.ask(2, 'KV/Txn', long)).toMatchObject({
+      error: { message: expect.stringContaining('too many') },
+    })
+
+    expect(await cluster.ask(1, 'KV/Txn', long)).toHaveProperty('header')
+    expect(await cluster.ask(1, 'KV/Put', large)).toHaveProperty('header')
+
+    await cluster.member(3).stop(5000)
+    await cluster.member(3).start()
+    await cluster.until(async () => {
+      const hashes = await Promise.all([1, 2, 3].map(async (i) => (await cluster.ask(i, 'Maintenance/HashKV'))['hash']))
+      return hashes.every((hash) => hash !== undefined && hash === hashes[0])
+    })
+  }))
