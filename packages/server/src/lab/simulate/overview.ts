@@ -24,8 +24,7 @@ export function runsText(coverage: Coverage, { protocol, first, seconds, interru
   const nodes = smallest === largest ? counted(smallest, 'node') : `${smallest} to ${largest} nodes`
   const runs = `${counted(seeds, 'run')} of ${protocol} (${seedsText(first, coverage.last)})`
   const requests = operations.ok + operations.rejected + operations.unknown + operations.unsent
-  const clients =
-    requests === 0 ? '' : ` Of ${counted(requests, 'client request')}, ${grouped(operations.ok)} succeeded.`
+  const clients = requests === 0 ? '' : ` Clients sent ${counted(requests, 'request')}.`
 
   return (
     `${interruption}Simulated ${runs} on ${nodes}.\n` +

@@ -5,6 +5,7 @@ import type { Finding } from './campaign.ts'
 import type { Coverage } from './coverage.ts'
 import { replayCommand, savedFailureJson, savedFailureText, type SavedFailure } from './finding.ts'
 import { checksText, faultsText, nextStepsText, runsText } from './overview.ts'
+import { isFile } from './protocol-file.ts'
 import type { Protocol } from './protocols.ts'
 import { isFirstLook } from './seed-range.ts'
 import type { SimulateOptions } from './settings.ts'
@@ -53,7 +54,7 @@ function reportSuccess({ argument }: Protocol, options: SimulateOptions, { cover
   if (options.verbose === true) printLine(summaryText(coverage, info))
   else printLine(`${runsText(coverage, info)}\n\n${faultsText(coverage)}\n\n${checksText(coverage, argument)}\n`)
 
-  const warning = overlapWarning(coverage)
+  const warning = overlapWarning(coverage, !isFile(argument))
   if (warning !== undefined) printLine(`${warning}\n`)
 
   // A script can read the verdict from the last line, because only a first look adds advice.

@@ -25,10 +25,16 @@ test('the summary counts the runs whose faults overlapped the work', () => {
 })
 
 test('there is a warning if faults overlapped the work in less than a third of the runs', () => {
-  expect(overlapWarning(coverageOf(false))).toMatch(/^Warning: in this run, no fault took effect/)
-  expect(overlapWarning(coverageOf(true, false, false, false))).toMatch(/^Warning: in 3 of 4 runs, .*decidesOnce/)
-  expect(overlapWarning(coverageOf(true, false, false))).toBeUndefined()
-  expect(overlapWarning(coverageOf(undefined))).toBeUndefined()
+  expect(overlapWarning(coverageOf(false), false)).toMatch(/^Warning: in this run, no fault took effect/)
+  expect(overlapWarning(coverageOf(true, false, false, false), false)).toMatch(
+    /^Warning: in 3 of 4 runs, .*decidesOnce/s,
+  )
+  expect(overlapWarning(coverageOf(true, false, false), false)).toBeUndefined()
+  expect(overlapWarning(coverageOf(undefined), false)).toBeUndefined()
+})
+
+test('the warning for a built-in protocol gives no advice on describing it', () => {
+  expect(overlapWarning(coverageOf(false), true)).toMatch(/hardly tested\.$/)
 })
 
 test.each([

@@ -79,12 +79,17 @@ export function seedsText(first: number, last: number | undefined): string {
 }
 
 /** Returns a warning if most runs have passed only because their faults missed the protocol's work. */
-export function overlapWarning({ overlap: { measured, overlapped } }: Coverage): string | undefined {
+export function overlapWarning({ overlap }: Coverage, isBuiltIn: boolean): string | undefined {
+  const { measured, overlapped } = overlap
   if (3 * overlapped >= measured) return undefined
+
   const runs = measured === 1 ? 'this run' : `${grouped(measured - overlapped)} of ${counted(measured, 'run')}`
+  const advice = isBuiltIn
+    ? ''
+    : '\nIf the protocol makes a single decision, set `decidesOnce: true` in describeProtocol.'
   return (
-    `Warning: in ${runs}, no fault took effect between the first input and the last decision, so fault handling was ` +
-    'hardly tested. If the protocol makes a single decision, set `decidesOnce: true` in describeProtocol.'
+    `Warning: in ${runs}, no fault took effect between the first input and the last decision,\n` +
+    `so fault handling was hardly tested.${advice}`
   )
 }
 
