@@ -41,7 +41,7 @@ afterEach(async () => {
 
 async function start(node: string, among: string, more: Partial<Options> = {}): Promise<Counter> {
   const listed = Object.fromEntries(among.split('').map((name) => [name, members[name] ?? '']))
-  const options = { node, data: join(root, node), members: listed, machine, electionTimeout: 300, ...more }
+  const options = { node, data: join(root, node), members: listed, machine, ...more }
   const counter = await despiteSpawns(async () => replicate(options))
   running.add(counter)
   return counter
@@ -129,11 +129,20 @@ test('four PBFT members count together, also while one is down, and change their
 
 test('a quorum of PBFT members can remove a member, but one alone cannot', async () => {
   const signing = keysOf('abcde')
-  const more = (name: string): Partial<Options> => ({ engine: 'pbft', signing: signing(name), timeout: 2000 })
-  const all = await Promise.all(['a', 'b', 'c', 'd', 'e'].map(async (name) => start(name, 'abcde', more(name))))
+  const startSigning = async (name: string, more: Partial<Options> = {}): Promise<Counter> =>
+    start(name, 'abcde', { engine: 'pbft', signing: signing(name), ...more })
+  // Only the call that must time out gets a short limit, which a busy machine could exceed with any call.
+  const [alone, ...all] = await Promise.all([
+    startSigning('e', { timeout: 2000 }),
+    ...['a', 'b', 'c', 'd'].map(async (name) => startSigning(name, { timeout: 60_000 })),
+  ])
   await all[0]?.propose({ add: 1 })
-  await expect(all[0]?.removeMember('e')).rejects.toMatchObject({ name: 'Unknown', detail: { code: 'timeout' } })
-  await Promise.all(all.slice(0, 4).map(async (one) => one.removeMember('e')))
+  await expect.poll(async () => alone.read()).toEqual({ hits: 1 })
+
+  await expect(alone.removeMember('d')).rejects.toMatchObject({ name: 'Unknown', detail: { code: 'timeout' } })
+  await Promise.all(all.map(async (one) => one.removeMember('e')))
+
+  expect(all[0]?.members.find(({ name }) => name === 'd')?.votes).toBe(true)
   expect(all[0]?.members.find(({ name }) => name === 'e')?.votes).not.toBe(true)
   await expect(all[1]?.removeMember('x')).rejects.toMatchObject({ detail: { code: 'unknown-member' } })
 })

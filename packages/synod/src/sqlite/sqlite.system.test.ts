@@ -49,7 +49,7 @@ async function start(node: string, among: string, more: Partial<Options> = {}): 
   const members = Object.fromEntries(among.split('').map((name) => [name, addressOf(name)]))
   const data = join(root, node)
   const member = await despiteSpawns(async () =>
-    replicate({ node, data, members, machine, electionTimeout: 300, snapshotEntries: 5, ...more }),
+    replicate({ node, data, members, machine, snapshotEntries: 5, ...more }),
   )
   running.add(member)
   return member
