@@ -73,11 +73,13 @@ const realmBound = new RegExp(
   ].join('|'),
 )
 const realmChecks = 'packages/synod/src/core/realms.ts'
+/** Its results are replicated state, which must be the same in every release. */
+const storedErrors = 'packages/synod/src/machine/thrown.ts'
 
 /** Finds type checks in the published packages that fail for a value from another realm, as they do under Jest. */
 export function realmBoundChecks({ path, text }: SourceFile): string[] {
   const isPublished = /^packages\/(synod|client|server)\/src\/.*(?<!\.test)\.ts$/.test(path)
-  if (!isPublished || path === realmChecks) return []
+  if (!isPublished || path === realmChecks || path === storedErrors) return []
 
   return text.split('\n').flatMap((line, i) => {
     const found = realmBound.exec(line)

@@ -1,5 +1,5 @@
 // The results of `thrownOf` become outcomes of commands, which are stored in snapshots. Do not change them.
-import { isError, Rejected } from '../core/index.ts'
+import { Rejected } from '../core/index.ts'
 import type { Thrown } from './sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from './values.ts'
 
@@ -19,9 +19,12 @@ interface Details {
   readonly data?: unknown
 }
 
-/** Describes an error by its name and message alone, as earlier releases do. */
+/**
+ * Describes an error by its name and message alone, as earlier releases do. They store an error from another realm, such
+ * as a script's in `node:vm`, as plain text. So this must not use `isError`, or members of two releases would differ.
+ */
 export function bareThrown(error: unknown): Thrown {
-  return isError(error)
+  return error instanceof Error
     ? { type: 'thrown', name: error.name, message: error.message }
     : { type: 'thrown', name: 'Error', message: String(error) }
 }
