@@ -10,7 +10,8 @@ import { assertExamplesCompile, assertKept, commandNames, exportedNames } from '
 import { assertServerDataOpens } from './server-data.ts'
 
 // Goal: the programs and data of every release keep working. Method: build each release from git history, list its
-// names, let it write data, and compare with this source. An argument selects the checks whose name contains it.
+// names, let it write data, and compare with this source. An argument selects the checks whose name contains it,
+// such as `programs`, `data` or a commit.
 
 // The compiler is a Go program. With fewer garbage collections, it reads five source trees in two thirds of the time.
 process.env['GOGC'] ??= '400'
@@ -35,15 +36,18 @@ for (const release of releases) {
   const check = async (name: string, run: (old: Build) => Promise<void> | void): Promise<void> =>
     list.check(`${commit}: ${name}`, async () => run(await releasedBuild(release)), whyUnavailable(release))
 
-  await check('exports, fields and methods', async (old) => {
+  await check('programs: exports, fields and methods', async (old) => {
     const types = await compiled()
     assertKept(exportedNames(types, old.root), exportedNames(types, current.root))
   })
-  await check('types of inputs', async (old) =>
+  await check('programs: types of inputs', async (old) =>
     assertInputsAccepted(release, refusedInputs(await compiled(), old.root, current.root)),
   )
-  await check('commands and flags', (old) => assertKept(commandNames(old), (commands ??= commandNames(current))))
-  await check('examples compile', (old) => assertExamplesCompile(old, current))
+  await check('programs: commands and flags', (old) =>
+    assertKept(commandNames(old), (commands ??= commandNames(current))),
+  )
+  await check('programs: examples compile', (old) => assertExamplesCompile(old, current))
+
   for (const engine of ['raft', 'multi-paxos', 'pbft'].filter((name) => !lacks.includes(name)))
     await check(`${engine} data and metrics`, async (old) => assertServerDataOpens(release, old, current, engine))
   if (lacks.includes('replicate')) continue

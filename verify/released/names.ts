@@ -34,10 +34,10 @@ export function exportedNames(compilation: Compilation, root: string): string[] 
 }
 
 /** Lists the commands of `synod`, with their flags and environment variables. */
-export function commandNames({ root }: Build): string[] {
+export function commandNames({ command }: Build): string[] {
   const lister = new URL('list-commands.ts', import.meta.url).href
   // For `completion`, the command also defines the flags that it otherwise loads on demand.
-  const args = ['-C', '@synod/source', '--import', lister, join(root, 'packages/server/src/main.ts'), 'completion']
+  const args = ['--import', lister, command, 'completion']
   return JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' })) as string[]
 }
 

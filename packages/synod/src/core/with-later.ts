@@ -10,4 +10,5 @@ export type WithLater<Type, Later extends keyof Type> = Omit<Type, Later> & Omit
  */
 type Omittable<Optional> = Optional & { [Name in keyof Optional]: Defined | (Defined & void) }
 
+// oxlint-disable-next-line typescript/no-generated-empty-object-type -- Anything but `undefined` and `null` is meant.
 type Defined = NonNullable<unknown>
