@@ -4,9 +4,10 @@ import { filesOf } from './tidy.ts'
 
 // Goal: code that depends on the engine reads its fault model. Method: outside packages/synod/src/assembly, the
 // source may quote an engine's name only to name something, never in a comparison, a switch or a table. In the
-// exercises, `raft` is the name of an exercise, which runs no engine.
+// exercises and the simulator's introductions, `raft` is the name of a topic, and selects no engine.
 
 const quotedName = /['"](?:raft|multi-paxos|pbft)['"]/
+const namesTopics = /\/exercise\/|\/simulate\/introductions\.ts$/
 const namesSomething = /(?:\bname:|\bprotocol:|\bpicture:|\bdefault\w+ =) '[\w-]+',?$/
 
 function usesEngineName(line: string): boolean {
@@ -15,7 +16,8 @@ function usesEngineName(line: string): boolean {
 
 test('no source outside the engine descriptions depends on the name of an engine', () => {
   const sources = filesOf(join(import.meta.dirname, '..')).filter(
-    ({ path }) => /^packages\/\w+\/src\/(?!assembly\/).*\.tsx?$/.test(path) && !/\.test\.|\/exercise\//.test(path),
+    ({ path }) =>
+      /^packages\/\w+\/src\/(?!assembly\/).*\.tsx?$/.test(path) && !path.includes('.test.') && !namesTopics.test(path),
   )
   expect(sources.map(({ path }) => path)).toContain('packages/server/src/config/server-config.ts')
   const found = sources.flatMap(({ path, text }) =>
