@@ -87,7 +87,9 @@ function isNamed(file: number, path: string): boolean {
 
 /** Closes a deleted file in the background, since that is when its blocks are freed. No data depends on the result. */
 export function release(file: number): void {
-  close(file, () => undefined)
+  // Windows may keep a deleted file's name until its last handle is closed, and the next WAL needs that name.
+  if (process.platform === 'win32') closeSync(file)
+  else close(file, () => undefined)
 }
 
 export function readFully(file: number, into: NodeJS.ArrayBufferView, position: number): void {
