@@ -18,6 +18,6 @@ test.each(ownSubjects.map(({ subject }) => subject))('$name survives short runs 
   for (const [i, outcome] of outcomes.entries())
     expect(outcome, `seed ${seeds[i]}`).toMatchObject({ violation: undefined, judged: true })
 
-  const faults = outcomes.flatMap(({ fired }) => [...fired.keys()])
+  const faults = outcomes.flatMap(({ fired }) => Array.from(fired.keys()))
   expect(faults, 'the faults that took effect').not.toEqual([])
 })
