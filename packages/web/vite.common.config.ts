@@ -1,4 +1,5 @@
 import { defineConfig } from 'vite'
+import { pathCheck } from './plugins/path-check.ts'
 
 /** The built page carries its own policy, because any host may serve it. `synod play` also sends it as a header. */
 const policy = [
@@ -39,6 +40,7 @@ export default defineConfig({
   // By default, a build in tests would add source positions to each element, and be larger than the real one.
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact', development: false } },
   plugins: [
+    pathCheck(),
     {
       name: 'content-security-policy',
       apply: 'build',
