@@ -11,7 +11,7 @@ const [, recipe = ''] = /^## Build your own model$.+?^```ts\n(.+?)^```$/ms.exec(
 /** Runs a program as if it were saved in `examples`. */
 async function run(program: string): Promise<string> {
   const args = ['-C', '@synod/source', '--input-type=module-typescript', '--eval', program]
-  const options = { cwd: join(repository, 'examples'), env: { ...process.env, NO_COLOR: '1' } }
+  const options = { cwd: join(repository, 'examples'), env: { ...process.env, NO_COLOR: '1', FORCE_COLOR: undefined } }
   return (await promisify(execFile)(process.execPath, args, options)).stdout
 }
 
