@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Rejected, Unknown } from '../../core/index.ts'
 import { reply, type Machine } from '../../machine/index.ts'
 import type { EffectDetails } from '../../replicate/index.ts'
@@ -161,4 +161,15 @@ test('effects are performed by the leader, and none is lost with it', async () =
     expect([...sent.values()]).toEqual(expect.arrayContaining(accepted))
     expect(new Set(sent.values()).size).toBe(sent.size)
   })
+})
+
+test('fake timers that hold back microtasks are refused', async () => {
+  vi.useFakeTimers({ toFake: ['queueMicrotask'] })
+  onTestFinished(() => void vi.useRealTimers())
+
+  const simulation = simulateReplicas({ machine: counter, seeds: 1 }, async (replicas) => {
+    await replicas.replica().propose({ add: 1 })
+  })
+
+  await expect(simulation).rejects.toThrow('needs the real queueMicrotask')
 })

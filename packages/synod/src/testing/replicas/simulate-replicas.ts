@@ -1,5 +1,6 @@
 import { isError } from '../../core/index.ts'
 import type { Declares, MachineApi } from '../../machine/index.ts'
+import { deferred } from '../../replicate/local-member.ts'
 import { SimulatedReplicas, type SimulatedReplicasOptions } from './simulated-replicas.ts'
 
 /** Options for `simulateReplicas`. */
@@ -36,6 +37,8 @@ export async function simulateReplicas<
   },
   scenario: (replicas: SimulatedReplicas<State, Command, Result, Piece, Effect, Api>) => Promise<void>,
 ): Promise<void> {
+  await refuseFakeMicrotasks()
+
   const { seeds = 20, seed: only } = options
   for (let seed = only ?? 1; seed <= (only ?? seeds); seed++) {
     try {
@@ -45,4 +48,19 @@ export async function simulateReplicas<
       throw new Error(`${message}\n\nIt happens again with \`seed: ${seed}\`.`, { cause: error })
     }
   }
+}
+
+/** Jest's fake timers hold back `queueMicrotask`. Replicas need it, so the scenario would wait until its time is up. */
+async function refuseFakeMicrotasks(): Promise<void> {
+  const probe = { hasRun: false }
+  const schedule = deferred(() => (probe.hasRun = true))
+
+  schedule()
+  await Promise.resolve()
+  if (probe.hasRun) return
+
+  throw new Error(
+    'simulateReplicas needs the real queueMicrotask, but fake timers have replaced it: use real timers, or in Jest ' +
+      "pass `doNotFake: ['queueMicrotask']` to useFakeTimers",
+  )
 }
