@@ -7,6 +7,8 @@
  * await server.stop(5000)                                         // hands over leadership, waits up to 5 s
  * ```
  *
+ * `packages/server/README.md` has a complete example, with the required options and a logger.
+ *
  * @module
  */
 export { resolveConfig } from '../config/server-config.ts'
