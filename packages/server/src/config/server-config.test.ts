@@ -321,3 +321,9 @@ test('PBFT rejects a quota above the size that all members allow', () => {
   expect(refusal({ engine: 'pbft', quotaBackendBytes: 2 ** 31 + 1 })).toContain('at most 2147483648 bytes')
   expect(refusal({ quotaBackendBytes: 2 ** 31 + 1 })).toBe('accepted')
 })
+
+test("an option that a JavaScript program leaves out gets its flag's default", () => {
+  const partial = Object({ name: 'a', quotaBackendBytes: defaults.quotaBackendBytes })
+
+  expect(resolveConfig(partial)).toEqual(resolveConfig({ ...defaults, name: 'a' }))
+})

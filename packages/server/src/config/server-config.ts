@@ -20,6 +20,7 @@ import { identify, peerUrlsOf } from './identity.ts'
 import type { ClusterIdentity, FirstMember } from './identity.ts'
 import { metricsAddresses } from './metrics-addresses.ts'
 import { isYes, parseTime } from './options.ts'
+import { withRequiredOptions } from './required-options.ts'
 import { SettingChecks } from './setting-lines.ts'
 import { resolveSigners, signersIn } from './signers.ts'
 import type { SigningOptions, SigningSettings } from './signers.ts'
@@ -118,7 +119,8 @@ export function checkDataDir(dataDir: string | undefined): void {
  * Validates the options and returns the configuration for `startServer`. It opens no port and does not create the data
  * directory. Throws one error that lists every problem with its flag.
  */
-export function resolveConfig(options: StartOptions): ServerConfig {
+export function resolveConfig(given: StartOptions): ServerConfig {
+  const options = withRequiredOptions(given)
   const checks = new SettingChecks(options.settingLines)
   const config = checks.run(() => resolved(options, checks))
   const backups = checks.run(() => backupSettingsOf(options, directoryOf(options)))

@@ -48,6 +48,7 @@ test('another cluster on the same ports is not mistaken for its own', async () =
   ])
   expect(code).toBe(1)
   expect(stdout).toMatch(/m\d exited with code 1 before it was ready/)
+  expect(stdout).toContain('To use other ports, run: synod cluster dev --base-port')
   expect(stdout).not.toMatch(ready)
 })
 

@@ -23,6 +23,9 @@ import { exportCommand, invocation, isForCmd, quoted } from '../shell.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { reader, table } from '../output.ts'
 
+/** A member's errors for a client port and for a peer port. */
+const portInUse = /(?:port \d+ on \S+|the address) is in use/
+
 export interface DevOptions {
   readonly nodes: number
   readonly engine: EngineName
@@ -226,6 +229,10 @@ class DevCluster {
   private problem(name: string, line: string, level: number): void {
     const settled = this.summarized && !this.stopping
     if (settled || level >= severity.error) this.print(`${styleText('bold', name)} ${line}`)
+
+    // The member names one of its own flags, which the user has not given.
+    if (level >= severity.error && portInUse.test(line))
+      this.print('To use other ports, run: synod cluster dev --base-port PORT --data-dir NEW_DIRECTORY')
   }
 
   private async exited(name: string, how: string, flags: readonly string[]): Promise<void> {

@@ -22,7 +22,8 @@ const examples: readonly string[] = [
 ]
 
 const modelsHint = `Each model has its own bounds, such as --servers or --crashes.
-Run \`synod explore\` to list the models, and \`synod explore MODEL --help\` for its bounds.`
+Run \`synod explore\` to list the models, and \`synod explore MODEL --help\` to
+list a model's bounds.`
 
 /**
  * Adds the models' bounds as flags, and the help text. The help lists only the bounds of the model that `argv` names.

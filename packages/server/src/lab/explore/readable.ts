@@ -8,7 +8,7 @@ import { valueText } from 'synod/internal/simulator'
 const phrases: readonly (readonly [RegExp, string])[] = [
   [/, and not for the last time$/, ', and a duplicate stays in flight'],
   [/: what was written is durable$/, ': the disk sync completes'],
-  [/^losses, but for this: .*/, 'message loss, except that a message may never be delivered'],
+  [/^losses, but for this: .*/, 'message loss as a separate step (a message that is never delivered covers it)'],
   [/^messages that arrive twice$/, 'duplicate messages'],
   [/^disks that are late: .*/, 'slow disks (every write is durable immediately)'],
   [/^a leader that looks whether it still has a quorum: .*/, "the leader's quorum check, which is disabled"],

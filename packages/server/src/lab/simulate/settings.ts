@@ -78,9 +78,9 @@ export const simulateSettings: readonly Setting[] = [
 
 export const simulateHelp = `
 Each seed generates one run, with its own nodes, client requests and faults.
-A first look at a built-in protocol, with no flag but --jobs, --quiet or --verbose,
-runs only as many seeds as take about ten seconds. That number is fixed for each
-protocol, so the result does not depend on the machine.
+With no flag but --jobs, --quiet or --verbose, a built-in protocol runs only as
+many seeds as take about ten seconds. That number is fixed for each protocol, so
+the result does not depend on the machine.
 
 A scenario file fixes parts of every run. It is a JSON object with any of:
   nodes     number of nodes, which are named a, b, c, ...
