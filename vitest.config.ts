@@ -21,10 +21,10 @@ const source = { conditions: [sourceCondition] }
 
 /** The projects run in this order. Those that wait for processes come first, so that none waits alone at the end. */
 const projects: TestProjectInlineConfiguration[] = [
-  { test: { ...nodeSettings, name: 'system', include: filesEndingWith('.system.test.ts'), globalSetup: bundleSetup } },
   {
     test: { ...nodeSettings, name: 'browser', include: filesEndingWith('.chromium.test.ts'), globalSetup: bundleSetup },
   },
+  { test: { ...nodeSettings, name: 'system', include: filesEndingWith('.system.test.ts'), globalSetup: bundleSetup } },
   { test: { ...nodeSettings, name: 'smoke', include: filesEndingWith('.smoke.test.ts'), globalSetup: bundleSetup } },
   {
     plugins: [ruleSwitches()],

@@ -2,8 +2,13 @@ import { createHash } from 'node:crypto'
 import { relative } from 'node:path'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
-/** Each of these takes more than twice as long as any other file of its project. */
-const longest = new Set(['verify/manual/manual.system.test.ts', 'packages/synod/src/simulator/outage.sim.test.ts'])
+/** These take about twice as long as the other files of their projects, or more. */
+const longest = new Set([
+  'packages/server/src/lab/play/play.chromium.test.ts',
+  'verify/manual/manual.system.test.ts',
+  'packages/synod/src/simulator/outage.sim.test.ts',
+  'packages/synod/test/repair/arguments.sim.test.ts',
+])
 
 /**
  * Runs one project after another, because a worker keeps its loaded modules only within a project. Within each, the

@@ -15,7 +15,7 @@ import { tracedRuns, type TracedRun } from './runs.ts'
 const seeds = 8
 
 /** The public modules that need Node.js. */
-const ofNode = new Set(['index', 'runtime', 'grpc', 'sqlite', 'drizzle', 'kysely'])
+const ofNode = new Set(['index', 'runtime', 'grpc', 'sqlite', 'drizzle', 'kysely', 'jest'])
 
 const folder = join(import.meta.dirname, '../..')
 const api = join(folder, 'src/api')
