@@ -8,7 +8,8 @@ export function invocation(): string {
 
 /** Printed commands are for cmd.exe on Windows, and for a POSIX shell elsewhere. */
 export function isForCmd(): boolean {
-  return process.platform === 'win32'
+  // The playground prints commands too, and a browser has no `process`.
+  return 'process' in globalThis && process.platform === 'win32'
 }
 
 /** Quotes a word for the system's shell, so that it can be printed and pasted. */
