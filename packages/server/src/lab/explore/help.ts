@@ -21,12 +21,14 @@ const examples: readonly string[] = [
   '--artefact synod-explore-pbft.json # replay a counterexample',
 ]
 
-const modelsHint = `Each model has its own bounds, such as --servers or --crashes.
-Run \`synod explore\` to list the models, and \`synod explore MODEL --help\` to
-list a model's bounds.`
+const modelsHint = `Run \`synod explore\` to list the models. Each has some of the following bounds,
+which \`synod explore MODEL --help\` describes:`
+
+/** The width of a help page, without the indentation. */
+const listWidth = 78
 
 /**
- * Adds the models' bounds as flags, and the help text. The help lists only the bounds of the model that `argv` names.
+ * Adds the models' bounds as flags, and the help text. The help describes only the bounds of the model that `argv` names.
  * A search accepts all bounds, so that `chosenBy` can explain a bound of the wrong model.
  */
 export function addModels(command: Command, argv: readonly string[]): void {
@@ -37,7 +39,15 @@ export function addModels(command: Command, argv: readonly string[]): void {
   const model = models.find(({ name }) => words.includes(name)) ?? (words.some(isFile) ? anyFile : undefined)
   if (model !== undefined) return addOneModel(command, model)
 
-  command.addHelpText('after', `\n${modelsHint}\n\n${exitCodesText}\n\n${examplesText(examples)}`)
+  const sections = [`${modelsHint}\n${boundsText(command)}`, exitCodesText, examplesText(examples)]
+  command.addHelpText('after', `\n${sections.join('\n\n')}`)
+}
+
+/** Names the bounds of all models, in a few lines. */
+function boundsText(command: Command): string {
+  const flags = [...boundNames].toSorted().map((name) => `--${name}`)
+  const lines = command.createHelp().boxWrap(flags.join(' '), listWidth)
+  return lines.replaceAll(/^/gm, '  ')
 }
 
 function addAllBounds(command: Command): void {
