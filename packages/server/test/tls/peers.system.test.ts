@@ -105,7 +105,7 @@ async function dials(
 
 /** Expects the first peer that it dials to accept it. */
 async function expectWelcome({ listener }: Peer): Promise<void> {
-  await until(() => listener.connections.length > 0, 20_000)
+  await until(() => listener.connections.length > 0, 6000)
   expect(listener.connections).toHaveLength(1)
 }
 

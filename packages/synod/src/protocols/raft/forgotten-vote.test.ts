@@ -141,6 +141,19 @@ describe('a removed member', () => {
     expect(mayAcknowledge(world)).toBe(true)
   })
 
+  test('is asked about again, because a peer that has responded may since have learned of its removal', () => {
+    const world = withDamagedB('abcd')
+    for (const peer of ['a', 'c']) world.raft('b').receive(report('', { memberships: [before, after] }), peer)
+    world.deliver()
+    const earlier = world.sent('askTerm').length
+
+    world.raft('b').timeout('repair')
+    world.deliver()
+
+    const questions = world.sent('askTerm').slice(earlier)
+    expect(new Set(questions.map(({ to }) => to))).toEqual(new Set(['a', 'c', 'd']))
+  })
+
   function afterRemovalOfD(): World {
     const world = new World({ members: ['a', 'b', 'c', 'd'] })
     world.elect('a')
