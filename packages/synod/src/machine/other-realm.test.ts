@@ -63,3 +63,9 @@ test('an error from another realm is stored as earlier releases store it', () =>
 
   expect(thrown).toEqual({ type: 'thrown', name: 'Error', message: 'RangeError: too high' })
 })
+
+test("SQLite's error from another realm keeps its message", () => {
+  const error = foreign('Object.assign(new Error("no such table: t"), { code: "ERR_SQLITE_ERROR" })')
+
+  expect(thrownOf(error)).toMatchObject({ name: 'Error', message: 'no such table: t' })
+})

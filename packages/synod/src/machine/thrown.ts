@@ -1,5 +1,5 @@
 // The results of `thrownOf` become outcomes of commands, which are stored in snapshots. Do not change them.
-import { Rejected } from '../core/index.ts'
+import { isError, Rejected } from '../core/index.ts'
 import type { Thrown } from './sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from './values.ts'
 
@@ -21,12 +21,17 @@ interface Details {
 
 /**
  * Describes an error by its name and message alone, as earlier releases do. They store an error from another realm, such
- * as a script's in `node:vm`, as plain text. So this must not use `isError`, or members of two releases would differ.
+ * as a script's in `node:vm`, as plain text. So `isError` alone would be wrong here: members of two releases would differ.
  */
 export function bareThrown(error: unknown): Thrown {
-  return error instanceof Error
+  return error instanceof Error || isSqliteError(error)
     ? { type: 'thrown', name: error.name, message: error.message }
     : { type: 'thrown', name: 'Error', message: String(error) }
+}
+
+/** Under Jest, where no earlier release could run a member, SQLite's errors come from another realm. */
+function isSqliteError(error: unknown): error is Error {
+  return isError(error) && 'code' in error && error.code === 'ERR_SQLITE_ERROR'
 }
 
 /** Also keeps the error's `code` and `data`. If it has neither, like an ORM's wrapper, they come from its causes. */
