@@ -182,8 +182,11 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
   watch: () => {
     let checked = 0
     let decidedAnywhere = 0
+    const seen = new Set<NodeId>()
     return ({ id, state, alpha }, nodes) => {
-      const decidedBefore = decidedAnywhere
+      // The model checker shows each state without its past, so it cannot tell who decided first.
+      const decidedBefore = seen.has(id) ? decidedAnywhere : Infinity
+      seen.add(id)
       decidedAnywhere = Math.max(decidedAnywhere, state.decided)
       if (state.role !== 'leader' || state.decided <= checked) return undefined
       for (let slot = Math.max(checked, state.compacted) + 1; slot <= state.decided; slot++) {
@@ -225,8 +228,9 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
     const omitted = new Map<NodeId, { readonly ballot: Ballot; readonly through: Index }>()
     return ({ id, state, alpha }, nodes) => {
       const last = omitted.get(id)
-      if (last === undefined || !isSame(last.ballot, state.promised))
-        omitted.set(id, { ballot: state.promised, through: state.decided })
+      // The model checker shows each state without its past. A member may have decided more since it promised.
+      if (last === undefined) omitted.set(id, { ballot: state.promised, through: 0 })
+      else if (!isSame(last.ballot, state.promised)) omitted.set(id, { ballot: state.promised, through: state.decided })
       if (state.role !== 'leader') return undefined
       const before = led.get(id)
       if (before !== undefined && isSame(before, state.promised)) return undefined
