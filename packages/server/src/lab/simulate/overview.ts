@@ -20,7 +20,8 @@ export function runsText(coverage: Coverage, { protocol, first, seconds, interru
   const interruption = interrupted ? `Interrupted. ${inProgressText(coverage)}\n` : ''
   if (seeds === 0) return `${interruption}No run of ${protocol} has finished.`
 
-  const [smallest, largest] = [Math.min(...sizes), Math.max(...sizes)]
+  const smallest = Math.min(...sizes)
+  const largest = Math.max(...sizes)
   const nodes = smallest === largest ? counted(smallest, 'node') : `${smallest} to ${largest} nodes`
   const runs = `${counted(seeds, 'run')} of ${protocol} (${seedsText(first, coverage.last)})`
   const requests = operations.ok + operations.rejected + operations.unknown + operations.unsent
