@@ -1,13 +1,24 @@
 import {
   assert,
+  AssertionFailed,
+  choose,
   present,
+  random,
+  seeded,
   type Command,
   type Decides,
   type Environment,
   type Index,
+  type Milliseconds,
   type NodeId,
+  type Protocol,
+  type RandomState,
+  type Term,
+  type TimerName,
 } from '../core/index.ts'
-import type { Milliseconds, Protocol, Term, TimerName } from '../core/index.ts'
+import { VirtualSignatures } from '../simulator/index.ts'
+import { ManualCapabilities, type ManualEnvironment } from './manual-environment.ts'
+import { findNonce, hashesUntilFound } from './virtual-mining.ts'
 
 /** A message that was sent and not yet delivered. */
 export interface UnderWay<Message> {
@@ -33,30 +44,60 @@ export interface ManualWorldOptions {
   readonly disks?: 'at once' | 'by hand'
   /** Implements `env.choose`: returns an integer below `alternatives`. Default: always 0. */
   readonly coin?: (id: NodeId, alternatives: number) => number
+  /** Seeds the delays of timers and the time that mining takes. The same seed gives the same run. Default: 1. */
+  readonly seed?: number
+  /**
+   * What `env.date` returns while `now` is 0, in milliseconds since the Unix epoch. Default: 1,700,000,000,000, which
+   * is the default genesis time of the blockchains.
+   */
+  readonly startDate?: Milliseconds
+  /** Returns a miner's hashes per second when it begins a search. With 0, it finds no blocks. Default: 100. */
+  readonly hashRate?: (id: NodeId) => number
+  /** Pass the `signatures` of another world to accept what its nodes have signed. */
+  readonly signatures?: VirtualSignatures
 }
 
+const defaultStartDate = 1_700_000_000_000
+const defaultHashRate = 100
+
+/** A run fails if it handles this many messages and timers while the clock stands still. */
+const eventsPerInstantMax = 100_000
+
 /**
- * Runs protocol instances under manual control. Nothing happens until you deliver a message, fire a timer or crash a
- * node, so a test can describe one exact schedule, or implement an adversarial scheduler. All nodes start in the
- * constructor.
+ * Runs the nodes of any protocol in memory, with a virtual network, disk and clock. All nodes start in the constructor,
+ * and nothing else happens until you call a method.
+ *
+ * `runFor` and `runUntilQuiet` deliver messages without delay, and fire timers when they are due. To describe one exact
+ * schedule or an adversarial scheduler, use `deliver`, `lose` and `fire`, which do not move the clock.
  */
 export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   /** The messages in flight, in the order in which they were sent. */
   readonly underWay: UnderWay<Message>[] = []
   readonly decided: Decided[] = []
   readonly ids: readonly NodeId[]
-  private readonly make: (env: Environment<Message, Durable> & Decides, ids: readonly NodeId[]) => P
+  /** Signs and verifies for all nodes. `signatures.port(id)` signs in the name of a node or an account. */
+  readonly signatures: VirtualSignatures
+  /** The virtual clock, which starts at 0. Setting it fires no timers: the next run fires those that are overdue. */
+  now: Milliseconds = 0
+  private readonly make: (env: ManualEnvironment<Message, Durable>, ids: readonly NodeId[]) => P
   private readonly options: ManualWorldOptions
   private readonly slots = new Map<NodeId, NodeSlot<P, Message, Durable>>()
+  /** The source of delays. It is separate from `coin`, which sees only the protocol's own choices. */
+  readonly #timing: RandomState
+  /** The partition group of each node that `partition` has named. */
+  #groups = new Map<NodeId, number>()
 
   constructor(
     ids: readonly NodeId[],
-    make: (env: Environment<Message, Durable> & Decides, ids: readonly NodeId[]) => P,
+    make: (env: ManualEnvironment<Message, Durable>, ids: readonly NodeId[]) => P,
     options: ManualWorldOptions = {},
   ) {
     this.ids = ids
     this.make = make
     this.options = options
+    this.signatures = options.signatures ?? new VirtualSignatures()
+    this.#timing = seeded(options.seed ?? 1)
+
     for (const id of ids) this.slots.set(id, { up: undefined, durable: [], unsynced: [], held: [], timers: new Map() })
     for (const id of ids) this.start(id)
   }
@@ -64,7 +105,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   /** Restarts a crashed node from the records on its disk. */
   start(id: NodeId): void {
     const slot = this.slot(id)
-    assert(slot.up === undefined, `${id} is down`)
+    assert(slot.up === undefined, `node "${id}" is already running: crash it before you start it again`)
     const protocol = this.make(this.environment(id, slot), this.ids)
     for (const record of slot.durable) protocol.restore(record)
     slot.up = protocol
@@ -93,7 +134,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Returns the node's protocol instance. Throws if the node is down. */
   node(id: NodeId): P {
-    return present(this.slot(id).up, `${id} is up`)
+    return present(this.slot(id).up, `node "${id}" is down: start it first`)
   }
 
   /** Calls an input method on a node. */
@@ -108,13 +149,13 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Returns the delay range with which a timer was set, or undefined if it is not set. */
   wait(id: NodeId, timer: TimerName): Wait | undefined {
-    return this.slot(id).timers.get(timer)
+    return this.slot(id).timers.get(timer)?.wait
   }
 
   /** Fires a timer. Throws if it is not set. */
   fire(id: NodeId, timer: TimerName): void {
     const { timers } = this.slot(id)
-    assert(timers.delete(timer), `${id} has armed ${timer}`)
+    assert(timers.delete(timer), `node "${id}" has not set the timer "${timer}"`)
     this.act(id, () => this.node(id).timeout(timer))
   }
 
@@ -125,11 +166,12 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     this.underWay.push(...slot.held.splice(0))
   }
 
-  /** Delivers a message from `underWay`. It is dropped if the recipient is down. */
+  /** Delivers a message from `underWay`. It is dropped if the recipient is down, or across a partition. */
   deliver(one: UnderWay<Message>): void {
     this.take(one)
     const { up } = this.slot(one.to)
-    if (up !== undefined) this.act(one.to, () => up.receive(one.message, one.from))
+    const isConnected = this.#groups.get(one.from) === this.#groups.get(one.to)
+    if (up !== undefined && isConnected) this.act(one.to, () => up.receive(one.message, one.from))
   }
 
   /** Drops a message from `underWay`. */
@@ -142,9 +184,102 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     for (let next = this.underWay.find(which); next !== undefined; next = this.underWay.find(which)) this.deliver(next)
   }
 
+  /**
+   * Splits the network into these groups, in place of any earlier partition. The nodes that are not named form one more
+   * group. A message is dropped if its sender and recipient are in different groups when it is delivered.
+   */
+  partition(...groups: readonly (readonly NodeId[])[]): void {
+    const groupOf = new Map<NodeId, number>()
+    for (const [group, ids] of groups.entries()) {
+      if (typeof ids === 'string') throw new TypeError(`partition takes arrays of nodes, as in partition(['a'], ['b'])`)
+      for (const id of ids) {
+        if (!this.slots.has(id)) throw this.#unknownNode(id)
+        if (groupOf.has(id)) throw new RangeError(`node "${id}" appears twice in the partition`)
+        groupOf.set(id, group)
+      }
+    }
+    this.#groups = groupOf
+  }
+
+  /** Ends the partition. The messages that it dropped stay lost. */
+  heal(): void {
+    this.#groups.clear()
+  }
+
+  /** Advances the clock by `duration`, and handles every message and timer on the way. */
+  runFor(duration: Milliseconds): void {
+    const end = this.#timeAfter(duration)
+    this.#runThrough(end)
+    this.now = end
+  }
+
+  /**
+   * Runs until no message is in flight and no timer is set. Throws if that takes longer than `limit`, by default one
+   * virtual minute. A protocol with heartbeats or blocks is never quiet, and needs `runFor`.
+   */
+  runUntilQuiet(limit: Milliseconds = 60_000): void {
+    this.#runThrough(this.#timeAfter(limit))
+
+    const pending = this.#nextTimer()
+    if (pending === undefined) return
+    throw new Error(
+      `the nodes are not quiet after ${limit} ms: node "${pending.id}" still has the timer "${pending.timer}" set. ` +
+        'Use runFor if the protocol never stops, or pass a higher limit.',
+    )
+  }
+
+  #timeAfter(duration: Milliseconds): Milliseconds {
+    if (Number.isFinite(duration) && duration >= 0) return this.now + duration
+    throw new RangeError(`the time to run must be a finite number of milliseconds, 0 or more, not ${duration}`)
+  }
+
+  /** Handles events until the next one is later than `end`. Messages take no time, so they come before timers. */
+  #runThrough(end: Milliseconds): void {
+    let eventsInInstant = 0
+    const count = (event: () => string): void => {
+      if (++eventsInInstant <= eventsPerInstantMax) return
+      throw new Error(
+        `the nodes are in a loop: ${eventsPerInstantMax} events took no time at ${this.now} ms, and the next is ${event()}`,
+      )
+    }
+
+    for (;;) {
+      const message = this.underWay[0]
+      if (message !== undefined) {
+        count(() => `a message from "${message.from}" to "${message.to}"`)
+        this.deliver(message)
+        continue
+      }
+
+      const next = this.#nextTimer()
+      if (next === undefined || next.due > end) return
+      if (next.due > this.now) {
+        this.now = next.due
+        eventsInInstant = 0
+      }
+      count(() => `the timer "${next.timer}" of "${next.id}"`)
+      this.fire(next.id, next.timer)
+    }
+  }
+
+  /** Returns the timer that is due first. Of timers that are due together, that of the first node in `ids` wins. */
+  #nextTimer(): DueTimer | undefined {
+    let first: DueTimer | undefined
+    for (const [id, { timers }] of this.slots) {
+      for (const [timer, { due }] of timers) {
+        if (first === undefined || due < first.due) first = { id, timer, due }
+      }
+    }
+    return first
+  }
+
+  #unknownNode(id: NodeId): AssertionFailed {
+    return new AssertionFailed(`there is no node "${id}": the nodes are ${this.ids.join(', ')}`)
+  }
+
   private take(one: UnderWay<Message>): void {
     const at = this.underWay.indexOf(one)
-    assert(at >= 0, 'the message is in flight')
+    assert(at >= 0, 'the message is not in flight: pass an element of underWay')
     this.underWay.splice(at, 1)
   }
 
@@ -154,11 +289,13 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   }
 
   private slot(id: NodeId): NodeSlot<P, Message, Durable> {
-    return present(this.slots.get(id), `${id} takes part`)
+    const slot = this.slots.get(id)
+    if (slot === undefined) throw this.#unknownNode(id)
+    return slot
   }
 
-  private environment(id: NodeId, slot: NodeSlot<P, Message, Durable>): Environment<Message, Durable> & Decides {
-    return {
+  private environment(id: NodeId, slot: NodeSlot<P, Message, Durable>): ManualEnvironment<Message, Durable> {
+    const basics: Environment<Message, Durable> & Decides = {
       self: id,
       persist: (record) => void slot.unsynced.push(record),
       send: (to, message) => {
@@ -166,11 +303,35 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
         ;(isHeld ? slot.held : this.underWay).push({ from: id, to, message })
       },
       sendAhead: (to, message) => void this.underWay.push({ from: id, to, message }),
-      setTimer: (timer, min, max) => void slot.timers.set(timer, { min, max }),
+      setTimer: (timer, min, max) => {
+        const due = this.now + min + random(this.#timing) * (max - min)
+        slot.timers.set(timer, { wait: { min, max }, due })
+      },
       clearTimer: (timer) => void slot.timers.delete(timer),
       choose: (alternatives) => this.options.coin?.(id, alternatives) ?? 0,
       decide: (index, term, command) => void this.decided.push({ id, index, term, command }),
     }
+    return Object.assign(this.#capabilities(basics), basics)
+  }
+
+  #capabilities(basics: Environment<Message, Durable>): ManualCapabilities {
+    const { self } = basics
+    return new ManualCapabilities({
+      now: () => this.now,
+      date: () => (this.options.startDate ?? defaultStartDate) + this.now,
+      sign: (statement) => this.signatures.port(self).sign(statement),
+      verify: (...signed) => this.signatures.port(self).verify(...signed),
+      mine: (timer, _header, target) => {
+        const hashRate = this.options.hashRate?.(self) ?? defaultHashRate
+        if (!(hashRate >= 0)) throw new RangeError(`the hash rate of "${self}" must be 0 or more, not ${hashRate}`)
+        if (hashRate === 0) return basics.clearTimer(timer)
+
+        const hashes = hashesUntilFound(target, (alternatives) => choose(this.#timing, alternatives))
+        const duration = (hashes / hashRate) * 1000
+        basics.setTimer(timer, duration, duration)
+      },
+      minedNonce: findNonce,
+    })
   }
 }
 
@@ -179,11 +340,17 @@ interface Wait {
   readonly max: Milliseconds
 }
 
+interface DueTimer {
+  readonly id: NodeId
+  readonly timer: TimerName
+  readonly due: Milliseconds
+}
+
 /** One node, whether it is up or down. */
 interface NodeSlot<P, Message, Durable> {
   up: P | undefined
   readonly durable: Durable[]
   unsynced: Durable[]
   held: UnderWay<Message>[]
-  readonly timers: Map<TimerName, Wait>
+  readonly timers: Map<TimerName, { readonly wait: Wait; readonly due: Milliseconds }>
 }

@@ -24,7 +24,7 @@ import {
 import { blockIds, paymentInBlock } from '../chains/situations.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
 import { SimulatedMiner } from './simulated-miner.ts'
-import { virtualMining } from './virtual-mining.ts'
+import { virtualMining } from '../../testing/virtual-mining.ts'
 
 type Node = ParticipantNode<ProofOfWorkState>
 type Miner = Participant<SimulatedMiner, Message, Durable>

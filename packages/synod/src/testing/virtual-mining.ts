@@ -1,6 +1,6 @@
-import { ln, type Dated, type Environment, type Milliseconds, type Mines, type Reorganizes } from '../../core/index.ts'
-import { workOf } from '../../chain/index.ts'
-import { hashOf, isSolved } from '../../protocols/proof-of-work/index.ts'
+import { ln, type Dated, type Environment, type Milliseconds, type Mines, type Reorganizes } from '../core/index.ts'
+import { workOf } from '../chain/index.ts'
+import { hashOf, isSolved } from '../protocols/proof-of-work/index.ts'
 
 /** A simulated miner's hardware. */
 export interface VirtualMachine {
@@ -23,15 +23,23 @@ export function virtualMining(
   return {
     date,
     mine: (timer, _header, target) => {
-      const hashes = -ln((env.choose(draws) + 1) / draws) * Number(workOf(target))
+      const hashes = hashesUntilFound(target, (alternatives) => env.choose(alternatives))
       env.setTimer(timer, hashes / power, hashes / power)
     },
-    minedNonce: (header, target) => {
-      let nonce = 0
-      while (!isSolved(hashOf(header, nonce), target)) nonce++
-      return nonce
-    },
+    minedNonce: findNonce,
     // No notification is needed, because observers read the chain from the node's state.
     adopt: () => undefined,
   }
+}
+
+/** Draws the number of hashes that a search takes. */
+export function hashesUntilFound(target: bigint, choose: (alternatives: number) => number): number {
+  return -ln((choose(draws) + 1) / draws) * Number(workOf(target))
+}
+
+/** Returns the lowest nonce that meets the target. */
+export function findNonce(header: Uint8Array, target: bigint): number {
+  let nonce = 0
+  while (!isSolved(hashOf(header, nonce), target)) nonce++
+  return nonce
 }
