@@ -64,13 +64,18 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return id in this.state.entries || id in this.state.invalid
   }
 
+  /** @internal Whether the block is waiting for its parent. */
+  isOrphan(id: BlockId): boolean {
+    return this.state.orphans.some((orphan) => orphan.id === id)
+  }
+
   /**
    * Adds a block. Returns the newly connected blocks, parents first: this block and any orphans that descend from it.
    * Returns none if the block is a duplicate, an orphan or invalid.
    */
   add(block: Block): readonly TreeEntry<Block, Derived>[] {
     const { state } = this
-    if (this.has(block.id) || state.orphans.some(({ id }) => id === block.id)) return []
+    if (this.has(block.id) || this.isOrphan(block.id)) return []
     if (!this.has(block.parent)) {
       const tooMany = state.orphans.length + 1 - this.rules.orphansMax
       state.orphans = [...state.orphans, block].slice(Math.max(0, tooMany))

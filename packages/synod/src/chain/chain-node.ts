@@ -12,11 +12,31 @@ import {
 import type { BlockId } from './block-tree.ts'
 import type { Chain, ChainBlock, ChainState } from './chain.ts'
 import type { ExchangeMessage } from './exchange-messages.ts'
-import { writePayment } from './payment.ts'
+import { writePayment, type Payment } from './payment.ts'
 
 export interface ChainNodeState<Block, Derived> extends ChainState<Block, Derived> {
   /** The decided blocks, starting at height 1. They remain here even if a reorganization reverts them. */
   readonly decided: BlockId[]
+  /** The progress of the download from each peer that this node has sent a request to. It is not stored. */
+  downloads?: Record<NodeId, Download>
+  /** The progress of resending pending payments. It is not stored. */
+  resending?: Resending
+}
+
+/** The progress of fetching a branch from one peer. */
+export interface Download {
+  /** The last connected block of the peer's latest response, if that response left blocks missing. */
+  readonly reached: BlockId | undefined
+  /** The tree's `arrivals` when the latest request was sent. */
+  readonly arrivals: number
+}
+
+/** What a node remembers between two calls of `resendPayments`. */
+export interface Resending {
+  /** The payment that was first in the pool. */
+  readonly oldest: Payment | undefined
+  /** How many times payments were resent. It selects the next peer. */
+  readonly rounds: number
 }
 
 /** The journal records that all blockchains use. */

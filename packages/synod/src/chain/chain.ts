@@ -30,7 +30,15 @@ export interface ChainState<Block, Derived> {
   applied: AppliedBlock[]
 }
 
-export interface ChainRules<Block, Derived> extends LedgerRules, BlockTreeRules<Block, Derived> {
+/** The size limits of a response to a node that is catching up. Each node may use its own values. */
+export interface ResponseLimits {
+  /** Maximum number of blocks in one response to a peer. Default: 100. */
+  readonly responseBlocksMax?: number
+  /** Maximum number of payments in one response. A single block is sent even if it has more. Default: 2,000. */
+  readonly responsePaymentsMax?: number
+}
+
+export interface ChainRules<Block, Derived> extends LedgerRules, ResponseLimits, BlockTreeRules<Block, Derived> {
   /** The maximum number of pending payments. */
   readonly poolMax: number
 }
@@ -61,12 +69,17 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
   readonly tree: BlockTree<Block, Derived>
   readonly ledger: Ledger
   readonly pool: Pool
+  /** @internal */
+  readonly responseLimits: Required<ResponseLimits>
 
   constructor(currentState: () => ChainState<Block, Derived>, rules: ChainRules<Block, Derived>) {
     super(currentState)
     this.tree = new BlockTree(() => this.state.tree, rules)
     this.ledger = new Ledger(() => this.state.ledger, rules)
     this.pool = new Pool(() => this.state.pool, this.ledger, rules.poolMax)
+
+    const { responseBlocksMax = 100, responsePaymentsMax = 2000 } = rules
+    this.responseLimits = { responseBlocksMax, responsePaymentsMax }
   }
 
   /** The id of the newest block in the ledger. */

@@ -17,7 +17,10 @@ export interface Blocks<Block> {
 export interface Ask {
   readonly type: 'ask'
   readonly wanted: BlockId
-  /** A block locator: IDs from the sender's chain, newest first, at exponentially growing distances. */
+  /**
+   * A block locator: the blocks that the sender's downloads have reached, and IDs from its chain, newest first, at
+   * exponentially growing distances.
+   */
   readonly known: readonly BlockId[]
 }
 /** Announces the sender's head. It is repeated periodically, because messages may be lost. */

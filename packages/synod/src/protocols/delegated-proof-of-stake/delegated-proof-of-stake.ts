@@ -12,6 +12,7 @@ import {
   onPayment,
   placeBlock,
   reportDecided,
+  resendPayments,
   tellOthers,
   type BlockId,
   type Exchanges,
@@ -180,6 +181,7 @@ export class DelegatedProofOfStake
     const begun = options.genesis.time * 1000
     const slot = Math.max(0, Math.floor((env.date() - begun) / options.blockInterval))
     tellOthers(this, { type: 'head', id: chain.head })
+    resendPayments(this)
     this.produce(slot)
     const next = Math.max(1, begun + (slot + 1) * options.blockInterval - env.date())
     env.setTimer('turn', next, next)

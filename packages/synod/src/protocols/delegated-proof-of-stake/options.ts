@@ -1,8 +1,8 @@
-import type { LedgerRules } from '../../chain/index.ts'
+import type { LedgerRules, ResponseLimits } from '../../chain/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 
 /** The rules of a delegated proof-of-stake chain. All nodes must use the same values. */
-export interface DelegatedProofOfStakeOptions extends LedgerRules {
+export interface DelegatedProofOfStakeOptions extends LedgerRules, ResponseLimits {
   /** The initial state of the chain. The default has no accounts. */
   readonly genesis: Genesis
   /** The length of a producer's turn, in milliseconds. A missed turn is skipped. Default: 3,000. */

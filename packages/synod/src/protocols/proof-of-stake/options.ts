@@ -1,8 +1,8 @@
-import type { LedgerRules } from '../../chain/index.ts'
+import type { LedgerRules, ResponseLimits } from '../../chain/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 
 /** The rules of a proof-of-stake chain. All nodes must use the same values, except for `absenceMax`. */
-export interface ProofOfStakeOptions extends LedgerRules {
+export interface ProofOfStakeOptions extends LedgerRules, ResponseLimits {
   /** The initial state of the chain. The default has no accounts. */
   readonly genesis: Genesis
   /**

@@ -7,6 +7,7 @@ import {
   onPayment,
   placeBlock,
   reportDecided,
+  resendPayments,
   tellOthers,
   type Checkpoint,
   type Exchanges,
@@ -133,6 +134,7 @@ export class ProofOfStake
     if (timer === 'slot') return this.onSlot()
     if (this.hasChoice) vote(this)
     tellOthers(this, { type: 'head', id: this.chain.head })
+    resendPayments(this)
   }
 
   /** The trusted checkpoint's block may not have arrived yet. Until it does, the head is outdated. */

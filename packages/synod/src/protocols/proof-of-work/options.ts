@@ -1,8 +1,8 @@
-import type { LedgerRules } from '../../chain/index.ts'
+import type { LedgerRules, ResponseLimits } from '../../chain/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 
 /** The rules of a proof-of-work chain. All nodes must use the same values, except for `confirmations`. */
-export interface ProofOfWorkOptions extends LedgerRules, DifficultyRules {
+export interface ProofOfWorkOptions extends LedgerRules, ResponseLimits, DifficultyRules {
   /** The initial state of the chain. The default has no accounts. */
   readonly genesis: Genesis
   /** Maximum number of payments in a block. Default: 1,000. */

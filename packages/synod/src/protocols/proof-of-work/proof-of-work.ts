@@ -7,6 +7,7 @@ import {
   onPayment,
   reportAdopted,
   reportDecided,
+  resendPayments,
   targetOf,
   tellOthers,
   type ChainNode,
@@ -118,6 +119,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   private repeatHead(): void {
     const { env, chain, options } = this
     tellOthers(this, { type: 'head', id: chain.head })
+    resendPayments(this)
     env.setTimer('head', options.blockInterval / 4, options.blockInterval / 2)
   }
 

@@ -1,0 +1,65 @@
+import { present, type NodeId } from '../core/index.ts'
+import type { ChainNode } from './chain-node.ts'
+import type { Chain, ChainBlock } from './chain.ts'
+import type { Ask } from './exchange-messages.ts'
+
+/**
+ * The number of blocks that a node walks back along a side branch for one request. It has abandoned that branch, so
+ * beyond this it does not respond, and the requester downloads the head that it announces next.
+ */
+const sideBranchMax = 1000
+
+/** Sends the blocks that the requester needs next, within the response limits. */
+export function respond<Block extends ChainBlock, Derived>(
+  { env, chain }: ChainNode<Block, Derived>,
+  request: Ask,
+  from: NodeId,
+): void {
+  const { responseBlocksMax, responsePaymentsMax } = chain.responseLimits
+  const blocks: Block[] = []
+  let payments = 0
+
+  for (const block of missingBlocks(chain, request)) {
+    payments += block.payments.length
+    const exceedsLimit = blocks.length >= responseBlocksMax || payments > responsePaymentsMax
+    if (exceedsLimit && blocks.length > 0) break
+    blocks.push(block)
+  }
+
+  if (blocks.length > 0) env.sendAhead(from, { type: 'blocks', blocks, wanted: request.wanted })
+}
+
+/**
+ * Yields the blocks that the requester lacks, oldest first. A new node sends many requests, so this must not traverse
+ * the whole chain. It walks backward only along a side branch.
+ */
+function* missingBlocks<Block extends ChainBlock, Derived>(
+  chain: Chain<Block, Derived>,
+  { wanted, known }: Ask,
+): Generator<Block> {
+  const shared = new Set(known)
+  const sideBranch: Block[] = []
+  /** The height of the last block that is needed from the main chain, or 0 if none is. */
+  let fork = 0
+  for (const { block, height } of chain.tree.ancestry(wanted)) {
+    if (shared.has(block.id)) break
+    if (chain.at(height) === block.id) {
+      fork = height
+      break
+    }
+    if (sideBranch.length === sideBranchMax) return
+    sideBranch.push(block)
+  }
+
+  let common = 0
+  for (const id of shared) {
+    const height = chain.tree.get(id)?.height ?? 0
+    if (height > common && chain.at(height) === id) common = height
+  }
+
+  for (let height = common + 1; height <= fork; height++) {
+    const id = present(chain.at(height), 'the chain has a block at each height')
+    yield present(chain.tree.get(id), 'the tree has all blocks of the chain').block
+  }
+  yield* sideBranch.toReversed()
+}
