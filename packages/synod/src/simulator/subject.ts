@@ -64,6 +64,8 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   readonly outages?: boolean
   /** @internal Whether some plans have strikes. If true, `SubjectRun.strikeTarget` is required. */
   readonly strikes?: boolean
+  /** @internal Whether some plans have a partition that lasts for much of the run. Default: false. */
+  readonly longPartitions?: boolean
   /** Creates the state and callbacks for one run. */
   play(plan: Plan, stage: RunContext<Simulated>): SubjectRun<Simulated, Node>
 }

@@ -129,6 +129,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const addedNodes = addedNodesOf(errands)
   const faults = [
     ...applicable,
+    ...(subject.longPartitions === true && without !== 'all' ? drawLongPartition(draws, nodes, duration) : []),
     ...drawFaultsOfAddedNodes(draws, applicable, nodes, addedNodes, { pace: subject.pace, duration }),
   ]
 
@@ -414,6 +415,20 @@ function linksBetween(groups: readonly (readonly NodeId[])[]): string[] {
   return groups.flatMap((group, i) =>
     groups.flatMap((other, j) => (i === j ? [] : group.flatMap((from) => other.map((to) => `${from}>${to}`)))),
   )
+}
+
+/** One plan in three splits the nodes into two groups for a fifth to two thirds of the run. */
+function drawLongPartition(draws: Draws, nodes: readonly NodeId[], duration: Milliseconds): Fault[] {
+  const stream = draws.for('swarm: long partition')
+  if (nodes.length < 2 || !chance(stream, 1 / 3)) return []
+
+  const order = shuffled(stream, nodes)
+  const size = within(stream, 1, nodes.length - 1)
+  const links = linksBetween([order.slice(0, size), order.slice(size)])
+
+  const length = Math.round(duration * between(stream, 0.2, 0.67))
+  const at = Math.round(between(stream, 0, duration - length))
+  return [{ type: 'partition', at, for: length, shape: 'halves', links }]
 }
 
 function drawPartition(stream: RandomState, nodes: readonly NodeId[]): [PartitionShape, string[]] {

@@ -6,16 +6,15 @@ export interface Give {
   /** The position of the receiver among the nodes. */
   readonly to: number
   readonly amount: number
+  /** The number of blocks after which the payment expires. Default: 20. */
+  readonly blocksToWait?: number
 }
-
-/** The number of blocks after which a pending payment expires. */
-const blocksToWait = 20
 
 /** Signs the account's next payment, according to this node's pool. `payer` defaults to the node's own account. */
 export function paymentOf<Block extends ChainBlock, Derived>(
   { env, chain, nodes }: ChainNode<Block, Derived>,
   signer: Signs,
-  { to, amount }: Give,
+  { to, amount, blocksToWait = 20 }: Give,
   payer: NodeId = env.self,
 ): Payment {
   const receiver: NodeId = nodes[to % nodes.length] ?? env.self

@@ -1,4 +1,4 @@
-import { choose, overlay, type Invariant, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
+import { overlay, type Mines, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultProofOfWorkOptions,
   proofOfWorkCodec,
@@ -10,17 +10,14 @@ import {
   type ProofOfWorkState,
 } from '../../protocols/proof-of-work/index.ts'
 import {
-  describeProtocol,
-  integrity,
   pick,
-  VirtualSignatures,
   type Json,
   type Participant,
-  type ParticipantEnvironment,
   type ParticipantNode,
   type Subject,
   type Situation,
 } from '../../simulator/index.ts'
+import { chainSubject } from '../chains/chain-subject.ts'
 import { blockIds, paymentInBlock } from '../chains/situations.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
 import { SimulatedMiner } from './simulated-miner.ts'
@@ -58,22 +55,39 @@ const proofOfWorkSituations: readonly Situation<ParticipantNode<ProofOfWorkState
   paymentInBlock,
 ]
 
+const miners: Subject<Miner, Node> = chainSubject({
+  name: 'proof-of-work',
+  make: (env, nodes, options: ProofOfWorkOptions, settings, signatures) => {
+    const power = (settingsOf(settings).power * hashesPerBlock) / (nodes.length * blockInterval)
+    const mining: Mines = virtualMining(env, { power, date: () => env.date() })
+    // The miner needs the original `adopt`, which the checks observe.
+    const abilities = { ...mining, adopt: env.adopt.bind(env) }
+    return new SimulatedMiner(overlay(env, abilities), nodes, options, (payer) => signatures.port(payer))
+  },
+  codec: proofOfWorkCodec,
+  sizes: [1, 2, 3, 4, 4, 5],
+  options: optionsOf,
+  settings: drawSettings,
+  invariants: proofOfWorkInvariants,
+  situations: proofOfWorkSituations,
+  // The chain must grow by two blocks, however many confirmations a decision needs.
+  settledHeight: ({ applied }) => applied.length - 1,
+  blocksAtPace: 1,
+  // Real miners' clocks differ by seconds.
+  clockDifference: 0.3,
+})
+
 /** The system under test for `synod simulate proof-of-work`. */
 export const proofOfWorkSubject: Subject<Miner, Node> = {
-  ...describe(() => 0, []),
+  ...miners,
   play(plan, stage) {
-    const options = optionsOf(plan.settings as Json, plan.nodes)
-    const play = describe(stage.now, proofOfWorkInvariants(options)).play(plan, stage)
+    const play = miners.play(plan, stage)
     const submit = play.submit.bind(play)
     // This input appears only in scenarios, never in generated plans.
     play.submit = (id, client, operation, answer) => {
       if (!isSelfish(operation)) return submit(id, client, operation, answer)
       const { member } = stage.world.node(id)
       return answer(member?.call(() => member.protocol.mineSelfishly()) === true ? 'ok' : 'rejected')
-    }
-    play.waitsFor = (id) => {
-      const { ledger, decided } = stage.world.node(id).member?.protocol.state ?? { ledger: undefined, decided: [] }
-      return `is at height ${ledger?.height ?? 0}, and has decided ${decided.length} blocks`
     }
     return play
   },
@@ -82,35 +96,6 @@ export const proofOfWorkSubject: Subject<Miner, Node> = {
 /** Whether the operation is `{ "mineSelfishly": true }`, which switches a miner to selfish mining. */
 export function isSelfish(operation: unknown): boolean {
   return typeof operation === 'object' && operation !== null && 'mineSelfishly' in operation
-}
-
-/** Creates the subject for one run, with its own signature table. */
-function describe(now: () => Milliseconds, invariants: readonly Invariant<Node>[]): Subject<Miner, Node> {
-  const signatures = new VirtualSignatures()
-  return describeProtocol({
-    name: 'proof-of-work',
-    make: (env: ParticipantEnvironment<Message, Durable>, nodes: readonly NodeId[], settings: Json) => {
-      const options = optionsOf(settings, nodes)
-      const { power } = settingsOf(settings)
-      // Real miners' clocks differ by seconds.
-      const date = (): Milliseconds => options.genesis.time * 1000 + now() + 3000 * nodes.indexOf(env.self)
-      const machine = { power: (power * hashesPerBlock) / (nodes.length * blockInterval), date }
-      return new SimulatedMiner(
-        overlay(env, { ...signatures.port(env.self), ...virtualMining(env, machine) }),
-        nodes,
-        options,
-        (payer) => signatures.port(payer),
-      )
-    },
-    codec: proofOfWorkCodec,
-    sizes: [1, 2, 3, 4, 4, 5],
-    pace: blockInterval,
-    inputs: { give: (stream) => ({ to: choose(stream, 5), amount: 1 + choose(stream, firstBalance) }) },
-    settings: drawSettings,
-    invariants: [integrity, ...invariants],
-    situations: proofOfWorkSituations,
-    settled: hasSettled(),
-  })
 }
 
 function settingsOf(settings: Json): ProofOfWorkSettings {
@@ -133,14 +118,4 @@ function drawSettings(stream: RandomState): Json {
     poolMax: pick(stream, [3, 10_000]),
   }
   return { proofOfWork, power: pick(stream, [1, 1, 2, 4]) }
-}
-
-/** Whether the chain has grown by two blocks since the faults ended, and is the same at each node of the core. */
-function hasSettled(): (core: readonly Node[]) => boolean {
-  let height: number | undefined
-  return (core) => {
-    const heights = core.map(({ state }) => state.applied.length)
-    height ??= Math.max(...heights)
-    return Math.min(...heights) > height + 1 && new Set(core.map(({ state }) => state.applied.at(-1)?.id)).size === 1
-  }
 }

@@ -1,0 +1,31 @@
+import type { Ask } from '../../chain/index.ts'
+import type { NodeId } from '../../core/index.ts'
+
+/** The name of the check. */
+export const noRequestLoop = 'no request loop'
+
+/** Duplicated and reordered responses can cause a few identical requests. */
+const repeatsMax = 4
+
+/** Checks that a node repeats a request only when the peer announces its head again, and not after each response. */
+export class RequestWatch {
+  /** How often each request was sent to each peer since that peer's last announcement. */
+  private readonly counts = new Map<NodeId, Map<string, number>>()
+
+  announced(peer: NodeId): void {
+    this.counts.delete(peer)
+  }
+
+  /** Returns a description of the violation, if this request is one. */
+  requested(peer: NodeId, { wanted, known }: Ask): string | undefined {
+    const counts = this.counts.get(peer) ?? new Map<string, number>()
+    this.counts.set(peer, counts)
+
+    const key = `${wanted} ${known.join(' ')}`
+    const count = (counts.get(key) ?? 0) + 1
+    counts.set(key, count)
+
+    if (count <= repeatsMax) return undefined
+    return `has sent ${peer} the same request for block ${wanted.slice(0, 8)} ${count} times`
+  }
+}

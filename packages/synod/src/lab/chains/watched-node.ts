@@ -1,0 +1,64 @@
+import type { Ask, ChainBlock, ChainNodeState, Payment } from '../../chain/index.ts'
+import { overlay, type NodeId, type Protocol } from '../../core/index.ts'
+import type { RunContext, SimulatedNode } from '../../simulator/index.ts'
+import type { ChainEnvironment } from './chain-world.ts'
+import { paymentsAreKept, PaymentWatch } from './payment-watch.ts'
+import { noRequestLoop, RequestWatch } from './request-watch.ts'
+
+/** The message type of any blockchain. */
+export interface TypedMessage {
+  readonly type: string
+}
+
+type Payable<Message, Durable> = Protocol<ChainNodeState<ChainBlock, unknown>, Message, Durable> & {
+  pay(payment: Payment): boolean
+}
+
+/** The part of a run that receives the results of checks. */
+export type Checks = Pick<RunContext<SimulatedNode>, 'violation' | 'checks'>
+
+/** Builds a node with the checks that need its inputs and outputs, which an invariant does not see. */
+export function watchedNode<P extends Payable<Message, Durable>, Message extends TypedMessage, Durable>(
+  env: ChainEnvironment<Message, Durable>,
+  make: (env: ChainEnvironment<Message, Durable>) => P,
+  poolMax: number,
+  run: Checks,
+): P {
+  const requests = new RequestWatch()
+  const payments = new PaymentWatch(poolMax)
+  const report = (check: string, violation: string | undefined): void => {
+    run.checks?.set(check, true)
+    if (violation !== undefined) run.violation(check, `${env.self} ${violation}`)
+  }
+
+  const outputs: Pick<typeof env, 'sendAhead' | 'adopt'> = {
+    sendAhead: (to, message, isDeferrable) => {
+      if (isAsk(message)) report(noRequestLoop, requests.requested(to, message))
+      env.sendAhead(to, message, isDeferrable)
+    },
+    adopt: (kept, commands) => {
+      report(paymentsAreKept, payments.adopted(node.state, kept))
+      env.adopt(kept, commands)
+    },
+  }
+  const node = make(overlay(env, outputs))
+
+  const receive = node.receive.bind(node)
+  node.receive = (message: Message, from: NodeId) => {
+    if (message.type === 'head') requests.announced(from)
+    receive(message, from)
+  }
+
+  const pay = node.pay.bind(node)
+  node.pay = (payment) => {
+    const isAccepted = pay(payment)
+    if (isAccepted) payments.accepted(payment)
+    return isAccepted
+  }
+
+  return node
+}
+
+function isAsk(message: TypedMessage): message is Ask {
+  return message.type === 'ask'
+}
