@@ -2,14 +2,35 @@
  * Failure detectors to embed in other protocols. Each reports the processes that it suspects, and declares its
  * completeness and accuracy guarantees.
  *
+ * This program shows that a detector cannot tell a crash from a partition. It withdraws the wrong suspicion, and keeps
+ * the right one. Save it as `example.mjs`, and run `node example.mjs`.
+ *
  * ```ts
- * class Mine {
- *   state = { detection: initialDetection('heartbeat'), … }
- *   detector = makeDetector(subprotocolEnvironment(env, 'detector', (message) => ({ type: 'detector', message })), nodes, options, () => this.state.detection)
- *   start() { this.detector.start(incarnation) }
- *   // forward the detector's messages and timers to it, then check: if (this.detector.suspects(coordinator)) …
- * }
+ * import { DetectorProcess } from 'synod/failure-detectors'
+ * import { ManualWorld } from 'synod/testing'
+ *
+ * const heartbeats = { intervalMin: 100, intervalMax: 120, timeout: 500, growth: 100, grace: 10 }
+ * const world = new ManualWorld(['a', 'b', 'c'], (env, ids) => {
+ *   return new DetectorProcess(env, ids, { kind: 'heartbeat', ...heartbeats })
+ * })
+ * const { detector } = world.node('a')
+ *
+ * world.crash('b')
+ * world.partition(['a'], ['c'])
+ * world.runFor(1000)
+ * console.log(`during the partition, a suspects ${detector.suspected.join(' and ')}`)
+ *
+ * world.heal()
+ * world.runFor(1000)
+ * console.log(`afterwards, a suspects ${detector.suspected.join(' and ')}`)
+ *
+ * // Prints:
+ * // during the partition, a suspects b and c
+ * // afterwards, a suspects b
  * ```
+ *
+ * To embed a detector in your own protocol, keep the result of `initialDetection` in its state, and call
+ * `makeDetector`. Forward the detector's messages and timers to it, as `DetectorProcess` does.
  *
  * See protocols/failure-detectors/README.md for the algorithm.
  *

@@ -1,11 +1,33 @@
 /**
  * Single-decree Paxos. The nodes choose one of the proposed values, and no node ever learns a different one.
  *
+ * In this program a majority chooses red. A node that missed this proposes blue, and learns red. Save it as
+ * `example.mjs`, and run `node example.mjs`.
+ *
  * ```ts
- * const paxos = new Paxos(env, ['a', 'b', 'c'], defaultPaxosOptions) // env provides messages, timers and storage
- * paxos.start()
- * paxos.propose(command) // env.decide(1, round, command) reports the chosen value
- * paxos.receive(message, from) // for each message; call paxos.timeout(name) for each timer
+ * import { defaultPaxosOptions, Paxos } from 'synod/paxos'
+ * import { jsonCommand, jsonOf } from 'synod/simulator'
+ * import { ManualWorld } from 'synod/testing'
+ *
+ * const world = new ManualWorld(['a', 'b', 'c'], (env, ids) => new Paxos(env, ids, defaultPaxosOptions))
+ *
+ * world.partition(['a', 'b'], ['c'])
+ * world.ask('a', (paxos) => paxos.propose(jsonCommand('red')))
+ * world.runFor(1000)
+ *
+ * // Any two majorities share a node. Here it is b.
+ * world.partition(['a'], ['b', 'c'])
+ * world.ask('c', (paxos) => paxos.propose(jsonCommand('blue')))
+ * world.runFor(1000)
+ *
+ * for (const { id, command } of world.decided) {
+ *   if (command) console.log(`${id} decides ${jsonOf(command)}`)
+ * }
+ *
+ * // Prints:
+ * // a decides red
+ * // b decides red
+ * // c decides red
  * ```
  *
  * See protocols/paxos/README.md for the algorithm and for how this implementation differs from its sources.

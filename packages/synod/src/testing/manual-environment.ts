@@ -27,7 +27,9 @@ import {
 } from '../core/index.ts'
 
 /**
- * The environment of a node in a `ManualWorld`. It has every capability that Synod's protocols use.
+ * The environment of a node in a `ManualWorld`. It has every capability that Synod's protocols use: `Clocked`, `Dated`,
+ * `Signs`, `Digests` and `Mines`, and the notifications of log engines and blockchains. Of those, the world records only
+ * `decide`. It has no state machine, so it takes no snapshots.
  *
  * To replace a method, call `Object.assign(env, { send })`. A spread (`{ ...env }`) copies only the members of
  * `Environment` and `Decides`.
@@ -35,10 +37,9 @@ import {
 export type ManualEnvironment<Message, Durable> = Environment<Message, Durable> & Decides & ManualCapabilities
 
 /**
- * The optional capabilities of a `ManualEnvironment`. The world has no state machine, so it takes no snapshots, and it
- * ignores every notification except `decide`.
+ * The optional capabilities of a `ManualEnvironment`. They are methods of a class, which a spread does not copy, so a
+ * program that supplies its own with `{ now, ...env }` keeps them.
  */
-// These are methods of a class, which a spread does not copy. `{ now, ...env }` therefore keeps the caller's `now`.
 export class ManualCapabilities
   implements
     Clocked,

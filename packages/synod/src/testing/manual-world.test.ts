@@ -195,6 +195,13 @@ describe('misuse', () => {
     expect(() => world.runUntilQuiet()).toThrow(/not quiet after 60000 ms: node "a" .* "beat" .* Use runFor/)
   })
 
+  test('a timer without a valid delay, as after a missing option, fails the run', () => {
+    const world = recorders()
+    setTimer(world, 'once', Number.NaN, 5)
+
+    expect(() => world.runFor(1)).toThrow('node "a" has set the timer "once" with a delay from NaN to 5')
+  })
+
   test('endless messages fail the run', () => {
     const world = recorders()
     send(world, 'a', 'b', 'echo')

@@ -266,7 +266,11 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   #nextTimer(): DueTimer | undefined {
     let first: DueTimer | undefined
     for (const [id, { timers }] of this.slots) {
-      for (const [timer, { due }] of timers) {
+      for (const [timer, { wait, due }] of timers) {
+        if (Number.isNaN(due)) {
+          const delay = `a delay from ${wait.min} to ${wait.max}`
+          throw new RangeError(`node "${id}" has set the timer "${timer}" with ${delay}: check the protocol's options`)
+        }
         if (first === undefined || due < first.due) first = { id, timer, due }
       }
     }
