@@ -12,6 +12,10 @@ export interface Admission {
   welcomed(by: NodeId): void
   /** Called when a peer has refused this participant. Returns a `Halt` if the participant must stop. */
   refused(by: NodeId, refusal: Refusal): Halt | undefined
+  /** Called when the last connection from a peer has closed. */
+  disconnected(from: NodeId): void
+  /** Adds to a halt's message what the operator should do. */
+  advise(halt: Halt): Halt
   /** Calls `start` once this participant is admitted, which may be immediately. */
   onceAdmitted(start: () => void): void
 }
@@ -24,6 +28,8 @@ export function admitAll(diskId: string): Admission {
     greeted: (_, answer) => answer(undefined),
     welcomed: () => undefined,
     refused: () => undefined,
+    disconnected: () => undefined,
+    advise: (halt) => halt,
     onceAdmitted: (start) => start(),
   }
 }

@@ -1,4 +1,5 @@
 import {
+  majority,
   simpleMembership,
   type DiskError,
   type Halt,
@@ -8,8 +9,11 @@ import {
   type Refusal,
 } from '../core/index.ts'
 import type { Admission } from './admission.ts'
+import type { Joiners } from './joiners.ts'
+import { withAdvice, type Role } from './lost-directory.ts'
 import { Directory, runOpening, writeIdentityFiles, type Identity, type Peers } from '../member/disk/directory.ts'
 import { resultOf, type Task } from '../member/disk/task.ts'
+import { readContact } from '../member/membership/contact.ts'
 import { KnownDisks } from '../member/membership/known-disks.ts'
 
 /** The dependencies of `DirectoryAdmission`. */
@@ -17,16 +21,27 @@ export interface DirectoryAdmissionParts {
   readonly ports: Ports
   /** The expected owner of the directory. `diskId` is used only if the directory is new. */
   readonly identity: Identity
-  /** All participants, including this one. */
+  /** The contacts of the founding members. */
   readonly contacts: Readonly<Record<NodeId, string>>
+  readonly role: Role
+  /** Whether the protocol admits joiners. */
+  isOpen(): boolean
+  /** Undefined if this participant accepts no joiners, whatever its protocol. */
+  readonly joiners?: Joiners | undefined
   /** Called if the `peers` file cannot be written. The participant must then stop. */
   failed(error: DiskError): void
 }
+
+/** A joiner that signs has this feature in its contact. */
+export const signerFeature = 'signer'
 
 /**
  * Admits participants by their disk IDs. A participant whose disk was wiped has forgotten its promises, and must not
  * rejoin under its old name. A new disk therefore participates only after all others have accepted it, and each
  * participant remembers the others' disks. These are rules 1 and 2 of "Disk identity" in docs/contribute/membership.md.
+ *
+ * A joiner that signs is remembered too, and needs a majority of the members. Any two majorities share a member, which
+ * refuses the second disk. A joiner that does not sign has no promises to forget, so any one member can admit it.
  *
  * The identity is written before the journal. A journal without an identity means damage, and so does an admitted disk
  * without a journal.
@@ -36,8 +51,12 @@ export class DirectoryAdmission implements Admission {
   private readonly directory: Directory
   private readonly knownDisks: KnownDisks
   private identity: Identity | undefined
-  /** All others have accepted this disk, and that fact is durable. */
   private isAdmitted = false
+  /** The joiners whose disks this member remembers. */
+  private readonly signers = new Set<NodeId>()
+  /** For a joiner: the members that have accepted it since its start, and those that refuse it for a lasting reason. */
+  private readonly welcomedBy = new Set<NodeId>()
+  private readonly refusedBy = new Set<NodeId>()
   private start: (() => void) | undefined
 
   constructor(parts: DirectoryAdmissionParts) {
@@ -48,12 +67,9 @@ export class DirectoryAdmission implements Admission {
       ...identity,
       log: ports.log,
       membership: simpleMembership(Object.keys(contacts), contacts),
-      isMember: (id) => Object.hasOwn(contacts, id),
+      isMember: (id) => this.isMember(id),
       admitsStranger: () => true,
-      confirmed: () => {
-        this.isAdmitted = true
-        this.start?.()
-      },
+      confirmed: () => this.admit(),
       peerWelcomed: () => undefined,
       failed: (error) => parts.failed(error),
     })
@@ -84,28 +100,102 @@ export class DirectoryAdmission implements Admission {
     if (peers.confirmed && !hasJournal) return corrupt('the directory has lost its journal')
     this.isAdmitted = peers.confirmed
     this.knownDisks.restore(peers)
+    for (const id of Object.keys(peers.disks)) if (!this.isMember(id)) this.signers.add(id)
     // The process may have crashed between a rename and its sync. A power loss could then undo what was just read.
     return yield* resultOf((done) => ports.disk.syncDirectory(done))
   }
 
-  greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    if (Object.hasOwn(this.parts.contacts, hello.from)) return this.knownDisks.greeted(hello, answer)
-    answer({ code: 'unknown-member', message: `${JSON.stringify(hello.from)} is not one of the participants` })
+  private isMember(id: NodeId): boolean {
+    return Object.hasOwn(this.parts.contacts, id)
   }
 
+  // Admitting others
+
+  greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
+    if (this.isMember(hello.from)) return this.knownDisks.greeted(hello, answer)
+
+    const { joiners, identity } = this.parts
+    if (joiners === undefined || !this.parts.isOpen()) {
+      const message = `${JSON.stringify(hello.from)} is not one of the participants, and ${identity.self} admits no joiners`
+      return answer({ code: 'unknown-member', message })
+    }
+
+    // This member's own disk may be a replacement, which has forgotten the disks of earlier joiners.
+    if (!this.isAdmitted) return answer({ code: 'busy', message: `${identity.self} has not met all members yet` })
+
+    this.knownDisks.greeted(hello, (mismatch) => {
+      const refusal = mismatch ?? joiners.refusalOf(hello) ?? this.registerIfSigner(hello, joiners.max)
+      if (refusal === undefined) this.acceptOnceDurable(hello, joiners, answer)
+      else answer(refusal)
+    })
+  }
+
+  /** Remembers the disk of a joiner that signs. Returns a refusal if too many are remembered already. */
+  private registerIfSigner({ from, to, diskId, contact }: Hello, max: number): Refusal | undefined {
+    if (!readContact(contact).features.includes(signerFeature) || this.signers.has(from)) return undefined
+    if (this.signers.size >= max)
+      return { code: 'busy', message: `${to} has registered its limit of ${max} signers: raise \`joinersMax\`` }
+
+    this.signers.add(from)
+    this.knownDisks.checkDisk(from, diskId)
+    return undefined
+  }
+
+  private acceptOnceDurable(hello: Hello, joiners: Joiners, answer: (refusal: Refusal | undefined) => void): void {
+    // This waits for the `peers` file. Meanwhile, other joiners may take the last free places.
+    this.knownDisks.greeted(hello, (mismatch) => {
+      const refusal = mismatch ?? joiners.refusalOf(hello)
+      if (refusal === undefined) joiners.add(hello)
+      answer(refusal)
+    })
+  }
+
+  disconnected(from: NodeId): void {
+    this.parts.joiners?.remove(from)
+  }
+
+  // Being admitted
+
   welcomed(by: NodeId): void {
-    this.knownDisks.handshakeAccepted(by)
+    const { role, contacts } = this.parts
+    if (role === 'member') return this.knownDisks.handshakeAccepted(by)
+
+    this.welcomedBy.add(by)
+    if (role === 'observer') return this.admit()
+
+    // `KnownDisks` records the admission once it has heard of every member, so the majority speaks for the rest.
+    const members = Object.keys(contacts)
+    if (this.welcomedBy.size < majority(members.length)) return
+    for (const member of members) this.knownDisks.handshakeAccepted(member)
   }
 
   refused(by: NodeId, { code, message }: Refusal): Halt | undefined {
-    const { self } = this.parts.identity
+    // A joiner must not be able to stop a member.
+    if (!this.isMember(by)) return undefined
+
+    const { identity, role, contacts } = this.parts
     if (code === 'lost-disk')
-      return {
-        code,
-        message: `${by} reports that ${self} has lost its disk, and with it its promises: restore the directory from a copy`,
-      }
+      return { code, message: `${by} reports that ${identity.self} has lost its disk, and with it its promises` }
     if (code === 'running-elsewhere') return { code, message: `${message} (reported by ${by}): stop one of them` }
-    return undefined
+    if (role === 'member' || code === 'busy' || this.welcomedBy.size > 0) return undefined
+
+    this.refusedBy.add(by)
+    if (this.refusedBy.size < Object.keys(contacts).length) return undefined
+    return {
+      code: 'incompatible',
+      message:
+        `every member refuses the joiner ${identity.self} (${by}: ${message}). Check that \`group\` and \`members\` ` +
+        'are the same as on the members, and that they run Synod 0.2.0 or later',
+    }
+  }
+
+  advise(halt: Halt): Halt {
+    return withAdvice(halt, this.parts.role, this.parts.isOpen())
+  }
+
+  private admit(): void {
+    this.isAdmitted = true
+    this.start?.()
   }
 
   onceAdmitted(start: () => void): void {
@@ -127,6 +217,6 @@ function mismatchOf(found: Identity, wanted: Identity): Halt | undefined {
   return undefined
 }
 
-function corrupt(what: string): Halt {
-  return { code: 'corrupt', message: `${what}: restore the directory from a copy` }
+function corrupt(message: string): Halt {
+  return { code: 'corrupt', message }
 }

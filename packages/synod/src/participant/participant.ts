@@ -25,6 +25,8 @@ import {
 } from '../core/index.ts'
 import { isSegmentFileName, Journal, segmentFileName, type Scan } from '../journal/index.ts'
 import type { Admission } from './admission.ts'
+import { EarlyArrivals, type Arrival } from './early-arrivals.ts'
+import { EarlySends } from './early-sends.ts'
 import { diskHalt, runOpening } from '../member/disk/directory.ts'
 import { outcomeOf, resultOf, type Task } from '../member/disk/task.ts'
 import { Effects } from '../member/effects.ts'
@@ -62,7 +64,7 @@ export interface ParticipantObserver<P, Durable> {
 export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   readonly id: NodeId
   readonly ports: Ports
-  /** The contacts of all participants, including this one. */
+  /** The contacts of all members, and of this participant. */
   readonly contacts: Readonly<Record<NodeId, string>>
   readonly admission: Admission
   readonly make: (env: ParticipantEnvironment<Message, Durable> & Reorganizes & Responds) => P
@@ -70,6 +72,11 @@ export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>,
   readonly observer: ParticipantObserver<P, Durable>
   /** The size of a journal segment. Each record must fit in one. */
   readonly segmentBytes: number
+  /**
+   * Whether a message waits for a link that has not opened yet. The simulator's campaigns lose such messages, as their
+   * stored replays require. Default: false.
+   */
+  readonly waitsForLinks?: boolean
   /** Returns false after a simulated power loss, which the process itself does not notice. Default: always true. */
   readonly alive?: () => boolean
   /** Called on each iteration of a loop that could run forever within one event. It throws to report a livelock. */
@@ -78,6 +85,8 @@ export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>,
 
 /** How long to wait before a full disk is tried again. */
 const fullDiskRetryAfter = 1000
+/** How long to wait before an unopened link is tried again. Links report only the opening of their urgent channel. */
+const linkRetryAfter = 50
 
 /**
  * Hosts a protocol that has no state machine or clients. It provides the same support as a log engine gets: messages
@@ -100,6 +109,8 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   private readonly timers: Timers
   private readonly journal: Journal<Durable | undefined>
   private readonly out = new Writer()
+  private readonly earlyArrivals = new EarlyArrivals<Message>()
+  private readonly earlySends: EarlySends<Message>
   private adopted: { readonly kept: Index; readonly commands: readonly Command[] }[] = []
   private full = false
   /** Called after the journal's first sync. */
@@ -111,6 +122,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.ports = parts.ports
     const { id, ports, codec, observer, segmentBytes } = parts
     this.timers = new Timers(ports.clock)
+    this.earlySends = new EarlySends(ports.clock, (to, message) => this.transmit(to, message))
     this.journal = new Journal(
       ports.disk,
       withBlanks(codec),
@@ -130,7 +142,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
         observer.persisted?.(record)
         return this.journal.appended
       },
-      transmit: (to, message) => this.transmit(to, message),
+      transmit: (to, message) => this.send(to, message),
       setTimer: (timer, delay) => this.timers.set(`protocol:${timer}`, delay),
       clearTimer: (timer) => this.timers.clear(`protocol:${timer}`),
       random: () => ports.random(),
@@ -183,6 +195,8 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.parts.observer.begin?.(this.protocol, records)
     this.protocol.start()
     this.settled()
+
+    for (const arrival of this.earlyArrivals.take()) this.receive(arrival)
   }
 
   // Inputs
@@ -192,7 +206,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     else answer({ code: 'busy', message: `${this.parts.id} is not ready` })
   }
 
-  /** Participants cannot join later, so there is nothing to report. */
+  /** A joiner is told the members by its operator, so there is nothing to report. */
   introduce(): undefined {
     return undefined
   }
@@ -203,13 +217,24 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     if (reason !== undefined) this.halt(reason)
   }
 
-  /** Nothing is resent here: the protocol retransmits on its own timers. */
+  /** Messages that an earlier connection has lost are not resent: the protocol retransmits on its own timers. */
   connected(to: NodeId): void {
-    if (this.phase !== 'halted') this.parts.admission.welcomed(to)
+    if (this.phase === 'halted') return
+    this.retryEarlySends()
+    this.parts.admission.welcomed(to)
+  }
+
+  disconnected(from: NodeId): void {
+    if (this.phase !== 'halted') this.parts.admission.disconnected(from)
+  }
+
+  /** Called when a joiner has left. */
+  forget(peer: NodeId): void {
+    this.earlySends.forget(peer)
   }
 
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
-    if (this.phase !== 'running') return
+    if (this.phase !== 'joining' && this.phase !== 'running') return
     const { ports, codec } = this
     let message: Message
     try {
@@ -222,7 +247,14 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       ports.log.debug('drops a damaged frame', { from, why: error.message })
       return
     }
-    ports.log.debug('receives', { from, message })
+
+    if (this.phase === 'running') return this.receive({ from, message })
+    const isKept = this.earlyArrivals.add({ from, message }, frame.length)
+    if (!isKept) ports.log.debug('drops a message, because too many have arrived before its admission', { from })
+  }
+
+  private receive({ from, message }: Arrival<Message>): void {
+    this.ports.log.debug('receives', { from, message })
     this.protocol.receive(message, from)
     this.settled()
   }
@@ -233,6 +265,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     for (let timer = this.timers.due(now); timer !== undefined; timer = this.timers.due(now)) {
       this.parts.goOn?.()
       if (timer === 'room') this.retryFullDisk()
+      else if (timer === 'links') this.retryEarlySends()
       else this.timeout(timer.slice('protocol:'.length))
     }
     this.timers.rearm()
@@ -293,13 +326,27 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     if (this.phase !== 'halted') this.journal.flush()
   }
 
-  private transmit(to: NodeId, message: Message): void {
+  private send(to: NodeId, message: Message): void {
+    if (this.parts.waitsForLinks !== true) return void this.transmit(to, message)
+
+    const isWaiting = this.earlySends.send(to, this.codec.urgency(message), message)
+    if (isWaiting) this.timers.ensure('links', linkRetryAfter)
+  }
+
+  private retryEarlySends(): void {
+    const isWaiting = this.earlySends.retry()
+    if (isWaiting) this.timers.ensure('links', linkRetryAfter)
+  }
+
+  /** Returns false if the link has refused the message. */
+  private transmit(to: NodeId, message: Message): boolean {
     const { ports, codec } = this
     const channel = codec.urgency(message)
     beginFrame(this.out, ports.links.version?.(to, channel))
     codec.message(message, this.out)
     const connected = ports.links.send(to, channel, sealFrame(this.out, ports.checksum))
     ports.log.debug(connected ? 'sends' : 'cannot send', { to, message })
+    return connected
   }
 
   private durable(count: number): void {
@@ -317,7 +364,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     if (this.phase === 'halted') return
     this.phase = 'halted'
     this.timers.clearAll()
-    this.ports.halt(reason)
+    this.ports.halt(this.parts.admission.advise(reason))
   }
 }
 

@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
 import {
-  isNodeId,
   overlay,
   type Codec,
   type Dated,
@@ -8,24 +7,27 @@ import {
   type Logger,
   type Mines,
   type NodeId,
+  type Ports,
   type Protocol,
   type Reorganizes,
 } from '../core/index.ts'
-import { writeContact } from '../member/index.ts'
 import {
   DirectoryAdmission,
+  Joiners,
+  joinerTickInterval,
   Participant,
+  type OpenProtocol,
   type ParticipantEnvironment,
   type ParticipantObserver,
   type Responds,
-  type ParticipantParts,
 } from '../participant/index.ts'
-import { startTimeout, withResolvers } from '../platform/index.ts'
+import { startInterval, startTimeout, withResolvers } from '../platform/index.ts'
 import { HashSearch } from './hash-search.ts'
 import { fixedTls } from './fixed-tls.ts'
-import { checkAddresses, type AddressOptions } from './member-addresses.ts'
+import type { AddressOptions } from './member-addresses.ts'
+import { groupOf, joinerUrlProblem, type Group } from './participant-group.ts'
 import { nativeDigest } from './signatures.ts'
-import { startMember, type OpeningMember } from './start-member.ts'
+import { startMember, type OpeningMember, type RunningMember } from './start-member.ts'
 import type { Identity } from './transport/peer.ts'
 import { guardedLogger } from './guarded-logger.ts'
 
@@ -42,15 +44,40 @@ export interface RunParticipantOptions<
   Message,
   Durable,
 > extends AddressOptions {
+  /** The name of this process. It must be a key of `members`, unless `join` is set. */
+  readonly node: string
   /**
-   * This participant's data directory. No other process may use it, and it must not be copied to another participant.
+   * This participant's data directory. No other process may use it. Never restore it from a copy: the participant would
+   * forget its later promises, and the others cannot detect that.
    */
   readonly data: string
   /**
    * The name of the group. Participants of different groups refuse each other, so include any setting that must match.
    */
   readonly group: string
-  /** Creates the protocol. `nodes` lists all participants, in the same order on each of them. */
+  /**
+   * Joins a running blockchain under a name that is not in `members`. `group` and the names in `members` must be the
+   * same as on the members. Protocols that count their participants, such as Paxos, cannot be joined.
+   */
+  readonly join?: {
+    /** The address at which the members reach this node, as `host:port`. It is also the default for `listen`. */
+    readonly address: string
+    /**
+     * Lets the node sign blocks and votes on a stake chain. Its first start then needs a majority of the members, and
+     * they refuse this name with any other disk. Without it, one member is enough, and the disk may be wiped. A miner
+     * does not need it. Default: false.
+     */
+    readonly signs?: boolean
+  }
+  /**
+   * Maximum number of joiners that a blockchain's member serves at once, from 0 to 1,000. It also limits how many
+   * joiners that sign the member ever registers. Default: 16.
+   */
+  readonly joinersMax?: number
+  /**
+   * Creates the protocol. `nodes` lists all members, in the same order on each of them. If the protocol has the field
+   * `admitsJoiners: true`, as the blockchains do, a member's array also contains the joiners while they are connected.
+   */
   readonly make: (env: MachineEnvironment<Message, Durable>, nodes: readonly NodeId[]) => P
   readonly codec: Codec<Message, Durable>
   /** Receives decisions. After a restart, the protocol reports its earlier decisions again. */
@@ -69,10 +96,13 @@ export interface RunParticipantOptions<
 export interface RunningParticipant<P> {
   /**
    * Calls `input` with the protocol, for example to propose a value, and returns its result. Returns undefined without
-   * calling it if the other participants have not all admitted this one yet, or if it has stopped.
+   * calling it if this participant has not been admitted yet, or if it has stopped.
    */
   call<Result>(input: (protocol: P) => Result): Result | undefined
-  /** Whether it is connected to all other participants. Messages sent to a disconnected participant are lost. */
+  /**
+   * Whether it is connected to all other members. A message waits up to 5 seconds for the first connection to its
+   * receiver. Later messages to a disconnected participant are lost.
+   */
   readonly isConnected: boolean
   /** Waits up to 3 seconds for its records to become durable, and stops. The next start resumes from those records. */
   close(): Promise<void>
@@ -87,7 +117,7 @@ const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: no
 /**
  * Runs one participant of a protocol, such as Paxos or proof of work, in this process. It keeps its journal in a
  * directory and talks to the other participants over TCP. On its first start, the protocol begins only after all other
- * participants have accepted its connection.
+ * members have accepted its connection. A blockchain also admits further nodes while it runs (see `join`).
  *
  * ```ts
  * const paxos = await runParticipant({
@@ -102,57 +132,44 @@ const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: no
 export async function runParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   options: RunParticipantOptions<P, Message, Durable>,
 ): Promise<RunningParticipant<P>> {
-  const { urls, listen } = checkAddresses(options)
-  const nodes = Object.keys(urls).toSorted()
-  const wrong = nodes.find((name) => !isNodeId(name))
-  if (wrong !== undefined) throw new TypeError(`members: ${JSON.stringify(wrong)} is not a valid participant name`)
-  const { node, data, group, codec, tls, log = silent, onHalt = nothing, hashRate, observer = {} } = options
-  const contacts = Object.fromEntries(nodes.map((name) => [name, writeContact({ name, peerUrls: [urls[name] ?? ''] })]))
+  const group = groupOf(options)
+  const { node, data, tls, log = silent, onHalt = nothing, hashRate } = options
   let enter: (call: () => void) => void = nothing
-  let participant: Participant<P, Message, Durable> | undefined
+  let opened: OpeningParticipant<P, Message, Durable> | undefined
   const stopped = withResolvers<void>()
-  const search = new HashSearch({ found: (timer) => enter(() => participant?.timeout(timer)), hashRate })
-  const abilities: Dated & Mines = {
-    date: () => Date.now(),
-    mine: (...wanted) => search.mine(...wanted),
-    minedNonce: (...wanted) => search.minedNonce(...wanted),
-  }
+  const search = new HashSearch({ found: (timer) => enter(() => opened?.host.timeout(timer)), hashRate })
   try {
     const running = await startMember({
       directory: data,
-      listen,
-      tls: tls === undefined ? undefined : fixedTls(tls, nodes),
+      listen: group.listen,
+      tls: tls === undefined ? undefined : fixedTls(tls, group.members),
       log: guardedLogger(log),
+      forgetsFormerPeers: true,
       onHalt: (reason) => {
         search.close()
         stopped.resolve()
         onHalt(reason)
       },
-      open: (ports) => {
-        const make = (env: ParticipantEnvironment<Message, Durable> & Reorganizes & Responds): P =>
-          options.make(overlay(env, abilities), nodes)
-        const { segmentBytes = defaultSegmentBytes } = options
-        const parts = { id: node, ports, contacts, make, codec, observer, segmentBytes }
-        const opening = openParticipant<P, Message, Durable>(parts, clusterOf(group, nodes))
-        participant = opening.host
-        return opening
-      },
+      open: (ports) => (opened = openParticipant(options, group, ports, search)),
     })
     enter = (call) => running.enter(call)
     search.begin()
+    const ticker = opened?.joiners && watchJoiners(opened.joiners, running)
+
     return {
       call: <Result>(input: (protocol: P) => Result) => {
         let result: Result | undefined
-        enter(() => (result = participant?.call(input)))
+        enter(() => (result = opened?.host.call(input)))
         return result
       },
       get isConnected() {
-        return nodes.every((other) => other === node || running.peers.get(other)?.connected === true)
+        return group.members.every((other) => other === node || running.peers.get(other)?.connected === true)
       },
       close: async () => {
         search.close()
+        clearInterval(ticker)
         const timeout = startTimeout(() => stopped.resolve(), closeTimeout)
-        enter(() => participant?.onceDurable(() => stopped.resolve()))
+        enter(() => opened?.host.onceDurable(() => stopped.resolve()))
         await stopped.promise
         clearTimeout(timeout)
         await running.close()
@@ -164,29 +181,76 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
   }
 }
 
-/** All participants compute the same. Addresses may change. */
-function clusterOf(group: string, nodes: readonly NodeId[]): string {
-  return nativeDigest(Buffer.from(JSON.stringify(['participants', group, nodes]))).slice(0, 16)
+function watchJoiners(joiners: Joiners, running: RunningMember): NodeJS.Timeout {
+  const receivedBytesFrom = (id: NodeId): number => running.peers.get(id)?.receivedBytes ?? 0
+  const ticker = startInterval(() => running.enter(() => joiners.tick(receivedBytesFrom)), joinerTickInterval)
+
+  // A participant that has halted must not keep its process alive.
+  return ticker.unref()
 }
 
-function openParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
-  parts: Omit<ParticipantParts<P, Message, Durable>, 'admission'>,
-  cluster: string,
-): OpeningMember & { readonly host: Participant<P, Message, Durable> } {
-  const { id, ports, contacts, codec } = parts
+/** All participants compute the same. Addresses may change. */
+function clusterOf(group: string, members: readonly NodeId[]): string {
+  return nativeDigest(Buffer.from(JSON.stringify(['participants', group, members]))).slice(0, 16)
+}
+
+interface OpeningParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable> extends OpeningMember {
+  readonly host: Participant<P, Message, Durable>
+  /** Undefined if this participant is a joiner itself, or its `joinersMax` is 0. */
+  readonly joiners: Joiners | undefined
+}
+
+function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenProtocol, Message, Durable>(
+  options: RunParticipantOptions<P, Message, Durable>,
+  group: Group,
+  ports: Ports,
+  search: HashSearch,
+): OpeningParticipant<P, Message, Durable> {
+  const { node: id, codec, observer = {}, segmentBytes = defaultSegmentBytes } = options
+  const { role, contacts, joinersMax: max } = group
   const { protocol } = codec
+  const cluster = clusterOf(options.group, group.members)
+  const nodes = [...group.members]
+
+  const urlProblem = (url: string): string | undefined => joinerUrlProblem(url, options)
+  const left = (joiner: NodeId): void => host.forget(joiner)
+  const joiners = max === 0 ? undefined : new Joiners({ ports, contacts, nodes, max, urlProblem, left })
+  const isOpen = (): boolean => host.protocol.admitsJoiners === true
   const admission = new DirectoryAdmission({
     ports,
     contacts,
+    role,
+    isOpen,
+    joiners,
     identity: { cluster, self: id, diskId: randomBytes(16).toString('hex'), protocol },
     failed: (error) => ports.halt({ code: 'disk', message: error.message, cause: error }),
   })
-  const host = new Participant<P, Message, Durable>({ ...parts, admission })
+
+  const abilities: Dated & Mines = {
+    date: () => Date.now(),
+    mine: (...wanted) => search.mine(...wanted),
+    minedNonce: (...wanted) => search.minedNonce(...wanted),
+  }
+  const host: Participant<P, Message, Durable> = new Participant({
+    id,
+    ports,
+    contacts: { ...contacts, [id]: group.ownContact },
+    admission,
+    make: (env) => options.make(overlay(env, abilities), nodes),
+    codec,
+    observer,
+    segmentBytes,
+    waitsForLinks: true,
+  })
+  if (role !== 'member' && !isOpen())
+    throw new TypeError(`join: ${protocol} has a fixed set of participants, so ${id} must be one of the members`)
+  if (role === 'observer') host.protocol.abstain?.()
+
   const identity = new Promise<Identity>((resolve) => {
     host.open((opened) => {
       // Without a disk the participant has halted, and its ports have the reason.
       if (opened?.diskId !== undefined) resolve({ cluster, id, diskId: opened.diskId, protocol })
     })
   })
-  return { host, identity }
+  return { host, identity, joiners }
 }

@@ -46,6 +46,8 @@ export interface StartMemberOptions {
   /** While this returns false, no sync runs on the main thread, so a sync that hangs does not freeze the process. */
   readonly mayBlock?: () => boolean
   readonly limits?: Partial<TransportLimits>
+  /** Whether `peers` omits those that are no longer among the member's contacts. Default: false. */
+  readonly forgetsFormerPeers?: boolean
   /** Returns why a peer that runs the first release must be refused now, or undefined to accept it. */
   refuseFirstRelease?(): string | undefined
 }

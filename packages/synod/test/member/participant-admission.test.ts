@@ -24,6 +24,8 @@ function newWorld(): World<Simulated> {
         admission: new DirectoryAdmission({
           ports,
           contacts,
+          role: 'member',
+          isOpen: () => false,
           identity: { cluster: 'participants', self: id, diskId, protocol: paxosCodec.protocol },
           failed: (error) => ports.halt({ code: 'disk', message: error.message }),
         }),
@@ -110,6 +112,23 @@ test.each([
   world.run(1000)
   expect(present(world.node('a').halted, 'it has halted')).toMatchObject({
     code: 'corrupt',
-    message: expect.stringContaining(message),
+    message: expect.stringContaining(`${message}. Do not restore the directory from a copy`),
   })
+})
+
+test.each(['identity', 'peers'])('a participant is not advised to restore a damaged %s file', (name) => {
+  world = newWorld()
+  for (const id of nodes) world.start(id)
+  world.run(1000)
+  world.kill('a')
+  world.start('a')
+  world.node('a').disk.write(name, 20, Uint8Array.of(1, 2, 3, 4))
+  world.kill('a')
+
+  world.start('a')
+  world.run(1000)
+
+  const { message } = present(world.node('a').halted, 'it has halted')
+  expect(message).toContain(`the file ${name} is damaged (checksum mismatch). Do not restore the directory from a copy`)
+  expect(message).not.toContain('restore it')
 })

@@ -49,6 +49,9 @@ export class DelegatedProofOfStake
   readonly nodes: readonly NodeId[]
   readonly options: DelegatedProofOfStakeOptions
   readonly chain: Chain<Block, Branch>
+  /** Nodes may join while the chain runs (see `join` in `RunParticipantOptions`). */
+  readonly admitsJoiners: boolean = true
+  private abstains = false
 
   /** `nodes` lists this node's peers, and may include the node itself. */
   constructor(env: DelegatedProofOfStakeEnvironment, nodes: readonly NodeId[], options: DelegatedProofOfStakeOptions) {
@@ -143,6 +146,11 @@ export class DelegatedProofOfStake
     return longestAboveIrreversible(blocks, state.irreversible)
   }
 
+  /** Makes this node follow the chain without signing blocks, even if it is elected. Call it before `start`. */
+  abstain(): void {
+    this.abstains = true
+  }
+
   /** Submits a payment. Returns false if it is a duplicate, is invalid, or cannot be added to the pool now. */
   pay(payment: Payment): boolean {
     return onPayment(this, payment)
@@ -182,7 +190,7 @@ export class DelegatedProofOfStake
     const slot = Math.max(0, Math.floor((env.date() - begun) / options.blockInterval))
     tellOthers(this, { type: 'head', id: chain.head })
     resendPayments(this)
-    this.produce(slot)
+    if (!this.abstains) this.produce(slot)
     const next = Math.max(1, begun + (slot + 1) * options.blockInterval - env.date())
     env.setTimer('turn', next, next)
   }

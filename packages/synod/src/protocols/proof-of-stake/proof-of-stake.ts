@@ -39,6 +39,9 @@ export class ProofOfStake
   readonly nodes: readonly NodeId[]
   readonly options: ProofOfStakeOptions
   readonly chain: Chain<Block, Branch>
+  /** Nodes may join while the chain runs (see `join` in `RunParticipantOptions`). */
+  readonly admitsJoiners: boolean = true
+  private abstains = false
 
   /** `nodes` lists this node's peers, and may include the node itself. */
   constructor(env: ProofOfStakeEnvironment, nodes: readonly NodeId[], options: ProofOfStakeOptions) {
@@ -125,6 +128,11 @@ export class ProofOfStake
     return true
   }
 
+  /** Makes this node follow the chain without signing blocks or votes. Call it before `start`. */
+  abstain(): void {
+    this.abstains = true
+  }
+
   /** Submits a payment. Returns false if it is a duplicate, is invalid, or cannot be added to the pool now. */
   pay(payment: Payment): boolean {
     return onPayment(this, payment)
@@ -132,7 +140,7 @@ export class ProofOfStake
 
   timeout(timer: TimerName): void {
     if (timer === 'slot') return this.onSlot()
-    if (this.hasChoice) vote(this)
+    if (this.hasChoice && !this.abstains) vote(this)
     tellOthers(this, { type: 'head', id: this.chain.head })
     resendPayments(this)
   }
@@ -151,7 +159,7 @@ export class ProofOfStake
       state.slot = slot
       follow(this)
     }
-    if (this.hasChoice) produce(this)
+    if (this.hasChoice && !this.abstains) produce(this)
     const votes = beginningOf(slot, options) + options.blockInterval / parts - env.date()
     if (votes > 0) env.setTimer('vote', votes, votes)
     const next = Math.max(1, beginningOf(slot + 1, options) - env.date())

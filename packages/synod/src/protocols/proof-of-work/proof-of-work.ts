@@ -58,6 +58,8 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   readonly nodes: readonly NodeId[]
   readonly options: ProofOfWorkOptions
   readonly chain: Chain<Block, Branch>
+  /** Nodes may join while the chain runs (see `join` in `RunParticipantOptions`). */
+  readonly admitsJoiners: boolean = true
 
   /** `nodes` lists this node's peers, and may include the node itself. */
   constructor(env: ProofOfWorkEnvironment, nodes: readonly NodeId[], options: ProofOfWorkOptions) {

@@ -37,6 +37,8 @@ export interface TransportOptions {
   readonly random: () => number
   /** Replaces some of the defaults, mostly for tests. */
   readonly limits?: Partial<TransportLimits>
+  /** Whether a peer's traffic counters are deleted when it is no longer among the contacts. Default: false. */
+  readonly forgetsFormerPeers?: boolean
   /** Returns why a peer that runs the first release must be refused now, or undefined to accept it. */
   readonly refuseFirstRelease?: () => string | undefined
 }
@@ -173,7 +175,11 @@ export class Transport implements Links {
     this.contacts = contacts
     const { context } = this
     if (context === undefined || this.closed) return
-    for (const id of this.outgoing.keys()) if (!(id in contacts)) this.disconnect(id)
+    for (const id of this.outgoing.keys()) {
+      if (id in contacts) continue
+      this.disconnect(id)
+      if (this.options.forgetsFormerPeers === true) this.traffic.peers.delete(id)
+    }
     for (const [id, contact] of Object.entries(contacts)) {
       if (id !== context.identity.id) this.connect(id, peerOf(id, contact, this.options.given), context)
     }

@@ -1,0 +1,42 @@
+import type { Halt } from '../core/index.ts'
+import { UnknownFormat } from '../journal/index.ts'
+import { DirectoryUnusable } from '../member/disk/directory.ts'
+
+/** How a participant belongs to its group. A `signer` and an `observer` are joiners, with and without a known disk. */
+export type Role = 'member' | 'signer' | 'observer'
+
+/** A halt because the directory is lost or damaged. Its message is `problem`, followed by advice. */
+export interface LostDirectory extends Halt {
+  readonly problem: string
+}
+
+const noCopy = 'Do not restore the directory from a copy, because the node could then contradict what it has sent since'
+
+/** Adds advice to a halt if the participant's directory is lost or damaged. Returns any other halt unchanged. */
+export function withAdvice(halt: Halt, role: Role, admitsJoiners: boolean): Halt | LostDirectory {
+  const problem = damageOf(halt)
+  if (problem === undefined) return halt
+
+  const isUnregistered = role === 'observer' && halt.code === 'corrupt'
+  return { ...halt, problem, message: `${problem}. ${adviceFor(isUnregistered, admitsJoiners)}` }
+}
+
+function adviceFor(isUnregistered: boolean, admitsJoiners: boolean): string {
+  if (isUnregistered) return 'Start this joiner with an empty directory, and it fetches everything again'
+  if (admitsJoiners) return `${noCopy}. Use the option \`join\` to return under a new name, with an empty directory`
+  return (
+    `${noCopy}. Leave it stopped: the others treat it as crashed. ` +
+    'For later decisions, start all participants with a new `group` and empty directories'
+  )
+}
+
+function damageOf({ code, message, cause }: Halt): string | undefined {
+  if (code !== 'corrupt' && code !== 'lost-disk') return undefined
+  if (cause instanceof UnknownFormat) return undefined
+  if (!(cause instanceof DirectoryUnusable)) return message
+
+  // Without a cause, the file is intact and belongs to another release.
+  if (cause.cause === undefined) return undefined
+  // The last clause is advice for a cluster member, which its peers can repair. It is unsafe for a participant.
+  return message.slice(0, message.lastIndexOf(': '))
+}

@@ -1,0 +1,80 @@
+import { isNodeId, type NodeId } from '../core/index.ts'
+import { addressIn, writeContact, type Address } from '../member/index.ts'
+import { signerFeature, type Role } from '../participant/index.ts'
+import { checkAddresses, isLoopback, type AddressOptions } from './member-addresses.ts'
+
+/** The options of `runParticipant` that say who takes part. */
+interface GroupOptions extends AddressOptions {
+  readonly join?: { readonly address: string; readonly signs?: boolean }
+  readonly joinersMax?: number
+}
+
+/** A participant's place in its group. */
+export interface Group {
+  /** The names of the founding members, sorted. */
+  readonly members: readonly NodeId[]
+  /** The contacts of the founding members. */
+  readonly contacts: Readonly<Record<NodeId, string>>
+  readonly role: Role
+  readonly ownContact: string
+  readonly listen: Address
+  /** It is 0 for a joiner, which talks to the members only. */
+  readonly joinersMax: number
+}
+
+const defaultJoinersMax = 16
+/** Each joiner takes six connections, and the disks of the signers must fit in the `peers` file. */
+const joinersLimit = 1000
+/** The limit of the handshake. */
+const nameBytesMax = 64
+
+/** Checks the options. Throws a `TypeError` that says what to change. */
+export function groupOf(options: GroupOptions): Group {
+  const { node, join, joinersMax = defaultJoinersMax } = options
+  const members = Object.keys(options.members).toSorted()
+  const wrong = members.find((name) => !isNodeId(name))
+  if (wrong !== undefined) throw new TypeError(`members: ${JSON.stringify(wrong)} is not a valid participant name`)
+  if (!Number.isInteger(joinersMax) || joinersMax < 0 || joinersMax > joinersLimit)
+    throw new TypeError(`joinersMax: expected an integer from 0 to ${joinersLimit}, found ${joinersMax}`)
+
+  if (join !== undefined) checkJoiner(options, join.address)
+  else if (!members.includes(node))
+    throw new TypeError(
+      `node: ${node} is not one of the members (${members.join(', ')}). To join a running blockchain, set \`join\``,
+    )
+
+  const everyone = join === undefined ? options.members : { ...options.members, [node]: join.address }
+  const { urls, listen } = checkAddresses({ ...options, members: everyone })
+  const contactOf = (name: NodeId): string => writeContact({ name, peerUrls: [urls[name] ?? ''] })
+  const contacts = Object.fromEntries(members.map((name) => [name, contactOf(name)]))
+  const shared = { members, contacts, listen }
+
+  if (join === undefined) return { ...shared, role: 'member', ownContact: contactOf(node), joinersMax }
+  if (join.signs !== true) return { ...shared, role: 'observer', ownContact: contactOf(node), joinersMax: 0 }
+  const ownContact = writeContact({ name: node, peerUrls: [urls[node] ?? ''], features: [signerFeature] })
+  return { ...shared, role: 'signer', ownContact, joinersMax: 0 }
+}
+
+function checkJoiner({ node, members }: GroupOptions, address: string): void {
+  if (Object.keys(members).length === 0) throw new TypeError('members: a joiner must name the founding members')
+  if (Object.hasOwn(members, node))
+    throw new TypeError(`node: ${node} is the name of a member, so a joiner needs another name`)
+  if (!isNodeId(node) || Buffer.byteLength(node) > nameBytesMax)
+    throw new TypeError(`node: ${JSON.stringify(node)} is not a valid participant name of 1 to ${nameBytesMax} bytes`)
+
+  const parsed = addressIn(`http://${address}`)
+  if (parsed === undefined || parsed.port === 0) throw new TypeError(`join.address: ${address} is not host:port`)
+  const owner = Object.keys(members).find((name) => members[name] === address)
+  if (owner !== undefined) throw new TypeError(`join.address: ${address} belongs to member ${owner}: use another port`)
+}
+
+/** Applies the rules for the members' addresses to a joiner's. Returns why it is refused, or undefined. */
+export function joinerUrlProblem(url: string, { tls, insecure = false }: AddressOptions): string | undefined {
+  const address = addressIn(url)
+  if (address === undefined || address.port === 0) return 'its address is not host:port'
+
+  const usesTls = tls !== undefined
+  if (address.secure !== usesTls) return 'either all participants use `tls`, or none'
+  if (usesTls || insecure || isLoopback(address.host)) return undefined
+  return `${address.host} is not a loopback address, and the member has neither \`tls\` nor \`insecure\``
+}

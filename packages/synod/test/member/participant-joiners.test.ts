@@ -1,0 +1,112 @@
+import { expect, test } from 'vitest'
+import { present, type NodeId, type Ports, type Refusal } from '../../src/core/index.ts'
+import { writeContact } from '../../src/member/index.ts'
+import { DirectoryAdmission, Joiners, Participant, signerFeature } from '../../src/participant/index.ts'
+import { defaultPaxosOptions, Paxos, paxosCodec, type Durable, type Message } from '../../src/protocols/paxos/index.ts'
+import { World } from '../../src/simulator/index.ts'
+
+// Goal: a member's rules for joiners hold for handshakes that `runParticipant` would not send, and for joiners that
+// vanish. Method: one simulated member, to which the test passes handshakes. Its protocol plays no part.
+
+const contacts = { a: '', b: '' }
+
+class Members {
+  readonly world: World<Participant<Paxos, Message, Durable>>
+  /** The list of nodes and the joiners of member a. */
+  readonly nodes = ['a', 'b']
+  joiners: Joiners | undefined
+
+  constructor(started: readonly NodeId[] = ['a', 'b']) {
+    this.world = new World({ seed: 1, nodes: ['a', 'b'], member: (...given) => this.participant(...given) })
+    for (const id of started) this.world.start(id)
+    this.world.run(1000)
+  }
+
+  private participant(id: NodeId, ports: Ports, diskId: string): Participant<Paxos, Message, Durable> {
+    const ignore = (): undefined => undefined
+    const joiners = new Joiners({ ports, contacts, nodes: this.nodes, max: 1, urlProblem: ignore, left: ignore })
+    if (id === 'a') this.joiners = joiners
+
+    const identity = { cluster: 'participants', self: id, diskId, protocol: paxosCodec.protocol }
+    const admission = new DirectoryAdmission({
+      ports,
+      contacts,
+      identity,
+      joiners,
+      role: 'member',
+      isOpen: () => true,
+      failed: (error) => ports.halt({ code: 'disk', message: error.message }),
+    })
+    return new Participant<Paxos, Message, Durable>({
+      id,
+      ports,
+      contacts,
+      admission,
+      make: (env) => new Paxos(env, ['a', 'b'], defaultPaxosOptions),
+      codec: paxosCodec,
+      observer: {},
+      segmentBytes: 64 * 1024,
+    })
+  }
+
+  get a(): Participant<Paxos, Message, Durable> {
+    return present(this.world.node('a').member, 'a is running')
+  }
+
+  /** Returns a's response to a handshake. */
+  greet(from: NodeId, { name = from, features = [] as string[] } = {}): Refusal | undefined | 'no response' {
+    const contact = writeContact({ name, peerUrls: ['http://127.0.0.1:7005'], features })
+    const hello = { cluster: 'participants', from, to: 'a', diskId: 'disk', protocol: paxosCodec.protocol, contact }
+    let response: Refusal | undefined | 'no response' = 'no response'
+    this.a.greeted(hello, (refusal) => (response = refusal))
+    this.world.run(100)
+    return response
+  }
+}
+
+test('a joiner cannot use an ID other than the name that its certificate is checked for', () => {
+  const members = new Members()
+
+  expect(members.greet('e', { name: 'f' })).toMatchObject({ code: 'unknown-member' })
+  expect(members.nodes).toEqual(['a', 'b'])
+})
+
+test('a member that is not admitted itself admits no joiner', () => {
+  const members = new Members(['a'])
+
+  expect(members.greet('e')).toMatchObject({ code: 'busy' })
+})
+
+test('a joiner cannot stop a member by refusing it', () => {
+  const members = new Members()
+  members.greet('e')
+
+  members.a.refused('e', { code: 'lost-disk', message: 'member a is registered with another disk' })
+
+  expect(members.a.phase).toBe('running')
+})
+
+test('the number of registered signers is limited, also after they have left', () => {
+  const members = new Members()
+  const signer = { features: [signerFeature] }
+  expect(members.greet('e', signer)).toBe(undefined)
+  members.a.disconnected('e')
+
+  members.world.kill('a')
+  members.world.start('a')
+  members.world.run(1000)
+
+  expect(members.greet('f', signer)).toMatchObject({ message: expect.stringContaining('limit of 1 signers') })
+  expect(members.greet('e', signer)).toBe(undefined)
+})
+
+test('a joiner stays while bytes arrive from it, and loses its place once it is silent', () => {
+  const members = new Members()
+  members.greet('e')
+
+  for (let tick = 1; tick <= 20; tick++) members.joiners?.tick(() => tick)
+  expect(members.nodes).toEqual(['a', 'b', 'e'])
+
+  for (let tick = 1; tick <= 10; tick++) members.joiners?.tick(() => 20)
+  expect(members.nodes).toEqual(['a', 'b'])
+})

@@ -1,0 +1,117 @@
+import { expect, test } from 'vitest'
+import type { NodeId, Protocol } from '../../src/core/index.ts'
+import { jsonCodec, World } from '../../src/simulator/index.ts'
+import { DirectoryAdmission, Participant, type ParticipantEnvironment } from '../../src/participant/index.ts'
+
+// Goal: a message that is sent only once survives the start of its sender and of its receiver. Method: participants
+// that are assembled as in production, on simulated links that open at different times.
+
+const nodes = ['a', 'b', 'c']
+const contacts = Object.fromEntries(nodes.map((id) => [id, '']))
+
+/** Sends the numbers below `count` to each peer when it starts, and lists what it receives. */
+class Greeter implements Protocol<string[], number, never> {
+  state: string[] = []
+  private readonly env: ParticipantEnvironment<number, never>
+  private readonly count: number
+
+  constructor(env: ParticipantEnvironment<number, never>, count: number) {
+    this.env = env
+    this.count = count
+  }
+
+  start(): void {
+    const peers = nodes.filter((id) => id !== this.env.self)
+    for (let number = 0; number < this.count; number++) for (const peer of peers) this.env.send(peer, number)
+  }
+
+  receive(number: number, from: NodeId): void {
+    this.state.push(`${from}${number}`)
+  }
+
+  restore(): void {}
+
+  timeout(): void {}
+}
+
+type Greeters = World<Participant<Greeter, number, never>>
+
+function startGreeters(seed: number, count: number): Greeters {
+  const codec = jsonCodec<number, never>()
+  const world: Greeters = new World({
+    seed,
+    nodes,
+    latency: { kind: 'uniform', min: 1, max: 50 },
+    member: (id, ports, diskId) => {
+      const admission = new DirectoryAdmission({
+        ports,
+        contacts,
+        role: 'member',
+        isOpen: () => false,
+        identity: { cluster: 'participants', self: id, diskId, protocol: codec.protocol },
+        failed: (error) => ports.halt({ code: 'disk', message: error.message }),
+      })
+      const make = (env: ParticipantEnvironment<number, never>): Greeter => new Greeter(env, count)
+      const settings = { observer: {}, segmentBytes: 64 * 1024, waitsForLinks: true }
+      return new Participant({ id, ports, contacts, admission, make, codec, ...settings })
+    },
+  })
+  for (const id of nodes) world.start(id)
+  return world
+}
+
+function received(world: Greeters, at: NodeId, from: NodeId): string[] {
+  const all = world.node(at).member?.protocol.state ?? []
+  return all.filter((message) => message.startsWith(from))
+}
+
+test('on a first start, every message arrives in order, whoever is admitted first', () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const world = startGreeters(seed, 2)
+
+    world.run(2000)
+
+    expect(received(world, 'a', 'b'), `seed ${seed}`).toEqual(['b0', 'b1'])
+    expect(received(world, 'b', 'c'), `seed ${seed}`).toEqual(['c0', 'c1'])
+    expect(received(world, 'c', 'a'), `seed ${seed}`).toEqual(['a0', 'a1'])
+  }
+})
+
+test('a participant that waits for its admission keeps a limited number of messages', () => {
+  const world = startGreeters(1, 1100)
+  world.cut.add('b>c')
+  world.run(2000)
+  expect(world.node('b').member?.phase).toBe('joining')
+
+  world.cut.clear()
+  world.run(2000)
+
+  expect(received(world, 'b', 'a')).toHaveLength(1024)
+})
+
+test('what a restarted participant sends before its links are open arrives in order, up to a limit', () => {
+  const world = startGreeters(1, 1100)
+  world.run(2000)
+  const before = received(world, 'b', 'a').length
+
+  world.kill('a')
+  world.start('a')
+  world.run(2000)
+
+  const expected = Array.from({ length: 1024 }, (_, number) => `a${number}`)
+  expect(received(world, 'b', 'a').slice(before)).toEqual(expected)
+})
+
+test('a peer that starts much later does not get stale messages', () => {
+  const world = startGreeters(1, 2)
+  world.run(2000)
+  world.kill('a')
+  world.kill('b')
+  world.start('a')
+  world.run(60_000)
+
+  world.start('b')
+  world.run(2000)
+
+  expect(received(world, 'b', 'a')).toEqual([])
+})
