@@ -83,9 +83,9 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   private readonly options: ManualWorldOptions
   private readonly slots = new Map<NodeId, NodeSlot<P, Message, Durable>>()
   /** The source of delays. It is separate from `coin`, which sees only the protocol's own choices. */
-  readonly #timing: RandomState
+  private readonly timingRandom: RandomState
   /** The partition group of each node that `partition` has named. */
-  #groups = new Map<NodeId, number>()
+  private partitionGroups = new Map<NodeId, number>()
 
   constructor(
     ids: readonly NodeId[],
@@ -96,7 +96,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     this.make = make
     this.options = options
     this.signatures = options.signatures ?? new VirtualSignatures()
-    this.#timing = seeded(options.seed ?? 1)
+    this.timingRandom = seeded(options.seed ?? 1)
 
     for (const id of ids) this.slots.set(id, { up: undefined, durable: [], unsynced: [], held: [], timers: new Map() })
     for (const id of ids) this.start(id)
@@ -104,7 +104,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Restarts a crashed node from the records on its disk. */
   start(id: NodeId): void {
-    const slot = this.slot(id)
+    const slot = this.slotOf(id)
     assert(slot.up === undefined, `node "${id}" is already running: crash it before you start it again`)
     const protocol = this.make(this.environment(id, slot), this.ids)
     for (const record of slot.durable) protocol.restore(record)
@@ -114,7 +114,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Cuts a node's power. It loses its unsynced records, its timers, and its messages to itself. */
   crash(id: NodeId): void {
-    const slot = this.slot(id)
+    const slot = this.slotOf(id)
     slot.up = undefined
     slot.unsynced = []
     slot.held = []
@@ -125,16 +125,16 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Returns the node's durable records. */
   disk(id: NodeId): readonly Durable[] {
-    return this.slot(id).durable
+    return this.slotOf(id).durable
   }
 
   isUp(id: NodeId): boolean {
-    return this.slot(id).up !== undefined
+    return this.slotOf(id).up !== undefined
   }
 
   /** Returns the node's protocol instance. Throws if the node is down. */
   node(id: NodeId): P {
-    return present(this.slot(id).up, `node "${id}" is down: start it first`)
+    return present(this.slotOf(id).up, `node "${id}" is down: start it first`)
   }
 
   /** Calls an input method on a node. */
@@ -144,24 +144,24 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Returns the names of the node's timers that are set. */
   timers(id: NodeId): readonly TimerName[] {
-    return [...this.slot(id).timers.keys()].toSorted()
+    return [...this.slotOf(id).timers.keys()].toSorted()
   }
 
   /** Returns the delay range with which a timer was set, or undefined if it is not set. */
   wait(id: NodeId, timer: TimerName): Wait | undefined {
-    return this.slot(id).timers.get(timer)?.wait
+    return this.slotOf(id).timers.get(timer)?.wait
   }
 
   /** Fires a timer. Throws if it is not set. */
   fire(id: NodeId, timer: TimerName): void {
-    const { timers } = this.slot(id)
+    const { timers } = this.slotOf(id)
     assert(timers.delete(timer), `node "${id}" has not set the timer "${timer}"`)
     this.act(id, () => this.node(id).timeout(timer))
   }
 
   /** Makes the node's records durable, and releases the messages that were waiting for them. */
   sync(id: NodeId): void {
-    const slot = this.slot(id)
+    const slot = this.slotOf(id)
     slot.durable.push(...slot.unsynced.splice(0))
     this.underWay.push(...slot.held.splice(0))
   }
@@ -169,8 +169,8 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   /** Delivers a message from `underWay`. It is dropped if the recipient is down, or across a partition. */
   deliver(one: UnderWay<Message>): void {
     this.take(one)
-    const { up } = this.slot(one.to)
-    const isConnected = this.#groups.get(one.from) === this.#groups.get(one.to)
+    const { up } = this.slotOf(one.to)
+    const isConnected = this.partitionGroups.get(one.from) === this.partitionGroups.get(one.to)
     if (up !== undefined && isConnected) this.act(one.to, () => up.receive(one.message, one.from))
   }
 
@@ -193,23 +193,23 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     for (const [group, ids] of groups.entries()) {
       if (typeof ids === 'string') throw new TypeError(`partition takes arrays of nodes, as in partition(['a'], ['b'])`)
       for (const id of ids) {
-        if (!this.slots.has(id)) throw this.#unknownNode(id)
+        if (!this.slots.has(id)) throw this.unknownNode(id)
         if (groupOf.has(id)) throw new RangeError(`node "${id}" appears twice in the partition`)
         groupOf.set(id, group)
       }
     }
-    this.#groups = groupOf
+    this.partitionGroups = groupOf
   }
 
   /** Ends the partition. The messages that it dropped stay lost. */
   heal(): void {
-    this.#groups.clear()
+    this.partitionGroups.clear()
   }
 
   /** Advances the clock by `duration`, and handles every message and timer on the way. */
   runFor(duration: Milliseconds): void {
-    const end = this.#timeAfter(duration)
-    this.#runThrough(end)
+    const end = this.timeAfter(duration)
+    this.runThrough(end)
     this.now = end
   }
 
@@ -218,9 +218,9 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
    * virtual minute. A protocol with heartbeats or blocks is never quiet, and needs `runFor`.
    */
   runUntilQuiet(limit: Milliseconds = 60_000): void {
-    this.#runThrough(this.#timeAfter(limit))
+    this.runThrough(this.timeAfter(limit))
 
-    const pending = this.#nextTimer()
+    const pending = this.nextDueTimer()
     if (pending === undefined) return
     throw new Error(
       `the nodes are not quiet after ${limit} ms: node "${pending.id}" still has the timer "${pending.timer}" set. ` +
@@ -228,13 +228,13 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     )
   }
 
-  #timeAfter(duration: Milliseconds): Milliseconds {
+  private timeAfter(duration: Milliseconds): Milliseconds {
     if (Number.isFinite(duration) && duration >= 0) return this.now + duration
     throw new RangeError(`the time to run must be a finite number of milliseconds, 0 or more, not ${duration}`)
   }
 
   /** Handles events until the next one is later than `end`. Messages take no time, so they come before timers. */
-  #runThrough(end: Milliseconds): void {
+  private runThrough(end: Milliseconds): void {
     let eventsInInstant = 0
     const count = (event: () => string): void => {
       if (++eventsInInstant <= eventsPerInstantMax) return
@@ -251,7 +251,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
         continue
       }
 
-      const next = this.#nextTimer()
+      const next = this.nextDueTimer()
       if (next === undefined || next.due > end) return
       if (next.due > this.now) {
         this.now = next.due
@@ -263,7 +263,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   }
 
   /** Returns the timer that is due first. Of timers that are due together, that of the first node in `ids` wins. */
-  #nextTimer(): DueTimer | undefined {
+  private nextDueTimer(): DueTimer | undefined {
     let first: DueTimer | undefined
     for (const [id, { timers }] of this.slots) {
       for (const [timer, { wait, due }] of timers) {
@@ -277,7 +277,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     return first
   }
 
-  #unknownNode(id: NodeId): AssertionFailed {
+  private unknownNode(id: NodeId): AssertionFailed {
     return new AssertionFailed(`there is no node "${id}": the nodes are ${this.ids.join(', ')}`)
   }
 
@@ -292,9 +292,9 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     if (this.options.disks !== 'by hand') this.sync(id)
   }
 
-  private slot(id: NodeId): NodeSlot<P, Message, Durable> {
+  private slotOf(id: NodeId): NodeSlot<P, Message, Durable> {
     const slot = this.slots.get(id)
-    if (slot === undefined) throw this.#unknownNode(id)
+    if (slot === undefined) throw this.unknownNode(id)
     return slot
   }
 
@@ -308,17 +308,17 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
       },
       sendAhead: (to, message) => void this.underWay.push({ from: id, to, message }),
       setTimer: (timer, min, max) => {
-        const due = this.now + min + random(this.#timing) * (max - min)
+        const due = this.now + min + random(this.timingRandom) * (max - min)
         slot.timers.set(timer, { wait: { min, max }, due })
       },
       clearTimer: (timer) => void slot.timers.delete(timer),
       choose: (alternatives) => this.options.coin?.(id, alternatives) ?? 0,
       decide: (index, term, command) => void this.decided.push({ id, index, term, command }),
     }
-    return Object.assign(this.#capabilities(basics), basics)
+    return Object.assign(this.capabilitiesOf(basics), basics)
   }
 
-  #capabilities(basics: Environment<Message, Durable>): ManualCapabilities {
+  private capabilitiesOf(basics: Environment<Message, Durable>): ManualCapabilities {
     const { self } = basics
     return new ManualCapabilities({
       now: () => this.now,
@@ -330,7 +330,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
         if (!(hashRate >= 0)) throw new RangeError(`the hash rate of "${self}" must be 0 or more, not ${hashRate}`)
         if (hashRate === 0) return basics.clearTimer(timer)
 
-        const hashes = hashesUntilFound(target, (alternatives) => choose(this.#timing, alternatives))
+        const hashes = hashesUntilFound(target, (alternatives) => choose(this.timingRandom, alternatives))
         const duration = (hashes / hashRate) * 1000
         basics.setTimer(timer, duration, duration)
       },
