@@ -25,6 +25,8 @@ export interface BlockTreeState<Block, Derived> {
   entries: Record<BlockId, TreeEntry<Block, Derived>>
   /** The total number of blocks ever added to the tree. */
   arrivals: number
+  /** The ID of each block after the root, by its `arrival`. */
+  order?: Record<number, BlockId>
   /** Blocks whose parent has not arrived yet, oldest first. */
   orphans: readonly Block[]
   /** Blocks that break a rule, and their descendants. */
@@ -87,16 +89,23 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return placed
   }
 
-  /** Connects the orphans that descend from this block. */
+  /** Connects the orphans that descend from this block, depth first. */
   private placeOrphans(parent: BlockId, placed: TreeEntry<Block, Derived>[]): void {
-    const { state } = this
-    const waiting = state.orphans.filter((orphan) => orphan.parent === parent)
-    state.orphans = state.orphans.filter((orphan) => orphan.parent !== parent)
-    for (const block of waiting) {
+    const waiting = this.takeOrphans(parent).toReversed()
+
+    for (let block = waiting.pop(); block !== undefined; block = waiting.pop()) {
       const entry = this.place(block)
       if (entry !== undefined) placed.push(entry)
-      this.placeOrphans(block.id, placed)
+      for (const child of this.takeOrphans(block.id).toReversed()) waiting.push(child)
     }
+  }
+
+  /** Removes and returns the orphans that wait for this block. */
+  private takeOrphans(parent: BlockId): readonly Block[] {
+    const { state } = this
+    const children = state.orphans.filter((orphan) => orphan.parent === parent)
+    state.orphans = state.orphans.filter((orphan) => orphan.parent !== parent)
+    return children
   }
 
   private place(block: Block): TreeEntry<Block, Derived> | undefined {
@@ -117,6 +126,8 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
   private put(block: Block, height: number, derived: Derived): TreeEntry<Block, Derived> {
     const entry = { ...derived, block, height, arrival: this.state.arrivals++ }
     this.state.entries[block.id] = entry
+    this.state.order ??= {}
+    this.state.order[entry.arrival] = block.id
     return entry
   }
 
@@ -124,8 +135,24 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
   invalidate(id: BlockId): void {
     const { entries, invalid } = this.state
     invalid[id] = true
-    for (const { block } of this.byArrival()) if (block.parent in invalid) invalid[block.id] = true
-    for (const one of Object.keys(invalid)) delete entries[one]
+
+    // A descendant is connected after its ancestors, so older blocks need no visit.
+    for (const { block } of this.arrivedSince(entries[id]?.arrival ?? Infinity)) {
+      if (block.parent in invalid) invalid[block.id] = true
+      if (block.id in invalid) delete entries[block.id]
+    }
+  }
+
+  /** @internal Yields the entries after the root whose `arrival` is at least `first`, parents before their children. */
+  *arrivedSince(first: number): Generator<TreeEntry<Block, Derived>> {
+    const { order = {}, arrivals } = this.state
+
+    for (let arrival = first; arrival < arrivals; arrival++) {
+      const id = order[arrival]
+      const entry = id === undefined ? undefined : this.get(id)
+      // A block that was invalidated and added again has a later place too.
+      if (entry?.arrival === arrival) yield entry
+    }
   }
 
   /** Yields the block and then its ancestors, down to the oldest in the tree. */
@@ -137,14 +164,18 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
   prune(root: BlockId): void {
     const kept = new Set([root])
     for (const { block } of this.byArrival()) if (kept.has(block.parent)) kept.add(block.id)
-    for (const id of Object.keys(this.state.entries)) if (!kept.has(id)) delete this.state.entries[id]
-    this.state.invalid = {}
+    this.forget(Object.keys(this.state.entries).filter((id) => !kept.has(id)))
   }
 
   /** Removes blocks that can never be part of the chain again. */
   forget(ids: Iterable<BlockId>): void {
-    for (const id of ids) delete this.state.entries[id]
-    this.state.invalid = {}
+    const { state } = this
+    for (const id of ids) {
+      const entry = state.entries[id]
+      if (entry !== undefined) delete state.order?.[entry.arrival]
+      delete state.entries[id]
+    }
+    state.invalid = {}
   }
 
   /** All entries in the order in which they were connected, so parents precede their children. */

@@ -115,6 +115,11 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
       for (const block of undone.toReversed()) assert(this.apply(block), 'a previously applied block can be reapplied')
       return undefined
     }
+
+    const tip = applied.at(-1)
+    if (tip !== undefined && undone.length === 0 && branch.length === 1)
+      return { kept, undone, redone: branch, refused: this.pool.advance(tip.undo) }
+
     // Rebuild the pool last, so that payments in the new branch do not return to it.
     const reverted = undone.toReversed().flatMap(({ payments }) => payments)
     return { kept, undone, redone: branch, refused: this.pool.renew(reverted) }

@@ -45,8 +45,14 @@ export function finalize<Block extends ChainBlock, Derived>(
 ): void {
   const { state, chain } = node
   const { height = 0 } = chain.tree.get(final) ?? {}
-  if (chain.at(height) !== final || state.decided.length >= height) return
+  if (chain.at(height) !== final) return
   decideUpTo(node, height)
+
+  // The oldest open block is a child of the block that was final at the last pruning. After a restart, all stored
+  // blocks are open, including those that were decided before.
+  const [oldest] = state.open
+  if (oldest === undefined || (chain.tree.get(oldest)?.height ?? 0) > height) return
+
   const kept = new Set(above(node, final).map(({ block }) => block.id))
   const isInChain = (id: BlockId): boolean => chain.at(chain.tree.get(id)?.height ?? 0) === id
   chain.tree.forget(state.open.filter((id) => !kept.has(id) && !isInChain(id)))

@@ -1,5 +1,5 @@
 import { Subprotocol, type NodeId } from '../core/index.ts'
-import type { Account, Ledger, PaymentRefusal } from './ledger.ts'
+import type { Account, Ledger, PaymentRefusal, Undo } from './ledger.ts'
 import type { Payment } from './payment.ts'
 
 export interface PoolState {
@@ -7,10 +7,12 @@ export interface PoolState {
   payments: Payment[]
   /** The affected accounts, with the pending payments applied. */
   accounts: Record<NodeId, Account>
+  /** The lowest expiry of a pending payment, or undefined if there is none. */
+  expiry?: number | undefined
 }
 
 export function emptyPool(): PoolState {
-  return { payments: [], accounts: {} }
+  return { payments: [], accounts: {}, expiry: undefined }
 }
 
 /** The pool of pending payments (mempool). Every prefix of the list is valid on top of the ledger's last block. */
@@ -36,9 +38,32 @@ export class Pool extends Subprotocol<PoolState> {
     const transfer = ledger.transfer(payment, (id) => this.account(id))
     if (typeof transfer === 'string') return transfer
     state.payments.push(payment)
+    state.expiry = Math.min(state.expiry ?? Infinity, payment.expiry)
     state.accounts[payment.from] = transfer.from
     state.accounts[payment.to] = transfer.to
     return undefined
+  }
+
+  /**
+   * @internal Updates the pool after the ledger has applied one more block, whose undo data lists the changed accounts.
+   * It is rebuilt only if the block may have invalidated a pending payment. Returns the dropped payments.
+   */
+  advance({ accounts: changed }: Undo): readonly Payment[] {
+    const { state, ledger } = this
+    const hasExpired = (state.expiry ?? Infinity) <= ledger.height
+    const hasPaid = changed.some(
+      ([id, before]) => id in state.accounts && ledger.account(id).sequence !== (before?.sequence ?? 0),
+    )
+    if (hasExpired || hasPaid) return this.renew([])
+
+    // The block has only added money to the pool's accounts.
+    for (const [id, before] of changed) {
+      const pending = state.accounts[id]
+      if (pending === undefined) continue
+      const income = ledger.account(id).balance - (before?.balance ?? 0)
+      state.accounts[id] = { ...pending, balance: pending.balance + income }
+    }
+    return []
   }
 
   /**

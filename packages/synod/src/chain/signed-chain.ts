@@ -1,4 +1,4 @@
-import { present, type NodeId } from '../core/index.ts'
+import type { NodeId } from '../core/index.ts'
 import type { BlockId } from './block-tree.ts'
 import type { BlockRecord } from './chain-node.ts'
 import type { Caught, Equivocation } from './equivocation.ts'
@@ -9,6 +9,15 @@ import type { SignedBlock } from './signed-block.ts'
 export interface SignedChainState<Block, Derived> extends FinalChainState<Block, Derived> {
   /** The first evidence of equivocation that this node found against each producer. */
   readonly equivocations: Record<NodeId, Equivocation>
+  /** Finds a producer's block for a slot without a search. It is not stored. */
+  slotIndex?: SlotIndex
+}
+
+/** The first block of each producer in each slot. */
+export interface SlotIndex {
+  /** The tree's `arrivals` when the index was last updated. */
+  arrivals: number
+  readonly blocks: Record<NodeId, Record<number, BlockId>>
 }
 
 export interface SignedChainNode<Block extends SignedBlock, Derived> extends FinalChainNode<Block, Derived> {
@@ -34,34 +43,40 @@ export function placeBlock<Block extends SignedBlock, Derived>(
   return placed.length > 0
 }
 
-/** Records evidence if the main chain or an unfinalized branch has another block by this producer for the slot. */
+/** Records evidence if the tree has another block by this producer for the slot. */
 function lookForEquivocation<Block extends SignedBlock, Derived>(
   node: SignedChainNode<Block, Derived>,
   block: Block,
 ): void {
   const { producer, slot, id, signature } = block
-  const { state, chain, env } = node
+  const { state, env } = node
   if (producer in state.equivocations) return
-  const rivals = [...state.open, blockIn(node, slot)].map((one) => chain.tree.get(one)?.block)
-  const rival = rivals.find((one) => one?.slot === slot && one.producer === producer && one.id !== id)
-  if (rival === undefined) return
+
+  const rival = firstInSlot(node, block)
+  if (rival === undefined || rival.id === id) return
+
   const first = { id: rival.id, signature: rival.signature }
   const equivocation: Equivocation = { producer, slot, blocks: [first, { id, signature }] }
   state.equivocations[producer] = equivocation
   env.persist({ type: 'caught', equivocation })
 }
 
-/** Finds the main chain's last block at or before this slot, by binary search: slots increase with height. */
-function blockIn<Block extends SignedBlock, Derived>(
+/** Finds the tree's first block with the same producer and slot. It first indexes the blocks that were added since. */
+function firstInSlot<Block extends SignedBlock, Derived>(
   { state, chain }: SignedChainNode<Block, Derived>,
-  slot: number,
-): BlockId {
-  let [low, high] = [0, state.applied.length]
-  while (low < high) {
-    const middle = Math.ceil((low + high) / 2)
-    const id = present(chain.at(middle), 'the chain has a block at each height')
-    if (present(chain.tree.get(id), 'the tree has all blocks of the chain').block.slot <= slot) low = middle
-    else high = middle - 1
+  wanted: Block,
+): Block | undefined {
+  const index = (state.slotIndex ??= { arrivals: 0, blocks: {} })
+  const lookUp = ({ producer, slot }: Block): Block | undefined => {
+    const id = index.blocks[producer]?.[slot]
+    return id === undefined ? undefined : chain.tree.get(id)?.block
   }
-  return present(chain.at(low), 'the chain has a block at each height')
+
+  for (const { block } of chain.tree.arrivedSince(index.arrivals)) {
+    const bySlot = (index.blocks[block.producer] ??= {})
+    if (lookUp(block) === undefined) bySlot[block.slot] = block.id
+  }
+  index.arrivals = state.tree.arrivals
+
+  return lookUp(wanted)
 }

@@ -1,0 +1,117 @@
+import { expect, test } from 'vitest'
+import { branch, LongestChainNetwork } from '../../test/fixtures/chains/longest-chain-network.ts'
+
+// Goal: a node fetches a branch of any length, with a number of requests that is proportional to that length.
+// Method: nodes that follow the longest chain, with ten blocks in a response, on a network that counts requests.
+
+const limits = { responseBlocksMax: 10 }
+
+test('a fork heals although no single response moves the head', () => {
+  const network = new LongestChainNetwork(['a', 'b'], limits)
+  network.node('a').holds(branch('a', 95))
+  network.node('b').holds(branch('b', 100))
+
+  network.announce('b', 'a')
+  network.deliver()
+
+  expect(network.node('a').chain.head).toBe('b100')
+  expect(network.requests).toBe(10)
+})
+
+test('a download passes the blocks that the node already has', () => {
+  const network = new LongestChainNetwork(['a', 'b'], limits)
+  const common = branch('common', 200)
+  network.node('a').holds([...common, ...branch('a', 70, 'common200')])
+  network.node('b').holds([...common, ...branch('b', 80, 'common200')])
+
+  // The locator names heights 207 and 143, so the first five responses have only common blocks.
+  network.announce('b', 'a')
+  network.deliver()
+
+  expect(network.node('a').chain.head).toBe('b80')
+})
+
+test('a download resumes after a lost message, also with another peer', () => {
+  const network = new LongestChainNetwork(['a', 'b', 'c'], limits)
+  network.node('a').holds(branch('a', 95))
+  for (const id of ['b', 'c']) network.node(id).holds(branch('b', 100))
+
+  network.announce('b', 'a')
+  network.deliver(11)
+  network.queue.length = 0
+  network.announce('c', 'a')
+  network.deliver()
+
+  expect(network.node('a').chain.head).toBe('b100')
+  expect(network.requests).toBe(10)
+})
+
+test('announcements during a download do not start parallel downloads', () => {
+  const peers = ['b', 'c', 'd']
+  const network = new LongestChainNetwork(['a', ...peers], limits)
+  for (const id of peers) network.node(id).holds(branch('b', 1000))
+
+  let announcements = 0
+  while (network.node('a').chain.head !== 'b1000' && announcements < 1000) {
+    for (const id of peers) network.announce(id, 'a')
+    announcements += peers.length
+    network.deliver(60)
+  }
+
+  // One download takes 100 requests, and each announcement adds one.
+  expect(network.node('a').chain.head).toBe('b1000')
+  expect(network.requests).toBeLessThanOrEqual(100 + announcements)
+})
+
+test.each(['early', 'invalid'] as const)('an %s block is not requested in a loop', (flaw) => {
+  const network = new LongestChainNetwork(['a', 'b'], limits)
+  network.node('b').holds(branch('b', 40))
+  network.node('a')[flaw].add('b15')
+
+  network.announce('b', 'a')
+  network.deliver()
+
+  expect(network.node('a').chain.head).toBe('b14')
+  expect(network.requests).toBe(2)
+})
+
+test('an early head is requested once for each announcement', () => {
+  const network = new LongestChainNetwork(['a', 'b'], limits)
+  network.node('b').holds(branch('b', 1))
+  network.node('a').early.add('b1')
+
+  network.announce('b', 'a')
+  network.deliver()
+  expect(network.requests).toBe(1)
+
+  network.node('a').early.clear()
+  network.announce('b', 'a')
+  network.deliver()
+  expect(network.node('a').chain.head).toBe('b1')
+})
+
+test('a block that never connects is not requested in a loop', () => {
+  const network = new LongestChainNetwork(['a', 'b'], limits)
+  const blocks = branch('foreign', 1, 'another genesis')
+
+  for (let response = 0; response < 3; response++) {
+    network.queue.push({ from: 'b', to: 'a', message: { type: 'blocks', blocks, wanted: 'foreign1' } })
+    network.deliver()
+  }
+
+  expect(network.requests).toBe(1)
+})
+
+test('a node does not walk a long abandoned branch for each request', () => {
+  const network = new LongestChainNetwork(['a', 'b'], limits)
+  network.node('b').holds(branch('old', 1500))
+  network.announce('b', 'a')
+  network.node('b').holds(branch('new', 1501))
+
+  network.deliver()
+  expect(network.requests).toBe(1)
+
+  network.announce('b', 'a')
+  network.deliver()
+  expect(network.node('a').chain.head).toBe('new1501')
+})
