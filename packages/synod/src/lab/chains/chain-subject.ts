@@ -24,10 +24,9 @@ import {
 } from '../../simulator/index.ts'
 import type { Give } from './account-owner.ts'
 import type { ChainEnvironment } from './chain-world.ts'
-import { paymentsAreKept } from './payment-watch.ts'
-import { noRequestLoop } from './request-watch.ts'
+import { accountsFollowTheRules, type AccountRules } from './ledger-rules.ts'
 import { clockErrorOf, drawClocks, type ClockSettings } from './wall-clock.ts'
-import { watchedNode, type Checks, type TypedMessage } from './watched-node.ts'
+import { watchedChecks, watchedNode, type Checks, type TypedMessage } from './watched-node.ts'
 
 type AnyState = ChainNodeState<ChainBlock, unknown>
 
@@ -37,8 +36,8 @@ type ChainParticipant<State, Message, Durable> = Protocol<State, Message, Durabl
   pay(payment: Payment): boolean
 }
 
-interface ChainOptions {
-  readonly genesis: { readonly time: number }
+interface ChainOptions extends AccountRules {
+  readonly genesis: AccountRules['genesis'] & { readonly time: number }
   readonly blockInterval: Milliseconds
   readonly paymentsMax: number
   readonly poolMax: number
@@ -129,7 +128,7 @@ export function chainSubject<
       const options = { ...description.options(settings, plan.nodes), ...responseLimits }
       const invariants = description.invariants(options, description.liars?.(settings) ?? [])
 
-      for (const check of [noRequestLoop, paymentsAreKept]) stage.checks?.set(check, false)
+      for (const check of watchedChecks) stage.checks?.set(check, false)
       const play = describeRun(description, options, { plan, stage }, invariants).play(plan, stage)
       play.waitsFor = (id) => statusOf(stage.world.node(id).member?.protocol.state)
       return play
@@ -177,7 +176,7 @@ function describeRun<
       const clocks = drawClocks(stream, nodes, pace, farOffMax(nodes.length, own))
       return { clocks, responseLimits: drawResponseLimits(stream), ...(own as Readonly<Record<string, Json>>) }
     },
-    invariants: [integrity, ...invariants],
+    invariants: [integrity, ...invariants, accountsFollowTheRules(options)],
     situations: description.situations,
     ...(description.quorum !== undefined && { quorum: description.quorum }),
     ...(description.liars !== undefined && { liars: description.liars }),

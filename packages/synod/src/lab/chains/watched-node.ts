@@ -1,6 +1,7 @@
 import type { Ask, ChainBlock, ChainNodeState, Payment } from '../../chain/index.ts'
 import { overlay, type NodeId, type Protocol } from '../../core/index.ts'
 import type { RunContext, SimulatedNode } from '../../simulator/index.ts'
+import { AdoptionWatch, changesAreReported } from './adoption-watch.ts'
 import type { ChainEnvironment } from './chain-world.ts'
 import { paymentsAreKept, PaymentWatch } from './payment-watch.ts'
 import { noRequestLoop, RequestWatch } from './request-watch.ts'
@@ -17,6 +18,9 @@ type Payable<Message, Durable> = Protocol<ChainNodeState<ChainBlock, unknown>, M
 /** The part of a run that receives the results of checks. */
 export type Checks = Pick<RunContext<SimulatedNode>, 'violation' | 'checks'>
 
+/** The names of the checks that `watchedNode` adds. */
+export const watchedChecks: readonly string[] = [noRequestLoop, paymentsAreKept, changesAreReported]
+
 /** Builds a node with the checks that need its inputs and outputs, which an invariant does not see. */
 export function watchedNode<P extends Payable<Message, Durable>, Message extends TypedMessage, Durable>(
   env: ChainEnvironment<Message, Durable>,
@@ -26,6 +30,7 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
 ): P {
   const requests = new RequestWatch()
   const payments = new PaymentWatch(poolMax)
+  const adoptions = new AdoptionWatch()
   const report = (check: string, violation: string | undefined): void => {
     run.checks?.set(check, true)
     if (violation !== undefined) run.violation(check, `${env.self} ${violation}`)
@@ -38,6 +43,7 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
     },
     adopt: (kept, commands) => {
       report(paymentsAreKept, payments.adopted(node.state, kept))
+      report(changesAreReported, adoptions.adopted(node.state, kept, commands.length))
       env.adopt(kept, commands)
     },
   }
@@ -46,7 +52,10 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
   const receive = node.receive.bind(node)
   node.receive = (message: Message, from: NodeId) => {
     if (message.type === 'head') requests.announced(from)
+
+    const head = node.state.applied.at(-1)?.id
     receive(message, from)
+    if (node.state.applied.at(-1)?.id !== head) report(changesAreReported, adoptions.headChanged(node.state))
   }
 
   const pay = node.pay.bind(node)

@@ -7,7 +7,7 @@ import { proofOfWorkSubject } from './proof-of-work-subject.ts'
 
 test('random runs violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
-  for (const seed of [25, 31, 40, 44, 51, 55]) {
+  for (const seed of [13, 23, 55]) {
     const run = simulate(proofOfWorkSubject, drawPlan(proofOfWorkSubject, seed))
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) reached.add(situation)
@@ -16,6 +16,9 @@ test('random runs violate no invariant and reach the coverage goals', () => {
     'a decided block left the chain',
     'a payment in a block',
     'a reorganization three blocks deep',
+    'a reorganization twenty blocks deep',
+    'a shorter chain with more work',
+    'an invalid block was rejected',
     'another target',
   ])
 })

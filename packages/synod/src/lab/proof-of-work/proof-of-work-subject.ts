@@ -1,4 +1,5 @@
-import { overlay, type Mines, type NodeId, type RandomState } from '../../core/index.ts'
+import { targetOf, workOf } from '../../chain/index.ts'
+import { overlay, present, type Mines, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultProofOfWorkOptions,
   proofOfWorkCodec,
@@ -17,9 +18,11 @@ import {
   type Subject,
   type Situation,
 } from '../../simulator/index.ts'
-import { chainSubject } from '../chains/chain-subject.ts'
+import { chainSubject, liarsOf, type LiarSettings } from '../chains/chain-subject.ts'
 import { blockIds, paymentInBlock } from '../chains/situations.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
+import { ForgingMiner } from './forging-miner.ts'
+import { minerChecks } from './miner-checks.ts'
 import { SimulatedMiner } from './simulated-miner.ts'
 import { virtualMining } from '../../testing/virtual-mining.ts'
 
@@ -27,7 +30,7 @@ type Node = ParticipantNode<ProofOfWorkState>
 type Miner = Participant<SimulatedMiner, Message, Durable>
 
 /** The randomly generated settings for proof of work, which are stored in the plan. */
-export interface ProofOfWorkSettings {
+export interface ProofOfWorkSettings extends LiarSettings {
   readonly proofOfWork: Partial<ProofOfWorkOptions>
   /** The total hash power, in blocks per `blockInterval` at the initial target. */
   readonly power: number
@@ -38,14 +41,33 @@ const blockInterval = 10_000
 const easyBits = 0x2010_0000
 const hashesPerBlock = 16
 const firstBalance = 100
+/** After the faults end, the core has the time in which one of its miners finds this many blocks on average. */
+const blocksToConverge = 100
+
+/** A goal that tests how an event changes a node's chain. A restart does not count, although it may lose blocks. */
+function chainChange(
+  name: string,
+  happened: (before: readonly string[], after: readonly string[]) => boolean,
+): Situation<Node> {
+  return onChange(
+    name,
+    (node) => ({ blocks: blockIds(node), incarnation: node.incarnation }),
+    (before, after) => before.incarnation === after.incarnation && happened(before.blocks, after.blocks),
+  )
+}
+
+function reorganizationOf(name: string, depth: number): Situation<Node> {
+  return chainChange(
+    name,
+    (before, after) => before.length >= depth && after[before.length - depth] !== before.at(-depth),
+  )
+}
 
 /** The coverage goals for proof of work. */
-const proofOfWorkSituations: readonly Situation<ParticipantNode<ProofOfWorkState>>[] = [
-  onChange(
-    'a reorganization three blocks deep',
-    blockIds,
-    (before, after) => before.length > 2 && after[before.length - 3] !== before.at(-3),
-  ),
+const proofOfWorkSituations: readonly Situation<Node>[] = [
+  reorganizationOf('a reorganization three blocks deep', 3),
+  reorganizationOf('a reorganization twenty blocks deep', 20),
+  chainChange('a shorter chain with more work', (before, after) => after.length < before.length),
   whenever('a decided block left the chain', ({ state }) => brokenDecisions(state) > 0),
   whenever('another target', ({ state }) =>
     Object.values(state.tree.entries).some(
@@ -53,22 +75,25 @@ const proofOfWorkSituations: readonly Situation<ParticipantNode<ProofOfWorkState
     ),
   ),
   paymentInBlock,
+  whenever('an invalid block was rejected', ({ state }) => Object.keys(state.tree.invalid).length > 0),
 ]
 
 const miners: Subject<Miner, Node> = chainSubject({
   name: 'proof-of-work',
   make: (env, nodes, options: ProofOfWorkOptions, settings, signatures) => {
-    const power = (settingsOf(settings).power * hashesPerBlock) / (nodes.length * blockInterval)
+    const power = hashRateOf(settings, nodes)
     const mining: Mines = virtualMining(env, { power, date: () => env.date() })
     // The miner needs the original `adopt`, which the checks observe.
     const abilities = { ...mining, adopt: env.adopt.bind(env) }
+    if (liarsOf(settings).includes(env.self)) return new ForgingMiner(overlay(env, abilities), nodes, options)
     return new SimulatedMiner(overlay(env, abilities), nodes, options, (payer) => signatures.port(payer))
   },
   codec: proofOfWorkCodec,
   sizes: [1, 2, 3, 4, 4, 5],
   options: optionsOf,
   settings: drawSettings,
-  invariants: proofOfWorkInvariants,
+  invariants: (options, forgers) => [...minerChecks(options, forgers), ...proofOfWorkInvariants(options)],
+  liars: liarsOf,
   situations: proofOfWorkSituations,
   // The chain must grow by two blocks, however many confirmations a decision needs.
   settledHeight: ({ applied }) => applied.length - 1,
@@ -89,6 +114,11 @@ export const proofOfWorkSubject: Subject<Miner, Node> = {
       const { member } = stage.world.node(id)
       return answer(member?.call(() => member.protocol.mineSelfishly()) === true ? 'ok' : 'rejected')
     }
+    // The difficulty may be far too high for the core, and one miner may have to overtake a branch from the future.
+    play.catchUpTime = (core) => {
+      const hashes = core.map((id) => hashesForNextBlock(stage.world.node(id).member?.protocol.state))
+      return (blocksToConverge * Math.max(...hashes)) / hashRateOf(plan.settings as Json, plan.nodes)
+    }
     return play
   },
 }
@@ -96,6 +126,16 @@ export const proofOfWorkSubject: Subject<Miner, Node> = {
 /** Whether the operation is `{ "mineSelfishly": true }`, which switches a miner to selfish mining. */
 export function isSelfish(operation: unknown): boolean {
   return typeof operation === 'object' && operation !== null && 'mineSelfishly' in operation
+}
+
+/** One miner's hashes per millisecond. */
+function hashRateOf(settings: Json, nodes: readonly NodeId[]): number {
+  return (settingsOf(settings).power * hashesPerBlock) / (nodes.length * blockInterval)
+}
+
+function hashesForNextBlock(state: ProofOfWorkState | undefined): number {
+  const bits = state?.candidate?.bits ?? easyBits
+  return Number(workOf(present(targetOf(bits), 'a candidate has a target')))
 }
 
 function settingsOf(settings: Json): ProofOfWorkSettings {
@@ -108,14 +148,19 @@ function optionsOf(settings: Json, nodes: readonly NodeId[]): ProofOfWorkOptions
   return { ...defaultProofOfWorkOptions, genesis, blockInterval, ...settingsOf(settings).proofOfWork }
 }
 
-function drawSettings(stream: RandomState): Json {
+function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   const proofOfWork = {
     confirmations: pick(stream, [1, 2, 6]),
-    period: pick(stream, [4, 16, 2016]),
-    maturity: pick(stream, [0, 3, 100]),
+    period: pick(stream, [4, 4, 7, 16, 2016]),
+    timedFrom: pick(stream, ['last-of-previous', 'last-of-previous', 'first']),
+    aheadMax: pick(stream, [15_000, 40_000, 7_200_000]),
+    maturity: pick(stream, [0, 1, 3, 100]),
     paymentsMax: pick(stream, [1, 5, 1000]),
     orphansMax: pick(stream, [1, 100]),
     poolMax: pick(stream, [3, 10_000]),
   }
-  return { proofOfWork, power: pick(stream, [1, 1, 2, 4]) }
+  // At eight times the intended rate, the first adjustment reaches its limit. Without any, the run would be too long.
+  const power = pick(stream, proofOfWork.period < 100 ? [1, 2, 4, 8] : [1, 2])
+  const liars = nodes.length < 3 ? [] : nodes.slice(0, pick(stream, [0, 1]))
+  return { proofOfWork, power, liars }
 }

@@ -1,5 +1,6 @@
-import { overlay, type NodeId, type Signs, type TimerName } from '../../core/index.ts'
+import { assert, overlay, type NodeId, type Signs, type TimerName } from '../../core/index.ts'
 import {
+  hasWork,
   ProofOfWork,
   type Block,
   type Message,
@@ -52,6 +53,21 @@ export class SimulatedMiner extends ProofOfWork {
     super.receive(message, from)
     if (height !== undefined && publicHeight(this.state, self) > height)
       this.publish(blocksToPublish(this.state, self, false))
+  }
+
+  /** Checks the rule for timestamps in the future. An invariant cannot, because it does not see the node's clock. */
+  override take(block: Block): boolean {
+    const { chain, env, options } = this
+    const isKept = (): boolean => chain.tree.has(block.id) || chain.tree.isOrphan(block.id)
+    const wasKept = isKept()
+    const isEarly = block.time * 1000 - env.date() > options.aheadMax
+
+    const isConnected = super.take(block)
+
+    if (isEarly) assert(isKept() === wasKept, 'a block from the future is dropped')
+    else if (chain.tree.has(block.parent))
+      assert(isKept() || !hasWork(block, options.genesis.bits), 'a timely block is kept')
+    return isConnected
   }
 
   private publish(blocks: readonly Block[]): void {

@@ -1,23 +1,31 @@
-import { atEachHead, ledgerFollowsTheChain, type WatchedChain } from '../../chain/index.ts'
-import type { Invariant } from '../../core/index.ts'
-import { mostWork } from './most-work.ts'
+import { ledgerFollowsTheChain, type WatchedChain } from '../../chain/index.ts'
+import { present, type Invariant, type NodeId } from '../../core/index.ts'
 import type { ProofOfWorkOptions } from './options.ts'
 import type { ProofOfWorkState } from './state.ts'
 
 /** The view of a node that invariants check. */
 export type ProofOfWorkNode = WatchedChain<ProofOfWorkState>
 
-/** No valid branch that the node knows has more work than its chain. */
+/** No valid branch that the node knows has more work than its chain, or as much work and an earlier arrival. */
 const mostWorkWins: Invariant<ProofOfWorkNode> = {
   name: 'most work wins',
-  watch: () =>
-    atEachHead(({ applied, tree, ledger }) => {
-      const id = applied.at(-1)?.id ?? ledger.chain
-      const [first, ...others] = Object.values(tree.entries)
-      const best = first && mostWork(first, ...others)
-      if (best === undefined || best.block.id === id) return undefined
-      return `follows ${id.slice(0, 8)}, though ${best.block.id.slice(0, 8)} has more work or was first`
-    }),
+  watch: () => {
+    const checked = new Map<NodeId, string>()
+
+    return ({ id, state: { applied, tree, ledger } }) => {
+      const headId = applied.at(-1)?.id ?? ledger.chain
+      const version = `${headId} ${tree.arrivals}`
+      if (checked.get(id) === version) return undefined
+      checked.set(id, version)
+
+      const head = present(tree.entries[headId], 'the head is in the tree')
+      const better = Object.values(tree.entries).find(
+        ({ work, arrival }) => work > head.work || (work === head.work && arrival < head.arrival),
+      )
+      if (better === undefined) return undefined
+      return `${id} follows ${headId.slice(0, 8)}, though ${better.block.id.slice(0, 8)} has more work or was first`
+    }
+  },
 }
 
 /** The properties that must hold after every event. */

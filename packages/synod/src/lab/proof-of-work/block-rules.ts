@@ -1,0 +1,78 @@
+import type { BlockTreeState, TreeEntry } from '../../chain/index.ts'
+import { isNodeId } from '../../core/index.ts'
+import type { Block, BlockContent, Branch, ProofOfWorkOptions } from '../../protocols/proof-of-work/index.ts'
+
+// A second implementation of the rules for blocks. It shares no code with the protocol, so that it finds errors there.
+
+type Tree = BlockTreeState<Block, Branch>
+type Entry = TreeEntry<Block, Branch>
+
+/** Returns the rule that a connected block breaks, if any. */
+export function brokenByEntry(
+  { block, work, height }: Entry,
+  tree: Tree,
+  options: ProofOfWorkOptions,
+): string | undefined {
+  const parent = tree.entries[block.parent]
+  if (parent === undefined || height !== parent.height + 1) return 'does not follow its parent'
+
+  const target = decodeTarget(block.bits)
+  if (BigInt(`0x${block.id}`) > target) return 'has a hash above its target'
+  if (work !== parent.work + 2n ** 256n / (target + 1n)) return 'has the wrong cumulative work'
+
+  return brokenByContent(block, parent, tree, options)
+}
+
+/** Returns the rule that a block or a candidate breaks on top of `parent`, if any. */
+export function brokenByContent(
+  { producer, payments, time, bits }: BlockContent,
+  parent: Entry,
+  tree: Tree,
+  options: ProofOfWorkOptions,
+): string | undefined {
+  if (!isNodeId(producer)) return 'has an invalid producer name'
+  if (payments.length > options.paymentsMax) return 'has too many payments'
+  if (payments.some(({ signature }) => signature.length === 0)) return 'has an unsigned payment'
+
+  const times = timesOf(parent, tree, 11).toSorted((a, b) => a - b)
+  const median = times[Math.floor(times.length / 2)] ?? 0
+  if (time <= median) return 'is not later than the median time'
+
+  // The compact form drops all but the three highest bytes.
+  const exact = exactTarget(parent, tree, options)
+  const dropped = exact - decodeTarget(bits)
+  const precision = 256n ** BigInt((bits >>> 24) - 3)
+  return dropped >= 0n && dropped < precision ? undefined : 'has the wrong target'
+}
+
+/** The target for a child of `parent`, before it is rounded. */
+function exactTarget(parent: Entry, tree: Tree, options: ProofOfWorkOptions): bigint {
+  const { period, timedFrom, blockInterval, genesis } = options
+  const target = decodeTarget(parent.block.bits)
+  const startsPeriod = (parent.height + 1) % period === 0
+  if (!startsPeriod) return target
+
+  const times = timesOf(parent, tree, timedFrom === 'first' ? period : period + 1)
+  const elapsed = parent.block.time - (times.at(-1) ?? 0)
+  const intended = (period * blockInterval) / 1000
+  const counted = Math.max(Math.floor(intended / 4), Math.min(elapsed, 4 * intended))
+
+  const adjusted = (target * BigInt(counted)) / BigInt(intended)
+  const easiest = decodeTarget(genesis.bits)
+  return adjusted < easiest ? adjusted : easiest
+}
+
+/** The timestamps of a block and its ancestors, newest first, and at most `count`. */
+function timesOf(newest: Entry, tree: Tree, count: number): number[] {
+  const times: number[] = []
+  let entry: Entry | undefined = newest
+  while (entry !== undefined && times.length < count) {
+    times.push(entry.block.time)
+    entry = tree.entries[entry.block.parent]
+  }
+  return times
+}
+
+function decodeTarget(bits: number): bigint {
+  return BigInt(bits & 0xff_ffff) * 256n ** BigInt((bits >>> 24) - 3)
+}

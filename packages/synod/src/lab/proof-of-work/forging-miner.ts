@@ -1,0 +1,83 @@
+import { bitsOf, signPayment, targetOf, tellOthers, type Payment, type PaymentOrder } from '../../chain/index.ts'
+import { present, type NodeId, type Signs, type TimerName } from '../../core/index.ts'
+import {
+  blockOf,
+  isSolved,
+  medianTime,
+  type Block,
+  type BlockContent,
+  type ProofOfWorkEnvironment,
+  type ProofOfWorkOptions,
+} from '../../protocols/proof-of-work/index.ts'
+import { SimulatedMiner } from './simulated-miner.ts'
+
+/**
+ * A miner that also sends blocks which each break one rule, by as little as possible. They extend its head, so a node
+ * that does not check that rule adopts them.
+ */
+export class ForgingMiner extends SimulatedMiner {
+  private readonly signer: Signs
+
+  constructor(env: ProofOfWorkEnvironment & Signs, nodes: readonly NodeId[], options: ProofOfWorkOptions) {
+    super(env, nodes, options)
+    this.signer = env
+  }
+
+  override timeout(timer: TimerName): void {
+    super.timeout(timer)
+    if (timer !== 'head' || this.env.choose(3) > 0) return
+
+    const block = this.forge()
+    tellOthers(this, { type: 'blocks', blocks: [block], wanted: block.id })
+  }
+
+  private forge(): Block {
+    const valid = { ...present(this.state.candidate, 'a miner has a candidate'), payments: [] }
+    const flaws = this.flawsOf(valid)
+
+    // One more alternative stands for a block without work.
+    const flaw = flaws[this.env.choose(flaws.length + 1)]
+    const content = { ...valid, ...flaw?.() }
+    const target = present(targetOf(content.bits), 'a forged block has a target')
+    for (let nonce = 0; ; nonce++) {
+      const block = blockOf(content, nonce)
+      if (isSolved(block.id, target) === (flaw !== undefined)) return block
+    }
+  }
+
+  private flawsOf(valid: BlockContent): readonly (() => Partial<BlockContent>)[] {
+    const { chain, env, options } = this
+    const head = present(chain.tree.get(chain.head), 'the head is in the tree')
+    const target = present(targetOf(valid.bits), 'a candidate has a target')
+    const { balance, sequence } = chain.ledger.account(env.self)
+    const paying = (change: Partial<PaymentOrder>) => () => ({ payments: [this.payment(change)] })
+    // A block of a thousand payments would only slow down the run.
+    const tooMany = options.paymentsMax < 100 ? options.paymentsMax + 1 : 0
+
+    return [
+      () => ({ bits: bitsOf(target * 2n) }),
+      () => ({ bits: bitsOf(target / 2n) }),
+      () => ({ time: medianTime(head, chain.tree) }),
+      // This one is valid for the nodes whose clocks are ahead.
+      () => ({ time: Math.max(valid.time, Math.floor((env.date() + options.aheadMax) / 1000) + 1) }),
+      () => ({ producer: 'not a name' }),
+      () => ({ payments: Array.from({ length: tooMany }, (_, i) => this.payment({ sequence: sequence + 1 + i })) }),
+      () => ({ payments: [{ ...this.payment({}), signature: new Uint8Array() }] }),
+      () => ({ payments: [this.payment({}), this.payment({})] }),
+      paying({ amount: balance + 1 }),
+      paying({ amount: 0 }),
+      paying({ sequence: sequence + 2 }),
+      paying({ expiry: head.height }),
+      paying({ chain: 'another chain' }),
+    ]
+  }
+
+  /** The miner's next payment to itself, with these changes. */
+  private payment(change: Partial<PaymentOrder>): Payment {
+    const { ledger } = this.chain
+    const { self } = this.env
+    const sequence = ledger.account(self).sequence + 1
+    const order = { chain: ledger.chain, from: self, to: self, amount: 1, sequence, expiry: ledger.height + 1 }
+    return signPayment({ ...order, ...change }, this.signer)
+  }
+}

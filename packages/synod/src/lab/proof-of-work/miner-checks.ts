@@ -1,0 +1,132 @@
+import type { BlockId } from '../../chain/index.ts'
+import type { Invariant, NodeId } from '../../core/index.ts'
+import type { ProofOfWorkOptions, ProofOfWorkState } from '../../protocols/proof-of-work/index.ts'
+import type { ParticipantNode } from '../../simulator/index.ts'
+import { brokenByContent, brokenByEntry } from './block-rules.ts'
+
+type Node = ParticipantNode<ProofOfWorkState>
+
+/** Checks each rule of proof of work where a node applies it. `forgers` are the nodes that send invalid blocks. */
+export function minerChecks(options: ProofOfWorkOptions, forgers: readonly NodeId[]): readonly Invariant<Node>[] {
+  return [
+    onlyValidBlocks(options),
+    noValidBlockIsRejected(forgers),
+    minesOnItsHead(options),
+    decidesAtDepth(options),
+    decisionsAreDurable,
+  ]
+}
+
+function onlyValidBlocks(options: ProofOfWorkOptions): Invariant<Node> {
+  return {
+    name: 'only valid blocks are connected',
+    watch: () => {
+      const checked = new WeakMap<ProofOfWorkState, number>()
+
+      return ({ id, state }) => {
+        const { tree } = state
+        const first = checked.get(state) ?? 1
+        checked.set(state, tree.arrivals)
+
+        for (let arrival = first; arrival < tree.arrivals; arrival++) {
+          const entry = tree.entries[tree.order?.[arrival] ?? '']
+          const broken = entry && brokenByEntry(entry, tree, options)
+          if (broken !== undefined) return `${id} has connected a block that ${broken}`
+        }
+        return undefined
+      }
+    },
+  }
+}
+
+function noValidBlockIsRejected(forgers: readonly NodeId[]): Invariant<Node> {
+  return {
+    name: 'no valid block is rejected',
+    precondition: () => forgers.length === 0,
+    watch:
+      () =>
+      ({ id, state }) => {
+        if (forgers.length > 0) return undefined
+        const [rejected] = Object.keys(state.tree.invalid)
+        return rejected === undefined
+          ? undefined
+          : `${id} has rejected block ${rejected.slice(0, 8)} of an honest miner`
+      },
+  }
+}
+
+function minesOnItsHead(options: ProofOfWorkOptions): Invariant<Node> {
+  return {
+    name: 'a miner works on a valid child of its head',
+    watch: () => {
+      const checked = new WeakSet<object>()
+
+      return ({ id, state: { candidate, applied, ledger, tree } }) => {
+        const head = tree.entries[applied.at(-1)?.id ?? ledger.chain]
+        if (candidate === undefined || head === undefined) return `${id} is not mining`
+        if (candidate.parent !== head.block.id) return `${id} mines on a block that is not its head`
+        if (candidate.producer !== id) return `${id} mines for ${candidate.producer}`
+
+        if (checked.has(candidate)) return undefined
+        checked.add(candidate)
+        const broken = brokenByContent(candidate, head, tree, options)
+        return broken === undefined ? undefined : `${id} mines a block that ${broken}`
+      }
+    },
+  }
+}
+
+function decidesAtDepth({ confirmations }: ProofOfWorkOptions): Invariant<Node> {
+  return {
+    name: 'a block is decided when it has enough confirmations',
+    watch: () => {
+      const checked = new WeakMap<ProofOfWorkState, number>()
+
+      return ({ id, state }) => {
+        const { decided, applied } = state
+        const due = applied.length - confirmations + 1
+        if (decided.length < due) return `${id} has not decided block ${due}, although its head is ${applied.length}`
+
+        const first = checked.get(state) ?? 0
+        checked.set(state, decided.length)
+        for (let height = first + 1; height <= decided.length; height++) {
+          if (!isConfirmed(state, height, confirmations)) return `${id} has decided block ${height} too early`
+        }
+        return undefined
+      }
+    },
+  }
+}
+
+/** Whether the block that was decided at this height is deep enough on some branch, which may no longer be the chain. */
+function isConfirmed({ decided, applied, tree }: ProofOfWorkState, height: number, confirmations: number): boolean {
+  const block = decided[height - 1]
+  const tipHeight = height + confirmations - 1
+  if (applied[height - 1]?.id === block && applied.length >= tipHeight) return true
+
+  return Object.values(tree.entries).some((tip) => {
+    if (tip.height !== tipHeight) return false
+    let ancestor: BlockId | undefined = tip.block.id
+    for (let depth = 1; depth < confirmations; depth++) ancestor = tree.entries[ancestor ?? '']?.block.parent
+    return ancestor === block
+  })
+}
+
+const decisionsAreDurable: Invariant<Node> = {
+  name: 'a reported decision is durable',
+  watch: () => {
+    const checked = new Map<NodeId, number>()
+
+    return ({ id, decided, durable }) => {
+      const reports = decided.slice(checked.get(id) ?? 0)
+      checked.set(id, decided.length)
+
+      for (const { index, command } of reports) {
+        const stored = durable.tree.entries[durable.decided[index - 1] ?? '']
+        if (stored === undefined) return `${id} has reported decision ${index} before it was stored`
+        if (stored.block.producer !== command?.origin) return `${id} has reported another block ${index} than it stored`
+      }
+      return undefined
+    }
+  },
+}
