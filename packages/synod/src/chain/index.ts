@@ -55,7 +55,7 @@ export {
 } from './delegated-proof-of-stake/irreversibility.ts'
 export type { Agreement, ProducedBlock } from './delegated-proof-of-stake/irreversibility.ts'
 export { compareBranches, longestAboveIrreversible } from './delegated-proof-of-stake/longest-chain.ts'
-export { finalityAfter, finalityOf } from './proof-of-stake/finality.ts'
+export { finalityAfter, finalityOf, isSupermajority } from './proof-of-stake/finality.ts'
 export type { Link, SupportedLink } from './proof-of-stake/finality.ts'
 export { heaviestHead, isSame, laterVote } from './proof-of-stake/fork-choice.ts'
 export type { Checkpoint, ForkChoice, LatestVote, VotedBlock } from './proof-of-stake/fork-choice.ts'

@@ -8,7 +8,7 @@ export { /** @deprecated Internal, with no public replacement. */ epochOf } from
 export { /** @deprecated Internal, with no public replacement. */ leaderAt } from '../../protocols/proof-of-stake/duties.ts'
 export { /** @deprecated Internal, with no public replacement. */ slotAt } from '../../protocols/proof-of-stake/duties.ts'
 export { /** @deprecated Internal, with no public replacement. */ votingSlot } from '../../protocols/proof-of-stake/duties.ts'
-export { /** @deprecated Internal, with no public replacement. */ guiltyOf } from '../../protocols/proof-of-stake/invariants.ts'
+export { /** @deprecated Internal, with no public replacement. */ guiltyOf } from '../../protocols/proof-of-stake/accountability.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ proofOfStakeInvariants } from '../../protocols/proof-of-stake/invariants.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ type ProofOfStakeNode } from '../../protocols/proof-of-stake/invariants.ts'
 export { /** @deprecated Internal. Derive the type from `Message`. */ type Voted } from '../../protocols/proof-of-stake/messages.ts'

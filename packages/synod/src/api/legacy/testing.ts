@@ -81,7 +81,7 @@ export { /** @deprecated Run `synod chain attack`. */ balance } from '../../lab/
 export { /** @deprecated Run `synod chain attack`. */ type Balancing } from '../../lab/proof-of-stake/balancing.ts'
 export { /** @deprecated Run `synod explore`. */ explorableCasper } from '../../lab/proof-of-stake/casper-model.ts'
 export { /** @deprecated Run `synod simulate`. */ proofOfStakeSubject } from '../../lab/proof-of-stake/proof-of-stake-subject.ts'
-export { /** @deprecated Run `synod simulate`. */ type ProofOfStakeSettings } from '../../lab/proof-of-stake/proof-of-stake-subject.ts'
+export { /** @deprecated Run `synod simulate`. */ type ProofOfStakeSettings } from '../../lab/proof-of-stake/settings.ts'
 export { /** @deprecated Run `synod chain attack`. */ delayedGrowth } from '../../lab/proof-of-work/delayed-growth.ts'
 export { /** @deprecated Run `synod chain attack`. */ type DelayedGrowth } from '../../lab/proof-of-work/delayed-growth.ts'
 export { /** @deprecated Internal, with no public replacement. */ isSelfish } from '../../lab/proof-of-work/proof-of-work-subject.ts'

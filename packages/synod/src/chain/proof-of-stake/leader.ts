@@ -1,7 +1,8 @@
-import { sha256, encodeUtf8, type NodeId } from '../../core/index.ts'
+import { assert, sha256, encodeUtf8, type NodeId } from '../../core/index.ts'
 
-/** The number of values that a digest's first twelve hexadecimal digits can take. */
-const ticketRange = 2 ** 48
+/** A random number has 48 bits, or 53 if there are more tickets than that. Stored chains depend on both sizes. */
+const narrowRange = 2 ** 48
+const wideRange = 2 ** 53
 
 /**
  * Draws a slot's block proposer, with probability proportional to stake. It uses only integer arithmetic, so every
@@ -17,9 +18,20 @@ export function leaderOf(seed: string, slot: number, stakes: Readonly<Record<Nod
 
 /** A slot's winning ticket, from 0 to `total` − 1. Validators hold one ticket per unit of stake, in order of name. */
 export function ticketOf(seed: string, slot: number, total: number): number {
-  let ticket = ticketRange
+  assert(total > 0 && total <= wideRange, 'the total stake is positive and at most 2⁵³')
+  const range = total <= narrowRange ? narrowRange : wideRange
+
   // Rejection sampling avoids modulo bias, which would favor the first validators.
-  for (let attempt = 0; ticket >= ticketRange - (ticketRange % total); attempt++)
-    ticket = Number.parseInt(sha256(encodeUtf8(`${seed} ${slot} ${attempt}`)).slice(0, 12), 16)
-  return ticket % total
+  for (let attempt = 0; ; attempt++) {
+    const ticket = numberBelow(range, sha256(encodeUtf8(`${seed} ${slot} ${attempt}`)))
+    if (ticket < range - (range % total)) return ticket % total
+  }
+}
+
+/** Reads a number from the first bits of a hexadecimal digest. */
+function numberBelow(range: number, digest: string): number {
+  const scale = range / narrowRange
+  const high = Number.parseInt(digest.slice(0, 12), 16)
+  const low = Number.parseInt(digest.slice(12, 14), 16) % scale
+  return high * scale + low
 }

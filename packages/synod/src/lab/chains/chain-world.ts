@@ -29,6 +29,8 @@ export class ChainWorld<
   readonly signatures: VirtualSignatures
   /** The time of day. */
   now: Milliseconds
+  /** How far each node's clock is ahead of `now`. Default: 0. */
+  readonly clockErrors: Map<NodeId, Milliseconds> = new Map()
   /** The partition group of each node. */
   private readonly groups = new Map<NodeId, number>()
 
@@ -42,10 +44,14 @@ export class ChainWorld<
   ) {
     this.now = begins
     this.signatures = signatures
-    const abilities = { date: () => this.now, adopt: () => undefined }
+    const abilitiesOf = (id: NodeId): Signs & Dated & Reorganizes => ({
+      ...signatures.port(id),
+      date: () => this.now + (this.clockErrors.get(id) ?? 0),
+      adopt: () => undefined,
+    })
     this.manual = new ManualWorld<P, Message, Durable>(
       ids,
-      (env, all) => make(overlay(env, { ...signatures.port(env.self), ...abilities }), all),
+      (env, all) => make(overlay(env, abilitiesOf(env.self)), all),
       options,
     )
     this.exchange()

@@ -1,15 +1,19 @@
 import { defaultProofOfStakeOptions } from '../../protocols/proof-of-stake/index.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { explorableCasper } from './casper-model.ts'
+import { explorableProofOfStake } from './epochs-model.ts'
 import { proofOfStakeSubject } from './proof-of-stake-subject.ts'
 
 export { leakApart, rewritePast, voteOnBothSides } from './attacks.ts'
 export { balance } from './balancing.ts'
-export { proofOfStakeSubject, type ProofOfStakeSettings } from './proof-of-stake-subject.ts'
+export { proofOfStakeSubject } from './proof-of-stake-subject.ts'
+export type { ProofOfStakeSettings } from './settings.ts'
 
 const proofOfStake = { ...defaultProofOfStakeOptions, maturity: 0 }
 
 export const proofOfStakeEntry: ProtocolEntry = {
-  subjects: [registerSubject(proofOfStakeSubject, { settings: { proofOfStake, liars: ['a'] } })],
-  models: [explorableCasper],
+  subjects: [
+    registerSubject(proofOfStakeSubject, { settings: { proofOfStake, stakes: [1], attack: 'forge', liars: ['a'] } }),
+  ],
+  models: [explorableCasper, explorableProofOfStake],
 }

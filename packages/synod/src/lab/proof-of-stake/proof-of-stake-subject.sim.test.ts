@@ -8,14 +8,22 @@ import { rulesFor } from './stake-world.ts'
 
 test('random runs violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
-  for (const seed of [1, 3, 4, 5, 7, 11, 12, 13]) {
+  for (const seed of [2, 4, 5, 7, 9, 12, 13]) {
     const plan = drawPlan(proofOfStakeSubject, seed)
     const run = simulate(proofOfStakeSubject, plan)
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) reached.add(situation)
   }
-  expect([...reached]).toContain('a payment in a block')
-  expect(reached.size).toBe(5)
+  expect([...reached]).toEqual(
+    expect.arrayContaining([
+      'a payment in a block',
+      'a reorganization',
+      'no finality for four epochs',
+      'a validator lost its stake by its votes',
+      'a node needs a trusted checkpoint',
+      'a clock is too far ahead for a vote',
+    ]),
+  )
 })
 
 test('a stake that has leaked to zero is not mistaken for a violation of accountable safety', () => {

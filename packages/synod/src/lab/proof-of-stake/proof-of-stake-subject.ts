@@ -1,131 +1,152 @@
-import { tellOthers } from '../../chain/index.ts'
-import type { NodeId, RandomState, TimerName } from '../../core/index.ts'
+import type { NodeId } from '../../core/index.ts'
 import {
-  defaultProofOfStakeOptions,
-  proofOfStakeCodec,
-  proofOfStakeInvariants,
   branchIn,
   epochOf,
-  proofOfStakeBlocks,
-  signVote,
+  isExplained,
+  proofOfStakeCodec,
+  proofOfStakeInvariants,
+  watchConflicts,
+  type Conflict,
   type Durable,
   type Message,
   type ProofOfStakeOptions,
   type ProofOfStakeState,
-  type Block,
 } from '../../protocols/proof-of-stake/index.ts'
-import {
-  pick,
-  type Json,
-  type Participant,
-  type ParticipantNode,
-  type Situation,
-  type Subject,
-} from '../../simulator/index.ts'
-import { chainSubject, liarsOf, type LiarSettings } from '../chains/chain-subject.ts'
+import type { Json, Participant, ParticipantNode, Situation, Subject } from '../../simulator/index.ts'
+import { chainSubject, liarsOf } from '../chains/chain-subject.ts'
 import { paymentInBlock, punishedBlocks, reorganization } from '../chains/situations.ts'
 import { whenever } from '../simulation/situations.ts'
+import { ForgingValidator, LyingValidator, SurroundingValidator } from './lying-validator.ts'
+import { startOperator } from './operator.ts'
+import { ruleChecks } from './rule-checks.ts'
+import { drawSettings, farOffMax, optionsOf, settingsOf } from './settings.ts'
 import { SimulatedValidator } from './simulated-validator.ts'
 
 type Node = ParticipantNode<ProofOfStakeState>
+type StakeSubject = Subject<Participant<SimulatedValidator, Message, Durable>, Node>
 
-/** The randomly generated settings for proof of stake, which are stored in the plan. */
-export interface ProofOfStakeSettings extends LiarSettings {
-  readonly proofOfStake: Partial<ProofOfStakeOptions>
+const attackers = { equivocate: LyingValidator, surround: SurroundingValidator, forge: ForgingValidator }
+
+function headOf({ tree, applied }: ProofOfStakeState): ProofOfStakeState['tree']['entries'][string] | undefined {
+  return tree.entries[applied.at(-1)?.id ?? '']
 }
 
-const noFinality: Situation<Node> = whenever('no finality for four epochs', ({ state }) =>
-  Object.values(state.tree.entries).some(({ finalized, checkpoints }) => checkpoints[1].epoch - finalized.epoch > 5),
-)
+const situations: readonly Situation<Node>[] = [
+  reorganization,
+  whenever('no finality for four epochs', ({ state }) => {
+    const head = headOf(state)
+    return head !== undefined && head.checkpoints[1].epoch - head.finalized.epoch > 5
+  }),
+  paymentInBlock,
+  whenever('a validator lost its stake by its votes', ({ state }) => (headOf(state)?.block.proofs.length ?? 0) > 0),
+  punishedBlocks,
+  whenever('a node needs a trusted checkpoint', ({ state }) => state.awaitsCheckpoint),
+  whenever(
+    'a clock is too far ahead for a vote',
+    ({ state }) => state.slot > (state.time?.confirmed ?? Infinity) + 100,
+  ),
+]
 
-const punishedVotes: Situation<Node> = whenever('a validator lost its stake by its votes', ({ state }) =>
-  Object.values(state.tree.entries).some(({ block }) => block.proofs.length > 0),
-)
+/** Counts the runs in which accountable safety excuses a conflict. */
+function excuses(options: ProofOfStakeOptions): readonly Situation<Node>[] {
+  const excuse = (name: string, applies: (conflict: Conflict) => boolean): Situation<Node> => ({
+    name,
+    watch: () => {
+      const conflictsOf = watchConflicts(options)
+      return (node) => conflictsOf(node).some(applies)
+    },
+  })
+  const isDueToGuilt = (conflict: Conflict): boolean => isExplained({ ...conflict, leaked: 0 })
+
+  return [
+    excuse('a conflict is excused by slashable stake', isDueToGuilt),
+    excuse('a conflict is excused by the leak', (conflict) => isExplained(conflict) && !isDueToGuilt(conflict)),
+  ]
+}
+
+/** Whether two nodes have decided different blocks. No rule can bring them together again. */
+function haveSplit(states: readonly ProofOfStakeState[]): boolean {
+  return states.some(({ decided }) =>
+    states.some(
+      (other) => decided.length <= other.decided.length && other.decided[decided.length - 1] !== decided.at(-1),
+    ),
+  )
+}
+
+/** Whether nobody may produce a block any more. That takes more than `leakQuotient` epochs without finality. */
+function hasLeakedAll(state: ProofOfStakeState, options: ProofOfStakeOptions): boolean {
+  const head = headOf(state)
+  const epoch = epochOf(state.slot, options)
+  if (head === undefined || epoch - head.finalized.epoch <= options.leakQuotient) return false
+
+  const { stakes } = branchIn(epoch, head, head.block.id, options)
+  return Object.values(stakes).every((stake) => stake === 0)
+}
+
+/** `watch` is called with each honest node that starts. */
+function validatorsWith(watch: (node: SimulatedValidator) => void): StakeSubject {
+  return chainSubject({
+    name: 'proof-of-stake',
+    make: (env, nodes, options: ProofOfStakeOptions, settings) => {
+      const { attack = 'equivocate' } = settingsOf(settings)
+      if (liarsOf(settings).includes(env.self)) return new attackers[attack](env, nodes, options)
+
+      const node = new SimulatedValidator(env, nodes, options)
+      watch(node)
+      return node
+    },
+    codec: proofOfStakeCodec,
+    sizes: [1, 2, 3, 3, 4, 4, 4, 5, 6],
+    options: optionsOf,
+    settings: drawSettings,
+    invariants: proofOfStakeInvariants,
+    situations,
+    liars: liarsOf,
+    farOffMax,
+  })
+}
 
 /** The system under test for `synod simulate proof-of-stake`. */
-export const proofOfStakeSubject: Subject<Participant<SimulatedValidator, Message, Durable>, Node> = chainSubject({
-  name: 'proof-of-stake',
-  make: (env, nodes, options: ProofOfStakeOptions, settings) =>
-    liarsOf(settings).includes(env.self)
-      ? new LyingValidator(env, nodes, options)
-      : new SimulatedValidator(env, nodes, options),
-  codec: proofOfStakeCodec,
-  sizes: [1, 3, 4, 4, 5],
-  options: optionsOf,
-  settings: drawSettings,
-  invariants: proofOfStakeInvariants,
-  situations: [reorganization, noFinality, paymentInBlock, punishedVotes, punishedBlocks],
-  quorum: (nodes) => Math.ceil((2 * nodes) / 3),
-  liars: liarsOf,
-})
+export const proofOfStakeSubject: StakeSubject = {
+  ...validatorsWith(() => undefined),
+  play(plan, stage) {
+    const settings = plan.settings as Json
+    const options = optionsOf(settings, plan.nodes)
+    const play = validatorsWith(ruleChecks(options, stage)).play(plan, stage)
+    const statesOf = (ids: readonly NodeId[]): ProofOfStakeState[] => ids.flatMap((id) => play.node(id)?.state ?? [])
 
-function optionsOf(settings: Json, nodes: readonly NodeId[]): ProofOfStakeOptions {
-  const all = (amount: number): Record<NodeId, number> => Object.fromEntries(nodes.map((id) => [id, amount]))
-  const genesis = { ...defaultProofOfStakeOptions.genesis, balances: all(100), stakes: all(32_000_000_000) }
-  const { proofOfStake = {} } = (settings ?? {}) as Partial<ProofOfStakeSettings>
-  return { ...defaultProofOfStakeOptions, genesis, blockInterval: 2000, slotsPerEpoch: 4, ...proofOfStake }
+    if (settingsOf(settings).proofOfStake.absenceMax !== undefined) startOperator(stage, 2 * options.blockInterval)
+
+    const settled = play.settled.bind(play)
+    return Object.assign(play, {
+      situations: [...situations, ...excuses(options)],
+      core: (candidates: readonly NodeId[]) => {
+        const honest = candidates.filter((id) => play.takesPart(id) && !liarsOf(settings).includes(id))
+        const first = plan.seed % Math.max(1, honest.length)
+        return supermajorityOf([...honest.slice(first), ...honest.slice(0, first)], statesOf(plan.nodes), options)
+      },
+      settled: (core: readonly NodeId[]) => {
+        const states = statesOf(core)
+        // Accountable safety has examined a split, and would have ended the run if nothing explained it.
+        const isLost = haveSplit(statesOf(plan.nodes)) || states.some((state) => hasLeakedAll(state, options))
+        return isLost || settled(core)
+      },
+    })
+  },
 }
 
-function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
-  const proofOfStake = {
-    slotsPerEpoch: pick(stream, [2, 3, 4]),
-    leakQuotient: pick(stream, [10_000, 2 ** 24]),
-    maturity: pick(stream, [0, 3, 100]),
-    paymentsMax: pick(stream, [1, 5, 1000]),
-    orphansMax: pick(stream, [1, 100]),
-    poolMax: pick(stream, [3, 10_000]),
-  }
-  // Two of four validators can finalize conflicting branches. Their votes must then be slashable.
-  const count = nodes.length < 4 ? 0 : pick(stream, [0, 0, 1, 1, 2])
-  return { proofOfStake, liars: nodes.slice(0, count) }
-}
+/** The fewest first candidates that hold two thirds of the stake, at genesis and at the head of each node. */
+function supermajorityOf(
+  candidates: readonly NodeId[],
+  states: readonly ProofOfStakeState[],
+  { genesis }: ProofOfStakeOptions,
+): readonly NodeId[] | undefined {
+  const distributions = [genesis.stakes, ...states.map((state) => headOf(state)?.stakes ?? genesis.stakes)]
+  const isEnough = (core: readonly NodeId[]): boolean =>
+    distributions.every((stakes) => {
+      const stakeOf = (ids: readonly NodeId[]): number => ids.reduce((sum, id) => sum + (stakes[id] ?? 0), 0)
+      return 3 * stakeOf(core) >= 2 * stakeOf(Object.keys(stakes))
+    })
 
-/**
- * A Byzantine validator that tries to finalize two branches. It proposes two blocks in each of its slots, and votes for
- * the tip of every branch. It has only its own key.
- */
-class LyingValidator extends SimulatedValidator {
-  override take(block: Block): boolean {
-    const isNew = !this.chain.tree.has(block.id)
-    const isTaken = super.take(block)
-    if (isNew && isTaken && block.producer === this.env.self) this.equivocate(block)
-    return isTaken
-  }
-
-  /** Publishes a second, empty block for the same slot. */
-  private equivocate(block: Block): void {
-    const empty = { ...block, payments: [], votes: [], proofs: [], equivocations: [] }
-    const other = proofOfStakeBlocks.sign(this.state.ledger.chain, empty, this.env)
-    if (other.id === block.id || !super.take(other)) return
-    tellOthers(this, { type: 'blocks', blocks: [other], wanted: other.id })
-  }
-
-  override timeout(timer: TimerName): void {
-    this.dropOwnEvidence()
-    super.timeout(timer)
-    if (timer === 'vote' && !this.state.awaitsCheckpoint) this.voteForAll()
-  }
-
-  /** Keeps the evidence against this validator out of its own blocks. */
-  private dropOwnEvidence(): void {
-    const { state, env } = this
-    delete state.proofs[env.self]
-    delete state.equivocations[env.self]
-  }
-
-  private voteForAll(): void {
-    const { state, chain, options, env } = this
-    const epoch = epochOf(state.slot, options)
-    const parents = new Set(state.open.map((id) => chain.tree.get(id)?.block.parent))
-    for (const head of state.open) {
-      const entry = chain.tree.get(head)
-      if (entry === undefined || parents.has(head)) continue
-      const { checkpoints, justified, finalized } = branchIn(epoch, entry, head, options)
-      const [, target] = checkpoints
-      const source = justified.at(-1) ?? finalized
-      if (source.epoch >= target.epoch || target.epoch !== epoch) continue
-      const vote = signVote(state.ledger.chain, { validator: env.self, source, target, head }, env)
-      tellOthers(this, { type: 'vote', vote })
-    }
-  }
+  return candidates.map((_, i) => candidates.slice(0, i + 1).toSorted()).find(isEnough)
 }

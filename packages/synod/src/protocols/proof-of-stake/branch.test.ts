@@ -68,3 +68,18 @@ test('rounding does not increase the leak for small stakes', () => {
   const slow = { ...options, leakQuotient: 2 ** 24 }
   expect(branchIn(200, second, '2', slow).stakes).toEqual(stakes)
 })
+
+test('a branch that justifies without finalizing keeps a short list, and still accepts its oldest source', () => {
+  // Links that skip two epochs justify their targets, and finalize nothing.
+  const slow = { ...options, leakQuotient: 2 ** 24 }
+  let tip = root
+  for (let epoch = 3; epoch <= 30; epoch += 3) {
+    const votes = ['a', 'b', 'c'].map((id) => vote(id, tip.block.id, epoch))
+    const block = { ...first, id: `${epoch}`, producer: 'a', slot: 2 * epoch + 1, votes }
+    const branch = present(branchAfter(tip, block, slow), 'the genesis block is a justified source')
+    tip = { ...branch, block, height: epoch / 3, arrival: epoch / 3 }
+  }
+
+  expect(tip.finalized).toEqual(start)
+  expect(tip.justified.map(({ epoch }) => epoch)).toEqual([12, 15, 18, 21, 24, 27])
+})

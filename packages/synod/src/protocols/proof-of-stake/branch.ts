@@ -7,7 +7,7 @@ import {
   type SupportedLink,
   type TreeEntry,
 } from '../../chain/index.ts'
-import type { NodeId } from '../../core/index.ts'
+import { present, type NodeId } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { epochOf } from './duties.ts'
 import type { ProofOfStakeOptions } from './options.ts'
@@ -17,14 +17,25 @@ import { isOffence, type Vote } from './vote.ts'
 export interface Branch {
   /** The remaining stakes. They change at epoch boundaries, and when a validator is slashed. */
   readonly stakes: Readonly<Record<NodeId, number>>
-  /** The justified checkpoints, starting with the finalized one. */
+  /** The latest justified checkpoints, oldest first. None is older than the finalized one. */
   readonly justified: readonly Checkpoint[]
+  /** The other justified checkpoints since the finalized one. Only a long time without finality leads to any. */
+  readonly justifiedEarlier?: CheckpointList | undefined
   readonly finalized: Checkpoint
   /** The checkpoints of the previous and current epochs. Blocks may still include votes for both. */
   readonly checkpoints: readonly [Checkpoint, Checkpoint]
   /** The votes for these checkpoints that the branch contains. */
   readonly votes: readonly Vote[]
 }
+
+/** A linked list, newest first. Branches share it, so that a new epoch does not copy it. */
+interface CheckpointList {
+  readonly checkpoint: Checkpoint
+  readonly rest: CheckpointList | undefined
+}
+
+/** The maximum length of `Branch.justified`. Finalization looks at the last four at most. */
+const justifiedMax = 6
 
 export function firstBranch(genesis: BlockId, { genesis: { stakes } }: ProofOfStakeOptions): Branch {
   const first = { epoch: 0, root: genesis }
@@ -45,12 +56,14 @@ export function branchFor(
   options: ProofOfStakeOptions,
 ): Branch {
   const epoch = epochOf(slot, options)
-  const { stakes, justified, finalized, checkpoints, votes } = branchIn(epoch, parent, parent.block.id, options)
+  const branch = branchIn(epoch, parent, parent.block.id, options)
+  const { stakes, justified, justifiedEarlier, finalized, checkpoints, votes } = branch
   // An epoch's checkpoint is the block in its first slot, or the latest earlier block if that slot is empty.
   const isFirst = slot % options.slotsPerEpoch === 0
   return {
     stakes,
     justified,
+    justifiedEarlier,
     finalized,
     checkpoints: isFirst ? [checkpoints[0], { epoch, root: id }] : checkpoints,
     votes,
@@ -84,6 +97,22 @@ export function hasStake({ stakes }: Pick<Branch, 'stakes'>, validator: NodeId):
   return (stakes[validator] ?? 0) > 0
 }
 
+export function totalOf(stakes: Branch['stakes']): number {
+  return Object.values(stakes).reduce((sum, stake) => sum + stake, 0)
+}
+
+export function latestJustified({ justified }: Branch): Checkpoint {
+  return present(justified.at(-1), 'the finalized checkpoint is justified')
+}
+
+function isJustified({ justified, justifiedEarlier }: Branch, checkpoint: Checkpoint): boolean {
+  if (justified.some((one) => isSame(one, checkpoint))) return true
+
+  let list = justifiedEarlier
+  while (list !== undefined && list.checkpoint.epoch > checkpoint.epoch) list = list.rest
+  return list !== undefined && isSame(list.checkpoint, checkpoint)
+}
+
 /**
  * Whether the branch's next block may include the vote. Its source must be justified, and its target must be one of the
  * last two checkpoints.
@@ -93,7 +122,7 @@ export function canContain(branch: Branch, vote: Vote): boolean {
   return (
     source.epoch < target.epoch &&
     branch.checkpoints.some((one) => isSame(one, target)) &&
-    branch.justified.some((one) => isSame(one, source)) &&
+    isJustified(branch, source) &&
     hasStake(branch, validator) &&
     !branch.votes.some((one) => one.validator === validator && one.target.epoch === target.epoch)
   )
@@ -105,16 +134,8 @@ export function canContain(branch: Branch, vote: Vote): boolean {
  */
 function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStakeOptions): Branch {
   const [before, now] = branch.checkpoints
-  const total = Object.values(branch.stakes).reduce((sum, stake) => sum + stake, 0)
-  // The branch has votes only for its own checkpoints, so ancestry needs no check. The total is at least 1, so that
-  // nothing is finalized when no stake is left.
-  const counted = finalityAfter(
-    { justified: branch.justified, finalized: [branch.finalized] },
-    linksOf(branch),
-    Math.max(1, total),
-    () => true,
-  )
-  const finalized = counted.finalized.at(-1) ?? branch.finalized
+  const { justified, justifiedEarlier, finalized } = countVotes(branch)
+
   const active = new Set(
     branch.votes.filter(({ target }) => target.epoch === before.epoch).map((vote) => vote.validator),
   )
@@ -125,11 +146,29 @@ function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStake
   }
   return {
     stakes: Object.fromEntries(Object.entries(branch.stakes).map(afterLeak)),
-    justified: counted.justified.filter(({ epoch }) => epoch >= finalized.epoch),
+    justified,
+    justifiedEarlier,
     finalized,
     checkpoints: [now, { epoch: now.epoch + 1, root: last }],
     votes: branch.votes.filter(({ target }) => target.epoch === now.epoch),
   }
+}
+
+/** The justified and finalized checkpoints after the branch's votes are counted. */
+function countVotes(branch: Branch): Pick<Branch, 'justified' | 'justifiedEarlier' | 'finalized'> {
+  const links = linksOf(branch)
+  const sources = links.map(({ source }) => source).filter((source) => isJustified(branch, source))
+  const before = { justified: [...sources, ...branch.justified], finalized: [branch.finalized] }
+
+  // The branch has votes only for its own checkpoints, so ancestry needs no check. The total is at least 1, so that
+  // nothing is finalized when no stake is left.
+  const counted = finalityAfter(before, links, Math.max(1, totalOf(branch.stakes)), () => true)
+  const finalized = counted.finalized.at(-1) ?? branch.finalized
+  const justified = counted.justified.slice(sources.length).filter(({ epoch }) => epoch >= finalized.epoch)
+
+  let justifiedEarlier = isSame(finalized, branch.finalized) ? branch.justifiedEarlier : undefined
+  for (const checkpoint of justified.slice(0, -justifiedMax)) justifiedEarlier = { checkpoint, rest: justifiedEarlier }
+  return { justified: justified.slice(-justifiedMax), justifiedEarlier, finalized }
 }
 
 /** The links for which the branch has votes, with the stake behind each. */

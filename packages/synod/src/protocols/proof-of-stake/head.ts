@@ -1,71 +1,64 @@
-import {
-  above,
-  finalize,
-  followBest,
-  heaviestHead,
-  type Checkpoint,
-  type ForkChoice,
-  type TreeEntry,
-  type VotedBlock,
-} from '../../chain/index.ts'
-import { present } from '../../core/index.ts'
-import type { Block } from './block.ts'
-import { branchIn, type Branch } from './branch.ts'
-import { epochOf } from './duties.ts'
-import type { Validator } from './validator.ts'
+import { above, finalize, followBest, type BlockId } from '../../chain/index.ts'
+import { bestHead, withVotesCounted } from './candidates.ts'
+import { forgetFutureTimes, isInFuture } from './clock.ts'
+import { entryOf, hasFinalizedBlock, lastDecided, type Validator } from './validator.ts'
 
 /** Switches to the heaviest branch, and decides its finalized blocks. */
 export function follow(node: Validator): void {
   const { chain, state } = node
+
+  let chosen: BlockId | undefined
   followBest(node, () => {
-    const choice = forkChoiceInput(node)
-    return choice && heaviestHead(choice)
+    if (chosen === chain.head) return chosen
+    // The ledger has rejected a block of the chosen branch, which removed it from the tree.
+    if (chosen !== undefined) state.candidates = undefined
+    chosen = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
+    return chosen
   })
-  const { finalized } = withVotesCounted(node, present(chain.tree.get(chain.head), 'the head is in the tree'))
-  if (finalized.epoch > state.finalized.epoch) state.finalized = finalized
+
+  if (hasFinalizedBlock(node)) advanceFinality(node)
+}
+
+function advanceFinality(node: Validator): void {
+  const { chain, state } = node
+  const { finalized } = withVotesCounted(node, entryOf(node, chain.head))
+
+  // Heights decide, because the epoch of a trusted checkpoint may be mistyped.
+  const gain = entryOf(node, finalized.root).height - entryOf(node, state.finalized.root).height
+  if (gain > 0 || (gain === 0 && finalized.epoch > state.finalized.epoch)) state.finalized = finalized
+
+  const { open } = state
   finalize(node, state.finalized.root)
+  if (state.open !== open) state.candidates = undefined
 }
 
-/** Collects the fork choice rule's input. Returns undefined if the trusted checkpoint's block has not arrived yet. */
-function forkChoiceInput(node: Validator): ForkChoice | undefined {
-  const { state, chain, options } = node
-  const root = chain.tree.get(state.finalized.root)
-  if (root === undefined) return undefined
-  const entries = [root, ...above(node, root.block.id)]
-  const parents = new Set(entries.map(({ block }) => block.parent))
-  const blocks = entries.map((entry): VotedBlock => {
-    // Votes take effect when their epoch ends, even if no later block exists yet. This affects only branch tips.
-    const { finalized, justified } = parents.has(entry.block.id) ? entry : withVotesCounted(node, entry)
-    return { id: entry.block.id, parent: entry.block.parent, finalized, justified: justified.at(-1) ?? finalized }
-  })
-  const justified = latest(
-    state.finalized,
-    blocks.map((block) => block.justified ?? block.finalized),
-  )
-  const stakes = { ...present(chain.tree.get(justified.root), 'a branch has its checkpoints').stakes }
-  for (const validator in state.proofs) stakes[validator] = 0
-  const committee = Object.values(stakes).reduce((sum, stake) => sum + stake, 0) / options.slotsPerEpoch
-  return {
-    blocks: blocks.slice(1),
-    justified,
-    finalized: latest(
-      state.finalized,
-      blocks.map(({ finalized }) => finalized),
-    ),
-    votes: state.latest,
-    stakes,
-    ...(state.timely?.slot === state.slot && {
-      boost: { root: state.timely.root, weight: committee * options.boost },
-    }),
-  }
+/** Removes the restored branches that conflict with the decided blocks. The journal still has them. */
+export function dropDeadBranches(node: Validator): void {
+  const { chain, state } = node
+  const open = above(node, lastDecided(node).block.id).map(({ block }) => block.id)
+
+  const alive = new Set([...state.decided, ...open])
+  chain.tree.forget(state.open.filter((id) => !alive.has(id)))
+  state.open = open
 }
 
-/** Advances the branch through the epochs that have ended. Two epochs after its last block, all votes are counted. */
-function withVotesCounted({ state, options }: Validator, entry: TreeEntry<Block, Branch>): Branch {
-  const last = entry.checkpoints[1].epoch + 2
-  return branchIn(Math.min(epochOf(state.slot, options), last), entry, entry.block.id, options)
-}
+/**
+ * Removes the blocks that the node accepted while its clock was ahead. Nobody else would follow them, and nothing can
+ * be built on them until their slots.
+ */
+export function dropFutureBlocks(node: Validator): void {
+  const { chain, state } = node
+  if (!forgetFutureTimes(node)) return
 
-function latest(first: Checkpoint, others: readonly Checkpoint[]): Checkpoint {
-  return others.reduce((best, one) => (one.epoch > best.epoch ? one : best), first)
+  const isFuture = (id: BlockId): boolean => isInFuture(node, chain.tree.get(id)?.block.slot ?? 0)
+  const future = new Set(state.open.filter(isFuture))
+
+  // The ledger needs the blocks to undo them, so move the head first.
+  let head = chain.head
+  while (future.has(head)) head = entryOf(node, head).block.parent
+  followBest(node, () => head)
+
+  chain.tree.forget(future)
+  state.open = state.open.filter((id) => !future.has(id))
+  state.candidates = undefined
 }

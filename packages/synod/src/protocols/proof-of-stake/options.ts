@@ -1,4 +1,5 @@
 import type { LedgerRules, ResponseLimits } from '../../chain/index.ts'
+import { anIntegerFrom, aNonNegativeNumber, aNumber, aPositiveNumber, checkValue } from '../../core/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 
 /** The rules of a proof-of-stake chain. All nodes must use the same values, except for `absenceMax`. */
@@ -46,7 +47,8 @@ export interface Genesis {
   /** The initial balance of each account. */
   readonly balances: Readonly<Record<NodeId, number>>
   /**
-   * Each validator's stake, as an integer. It is lost if the validator breaks the rules. No validator can join later.
+   * Each validator's stake, as an integer. The total must not exceed `Number.MAX_SAFE_INTEGER`. A stake is lost if the
+   * validator breaks the rules. No validator can join later.
    */
   readonly stakes: Readonly<Record<NodeId, number>>
 }
@@ -65,4 +67,23 @@ export const defaultProofOfStakeOptions: ProofOfStakeOptions = {
   paymentsMax: 1000,
   orphansMax: 100,
   poolMax: 10_000,
+}
+
+/** Throws `TypeError` for options with which slots or leaders cannot be computed. */
+export function checkProofOfStakeOptions({ genesis, blockInterval, slotsPerEpoch }: ProofOfStakeOptions): void {
+  checkValue('ProofOfStake: `blockInterval`', blockInterval, aPositiveNumber)
+  checkValue('ProofOfStake: `slotsPerEpoch`', slotsPerEpoch, anIntegerFrom(1))
+  checkValue('ProofOfStake: `genesis.time`', genesis.time, aNumber)
+
+  let total = 0
+  for (const [validator, stake] of Object.entries(genesis.stakes)) {
+    checkValue(`ProofOfStake: the stake of "${validator}" in \`genesis.stakes\``, stake, aNonNegativeNumber)
+    total += stake
+  }
+  if (total > Number.MAX_SAFE_INTEGER) {
+    throw new TypeError(
+      `ProofOfStake: \`genesis.stakes\` must total at most ${Number.MAX_SAFE_INTEGER}, but the total is ${total}. ` +
+        'Count the stakes in a larger unit.',
+    )
+  }
 }

@@ -1,20 +1,24 @@
-import { present } from '../../core/index.ts'
 import { proofOfStakeBlocks } from './block.ts'
 import { branchFor, canContain, hasStake, type Branch } from './branch.ts'
 import { leaderAt } from './duties.ts'
-import type { Validator } from './validator.ts'
+import { entryOf, type Validator } from './validator.ts'
 import type { Vote } from './vote.ts'
+import { votesFrom } from './voting.ts'
 
 /** Produces the slot's block if this validator is its leader, unless it already did so before a restart. */
 export function produce(node: Validator): void {
   const { state, env, options, chain } = node
   const { slot } = state
-  const parent = present(chain.tree.get(chain.head), 'the head is in the tree')
-  if (slot <= state.produced || slot <= parent.block.slot) return
+  const parent = entryOf(node, chain.head)
+  const isLeader = leaderAt(slot, state.ledger.chain, options) === env.self && hasStake(parent, env.self)
+  if (!isLeader || slot <= parent.block.slot || state.producedSlots?.[slot] === true) return
+
   const branch = branchFor({ id: '', slot }, parent, options)
-  if (leaderAt(slot, state.ledger.chain, options) !== env.self || !hasStake(branch, env.self)) return
-  state.produced = slot
+  if (!hasStake(branch, env.self)) return
+
+  recordProduced(node, slot)
   env.persist({ type: 'produced', slot })
+
   const proofs = Object.values(state.proofs).filter(([{ validator }]) => hasStake(branch, validator))
   // A validator can be slashed only once, so include only one kind of evidence against it.
   const equivocations = Object.values(state.equivocations).filter(
@@ -28,12 +32,19 @@ export function produce(node: Validator): void {
   env.send(env.self, { type: 'blocks', blocks: [block], wanted: block.id })
 }
 
+export function recordProduced({ state }: Validator, slot: number): void {
+  state.produced = slot
+  state.producedSlots ??= {}
+  state.producedSlots[slot] = true
+}
+
 /** The known votes that the branch does not contain yet: one for each validator and epoch. */
 function votesFor({ state }: Validator, branch: Branch): Vote[] {
   // Slashing is applied before votes, so a vote by a validator that this block slashes would make the block invalid.
   const guilty = new Set([...Object.keys(state.proofs), ...Object.keys(state.equivocations)])
   const chosen: Vote[] = []
-  for (const one of Object.values(state.votes).flat()) {
+  const recent = Object.values(state.votes).flatMap((votes) => votesFrom(votes, branch.checkpoints[0].epoch))
+  for (const one of recent) {
     const { validator, target } = one
     const isSecond = chosen.some((other) => other.validator === validator && other.target.epoch === target.epoch)
     if (!guilty.has(validator) && !isSecond && canContain(branch, one)) chosen.push(one)

@@ -17,15 +17,18 @@ import {
 import { present, type NodeId, type Protocol, type TimerName } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { branchAfter, type Branch } from './branch.ts'
+import { narrowCandidates } from './candidates.ts'
+import { confirmBySignatures, confirmByTimer, noteBlockTime } from './clock.ts'
 import { beginningOf, epochOf, leaderAt, slotAt } from './duties.ts'
-import { follow } from './head.ts'
+import { dropDeadBranches, dropFutureBlocks, follow } from './head.ts'
 import type { Durable, Message } from './messages.ts'
-import type { ProofOfStakeOptions } from './options.ts'
-import { produce } from './producing.ts'
+import { checkProofOfStakeOptions, type ProofOfStakeOptions } from './options.ts'
+import { produce, recordProduced } from './producing.ts'
 import { initialState, type ProofOfStakeState } from './state.ts'
-import type { ProofOfStakeEnvironment, Validator } from './validator.ts'
+import { isTrustworthy, startFrom, wasAwayTooLong } from './trust.ts'
+import { hasFinalizedBlock, type ProofOfStakeEnvironment, type Validator } from './validator.ts'
 import { isSigned } from './vote.ts'
-import { forgetOldVotes, acceptVote, isKnown, onVote, recordVote, vote } from './voting.ts'
+import { forgetOldVotes, acceptVote, isKnown, onVote, recordVote, restoreSigned, vote } from './voting.ts'
 
 /** A slot has three parts: the leader's block, the votes, and time for both to arrive. */
 const parts = 3
@@ -43,8 +46,9 @@ export class ProofOfStake
   readonly admitsJoiners: boolean = true
   private abstains = false
 
-  /** `nodes` lists this node's peers, and may include the node itself. */
+  /** `nodes` lists this node's peers, and may include the node itself. Throws `TypeError` for invalid options. */
   constructor(env: ProofOfStakeEnvironment, nodes: readonly NodeId[], options: ProofOfStakeOptions) {
+    checkProofOfStakeOptions(options)
     this.env = env
     this.nodes = nodes
     this.options = options
@@ -56,11 +60,10 @@ export class ProofOfStake
 
   /** Whether the block's signatures are valid and it can still join the chain. The ledger checks its payments later. */
   private isValid({ payments, votes, proofs, equivocations }: Block, parent: TreeEntry<Block, Branch>): boolean {
-    const { state, chain, options, env } = this
+    const { state, options, env } = this
     const { chain: name } = state.ledger
-    const finalized = chain.tree.get(state.finalized.root)
     return (
-      (finalized === undefined || parent.height >= finalized.height) &&
+      parent.height >= state.decided.length &&
       payments.length <= options.paymentsMax &&
       payments.every((payment) => isSound(payment, env)) &&
       [...votes, ...proofs.flat()].every((one) => isKnown(this, one) || isSigned(name, one, env)) &&
@@ -77,17 +80,16 @@ export class ProofOfStake
         if (chain.tree.has(block.id)) return undefined
         chain.tree.restore(block, (parent) => present(branchAfter(parent, block, options), 'a stored block is valid'))
         state.open.push(block.id)
+        noteBlockTime(this, block)
         for (const one of block.votes) recordVote(this, one)
         return undefined
       }
       case 'decided':
         return void state.decided.push(record.id)
       case 'signed':
-        recordVote(this, record.vote)
-        return void state.signed.push(record.vote)
+        return restoreSigned(this, record.vote)
       case 'produced':
-        state.produced = record.slot
-        return undefined
+        return recordProduced(this, record.slot)
       case 'trusted':
         state.finalized = record.checkpoint
         return undefined
@@ -97,16 +99,20 @@ export class ProofOfStake
   }
 
   start(): void {
-    const { state, env, options, chain } = this
+    const { state, env, options } = this
     state.slot = slotAt(env.date(), options)
-    const newest = Math.max(...state.open.map((id) => chain.tree.get(id)?.block.slot ?? 0), 0)
-    const known = Math.max(epochOf(newest, options), state.finalized.epoch)
-    state.awaitsCheckpoint = epochOf(state.slot, options) - known > options.absenceMax
-    if (!state.awaitsCheckpoint) this.takePart()
+    dropDeadBranches(this)
+    startFrom(this, state.finalized)
+
+    state.awaitsCheckpoint = wasAwayTooLong(this)
+    if (state.awaitsCheckpoint) this.setSlotTimer()
+    else this.takePart()
   }
 
   private takePart(): void {
     const decided = this.state.decided.length
+    this.state.awaitsCheckpoint = false
+    this.checkClock()
     follow(this)
     for (let height = 1; height <= decided; height++) reportDecided(this, height)
     this.onSlot()
@@ -114,17 +120,20 @@ export class ProofOfStake
 
   /**
    * Supplies a finalized checkpoint that the operator trusts. A node that was offline for more than `absenceMax` epochs
-   * needs one, and then follows only branches that contain it. Returns false if the node is not waiting for a
-   * checkpoint, or if this one is itself more than `absenceMax` epochs old.
+   * needs one, and then follows only branches that contain it. Take `state.finalized` from a node that kept running. If
+   * all nodes were stopped, take the latest among theirs.
+   *
+   * Until the checkpoint's block has arrived, another call replaces it, so a typing error can be corrected. Returns
+   * false if the node needs no checkpoint, or if this one is malformed, in the future, or conflicts with a final block.
    */
   trust(checkpoint: Checkpoint): boolean {
-    const { state, env, options } = this
-    const isRecent = epochOf(state.slot, options) - checkpoint.epoch <= options.absenceMax
-    if (!state.awaitsCheckpoint || !isRecent) return false
-    state.finalized = checkpoint
+    const { state, env } = this
+    if (this.hasCurrentChain || !isTrustworthy(this, checkpoint)) return false
+
+    startFrom(this, checkpoint)
     env.persist({ type: 'trusted', checkpoint })
-    state.awaitsCheckpoint = false
-    this.takePart()
+    if (state.awaitsCheckpoint) this.takePart()
+    else follow(this)
     return true
   }
 
@@ -135,35 +144,66 @@ export class ProofOfStake
 
   /** Submits a payment. Returns false if it is a duplicate, is invalid, or cannot be added to the pool now. */
   pay(payment: Payment): boolean {
-    return onPayment(this, payment)
+    return this.hasCurrentChain && onPayment(this, payment)
   }
 
   timeout(timer: TimerName): void {
-    if (timer === 'slot') return this.onSlot()
-    if (this.hasChoice && !this.abstains) vote(this)
+    if (timer === 'slot') return this.state.awaitsCheckpoint ? this.onSlotWhileWaiting() : this.onSlot()
+    if (this.hasCurrentChain && !this.abstains) vote(this)
     tellOthers(this, { type: 'head', id: this.chain.head })
     resendPayments(this)
   }
 
-  /** The trusted checkpoint's block may not have arrived yet. Until it does, the head is outdated. */
-  private get hasChoice(): boolean {
-    return this.chain.tree.has(this.state.finalized.root)
+  /** False while the node waits for a trusted checkpoint or for its block. */
+  private get hasCurrentChain(): boolean {
+    return !this.state.awaitsCheckpoint && hasFinalizedBlock(this)
+  }
+
+  /** The node may only seem to have been away, because its clock was ahead when it started. */
+  private onSlotWhileWaiting(): void {
+    const { state, env, options } = this
+    const before = state.slot
+    state.slot = slotAt(env.date(), options)
+
+    if (state.slot < before && !wasAwayTooLong(this)) this.takePart()
+    else this.setSlotTimer()
   }
 
   /** Runs at the start of each slot, or earlier if the clock was set back. */
   private onSlot(): void {
     const { state, env, options } = this
+    const before = state.slot
     const slot = slotAt(env.date(), options)
-    if (slot > state.slot) {
-      if (epochOf(slot, options) > epochOf(state.slot, options)) forgetOldVotes(this)
-      state.slot = slot
-      follow(this)
+    state.slot = slot
+
+    if (slot > before) confirmByTimer(this)
+    this.checkClock()
+    follow(this)
+    if (epochOf(slot, options) > epochOf(before, options)) {
+      forgetOldVotes(this)
+      narrowCandidates(this)
     }
-    if (this.hasChoice && !this.abstains) produce(this)
-    const votes = beginningOf(slot, options) + options.blockInterval / parts - env.date()
-    if (votes > 0) env.setTimer('vote', votes, votes)
-    const next = Math.max(1, beginningOf(slot + 1, options) - env.date())
-    env.setTimer('slot', next, next)
+    if (this.hasCurrentChain && !this.abstains) produce(this)
+
+    const untilVote = beginningOf(slot, options) + options.blockInterval / parts - env.date()
+    if (untilVote > 0) env.setTimer('vote', untilVote, untilVote)
+    this.setSlotTimer()
+  }
+
+  private checkClock(): void {
+    confirmBySignatures(this)
+    dropFutureBlocks(this)
+
+    const { state } = this
+    if (state.timely !== undefined && state.timely.slot > state.slot + 1) state.timely = undefined
+  }
+
+  private setSlotTimer(): void {
+    const { state, env, options } = this
+    const untilNext = beginningOf(state.slot + 1, options) - env.date()
+    // A clock that shows a time before the genesis may be corrected at any moment.
+    const delay = Math.max(1, Math.min(untilNext, options.blockInterval))
+    env.setTimer('slot', delay, delay)
   }
 
   receive(message: Message, from: NodeId): void {
@@ -178,6 +218,7 @@ export class ProofOfStake
     if (!isDue || chain.tree.has(block.id)) return false
     const { chain: name } = state.ledger
     if (leaderAt(block.slot, name, options) !== block.producer || !isMadeByProducer(name, block, env)) return false
+    noteBlockTime(this, block)
     for (const one of block.votes) acceptVote(this, one)
     if (!placeBlock(this, block)) return false
     this.boost(block)

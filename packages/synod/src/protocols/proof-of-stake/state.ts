@@ -8,6 +8,8 @@ import {
 import { encodeUtf8, sha256, type NodeId } from '../../core/index.ts'
 import { proofOfStakeBlocks, type Block } from './block.ts'
 import { firstBranch, type Branch } from './branch.ts'
+import type { Candidates } from './candidates.ts'
+import type { TimeEvidence } from './clock.ts'
 import type { ProofOfStakeOptions } from './options.ts'
 import type { Proof, Vote } from './vote.ts'
 
@@ -19,19 +21,25 @@ export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
   finalized: Checkpoint
   /** The current slot's first block, if it arrived in time for the proposer boost. */
   timely: { readonly slot: number; readonly root: BlockId } | undefined
-  /** Each validator's votes in recent epochs, kept to detect conflicting votes. */
+  /** Each validator's votes in recent epochs, ordered by target. They are kept to detect conflicting votes. */
   votes: Record<NodeId, readonly Vote[]>
   /** Each validator's latest vote, which is the only one that counts in the fork choice. */
   readonly latest: Record<NodeId, LatestVote>
   /** Evidence against validators that cast conflicting votes. They no longer count in the fork choice. */
   readonly proofs: Record<NodeId, Proof>
+  /** An index of the open blocks for the fork choice. It is rebuilt if it is missing. */
+  candidates?: Candidates | undefined
+  /** The evidence against which the node checks its clock. */
+  time?: TimeEvidence
 
   // As a validator
 
-  /** The votes that this node has signed, oldest first. */
+  /** The votes that this node has signed, ordered by target. */
   readonly signed: Vote[]
   /** The last slot for which this node produced a block. */
   produced: number
+  /** All slots for which it produced a block. After a clock correction, some of them may be in the future. */
+  producedSlots?: Record<number, true>
   /** Whether the node was offline for too long to identify the true chain, and needs a trusted checkpoint. */
   awaitsCheckpoint: boolean
 }

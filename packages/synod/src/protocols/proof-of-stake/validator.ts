@@ -1,5 +1,5 @@
-import type { FinalChainNode } from '../../chain/index.ts'
-import type { Dated, Decides, Environment, Reorganizes, Signs } from '../../core/index.ts'
+import type { BlockId, FinalChainNode, TreeEntry } from '../../chain/index.ts'
+import { present, type Dated, type Decides, type Environment, type Reorganizes, type Signs } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import type { Branch } from './branch.ts'
 import type { Durable, Message } from './messages.ts'
@@ -14,4 +14,18 @@ export interface Validator extends FinalChainNode<Block, Branch> {
   readonly state: ProofOfStakeState
   readonly env: ProofOfStakeEnvironment
   readonly options: ProofOfStakeOptions
+}
+
+export function entryOf({ chain }: Validator, id: BlockId): TreeEntry<Block, Branch> {
+  return present(chain.tree.get(id), 'the block is in the tree')
+}
+
+/** The last decided block, or the genesis block. */
+export function lastDecided(node: Validator): TreeEntry<Block, Branch> {
+  return entryOf(node, node.state.decided.at(-1) ?? node.state.ledger.chain)
+}
+
+/** False while the block of a trusted checkpoint has not arrived. Until it does, the head is outdated. */
+export function hasFinalizedBlock({ state, chain }: Validator): boolean {
+  return chain.tree.get(state.finalized.root) !== undefined
 }

@@ -1,8 +1,11 @@
-import { judgeVote, laterVote, tellOthers } from '../../chain/index.ts'
-import { present, type NodeId } from '../../core/index.ts'
-import { branchIn, hasStake } from './branch.ts'
+import { judgeVote, laterVote, tellOthers, type Link, type TreeEntry } from '../../chain/index.ts'
+import type { NodeId } from '../../core/index.ts'
+import type { Block } from './block.ts'
+import { branchIn, hasStake, latestJustified, type Branch } from './branch.ts'
+import { isPlausible } from './clock.ts'
 import { epochOf, votingSlot } from './duties.ts'
-import type { Validator } from './validator.ts'
+import type { ProofOfStakeOptions } from './options.ts'
+import { entryOf, type Validator } from './validator.ts'
 import { isOffence, isSameVote, isSigned, signVote, spanOf, type Vote } from './vote.ts'
 
 /** Votes once per epoch, and resends the vote in later slots in case it was lost. */
@@ -11,21 +14,55 @@ export function vote(node: Validator): void {
   const epoch = epochOf(state.slot, options)
   const last = state.signed.at(-1)
   if (last?.target.epoch === epoch) return resend(node, last)
-  const entry = present(chain.tree.get(chain.head), 'the head is in the tree')
-  const branch = branchIn(epoch, entry, chain.head, options)
-  const [, target] = branch.checkpoints
-  const source = present(branch.justified.at(-1), 'the finalized checkpoint is justified')
+
   const from = votingSlot(env.self, epoch, options)
-  if (from === undefined || state.slot < from || target.epoch !== epoch || source.epoch >= epoch) return
-  if (!hasStake(branch, env.self)) return
-  const content = { validator: env.self, source, target, head: chain.head }
-  // Slashing protection: never sign a vote that conflicts with an earlier one.
-  if (judgeVote(spanOf(content), state.signed.map(spanOf)) !== 'ok') return
+  if (from === undefined || state.slot < from || !isPlausible(node, state.slot)) return
+
+  const content = voteFor(entryOf(node, chain.head), { validator: env.self, epoch, last }, options)
+  if (content === undefined) return
+
   const signed = signVote(state.ledger.chain, content, env)
   state.signed.push(signed)
   env.persist({ type: 'signed', vote: signed })
   // Send the vote to ourselves, so that it is broadcast only after it is durable.
   env.send(env.self, { type: 'vote', vote: signed })
+}
+
+/** A validator's turn to vote. */
+interface Duty {
+  readonly validator: NodeId
+  readonly epoch: number
+  /** The validator's vote with the latest target. */
+  readonly last: (Link & Pick<Vote, 'head'>) | undefined
+}
+
+/** The vote that an honest validator with this head casts, or undefined if it must not vote. */
+export function voteFor(
+  head: TreeEntry<Block, Branch>,
+  { validator, epoch, last }: Duty,
+  options: ProofOfStakeOptions,
+): Omit<Vote, 'signature'> | undefined {
+  if (!hasStake(head, validator)) return undefined
+
+  const branch = branchIn(epoch, head, head.block.id, options)
+  const [, target] = branch.checkpoints
+  const source = latestJustified(branch)
+  if (target.epoch !== epoch || source.epoch >= epoch || !hasStake(branch, validator)) return undefined
+
+  const content = { validator, source, target, head: head.block.id }
+  if (last === undefined) return content
+
+  // Slashing protection. The last vote also has the latest source, or it would surround an earlier one. So a vote for a
+  // later target that does not conflict with it conflicts with none.
+  const isSafe = last.target.epoch < epoch && judgeVote(spanOf(content), [spanOf(last)]) === 'ok'
+  return isSafe ? content : undefined
+}
+
+/** Restores a vote that this validator has signed. Build 467ed4c1 could sign them out of order. */
+export function restoreSigned(node: Validator, one: Vote): void {
+  const { signed } = node.state
+  signed.splice(positionOf(signed, one.target.epoch), 0, one)
+  recordVote(node, one)
 }
 
 /** Uses `send` rather than `sendAhead`, because the vote may not be durable yet. */
@@ -52,23 +89,32 @@ export function acceptVote(node: Validator, one: Vote): boolean {
 }
 
 /** Whether the node has already verified this vote with this signature. */
-export function isKnown({ state }: Pick<Validator, 'state'>, one: Vote): boolean {
-  const known = state.votes[one.validator]?.findLast((other) => isSameVote(one, other))
+export function isKnown({ state }: Validator, one: Vote): boolean {
+  const votes = state.votes[one.validator] ?? []
+  const known = votes[positionOf(votes, one.target.epoch)]
   return (
     known !== undefined &&
+    isSameVote(known, one) &&
     known.signature.length === one.signature.length &&
     known.signature.every((byte, i) => byte === one.signature[i])
   )
 }
 
 /** Records a vote, and slashing evidence if it conflicts with an earlier one. Returns false for a duplicate. */
-export function recordVote({ state }: Pick<Validator, 'state'>, one: Vote): boolean {
+export function recordVote({ state, options }: Validator, one: Vote): boolean {
   const { validator, head, target } = one
-  const before = state.votes[validator] ?? []
-  if (before.some((other) => isSameVote(one, other))) return false
-  const contradicted = before.find((other) => isOffence([other, one]))
+  const votes = state.votes[validator] ?? []
+  const position = positionOf(votes, target.epoch)
+
+  // Among votes that do not conflict, the sources rise with the targets. So only the two neighbors need a check.
+  const neighbors = votes.slice(Math.max(0, position - 1), position + 1)
+  if (neighbors.some((other) => isSameVote(one, other))) return false
+  const contradicted = neighbors.find((other) => isOffence([other, one]))
   if (contradicted !== undefined) state.proofs[validator] = [contradicted, one]
-  state.votes[validator] = [...before, one]
+
+  // A restart replays the votes of all epochs, so old ones must be discarded here too.
+  const recent = votesFrom(votes.toSpliced(position, 0, one), target.epoch - options.evidenceAge - 1)
+  state.votes[validator] = recent
   state.latest[validator] = laterVote(state.latest[validator], { root: head, targetEpoch: target.epoch })
   return true
 }
@@ -76,6 +122,23 @@ export function recordVote({ state }: Pick<Validator, 'state'>, one: Vote): bool
 /** Discards votes that are too old to serve as slashing evidence. */
 export function forgetOldVotes({ state, options }: Validator): void {
   const oldest = epochOf(state.slot, options) - options.evidenceAge
-  for (const [validator, votes] of Object.entries(state.votes))
-    state.votes[validator] = votes.filter(({ target }) => target.epoch >= oldest)
+  for (const [validator, votes] of Object.entries(state.votes)) state.votes[validator] = votesFrom(votes, oldest)
+}
+
+/** The votes whose target is this epoch or a later one. `votes` must be ordered by target. */
+export function votesFrom(votes: readonly Vote[], epoch: number): readonly Vote[] {
+  const position = positionOf(votes, epoch)
+  return position === 0 ? votes : votes.slice(position)
+}
+
+/** The number of votes whose target is before this epoch. */
+function positionOf(votes: readonly Vote[], epoch: number): number {
+  let low = 0
+  let high = votes.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((votes[middle]?.target.epoch ?? epoch) < epoch) low = middle + 1
+    else high = middle
+  }
+  return low
 }

@@ -1,0 +1,181 @@
+import type { TreeEntry } from '../../chain/index.ts'
+import type { NodeId } from '../../core/index.ts'
+import { describeModel, integer, ModelSpace, type Explorable, type Model } from '../../explorer/index.ts'
+import {
+  branchAfter,
+  branchIn,
+  defaultProofOfStakeOptions,
+  firstBranch,
+  genesisOf,
+  voteFor,
+  type Block,
+  type Branch,
+  type ProofOfStakeOptions,
+  type Vote,
+} from '../../protocols/proof-of-stake/index.ts'
+import {
+  contradict,
+  differenceOf,
+  referenceAfter,
+  referenceGenesis,
+  referenceIn,
+  type ReferenceBranch,
+} from './reference-branch.ts'
+
+/** One of the two branches, at the first block of an epoch. Its block IDs are its name followed by the slot. */
+interface Side {
+  readonly name: string
+  readonly head: TreeEntry<Block, Branch>
+  readonly reference: ReferenceBranch
+  /** How the protocol's rules have differed from the reference, if they have. */
+  readonly mistake: string | undefined
+}
+
+interface World {
+  readonly sides: readonly Side[]
+  readonly epoch: number
+  /** The last vote of each honest validator. */
+  readonly lastVotes: readonly (Vote | undefined)[]
+  /** Whether an honest validator has cast a slashable vote. */
+  readonly offended: boolean
+}
+
+/** When the votes of an epoch reach a block. */
+const timings = ['in time', 'an epoch late'] as const
+type Timing = (typeof timings)[number]
+
+export interface EpochBounds {
+  readonly participants: number
+  readonly liars: number
+  readonly epochs: number
+}
+
+const signature = new Uint8Array()
+
+/**
+ * Two branches grow from the genesis block, an epoch per step. Each honest validator follows either one, and votes as
+ * the protocol says. Byzantine validators vote on both. The protocol's own rules validate the blocks and count the votes.
+ */
+export function epochsModel({ participants, liars, epochs }: EpochBounds): Model<null, World, never> {
+  const validators = Array.from({ length: participants }, (_, i) => `v${i}`)
+  const stakes = Object.fromEntries(validators.map((id) => [id, 1]))
+  const genesis = { time: 0, balances: {}, stakes }
+  const options = { ...defaultProofOfStakeOptions, genesis, slotsPerEpoch: 2 }
+  const roles = { byzantine: validators.slice(0, liars), honest: validators.slice(liars) }
+
+  const sides = ['a', 'b'].map((name) => firstSide(name, options))
+  const first = { sides, epoch: 1, lastVotes: roles.honest.map(() => undefined), offended: false }
+  return {
+    initial: [{ processes: [], shared: first, messages: [] }],
+    actions({ shared: world }, take) {
+      if (world.epoch > epochs) return
+      for (let choices = 0; choices < 2 ** roles.honest.length; choices++) {
+        const followed = roles.honest.map((_, i) => ((choices >>> i) & 1 ? 'b' : 'a'))
+        for (const timing of timings) {
+          const action = `in epoch ${world.epoch}, the honest follow ${followed.join(', ')}, and the votes are ${timing}`
+          take(action, { shared: afterEpoch(world, { ...roles, followed, timing }, options) })
+        }
+      }
+    },
+    properties: [
+      {
+        kind: 'always',
+        name: 'one branch is final',
+        broken: ({ shared }) => (shared.sides.every(isFinal) ? 'checkpoints of both branches are final' : undefined),
+      },
+      {
+        kind: 'always',
+        name: 'honest votes are not slashable',
+        broken: ({ shared }) => (shared.offended ? 'an honest validator has contradicted its last vote' : undefined),
+      },
+      {
+        kind: 'always',
+        name: 'blocks follow the rules',
+        broken: ({ shared }) => shared.sides.find(({ mistake }) => mistake !== undefined)?.mistake,
+      },
+      { kind: 'sometimes', name: 'a checkpoint is final', seen: ({ shared }) => shared.sides.some(isFinal) },
+    ],
+  }
+}
+
+function isFinal({ head }: Side): boolean {
+  return head.finalized.epoch > 0
+}
+
+interface Step {
+  readonly byzantine: readonly NodeId[]
+  readonly honest: readonly NodeId[]
+  /** The name of the branch that each honest validator follows. */
+  readonly followed: readonly string[]
+  readonly timing: Timing
+}
+
+function afterEpoch(world: World, step: Step, options: ProofOfStakeOptions): World {
+  const { epoch } = world
+  const lastVotes = [...world.lastVotes]
+  let { offended } = world
+
+  const sides = world.sides.map((side) => {
+    const cast = (validator: NodeId, last: Vote | undefined): Vote | undefined => {
+      const content = voteFor(side.head, { validator, epoch, last }, options)
+      return content && { ...content, signature }
+    }
+    const votes = step.byzantine.flatMap((validator) => cast(validator, undefined) ?? [])
+
+    for (const [i, validator] of step.honest.entries()) {
+      const last = lastVotes[i]
+      const vote = step.followed[i] === side.name ? cast(validator, last) : undefined
+      if (vote === undefined) continue
+      offended ||= last !== undefined && contradict(last, vote)
+      lastVotes[i] = vote
+      votes.push(vote)
+    }
+
+    const isLate = step.timing === 'an epoch late'
+    const middle = extended(side, isLate ? [] : votes, options)
+    return extended(middle, isLate ? votes : [], options)
+  })
+  return { sides, epoch: epoch + 1, lastVotes, offended }
+}
+
+/** A branch at the first block of epoch 1. */
+function firstSide(name: string, options: ProofOfStakeOptions): Side {
+  const block = { ...genesisOf(options), id: 'genesis', parent: '' }
+  const head = { ...firstBranch(block.id, options), block, height: 0, arrival: 0 }
+  const root = { name, head, reference: referenceGenesis(block.id, options), mistake: undefined }
+  return extended(extended(root, [], options), [], options)
+}
+
+/** Adds a block with these votes in the next slot. */
+function extended(side: Side, votes: readonly Vote[], options: ProofOfStakeOptions): Side {
+  const { name, head } = side
+  const slot = head.block.slot + 1
+  const empty = { ...head.block, id: `${name}${slot}`, parent: head.block.id, producer: 'v0', slot }
+  const block = { ...empty, votes }
+
+  const branch = branchAfter(head, block, options)
+  const reference = referenceAfter(side.reference, block, options)
+  if (typeof reference === 'string') return { ...side, mistake: `block ${block.id} is invalid: ${reference}` }
+  if (branch === undefined) return { ...side, mistake: `block ${block.id} is valid, but was rejected` }
+
+  // Also compare one epoch ahead, so that the late votes of the last epoch are counted.
+  const next = reference.epoch + 1
+  const difference =
+    differenceOf(branch, reference) ??
+    differenceOf(branchIn(next, branch, block.id, options), referenceIn(next, reference, options))
+  const mistake = side.mistake ?? (difference === undefined ? undefined : `branch ${name} ${difference}`)
+  return { name, head: { ...branch, block: empty, height: slot, arrival: slot }, reference, mistake }
+}
+
+/** The model for `synod explore`. */
+export const explorableProofOfStake: Explorable = describeModel({
+  name: 'proof-of-stake',
+  description: 'Proof of stake: the rules for votes and finality, on two branches',
+  bounds: {
+    participants: integer('Number of validators, all with equal stake', 3, 1, 5),
+    liars: integer('Number of Byzantine validators; a third or more can finalize both branches', 0, 0, 5),
+    epochs: integer('Number of epochs in which validators vote', 4, 1, 8),
+  },
+  space: ({ participants, liars, epochs }) =>
+    new ModelSpace(epochsModel({ participants, liars: Math.min(liars, participants), epochs })),
+})

@@ -1,0 +1,108 @@
+import { expect, test } from 'vitest'
+import { present, type NodeId } from '../../core/index.ts'
+import type { Block, Durable } from '../../protocols/proof-of-stake/index.ts'
+import { SimulatedValidator } from './simulated-validator.ts'
+import { StakeWorld } from './stake-world.ts'
+
+// Goal: ten times as many blocks cost at most twelve times as much, with and without finality. Method: count how often
+// the nodes read an entry of the block tree or a field of a vote, which every search through either must do.
+
+const short = 120
+const growthMax = 12
+
+/** Two validators run. With four in all, they lack two thirds of the stake. */
+const chains = [
+  { name: 'with finality', validators: ['a', 'b'] },
+  { name: 'without finality', validators: ['a', 'b', 'c', 'd'] },
+]
+
+class Meter {
+  reads = 0
+
+  watchTree({ state }: SimulatedValidator): void {
+    state.tree.entries = this.counted(state.tree.entries)
+  }
+
+  /** A copy of the record whose votes count their reads. */
+  watchRecord(record: Durable): Durable {
+    if (record.type === 'signed') return { ...record, vote: this.counted(record.vote) }
+    if (record.type !== 'block') return record
+    return { ...record, block: { ...record.block, votes: record.block.votes.map((vote) => this.counted(vote)) } }
+  }
+
+  private counted<Target extends object>(target: Target): Target {
+    return new Proxy(target, {
+      get: (object, key) => {
+        this.reads++
+        return Reflect.get(object, key)
+      },
+    })
+  }
+}
+
+function worldOf(validators: readonly NodeId[]): StakeWorld {
+  return new StakeWorld(validators, {
+    nodes: ['a', 'b'],
+    rules: { slotsPerEpoch: 2, evidenceAge: 4, absenceMax: Infinity },
+  })
+}
+
+function chainOf({ state, chain }: SimulatedValidator): Block[] {
+  return state.applied.map(({ id }) => present(chain.tree.get(id), 'the tree has the chain').block)
+}
+
+/** The cost of each way to reach this many slots. The two validators are cut apart for two slots in every twelve. */
+function costsOf(validators: readonly NodeId[], slots: number): Record<string, number> {
+  const world = worldOf(validators)
+  const running = new Meter()
+  for (const node of world.nodes) running.watchTree(node)
+  for (let slot = 0; slot < slots; slot += 12) {
+    world.partition(['a'], ['b'])
+    world.pass(2)
+    world.heal()
+    world.pass(10)
+  }
+  const a = world.manual.node('a')
+  const costs = { running: running.reads }
+
+  const restart = new Meter()
+  const restarted = new SimulatedValidator(a.env, [], world.rules)
+  restart.watchTree(restarted)
+  for (const record of world.manual.disk('a')) restarted.restore(restart.watchRecord(record))
+  restarted.start()
+  expect(restarted.chain.head).toBe(a.chain.head)
+
+  const catchUp = new Meter()
+  const empty = new SimulatedValidator(a.env, [], world.rules)
+  empty.abstain()
+  catchUp.watchTree(empty)
+  empty.start()
+  for (const block of chainOf(a)) empty.take(block)
+  expect(empty.chain.head).toBe(a.chain.head)
+
+  return { ...costs, restart: restart.reads, catchUp: catchUp.reads }
+}
+
+test.each(chains)('the cost of running, restart and catch-up is linear $name', ({ validators }) => {
+  const small = costsOf(validators, short)
+  const large = costsOf(validators, 10 * short)
+
+  for (const [name, cost] of Object.entries(large))
+    expect(cost / (small[name] ?? 0), name).toBeLessThanOrEqual(growthMax)
+})
+
+test('the cost of receiving a long rival branch is linear', () => {
+  const costOf = (slots: number): number => {
+    const world = worldOf(['a', 'b'])
+    world.partition(['a'], ['b'])
+    world.pass(slots)
+
+    const meter = new Meter()
+    const a = world.manual.node('a')
+    meter.watchTree(a)
+    for (const block of chainOf(world.manual.node('b'))) expect(a.take(block)).toBe(true)
+    return meter.reads
+  }
+
+  expect(costOf(10 * short) / costOf(short)).toBeLessThanOrEqual(growthMax)
+})

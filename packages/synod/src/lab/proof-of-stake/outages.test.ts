@@ -1,0 +1,117 @@
+import { describe, expect, test } from 'vitest'
+import type { Checkpoint } from '../../chain/index.ts'
+import type { NodeId } from '../../core/index.ts'
+import { StakeWorld } from './stake-world.ts'
+
+// Goal: a chain resumes after a long outage, a mistyped checkpoint or a wrong clock. Method: validators in lockstep,
+// with two slots per epoch.
+
+const four = ['a', 'b', 'c', 'd']
+const rules = { slotsPerEpoch: 2, absenceMax: 4 }
+
+function decidedAt(world: StakeWorld, id: NodeId): number {
+  return world.manual.node(id).state.decided.length
+}
+
+function trust(world: StakeWorld, id: NodeId, checkpoint: Checkpoint): boolean {
+  let isAccepted = false
+  world.manual.ask(id, (node) => void (isAccepted = node.trust(checkpoint)))
+  return isAccepted
+}
+
+/** Stops these nodes, and restarts them after the slots have passed. */
+function stopFor(world: StakeWorld, ids: readonly NodeId[], slots: number): void {
+  for (const id of ids) world.manual.crash(id)
+  world.pass(slots)
+  for (const id of ids) world.manual.start(id)
+}
+
+describe('a trusted checkpoint', () => {
+  test('may be old if all validators were stopped', () => {
+    const world = new StakeWorld(four, { rules })
+    world.pass(10)
+    stopFor(world, four, 1000)
+    const before = decidedAt(world, 'a')
+
+    const accepted = four.map((id) => trust(world, id, world.manual.node(id).state.finalized))
+    world.pass(16)
+
+    expect(accepted).toEqual([true, true, true, true])
+    expect(decidedAt(world, 'a')).toBeGreaterThan(before + 4)
+  })
+
+  test('can be corrected after a restart, and may be many responses ahead', () => {
+    const world = new StakeWorld(four, { rules: { ...rules, responseBlocksMax: 2 } })
+    world.pass(8)
+    stopFor(world, ['d'], 30)
+    const { finalized } = world.manual.node('a').state
+    expect(trust(world, 'd', { ...finalized, root: 'f'.repeat(64) })).toBe(true)
+    stopFor(world, ['d'], 0)
+
+    expect(trust(world, 'd', finalized)).toBe(true)
+    world.pass(2)
+
+    expect(world.manual.node('d').state.decided).toEqual(world.manual.node('a').state.decided)
+    expect(trust(world, 'd', finalized)).toBe(false)
+  })
+
+  test('is refused if it is malformed, in the future, or conflicts with a decided block', () => {
+    const world = new StakeWorld(['a'], { rules })
+    world.pass(12)
+    stopFor(world, ['a'], 20)
+    const root = 'f'.repeat(64)
+
+    expect(trust(world, 'a', { epoch: 10, root: 'abc' })).toBe(false)
+    expect(trust(world, 'a', { epoch: 17, root })).toBe(false)
+    expect(trust(world, 'a', { epoch: 1, root })).toBe(false)
+    expect(world.manual.node('a').state.awaitsCheckpoint).toBe(true)
+  })
+})
+
+describe('a clock that is far ahead', () => {
+  /** Sets the clocks of a and b ahead for a few slots, and corrects them. */
+  function misleadTwo(world: StakeWorld, during: () => void = () => undefined): void {
+    for (const id of ['a', 'b']) world.clockErrors.set(id, 1000 * world.rules.blockInterval)
+    during()
+    world.pass(8)
+    world.clockErrors.clear()
+  }
+
+  test('causes no vote, and its blocks are dropped after the correction', () => {
+    const world = new StakeWorld(four, { rules })
+    world.pass(8)
+    misleadTwo(world)
+    const { state, chain } = world.manual.node('a')
+    expect(chain.tree.get(chain.head)?.block.slot).toBeGreaterThan(1000)
+
+    world.pass(1)
+    expect(chain.tree.get(chain.head)?.block.slot).toBeLessThan(20)
+    const height = state.applied.length
+    world.pass(12)
+
+    expect(state.decided.length).toBeGreaterThan(height)
+    expect(state.produced).toBeLessThan(1000)
+  })
+
+  test('at startup does not leave the node waiting for a checkpoint', () => {
+    const world = new StakeWorld(four, { rules: { ...rules, absenceMax: 16 } })
+    world.pass(8)
+    misleadTwo(world, () => stopFor(world, ['a', 'b'], 0))
+    expect(world.manual.node('a').state.awaitsCheckpoint).toBe(true)
+
+    world.pass(1)
+
+    expect(world.manual.node('a').state.awaitsCheckpoint).toBe(false)
+  })
+
+  test('is believed once it has kept its time for as long as the jump', () => {
+    const world = new StakeWorld(four, { nodes: ['a'], rules: { slotsPerEpoch: 2 }, slot: 40 })
+    const { signed } = world.manual.node('a').state
+
+    world.pass(30)
+    expect(signed).toEqual([])
+
+    world.pass(10)
+    expect(signed).not.toEqual([])
+  })
+})

@@ -1,0 +1,89 @@
+import { choose, type NodeId, type RandomState } from '../../core/index.ts'
+import { defaultProofOfStakeOptions, type ProofOfStakeOptions } from '../../protocols/proof-of-stake/index.ts'
+import { pick, type Json } from '../../simulator/index.ts'
+import { liarsOf, type LiarSettings } from '../chains/chain-subject.ts'
+
+/** What a Byzantine validator does. */
+export type Attack = 'equivocate' | 'surround' | 'forge'
+
+/** The randomly generated settings for proof of stake, which are stored in the plan. */
+export interface ProofOfStakeSettings extends LiarSettings {
+  readonly proofOfStake: Partial<ProofOfStakeOptions>
+  /** The stakes of the nodes, in their order. `proofOfStake.genesis` overrides them. Default: equal stakes. */
+  readonly stakes?: readonly number[]
+  /** Default: `equivocate`. */
+  readonly attack?: Attack
+}
+
+export function settingsOf(settings: Json): ProofOfStakeSettings {
+  return { proofOfStake: {}, ...(settings as Partial<ProofOfStakeSettings> | null) }
+}
+
+export function optionsOf(settings: Json, nodes: readonly NodeId[]): ProofOfStakeOptions {
+  const { proofOfStake, stakes } = settingsOf(settings)
+  const genesis = {
+    ...defaultProofOfStakeOptions.genesis,
+    balances: Object.fromEntries(nodes.map((id) => [id, 100])),
+    stakes: Object.fromEntries(nodes.map((id, i) => [id, stakes?.[i] ?? 32_000_000_000])),
+  }
+  return { ...defaultProofOfStakeOptions, genesis, blockInterval: 2000, slotsPerEpoch: 4, ...proofOfStake }
+}
+
+export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
+  const proofOfStake = {
+    slotsPerEpoch: pick(stream, [2, 2, 3, 4]),
+    // The fastest leak lets the halves of a long partition finalize apart.
+    leakQuotient: pick(stream, [30, 200, 10_000, 2 ** 24]),
+    absenceMax: pick(stream, [2, 8, 256]),
+    evidenceAge: pick(stream, [3, 256]),
+    boost: pick(stream, [0, 0.4, 0.4, 1]),
+    maturity: pick(stream, [0, 3, 100]),
+    paymentsMax: pick(stream, [1, 5, 1000]),
+    orphansMax: pick(stream, [1, 100]),
+    poolMax: pick(stream, [3, 10_000]),
+  }
+  const stakes = drawStakes(stream, nodes.length)
+  const attack = pick(stream, ['equivocate', 'equivocate', 'surround', 'forge', 'forge'])
+  return { proofOfStake, stakes, attack, liars: nodes.slice(0, drawLiarCount(stream, stakes)) }
+}
+
+/** Small multiples of one unit make sums of exactly two thirds common. One more coin makes them just miss. */
+function drawStakes(stream: RandomState, count: number): number[] {
+  const unit = pick(stream, [1000, 32_000_000_000, 10 ** 14])
+  const weightMax = pick(stream, [1, 2, 3])
+  const extraMax = pick(stream, [0, 0, 1])
+  const stakes = Array.from(
+    { length: count },
+    () => unit * (1 + choose(stream, weightMax)) + choose(stream, extraMax + 1),
+  )
+
+  const hasObserver = count > 3 && choose(stream, 4) === 0
+  return hasObserver ? stakes.with(count - 1, 0) : stakes
+}
+
+/** Often as many as the bound allows. With one more, conflicting blocks may become final, and must be accountable. */
+function drawLiarCount(stream: RandomState, stakes: readonly number[]): number {
+  const tolerated = countBelow(1 / 3, stakes, sum(stakes))
+  const count = pick(stream, [0, Math.min(1, tolerated), tolerated, tolerated, tolerated + 1])
+  return count <= stakes.length - 2 ? count : 0
+}
+
+/**
+ * The number of last nodes whose clocks may be hours off. Together with the Byzantine validators they hold less than two
+ * thirds of the stake, because that share defines the time.
+ */
+export function farOffMax(_nodes: number, settings: Json): number {
+  const { stakes = [] } = settingsOf(settings)
+  const liars = liarsOf(settings).length
+  const suspects = [...stakes.slice(0, liars), ...stakes.slice(liars).toReversed()]
+  return Math.max(0, countBelow(2 / 3, suspects, sum(stakes)) - liars)
+}
+
+/** How many of the first stakes together stay below this share of the total. */
+function countBelow(share: number, stakes: readonly number[], total: number): number {
+  return stakes.filter((_, i) => sum(stakes.slice(0, i + 1)) / total < share).length
+}
+
+function sum(stakes: readonly number[]): number {
+  return stakes.reduce((total, stake) => total + stake, 0)
+}

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
+import { rulesFor, StakeWorld } from '../../lab/proof-of-stake/stake-world.ts'
+import { VirtualSignatures } from '../../simulator/index.ts'
+import { isExplained, watchConflicts, type Conflict } from './accountability.ts'
+import type { ProofOfStakeOptions } from './options.ts'
+
+// Goal: a conflict is excused only as far as Casper's theorem goes. Method: two networks that never meet finalize apart.
+
+const four = ['a', 'b', 'c', 'd']
+const stake = 32_000_000
+
+function conflictBetween(one: string[], other: string[], rules: Partial<ProofOfStakeOptions>): Conflict {
+  const signatures = new VirtualSignatures()
+  const conflictsOf = watchConflicts(rulesFor(four, rules))
+
+  const conflicts = [one, other].flatMap((nodes) => {
+    const world = new StakeWorld(four, { nodes, signatures, rules })
+    const { env, state } = present(world.nodes[0], 'a node runs')
+    world.passUntil(() => state.decided.length > 2, 40)
+    return conflictsOf({ id: env.self, state })
+  })
+  return present(conflicts[0], 'the networks have finalized apart')
+}
+
+test('validators that vote on both sides are guilty, and nobody else is', () => {
+  const conflict = conflictBetween(['a', 'c', 'd'], ['b', 'c', 'd'], { slotsPerEpoch: 2 })
+
+  expect(conflict).toMatchObject({ total: 4 * stake, guilty: 2 * stake, leaked: 0 })
+})
+
+test('a leak explains a conflict only by the amount that has leaked', () => {
+  const conflict = conflictBetween(['a', 'b'], ['c', 'd'], { slotsPerEpoch: 2, leakQuotient: 30 })
+
+  expect(conflict.guilty).toBe(0)
+  expect(isExplained(conflict)).toBe(true)
+  expect(isExplained({ ...conflict, leaked: conflict.total / 3 })).toBe(false)
+})

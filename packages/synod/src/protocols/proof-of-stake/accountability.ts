@@ -1,0 +1,114 @@
+// Casper's theorem 1, for stakes that change. Let T be the total stake at the block where two finalized branches fork.
+// Each branch has a link with two thirds of the stake that remains on it, and whoever signed both links is slashable.
+// The two sets of signers can avoid every innocent validator only if
+//
+//     3 × (guilty stake) + 2 × (innocent stake that leaked on one branch + that leaked on the other) ≥ T.
+//
+// Without a leak, this is the usual third. A slashed proposer is guilty too, as it may be slashed on one branch only.
+import type { BlockId, TreeEntry, WatchedChain } from '../../chain/index.ts'
+import { present, type NodeId } from '../../core/index.ts'
+import type { Block } from './block.ts'
+import { branchIn, totalOf, type Branch } from './branch.ts'
+import { epochOf } from './duties.ts'
+import type { ProofOfStakeOptions } from './options.ts'
+import type { ProofOfStakeState } from './state.ts'
+import { isOffence, type Vote } from './vote.ts'
+
+/** The stakes that may explain a conflict. */
+export interface Blame {
+  readonly total: number
+  readonly guilty: number
+  readonly leaked: number
+}
+
+/** Two finalized blocks with the same parent. */
+export interface Conflict extends Blame {
+  readonly description: string
+}
+
+/** The branch whose votes first finalized a block. */
+interface Finalization {
+  readonly node: NodeId
+  /** The block and its descendants up to the one with the deciding votes. */
+  readonly blocks: readonly Block[]
+  /** The stakes with which those votes were counted, or lower ones. */
+  readonly stakes: Branch['stakes']
+}
+
+export function isExplained({ total, guilty, leaked }: Blame): boolean {
+  return 3 * guilty + 2 * leaked >= total
+}
+
+/** Returns a function that takes a node after each event, and returns the conflicts that this event has caused. */
+export function watchConflicts(options: ProofOfStakeOptions): (node: WatchedChain<ProofOfStakeState>) => Conflict[] {
+  const seen = new Set<BlockId>()
+  const finalChildren = new Map<BlockId, readonly Finalization[]>()
+
+  return ({ id, state }) => {
+    const conflicts: Conflict[] = []
+    const firstNew = state.decided.findLastIndex((block) => seen.has(block)) + 1
+
+    for (const block of state.decided.slice(firstNew)) {
+      seen.add(block)
+      const entry = entryIn(state, block)
+      const fork = entryIn(state, entry.block.parent)
+      const finalization = { node: id, ...finalizingBranch(state, entry, options) }
+
+      const rivals = finalChildren.get(fork.block.id) ?? []
+      finalChildren.set(fork.block.id, [...rivals, finalization])
+      for (const rival of rivals) {
+        const description = `${rival.node} and ${id} have different final blocks at height ${entry.height}`
+        conflicts.push({ description, ...blameFor(fork.stakes, rival, finalization) })
+      }
+    }
+    return conflicts
+  }
+}
+
+function entryIn({ tree }: ProofOfStakeState, id: BlockId): TreeEntry<Block, Branch> {
+  return present(tree.entries[id], 'the tree has the decided blocks and their descendants')
+}
+
+/** Finds the earliest block whose branch finalizes `final`. If there is none, nothing can excuse a conflict. */
+function finalizingBranch(
+  state: ProofOfStakeState,
+  final: TreeEntry<Block, Branch>,
+  options: ProofOfStakeOptions,
+): Omit<Finalization, 'node'> {
+  const later = Object.values(state.tree.entries).filter(({ height }) => height > final.height)
+
+  for (const entry of later.toSorted((a, b) => a.arrival - b.arrival)) {
+    const epoch = Math.min(epochOf(state.slot, options), entry.checkpoints[1].epoch + 2)
+    const { finalized, stakes } = branchIn(epoch, entry, entry.block.id, options)
+    if (entryIn(state, finalized.root).height < final.height) continue
+
+    const blocks = [final.block]
+    for (let one = entry; one.height > final.height; one = entryIn(state, one.block.parent)) blocks.push(one.block)
+    return { blocks, stakes }
+  }
+  return { blocks: [final.block], stakes: final.stakes }
+}
+
+function blameFor(atFork: Branch['stakes'], one: Finalization, other: Finalization): Blame {
+  const blocks = [...one.blocks, ...other.blocks]
+  const votes = blocks.flatMap((block) => [...block.votes, ...block.proofs.flat()])
+  const proposers = blocks.flatMap(({ equivocations }) => equivocations.map(({ producer }) => producer))
+  const culprits = new Set([...guiltyOf(votes), ...proposers])
+
+  let guilty = 0
+  let leaked = 0
+  for (const [id, stake] of Object.entries(atFork)) {
+    if (culprits.has(id)) guilty += stake
+    else leaked += stake - (one.stakes[id] ?? 0) + (stake - (other.stakes[id] ?? 0))
+  }
+  return { total: totalOf(atFork), guilty, leaked }
+}
+
+/** The validators that have cast two conflicting votes. */
+export function guiltyOf(votes: readonly Vote[]): ReadonlySet<NodeId> {
+  const guilty = new Set<NodeId>()
+  for (const [i, one] of votes.entries())
+    if (!guilty.has(one.validator) && votes.slice(0, i).some((other) => isOffence([one, other])))
+      guilty.add(one.validator)
+  return guilty
+}

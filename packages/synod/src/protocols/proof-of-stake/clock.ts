@@ -1,0 +1,91 @@
+// A vote for a distant epoch would surround all of its signer's votes until that epoch, and so silence the validator.
+// A wrong clock must therefore not cause one. A validator votes only close to a slot that is confirmed, either by the
+// signatures of two thirds of the stake or by the time that has passed on its timers.
+import { isSupermajority } from '../../chain/index.ts'
+import type { NodeId } from '../../core/index.ts'
+import type { Block } from './block.ts'
+import { totalOf } from './branch.ts'
+import { epochOf } from './duties.ts'
+import { lastDecided, type Validator } from './validator.ts'
+
+/** The evidence that a node has of the current time, apart from its own clock. */
+export interface TimeEvidence {
+  /** A slot that is known to have begun. */
+  confirmed: number
+  /** The slot of each validator's newest block. */
+  readonly blockSlots: Record<NodeId, number>
+}
+
+/** How many epochs after the confirmed slot a validator may vote. */
+const epochsAheadMax = 2
+
+/**
+ * How far the confirmed slot advances per slot without signatures. A clock that has jumped is believed once it has kept
+ * its new time for as long as the jump, so that a minority can still resume voting after an outage.
+ */
+const slotsPerTick = 2
+
+function evidenceOf({ state }: Validator): TimeEvidence {
+  return (state.time ??= { confirmed: 0, blockSlots: {} })
+}
+
+/** Records that the block's producer believed its slot to have begun. The signature must have been verified. */
+export function noteBlockTime(node: Validator, { producer, slot }: Block): void {
+  const { blockSlots } = evidenceOf(node)
+  blockSlots[producer] = Math.max(blockSlots[producer] ?? 0, slot)
+}
+
+/** Advances the confirmed slot, because the timer of one slot has run out. */
+export function confirmByTimer(node: Validator): void {
+  const evidence = evidenceOf(node)
+  const reached = Math.min(node.state.slot, evidence.confirmed + slotsPerTick)
+  evidence.confirmed = Math.max(evidence.confirmed, reached)
+}
+
+/** Advances the confirmed slot to the node's own last vote, and to the slot that two thirds of the stake have reached. */
+export function confirmBySignatures(node: Validator): void {
+  const evidence = evidenceOf(node)
+  const ownEpoch = node.state.signed.at(-1)?.target.epoch ?? 0
+  evidence.confirmed = Math.max(evidence.confirmed, ownEpoch * node.options.slotsPerEpoch, supermajoritySlot(node))
+}
+
+/** The latest slot in or after which two thirds of the stake have signed a block or a vote. */
+function supermajoritySlot(node: Validator): number {
+  const { state, options } = node
+  const { blockSlots } = evidenceOf(node)
+  // The head's stakes would not do, because a block from the future leaks them.
+  const { stakes } = lastDecided(node)
+  const total = Math.max(1, totalOf(stakes))
+
+  const signers = Object.entries(stakes).map(([id, stake]) => {
+    const voteSlot = (state.latest[id]?.targetEpoch ?? 0) * options.slotsPerEpoch
+    return { stake, slot: Math.max(blockSlots[id] ?? 0, voteSlot) }
+  })
+
+  let support = 0
+  for (const { stake, slot } of signers.toSorted((a, b) => b.slot - a.slot)) {
+    support += stake
+    if (isSupermajority(support, total)) return slot
+  }
+  return 0
+}
+
+/** Whether the slot is close enough to the confirmed one for a vote. */
+export function isPlausible(node: Validator, slot: number): boolean {
+  const { options } = node
+  return epochOf(slot, options) <= epochOf(evidenceOf(node).confirmed, options) + epochsAheadMax
+}
+
+/** Whether a block in this slot can only have been accepted while the clock was ahead. */
+export function isInFuture(node: Validator, slot: number): boolean {
+  // A block may arrive slightly before its slot.
+  return slot > node.state.slot + 1 && !isPlausible(node, slot)
+}
+
+/** Discards the evidence from blocks that are in the future. Returns false if there are no such blocks. */
+export function forgetFutureTimes(node: Validator): boolean {
+  const { blockSlots } = evidenceOf(node)
+  const early = Object.entries(blockSlots).filter(([, slot]) => isInFuture(node, slot))
+  for (const [producer] of early) delete blockSlots[producer]
+  return early.length > 0
+}

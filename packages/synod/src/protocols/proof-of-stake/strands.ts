@@ -1,0 +1,75 @@
+import type { BlockId, TreeBlock } from '../../chain/index.ts'
+import { present } from '../../core/index.ts'
+
+/**
+ * A block and its descendants, divided into strands: runs of blocks that each extend the previous one. The fork choice
+ * can skip along a strand, so its cost depends on the number of forks and not on the number of blocks.
+ */
+export interface Strands {
+  /** The first strand begins with the root. Every other one branches off an earlier strand. Each ends in a tip. */
+  readonly strands: Strand[]
+  readonly places: Record<BlockId, Place>
+}
+
+interface Strand {
+  /** The place of the first block's parent. */
+  readonly fork: Place | undefined
+  readonly blocks: BlockId[]
+}
+
+interface Place {
+  readonly strand: number
+  readonly offset: number
+}
+
+export function strandsFrom(root: BlockId): Strands {
+  return { strands: [{ fork: undefined, blocks: [root] }], places: { [root]: { strand: 0, offset: 0 } } }
+}
+
+/** Adds a block. Returns false if it does not descend from the root. */
+export function addToStrands({ strands, places }: Strands, { id, parent }: TreeBlock): boolean {
+  if (id in places) return true
+  const fork = places[parent]
+  if (fork === undefined) return false
+
+  const { blocks } = present(strands[fork.strand], 'a place is in a strand')
+  if (blocks.at(-1) === parent) {
+    places[id] = { strand: fork.strand, offset: blocks.length }
+    blocks.push(id)
+  } else {
+    places[id] = { strand: strands.length, offset: 0 }
+    strands.push({ fork, blocks: [id] })
+  }
+  return true
+}
+
+/** The blocks that have no children. */
+export function tipsOf({ strands }: Strands): BlockId[] {
+  return strands.map(({ blocks }) => present(blocks.at(-1), 'a strand has a block'))
+}
+
+/**
+ * A smaller tree with the same shape, parents first and without the root. It keeps the marked blocks, the tips, and the
+ * forks with their children. The parent of each block is its nearest ancestor that was kept.
+ */
+export function outlineOf({ strands, places }: Strands, marked: readonly BlockId[]): TreeBlock[] {
+  const kept = strands.map(({ blocks }) => new Set([0, blocks.length - 1]))
+  for (const { fork } of strands) {
+    if (fork !== undefined) kept[fork.strand]?.add(fork.offset).add(fork.offset + 1)
+  }
+  for (const id of marked) {
+    const place = places[id]
+    if (place !== undefined) kept[place.strand]?.add(place.offset)
+  }
+
+  const outline: TreeBlock[] = []
+  for (const [index, { fork, blocks }] of strands.entries()) {
+    let parent = fork && strands[fork.strand]?.blocks[fork.offset]
+    for (const offset of [...(kept[index] ?? [])].toSorted((a, b) => a - b)) {
+      const id = present(blocks[offset], 'a kept block is in its strand')
+      if (parent !== undefined) outline.push({ id, parent })
+      parent = id
+    }
+  }
+  return outline
+}
