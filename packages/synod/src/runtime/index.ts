@@ -18,6 +18,7 @@ export {
   type RunningParticipant,
   type RunParticipantOptions,
 } from './run-participant.ts'
+export type { LostDirectory } from '../participant/index.ts'
 export { HaltedAtStart, type RunningMember } from './start-member.ts'
 export { lastCommonName, secureContextOf } from '../platform/index.ts'
 export { type Resolvers, startInterval, startTimeout, withResolvers } from '../platform/index.ts'

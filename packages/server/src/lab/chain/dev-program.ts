@@ -28,7 +28,7 @@ export function addDev(chain: Command, done: Done): void {
       argument: 'port',
       fallback: 2479,
       parse: whole(1, 65_532),
-      description: 'Port of the first node; the others use the next three',
+      description: 'Port of the first node; the others use the next ones',
       environment: false,
     },
     {
@@ -44,8 +44,8 @@ export function addDev(chain: Command, done: Done): void {
       `
 Commands are read from standard input; type help to list them. The nodes stop on
 quit or at the end of the input, and resume the same chain at the next start.
-They listen on loopback only. This is play money: anyone can derive the keys
-from the account names.
+Up to four more nodes can join. All listen on loopback only. This is play money:
+anyone can derive the keys from the account names.
 
 Examples:
   synod chain dev --engine proof-of-stake

@@ -4,16 +4,26 @@ import { UsageError } from '../../../config/exit.ts'
 export type DevCommand =
   | { readonly type: 'pay'; readonly from: string; readonly to: string; readonly amount: number; readonly at: string }
   | { readonly type: 'partition'; readonly groups: readonly (readonly string[])[] }
+  | { readonly type: 'join'; readonly node: string }
+  | { readonly type: 'elect'; readonly producers: readonly string[]; readonly voters: readonly string[] }
   | { readonly type: 'wait'; readonly blocks: number }
   | { readonly type: 'heal' | 'accounts' | 'status' | 'help' | 'quit' }
 
 export const helpText = `pay alice bob 10 at a    submit a payment from alice to node a
 partition a b | c d      split the network
 heal                     reconnect the network
+join e                   add a node with an empty disk: e, f, g or h
+elect a b c e            DPoS: vote for these producers with all stake
+elect a b c e at a b     DPoS: vote with the stake of a and b only
 accounts                 show each account's balance
-status                   show the chain's length, and how many blocks are decided
-wait 3                   wait until every node is three blocks past the longest chain
+status                   show the chain's length, and how much of it is decided
+wait 3                   wait until all are three blocks past the longest chain
 quit`
+
+/** The nodes that found every chain. On a stake chain, they hold all stake. */
+export const founders: readonly string[] = ['a', 'b', 'c', 'd']
+/** The nodes that may join. The founders must know their public keys in advance. */
+export const joiners: readonly string[] = ['e', 'f', 'g', 'h']
 
 /** Parses a line. Returns undefined if it is empty or a comment. Throws `UsageError`. */
 export function parseCommand(
@@ -29,6 +39,10 @@ export function parseCommand(
       return parsePayment(words, members, accounts)
     case 'partition':
       return { type: 'partition', groups: parseGroups(words, members) }
+    case 'join':
+      return parseJoin(words, members)
+    case 'elect':
+      return parseElection(words, members)
     case 'wait':
       if (words.length > 1) throw new UsageError(`wait takes one number of blocks, found ${words.join(' ')}`)
       return { type: 'wait', blocks: parseCount(words[0] ?? '1', 'wait') }
@@ -53,6 +67,37 @@ function parsePayment(words: readonly string[], members: readonly string[], acco
       throw new UsageError(`unknown account ${account}: use one of ${accounts.join(', ')}`)
   if (!members.includes(at)) throw new UsageError(`unknown node ${at}: use one of ${members.join(', ')}`)
   return { type: 'pay', from, to, amount: parseCount(amount, 'pay'), at }
+}
+
+function parseJoin(words: readonly string[], members: readonly string[]): DevCommand {
+  const [node = ''] = words
+  const free = joiners.filter((id) => !members.includes(id))
+  if (words.length === 1 && members.includes(node)) throw new UsageError(`${node} is already running`)
+  if (free.length === 0) throw new UsageError(`no more nodes can join: ${joiners.join(', ')} are running`)
+  if (words.length !== 1 || !free.includes(node))
+    throw new UsageError(`name one of ${free.join(', ')}, as in: join ${free[0]}`)
+  return { type: 'join', node }
+}
+
+function parseElection(words: readonly string[], members: readonly string[]): DevCommand {
+  const names = words.flatMap((word) => word.split(',')).filter((word) => word !== '')
+  const preposition = names.indexOf('at')
+  const producers = preposition < 0 ? names : names.slice(0, preposition)
+  const voters = preposition < 0 ? founders : [...new Set(names.slice(preposition + 1))]
+  if (producers.length === 0 || voters.length === 0)
+    throw new UsageError('expected a vote such as: elect a b c e, or: elect a b c e at a b')
+
+  const unknown = [...producers, ...voters].find((id) => !members.includes(id))
+  if (unknown !== undefined) {
+    const advice = joiners.includes(unknown) ? `type join ${unknown} first` : `use one of ${members.join(', ')}`
+    throw new UsageError(`unknown node ${unknown}: ${advice}`)
+  }
+
+  if (producers.length > founders.length || new Set(producers).size < producers.length)
+    throw new UsageError(`name at most ${founders.length} producers, each of them once`)
+  const withoutStake = voters.find((id) => !founders.includes(id))
+  if (withoutStake !== undefined) throw new UsageError(`${withoutStake} has no stake: vote at ${founders.join(', ')}`)
+  return { type: 'elect', producers, voters }
 }
 
 /** Each member is in exactly one group. */

@@ -1,4 +1,4 @@
-import { closeSync, openSync, writeSync } from 'node:fs'
+import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { chainEngineNames } from './engine-names.ts'
@@ -21,7 +21,7 @@ quit
 `
 
 async function flagsFor(folder: string, engine: ChainEngineName): Promise<string[]> {
-  const port = String(await freePorts(4))
+  const port = String(await freePorts(6))
   const interval = engine === 'proof-of-work' ? '100' : '300'
   const flags = `chain dev --engine ${engine} --base-port ${port} --block-interval ${interval} --data-dir`
   return [...flags.split(' '), join(folder, 'chain')]
@@ -69,6 +69,44 @@ test('a damaged journal is reported with advice', async () => {
   expect(stderr).toMatch(
     /proof-of-stake\/b is damaged: .*\. Use another --data-dir, or delete .*proof-of-stake to start/,
   )
+})
+
+test('a joiner is elected, resumes at the next start, and cannot return with an empty disk', async () => {
+  using folder = temporaryFolder()
+  const flags = await flagsFor(folder.path, 'delegated-proof-of-stake')
+
+  const election = synod(flags, { stdin: 'join e\nelect a b c e\nwait 100000\n' })
+  await election.said(/^the producers after block \d+ are a, b, c, e\n[^]*^#\d+ e\n[^]*^#\d+ e$/m)
+  election.signal('SIGINT')
+  expect(await election.ended()).toMatchObject({ code: 0, stderr: '' })
+
+  const resumed = await synod(flags, { stdin: 'status\n' }).ended()
+  expect(resumed.stdout).toContain('producers a, b, c, e: the same at a, b, c, d, e\n')
+
+  rmSync(join(folder.path, 'chain/delegated-proof-of-stake/e'), { recursive: true })
+  const wiped = await synod(flags, { stdin: 'join e\njoin f\n' }).ended()
+  expect(wiped.stdout).toMatch(/e has lost its disk.*join under another name\n[^]*^f has joined/m)
+})
+
+test('wait does not wait for a joiner that no producer can reach', async () => {
+  using folder = temporaryFolder()
+  const flags = await flagsFor(folder.path, 'proof-of-stake')
+
+  const { stdout } = await synod(flags, { stdin: 'join e\npartition a b c d | e\nwait 2\n' }).ended()
+
+  expect(stdout).toContain('no producer can reach e\n')
+})
+
+test("a founder's missing directory ends the command with advice", async () => {
+  using folder = temporaryFolder()
+  const flags = await flagsFor(folder.path, 'proof-of-work')
+  await synod(flags).ended()
+  rmSync(join(folder.path, 'chain/proof-of-work/b'), { recursive: true })
+
+  const { code, stderr } = await synod(flags).ended()
+
+  expect(code).toBe(1)
+  expect(stderr).toMatch(/b has lost its disk.*\. Use another --data-dir/)
 })
 
 for (const engine of chainEngineNames) {

@@ -1,14 +1,15 @@
 import { createPrivateKey, createPublicKey, hash, type KeyObject } from 'node:crypto'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { isInstance, present, type Signs } from 'synod/internal/core'
-import { createDirectory, HaltedAtStart, StartFailed, withResolvers, Ed25519Signatures } from 'synod/internal/runtime'
+import { isInstance, type Signs } from 'synod/internal/core'
+import { createDirectory, withResolvers, Ed25519Signatures } from 'synod/internal/runtime'
 import { guarded } from '../../../cli/dev/dev-directory.ts'
 import { onStopSignals } from '../../../cli/stop-signals.ts'
-import { CommandError, exitCodes, messageOf } from '../../../config/exit.ts'
+import { CommandError, exitCodes } from '../../../config/exit.ts'
+import { founders, joiners } from './commands.ts'
 import type { ChainEngineName } from './engine-names.ts'
-import { chainEngines, type ChainSettings, type MemberSettings } from './engines.ts'
+import { chainEngines, type ChainSettings } from './engines.ts'
+import { Launcher } from './launcher.ts'
 import { ChainSession } from './session.ts'
 import { Terminal } from './terminal.ts'
 
@@ -22,81 +23,67 @@ export interface ChainDevOptions {
 
 const defaultBlockInterval = 2000
 
-const ids = ['a', 'b', 'c', 'd']
 const balances = { alice: 10, bob: 0, carol: 0 }
 const accounts = Object.keys(balances)
-const segmentBytes = 1024 * 1024
-const pollMs = 10
 
-/** Runs four blockchain nodes in this process, and executes commands from standard input. */
+/** Runs four blockchain nodes and any joiners in this process, and executes commands from standard input. */
 export async function chainDev({ engine: name, dataDir, basePort, ...given }: ChainDevOptions): Promise<number> {
   const engine = chainEngines[name]
   const directory = join(resolve(dataDir), name)
   const { time, blockInterval } = chainTiming(directory, given.blockInterval)
   const chain: ChainSettings = { balances, blockInterval, time }
-  const keys = playKeys([...ids, ...accounts])
+  const keys = playKeys([...founders, ...joiners, ...accounts])
+
   const ended = withResolvers<number>()
   const terminal = new Terminal(() => ended.resolve(exitCodes.ok))
-  const session = new ChainSession(ids, keys, accounts, (line) => terminal.print(line))
-  const members = [...session.members.values()]
   const unlisten = onStopSignals(
     () => ended.resolve(exitCodes.ok),
     () => process.exit(exitCodes.failed),
   )
-  const settings = (id: string): Omit<MemberSettings, 'node' | 'observer'> => ({
-    data: join(directory, id),
-    group: `chain dev ${JSON.stringify(chain)}`,
-    members: Object.fromEntries(ids.map((each, i) => [each, `127.0.0.1:${basePort + i}`])),
-    segmentBytes,
-    signs: present(keys.get(id), `${id} has a key`),
-    reaches: (peer) => session.canReach(id, peer),
-    onHalt: ({ message }) => {
+  const session: ChainSession = new ChainSession(founders, {
+    keys,
+    accounts,
+    print: (line) => terminal.print(line),
+    startJoiner: async (joiner) => launcher.start([joiner]),
+  })
+  const launcher = new Launcher({
+    engine,
+    chain,
+    directory,
+    basePort,
+    keys,
+    canReach: (from, to) => session.canReach(from, to),
+    stopped: (id, { message }) => {
       terminal.print(`${id} has stopped: ${message}`)
       ended.resolve(exitCodes.failed)
     },
   })
-  try {
-    const starts = await Promise.allSettled(
-      members.map(async (member) => member.start(engine, chain, settings(member.id))),
-    )
-    for (const [i, start] of starts.entries())
-      if (start.status === 'rejected') throw startError(start.reason, join(directory, ids[i] ?? ''))
-    while (!members.every(({ runs }) => runs)) await sleep(pollMs)
+
+  const run = async (): Promise<void> => {
+    const members = [...session.members.values()]
+    await launcher.start(members)
+    if (launcher.isClosed) return
+
     const height = Math.max(...members.map(({ restored }) => restored))
     terminal.print(
-      `${ids.join(', ')} ${engine.verb} a block about every ${blockInterval / 1000} s. ` +
+      `${founders.join(', ')} ${engine.verb} a block about every ${blockInterval / 1000} s. ` +
         `${height === 0 ? 'alice has 10' : `Resuming after block ${height}`}. Type help for the commands.`,
     )
-    void executeAll(terminal, session).then(() => ended.resolve(exitCodes.ok), ended.reject)
+
+    const earlierJoiners = joiners.filter((id) => existsSync(join(directory, id)))
+    for (const id of earlierJoiners) if (!(await session.execute(`join ${id}`))) return
+    for await (const line of terminal.commands()) if (!(await session.execute(line))) return
+  }
+
+  try {
+    void run().then(() => ended.resolve(exitCodes.ok), ended.reject)
     return await ended.promise
   } finally {
     unlisten()
     session.end()
     terminal.close()
-    await Promise.all(members.map(async (member) => member.close()))
+    await launcher.close()
   }
-}
-
-async function executeAll(terminal: Terminal, session: ChainSession): Promise<void> {
-  for await (const line of terminal.commands()) if (!(await session.execute(line))) return
-}
-
-function startError(error: unknown, directory: string): unknown {
-  if (error instanceof HaltedAtStart && error.halt.code === 'corrupt')
-    return new CommandError(
-      `${directory} is damaged: ${messageOf(error)}. Use another --data-dir, or delete ${dirname(directory)} to start a new chain`,
-      exitCodes.failed,
-      { cause: error },
-    )
-  if (error instanceof StartFailed && error.detail.code === 'address')
-    return new CommandError(
-      `port ${error.detail.port} is not available: use another --base-port, or stop the process that listens there`,
-      exitCodes.failed,
-      { cause: error },
-    )
-  return error instanceof StartFailed || error instanceof HaltedAtStart
-    ? new CommandError(messageOf(error), exitCodes.failed, { cause: error })
-    : error
 }
 
 /** The version of the file that stores when the chain began. */

@@ -39,6 +39,8 @@ export interface MemberSettings extends Pick<
   RunParticipantOptions<never, never, never>,
   'node' | 'data' | 'group' | 'members' | 'onHalt' | 'segmentBytes'
 > {
+  /** The node's address, if it is not among the members. */
+  readonly joinsAt: string | undefined
   readonly observer: {
     begin(node: ChainNode): void
     adopts(kept: number): void
@@ -65,12 +67,13 @@ const slotsPerEpoch = 4
 export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
   'proof-of-work': {
     verb: 'mine',
-    start: async ({ time, blockInterval, balances }, { signs, reaches, ...member }) => {
+    start: async ({ time, blockInterval, balances }, { signs, reaches, joinsAt, ...member }) => {
       const hashes = (hashRate * Object.keys(member.members).length * blockInterval) / 1000
       const bits = bitsOf(2n ** 256n / BigInt(Math.ceil(hashes)))
       const options = { ...defaultProofOfWorkOptions, genesis: { time, bits, balances }, blockInterval, reward: 0 }
       return runParticipant<ProofOfWork, Message, Durable>({
         ...member,
+        ...joining(joinsAt, { signs: false }),
         hashRate,
         codec: proofOfWorkCodec,
         make: (env, nodes) => new ProofOfWork(Object.assign(partitioned(env, reaches), portOf(signs)), nodes, options),
@@ -79,13 +82,14 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
   },
   'proof-of-stake': {
     verb: 'make',
-    start: async ({ time, blockInterval, balances }, { signs, reaches, ...member }) => {
+    start: async ({ time, blockInterval, balances }, { signs, reaches, joinsAt, ...member }) => {
       const genesis = { time, balances, stakes: equalStakes(member) }
       // All nodes stop together, so nobody can offer them a forged history, however long they were absent.
       const rules = { blockInterval, slotsPerEpoch, reward: 0, absenceMax: Infinity }
       const options = { ...defaultProofOfStakeOptions, genesis, ...rules }
       return runParticipant<ProofOfStake, StakeMessage, StakeDurable>({
         ...member,
+        ...joining(joinsAt, { signs: false }),
         codec: proofOfStakeCodec,
         make: (env, nodes) => new ProofOfStake(Object.assign(partitioned(env, reaches), portOf(signs)), nodes, options),
       })
@@ -93,19 +97,28 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
   },
   'delegated-proof-of-stake': {
     verb: 'make',
-    start: async ({ time, blockInterval, balances }, { signs, reaches, ...member }) => {
+    start: async ({ time, blockInterval, balances }, { signs, reaches, joinsAt, ...member }) => {
       const schedule = Object.keys(member.members)
       const genesis = { time, balances, stakes: equalStakes(member), schedule }
       const producers = schedule.length
       const options = { ...defaultDelegatedProofOfStakeOptions, genesis, blockInterval, producers, reward: 0 }
       return runParticipant<DelegatedProofOfStake, DelegatedMessage, DelegatedDurable>({
         ...member,
+        ...joining(joinsAt, { signs: true }),
         codec: delegatedProofOfStakeCodec,
         make: (env, nodes) =>
           new DelegatedProofOfStake(Object.assign(partitioned(env, reaches), portOf(signs)), nodes, options),
       })
     },
   },
+}
+
+/** The option that makes a node a joiner. Only a DPoS joiner signs, because it may be elected. */
+function joining(
+  address: string | undefined,
+  { signs }: { readonly signs: boolean },
+): Pick<RunParticipantOptions<never, never, never>, 'join'> {
+  return address === undefined ? {} : { join: { address, signs } }
 }
 
 /** Large enough that absent validators can lose small fractions of it. */

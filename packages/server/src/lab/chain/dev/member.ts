@@ -2,10 +2,12 @@ import { present } from 'synod/internal/core'
 import type { NodeId } from 'synod/internal/core'
 import { paymentId } from 'synod/internal/chain'
 import type { BlockId, ChainBlock, Payment } from 'synod/internal/chain'
+import { DelegatedProofOfStake } from 'synod/internal/protocols/delegated-proof-of-stake'
+import { ProofOfStake } from 'synod/internal/protocols/proof-of-stake'
 import type { RunningParticipant } from 'synod/internal/runtime'
 import type { ChainEngine, ChainNode, ChainSettings, MemberSettings } from './engines.ts'
 
-/** A payment expires after this many blocks, so only that many need to be searched for it. */
+/** A payment expires after this many blocks. */
 export const lifetime = 100
 
 /** A member's chain was replaced from some height on. */
@@ -16,7 +18,15 @@ export interface Reorganization {
   readonly redone: readonly number[]
 }
 
+/** The producers of a DPoS chain. `next` has been elected, and takes over once the election is irreversible. */
+export interface Schedule {
+  readonly current: readonly NodeId[]
+  readonly next: readonly NodeId[] | undefined
+}
+
 export interface MemberEvents {
+  /** The node has read these blocks from its disk. */
+  restored(blocks: readonly BlockId[]): void
   /** The node has added a block to its chain. */
   found(member: NodeId, height: number, block: ChainBlock): void
   reorganized(change: Reorganization): void
@@ -53,6 +63,7 @@ export class ChainMember {
         queueMicrotask(() => {
           this.known.push(...protocol.state.applied.map(({ id }) => id))
           this.restored = this.known.length
+          this.events.restored(this.known)
         })
       },
       adopts: (kept: number) => this.adopts(kept),
@@ -61,9 +72,13 @@ export class ChainMember {
     this.participant = await engine.start(chain, { ...settings, node: this.id, observer })
   }
 
+  get hasStarted(): boolean {
+    return this.protocol !== undefined
+  }
+
   /** Whether the node is connected. A payment submitted earlier would stay on this node until it produces a block. */
   get runs(): boolean {
-    return this.protocol !== undefined && this.participant?.isConnected === true
+    return this.hasStarted && this.participant?.isConnected === true
   }
 
   get node(): ChainNode {
@@ -79,12 +94,36 @@ export class ChainMember {
     return this.participant?.call((node) => node.pay(payment)) === true
   }
 
+  /** The schedule after a block, by default after the head. Returns undefined unless the chain is DPoS. */
+  schedule(block?: BlockId): Schedule | undefined {
+    const { node } = this
+    if (!(node instanceof DelegatedProofOfStake)) return undefined
+
+    const branch = node.chain.tree.get(block ?? node.chain.head)
+    return branch && { current: branch.schedule, next: branch.next?.schedule }
+  }
+
+  /** Whether this node adds blocks to its own chain. */
+  get produces(): boolean {
+    const { node } = this
+    if (node instanceof ProofOfStake) return Object.hasOwn(node.options.genesis.stakes, this.id)
+    return this.schedule()?.current.includes(this.id) ?? true
+  }
+
+  /** Votes with this node's stake. Returns false if the vote is rejected. */
+  elect(producers: readonly NodeId[]): boolean {
+    return this.participant?.call((node) => node instanceof DelegatedProofOfStake && node.elect(producers)) === true
+  }
+
   /** Finds the pending or confirmed payment with the same sender and sequence number. */
   paymentOf({ from, sequence }: Payment): Payment | undefined {
-    const { state } = this.node
+    const { state, chain } = this.node
     const matches = (one: Payment): boolean => one.from === from && one.sequence === sequence
-    const recent = state.applied.slice(-lifetime - 1)
-    return state.pool.payments.find(matches) ?? recent.flatMap(({ id }) => this.block(id)?.payments ?? []).find(matches)
+    if (chain.ledger.account(from).sequence < sequence) return state.pool.payments.find(matches)
+
+    // After a long partition, the payment may be far below the head.
+    const found = state.applied.findLast(({ id }) => this.block(id)?.payments.some(matches) === true)
+    return found && this.block(found.id)?.payments.find(matches)
   }
 
   has(payment: Payment): boolean {
@@ -124,6 +163,8 @@ export class ChainMember {
   }
 
   async close(): Promise<void> {
-    await this.participant?.close()
+    const { participant } = this
+    this.participant = undefined
+    await participant?.close()
   }
 }

@@ -5,7 +5,12 @@ import { ChainSession } from './session.ts'
 
 async function statusOf(heads: Readonly<Record<string, string>>): Promise<string[]> {
   const lines: string[] = []
-  const session = new ChainSession(Object.keys(heads), new Map(), [], (line) => void lines.push(line))
+  const session = new ChainSession(Object.keys(heads), {
+    keys: new Map(),
+    accounts: [],
+    print: (line) => void lines.push(line),
+    startJoiner: async () => undefined,
+  })
   for (const [id, member] of session.members)
     Object.defineProperty(member, 'node', { value: { chain: { head: heads[id] }, state: { applied: [{}, {}] } } })
   await session.execute('status')
