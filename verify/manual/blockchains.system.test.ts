@@ -1,0 +1,58 @@
+import { execFile, spawn, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { build } from 'rolldown'
+import { afterAll, expect, test } from 'vitest'
+import { freePorts } from '../free-ports.ts'
+
+// Goal: the programs in docs/learn/blockchains.md work as the page says. Method: run them, with only the ports changed.
+
+const folder = mkdtempSync(join(tmpdir(), 'synod-manual-chain-'))
+const children: ChildProcess[] = []
+
+afterAll(async () => {
+  for (const child of children) if (child.kill('SIGKILL')) await once(child, 'exit')
+  rmSync(folder, { recursive: true })
+})
+
+/** Starts a node, and returns a function that returns its output so far. */
+function startNode(...args: string[]): () => string {
+  const child = spawn(process.execPath, ['bundle.mjs', ...args], { cwd: folder })
+  children.push(child)
+
+  let output = ''
+  child.stdout.on('data', (chunk) => (output += String(chunk)))
+  child.stderr.on('data', (chunk) => (output += String(chunk)))
+  return () => output
+}
+
+test('three members make a payment, and a late joiner learns of it', { timeout: 400_000 }, async () => {
+  const page = readFileSync('docs/learn/blockchains.md', 'utf8')
+  const [setup = '', run = ''] = Array.from(page.matchAll(/^```js\n([^]*?)^```/gm), ([, program]) => program)
+  const firstPort = await freePorts(4)
+  const withFreePorts = run.replaceAll(/localhost:700(\d)/g, (_, n) => `localhost:${firstPort + Number(n) - 1}`)
+  writeFileSync(join(folder, 'setup.mjs'), setup)
+  writeFileSync(join(folder, 'run.mjs'), withFreePorts)
+  symlinkSync(resolve('node_modules'), join(folder, 'node_modules'))
+
+  // A bundle starts with a fraction of the CPU time that the source needs.
+  await build({
+    input: join(folder, 'run.mjs'),
+    platform: 'node',
+    resolve: { conditionNames: ['@synod/source', 'node', 'import'] },
+    output: { file: join(folder, 'bundle.mjs'), codeSplitting: false },
+  })
+  const paid = /^[1-9]\d* blocks are irreversible, and bob has 4$/m
+
+  await promisify(execFile)(process.execPath, ['setup.mjs'], { cwd: folder })
+  startNode('a')
+  startNode('b')
+  const member = startNode('c')
+  await expect.poll(member, { timeout: 180_000 }).toMatch(paid)
+
+  const joiner = startNode('d', `localhost:${firstPort + 3}`)
+  await expect.poll(joiner, { timeout: 180_000 }).toMatch(paid)
+})
