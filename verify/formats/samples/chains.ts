@@ -63,7 +63,13 @@ export const formats: readonly Format[] = [
   ),
   protocolFormat(
     delegatedProofOfStakeCodec,
-    { ...records(delegated), produced: [{ block: delegated }], caught: [{ equivocation }] },
+    {
+      ...records(delegated),
+      produced: [{ block: delegated }],
+      caught: [{ equivocation }],
+      voted: [{ choice }],
+      rules: [{ safeElectionsFrom: 500 }],
+    },
     { ...messages(delegated), choice: [{ choice }] },
   ),
 ]

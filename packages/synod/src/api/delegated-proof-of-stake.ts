@@ -48,6 +48,6 @@ export { DelegatedProofOfStake } from '../protocols/delegated-proof-of-stake/del
 export type { Durable, Message } from '../protocols/delegated-proof-of-stake/messages.ts'
 export { defaultDelegatedProofOfStakeOptions } from '../protocols/delegated-proof-of-stake/options.ts'
 export type { DelegatedProofOfStakeOptions, Genesis } from '../protocols/delegated-proof-of-stake/options.ts'
-export type { DelegatedProofOfStakeEnvironment } from '../protocols/delegated-proof-of-stake/delegated-proof-of-stake.ts'
+export type { DelegatedProofOfStakeEnvironment } from '../protocols/delegated-proof-of-stake/node.ts'
 export type { DelegatedProofOfStakeState } from '../protocols/delegated-proof-of-stake/state.ts'
 export * from './legacy/delegated-proof-of-stake.ts'

@@ -51,10 +51,12 @@ export {
   agreementAfter,
   confirmableFrom,
   firstAgreement,
-  isAcknowledged,
+  freshAgreement,
+  producersNeeded,
 } from './delegated-proof-of-stake/irreversibility.ts'
 export type { Agreement, ProducedBlock } from './delegated-proof-of-stake/irreversibility.ts'
-export { compareBranches, longestAboveIrreversible } from './delegated-proof-of-stake/longest-chain.ts'
+export { compareBranches, compareLocks, longestAboveIrreversible } from './delegated-proof-of-stake/longest-chain.ts'
+export type { Lock, Rank } from './delegated-proof-of-stake/longest-chain.ts'
 export { finalityAfter, finalityOf, isSupermajority } from './proof-of-stake/finality.ts'
 export type { Link, SupportedLink } from './proof-of-stake/finality.ts'
 export { heaviestHead, isSame, laterVote } from './proof-of-stake/fork-choice.ts'

@@ -71,9 +71,12 @@ const producerLens: Lens<ParticipantNode<DelegatedProofOfStakeState>, ProducerLo
 export const record: Record = recorder(delegatedProofOfStakeSubject, producerLens)
 
 /** How far a block is on its way to becoming irreversible. */
-function markOf({ height }: ShownBlock, { proposed, confirmations, schedule }: Branch): string {
+function markOf({ height }: ShownBlock, { proposed, confirmations, confirmedHeights = [], schedule }: Branch): string {
   if (height <= proposed) return 'proposed'
-  return `${confirmations[height - proposed - 1]?.length ?? 0} of ${schedule.length}`
+
+  // A block has no tally of its own if a later one has all of its confirmations.
+  const confirmed = confirmations[confirmedHeights.findIndex((one) => one >= height)] ?? []
+  return `${confirmed.length} of ${schedule.length}`
 }
 
 function seatOf(id: NodeId, { schedule, next }: Branch): string {

@@ -1,7 +1,13 @@
 import type { TreeEntry } from 'synod/internal/chain'
 import type { NodeId } from 'synod/internal/core'
 import { producerOptions } from 'synod/internal/lab/delegated-proof-of-stake'
-import { electedBy, producerOf, type Block, type Branch } from 'synod/internal/protocols/delegated-proof-of-stake'
+import {
+  electedSchedule,
+  producerOf,
+  supportersOf,
+  type Block,
+  type Branch,
+} from 'synod/internal/protocols/delegated-proof-of-stake'
 import type { Json } from 'synod/internal/simulator'
 import type { JSX } from 'preact'
 import { phrase } from '../recording/phrase.ts'
@@ -31,11 +37,15 @@ function Election(props: PictureProps): JSX.Element {
   if (tip === undefined) return <p>No member is running.</p>
   const options = producerOptions(record.plan?.settings as Json, record.members)
   const { stakes } = options.genesis
-  const elected = electedBy(tip, options)
+  const elected = electedSchedule(tip, options) ?? tip.schedule
+  const supporters = supportersOf(tip, stakes)
+  const hasVotes = Object.keys(tip.choices).length > 0
   const coins = (id: NodeId): string => String(stakeOf(stakes, [id]))
+  const votesFor = (id: NodeId): number => stakeOf(stakes, supporters.get(id) ?? [])
+  const byVotes = (ids: readonly NodeId[]): NodeId[] => ids.toSorted((a, b) => votesFor(b) - votesFor(a))
   const candidate = (id: NodeId): JSX.Element => {
-    const voters = record.members.filter((holder) => tip.choices[holder]?.producers.includes(id) === true)
-    const votes = stakeOf(stakes, voters)
+    const voters = supporters.get(id) ?? []
+    const votes = votesFor(id)
     return (
       <div class={`election-row ${part('candidate', id, `votes-${votes}`, elected.includes(id) ? 'elected' : 'out')}`}>
         <span>
@@ -53,10 +63,10 @@ function Election(props: PictureProps): JSX.Element {
         <StakeBar stakes={stakes} holders={record.members} label={coins} />
         <b>{stakeOf(stakes)}</b>
       </div>
-      {elected.length > 0 && (
+      {hasVotes && (
         <>
           <b>Votes, weighted by the voter’s stake</b>
-          {elected.map(candidate)}
+          {byVotes(elected).map(candidate)}
           <small class="election-line">↑ the top {options.producers} are elected</small>
           {record.members.filter((id) => !elected.includes(id)).map(candidate)}
         </>

@@ -2,7 +2,7 @@ export { /** @deprecated Internal, with no public replacement. */ delegatedProof
 export { /** @deprecated Internal. Derive the type from `Message`. */ type Block } from '../../protocols/delegated-proof-of-stake/block.ts'
 export { /** @deprecated Internal, with no public replacement. */ type BlockContent } from '../../protocols/delegated-proof-of-stake/block.ts'
 export { /** @deprecated Internal, with no public replacement. */ branchAfter } from '../../protocols/delegated-proof-of-stake/branch.ts'
-export { /** @deprecated Internal, with no public replacement. */ electedBy } from '../../protocols/delegated-proof-of-stake/branch.ts'
+export { /** @deprecated Internal, with no public replacement. */ electedBy } from '../../protocols/delegated-proof-of-stake/earlier-rules.ts'
 export { /** @deprecated Internal, with no public replacement. */ firstBranch } from '../../protocols/delegated-proof-of-stake/branch.ts'
 export { /** @deprecated Internal. Derive the type from `DelegatedProofOfStake`. */ type Branch } from '../../protocols/delegated-proof-of-stake/branch.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ delegatedProofOfStakeInvariants } from '../../protocols/delegated-proof-of-stake/invariants.ts'

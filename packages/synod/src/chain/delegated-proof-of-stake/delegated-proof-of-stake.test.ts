@@ -44,6 +44,22 @@ describe('irreversibility', () => {
     expect(agreementAfter(present(first, 'valid'), again, producers)).toBe(undefined)
     expect(agreementAfter(present(first, 'valid'), { ...again, confirmsFrom: 2 }, producers)).toBeDefined()
   })
+
+  test('the tallies stay few without a quorum, and the returning producer completes the highest one', () => {
+    const producers = ['a', 'b', 'c', 'd']
+    let agreement = firstAgreement
+    const extend = (producer: string): void => {
+      const confirmsFrom = confirmableFrom(agreement.last[producer]?.height ?? 0)
+      agreement = present(agreementAfter(agreement, { producer, confirmsFrom }, producers), 'the block is valid')
+    }
+
+    for (let i = 0; i < 500; i++) extend(i % 2 === 0 ? 'a' : 'b')
+    for (let i = 0; i < 500; i++) extend('b')
+    expect(agreement.confirmations.length).toBeLessThan(40)
+
+    extend('c')
+    expect(agreement.proposed).toBe(499)
+  })
 })
 
 test('the longest branch above the last irreversible block wins, and the first one seen wins a tie', () => {

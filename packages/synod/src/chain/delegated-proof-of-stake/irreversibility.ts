@@ -20,11 +20,16 @@ export interface Agreement {
    * reached it on another branch. These producers cannot make a conflicting block irreversible.
    */
   readonly irreversible: number
-  /** The producers that confirmed each block after the proposed one, oldest first. */
+  /**
+   * The producers that confirmed each block after the proposed one, oldest first. While nothing is proposed for a long
+   * time, it omits the blocks that cannot reach a quorum before a later one does.
+   */
   readonly confirmations: readonly (readonly NodeId[])[]
+  /** The height of each block in `confirmations`. Default: the heights that follow the proposed one. */
+  readonly confirmedHeights?: readonly number[]
   /**
    * The height of each producer's last block in this branch, and the proposed height as of that block. `skipped` is
-   * the greatest height that it left unconfirmed here, because it had reached that height on another branch.
+   * the greatest height that it left unconfirmed here, which it may have reached on another branch.
    */
   readonly last: Readonly<
     Record<NodeId, { readonly height: number; readonly proposed: number; readonly skipped?: number }>
@@ -33,6 +38,13 @@ export interface Agreement {
 
 export const firstAgreement: Agreement = { height: 0, proposed: 0, irreversible: 0, confirmations: [], last: {} }
 
+/** The agreement with which a new schedule begins. Nothing that its predecessors did above `electedAt` counts. */
+export function freshAgreement(height: number, electedAt: number): Agreement {
+  const confirmedHeights = Array.from({ length: height - electedAt }, (_, i) => electedAt + 1 + i)
+  const confirmations = confirmedHeights.map(() => [])
+  return { height, proposed: electedAt, irreversible: electedAt, confirmations, confirmedHeights, last: {} }
+}
+
 /** The quorum size: strictly more than two thirds, so three out of three producers. */
 export function producersNeeded(producers: number): number {
   return Math.floor((2 * producers) / 3) + 1
@@ -40,30 +52,71 @@ export function producersNeeded(producers: number): number {
 
 /**
  * Applies the next block to the two-stage confirmation state (EOSIO/eos#2718). Returns undefined if the block is
- * invalid because its producer confirms a height twice. Blocks above `upTo` do not become proposed, because the next
- * schedule's producers must confirm them.
+ * invalid because its producer confirms a height twice. Blocks above `upTo` do not become proposed.
  */
 export function agreementAfter(
   before: Agreement,
-  { producer, confirmsFrom }: ProducedBlock,
+  block: ProducedBlock,
   producers: readonly NodeId[],
   upTo: number = Infinity,
 ): Agreement | undefined {
+  const { producer, confirmsFrom } = block
   const previous = before.last[producer] ?? { height: 0, skipped: 0 }
   if (confirmsFrom <= previous.height) return undefined
+
+  // The first stage. A quorum for a block also covers its ancestors, even those that some producers did not confirm.
   const height = before.height + 1
+  const tallies = talliesAfter(before, block)
   const needed = producersNeeded(producers.length)
-  const confirmations = [...before.confirmations, []].map((by, i) =>
-    before.proposed + 1 + i >= confirmsFrom ? by.concat(producer) : by,
-  )
-  // A quorum for a block also covers its ancestors, even those that some producers were not allowed to confirm.
-  const confirmed = confirmations.findLastIndex((by) => by.length >= needed)
-  const newest = Math.min(confirmed, upTo - before.proposed - 1)
-  const proposed = before.proposed + newest + 1
-  const skipped = confirmsFrom > previous.height + 1 ? confirmsFrom - 1 : (previous.skipped ?? 0)
+  const confirmed = tallies.findLast(({ by }) => by.length >= needed)
+  const proposed = Math.min(confirmed?.height ?? before.proposed, upTo)
+
+  // The second stage.
+  const leavesGap = confirmsFrom > previous.height + 1
+  const skipped = leavesGap ? confirmsFrom - 1 : (previous.skipped ?? 0)
   const last = { ...before.last, [producer]: { height, proposed, skipped } }
   const irreversible = Math.max(before.irreversible, highestLocked(last, producers))
-  return { height, proposed, irreversible, confirmations: confirmations.slice(newest + 1), last }
+
+  const unproposed = tallies.filter((tally) => tally.height > proposed)
+  const kept = compacted(unproposed, producers.length)
+  const confirmations = kept.map((tally) => tally.by)
+  const confirmedHeights = kept.map((tally) => tally.height)
+  return { height, proposed, irreversible, confirmations, confirmedHeights, last }
+}
+
+/** The producers that have confirmed the block at one height. */
+interface Tally {
+  readonly height: number
+  readonly by: readonly NodeId[]
+}
+
+/** Adds the next block and its confirmations to the tallies of the blocks that are not proposed yet. */
+function talliesAfter(before: Agreement, { producer, confirmsFrom }: ProducedBlock): Tally[] {
+  const tallies = before.confirmations.map((by, i) => {
+    const height = before.confirmedHeights?.[i] ?? before.proposed + 1 + i
+    return { height, by }
+  })
+  tallies.push({ height: before.height + 1, by: [] })
+
+  return tallies.map(({ height, by }) => ({ height, by: height >= confirmsFrom ? by.concat(producer) : by }))
+}
+
+/** Shorter lists of tallies are not worth compacting. */
+const talliesKept = 32
+
+/**
+ * Every block has a copy of the tallies, so they must not grow while the chain lacks a quorum. A tally is redundant if
+ * a later block has all of its producers: whoever confirms the earlier block from now on confirms the later one too.
+ */
+function compacted(tallies: readonly Tally[], producers: number): readonly Tally[] {
+  if (tallies.length <= Math.max(talliesKept, 2 * producers)) return tallies
+
+  const needed: Tally[] = []
+  for (const tally of tallies.toReversed()) {
+    const isRedundant = needed.some((later) => tally.by.every((id) => later.by.includes(id)))
+    if (!isRedundant) needed.push(tally)
+  }
+  return needed.toReversed()
 }
 
 /**
@@ -72,15 +125,13 @@ export function agreementAfter(
  */
 function highestLocked(last: Agreement['last'], producers: readonly NodeId[]): number {
   const locks = producers.flatMap((id) => last[id] ?? [])
-  const isLocked = (height: number): boolean =>
-    locks.filter(({ skipped = 0, proposed }) => skipped < height && height <= proposed).length >=
-    producersNeeded(producers.length)
-  return Math.max(0, ...locks.map(({ proposed }) => proposed).filter(isLocked))
-}
+  const needed = producersNeeded(producers.length)
 
-/** Whether a quorum has shown that it knows this height to be proposed. Without a fork, it is then irreversible. */
-export function isAcknowledged({ last }: Agreement, height: number, producers: readonly NodeId[]): boolean {
-  return producers.filter((id) => (last[id]?.proposed ?? 0) >= height).length >= producersNeeded(producers.length)
+  const isLocked = (height: number): boolean => {
+    const holders = locks.filter(({ skipped = 0, proposed }) => skipped < height && height <= proposed)
+    return holders.length >= needed
+  }
+  return Math.max(0, ...locks.map(({ proposed }) => proposed).filter(isLocked))
 }
 
 /**

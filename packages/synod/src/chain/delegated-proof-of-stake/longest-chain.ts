@@ -1,26 +1,32 @@
 import type { BlockId } from '../block-tree.ts'
 
-/** The block fields that the fork choice rule uses. */
-export interface TurnBlock {
-  readonly id: BlockId
-  readonly parent: BlockId
+/** What the fork choice rule compares. All heights are those of one branch, as of its last block. */
+export interface Rank {
   readonly height: number
-  /** The number of blocks that arrived before this one. */
-  readonly arrival: number
-  /** The height up to which its branch proves blocks proposed. Default: 0. */
+  /** The height of the block that elected the branch's producers. Each schedule has its own term. Default: 0. */
+  readonly term?: number
+  /** The height up to which the branch proves blocks proposed. Default: 0. */
   readonly proposed?: number
-  /** The height up to which its branch proves blocks irreversible. Default: 0. */
+  /** The height up to which the branch proves blocks irreversible. Default: 0. */
   readonly irreversible?: number
 }
 
+/** The block fields that the fork choice rule uses. */
+export interface TurnBlock extends Rank {
+  readonly id: BlockId
+  readonly parent: BlockId
+  /** The number of blocks that arrived before this one. */
+  readonly arrival: number
+}
+
 /**
- * The fork choice rule of delegated proof of stake. Among the branches that contain the last irreversible block, the
- * one with the highest proposed block wins, because other nodes may already have decided that block. Ties go to the
- * highest irreversible block, then to the longest branch, and then to the first seen. `blocks` must list parents first.
+ * The fork choice rule of delegated proof of stake. It returns the best branch that contains the last irreversible
+ * block, and the first one seen if several are equal. `blocks` must list parents first.
  */
 export function longestAboveIrreversible(blocks: readonly TurnBlock[], irreversible: BlockId): BlockId {
   const above = new Set([irreversible])
   let head: TurnBlock | undefined
+
   for (const block of blocks) {
     if (above.has(block.parent)) above.add(block.id)
     if (!above.has(block.id)) continue
@@ -33,10 +39,21 @@ function isBetter(one: TurnBlock, other: TurnBlock): boolean {
   return (compareBranches(one, other) || other.arrival - one.arrival) > 0
 }
 
-type Tip = Pick<TurnBlock, 'proposed' | 'irreversible' | 'height'>
+/**
+ * Positive if a node switches from `other` to `one`. The later term and the higher proposed block come first, because
+ * other nodes may already have decided that block. Ties go to the higher irreversible block, and then to the length.
+ */
+export function compareBranches(one: Rank, other: Rank): number {
+  const finalityLead = (one.irreversible ?? 0) - (other.irreversible ?? 0)
+  return compareLocks(one, other) || finalityLead || one.height - other.height
+}
 
-/** Positive if a node switches from `other` to `one`. */
-export function compareBranches(one: Tip, other: Tip): number {
-  const lead = (one.proposed ?? 0) - (other.proposed ?? 0) || (one.irreversible ?? 0) - (other.irreversible ?? 0)
-  return lead || one.height - other.height
+/** What a producer commits to by signing a block: it builds on no branch that compares lower from then on. */
+export type Lock = Pick<Rank, 'term' | 'proposed'>
+
+/** Positive if `one` is the higher lock. The proposed heights of different terms cannot be compared. */
+export function compareLocks(one: Lock, other: Lock): number {
+  const termLead = (one.term ?? 0) - (other.term ?? 0)
+  const proposedLead = (one.proposed ?? 0) - (other.proposed ?? 0)
+  return termLead || proposedLead
 }

@@ -83,9 +83,10 @@ test('an invalid block that a producer has recorded stays out of the tree after 
 
 test('a producer leaves its longer branch for one on which it was elected as the only producer', () => {
   const world = new ProducerWorld(four, { rules: { producers: 1 } })
+  for (const id of four) world.manual.ask(id, (node) => void node.elect(['c']))
+  world.exchange()
   world.partition(['c'], ['a', 'b', 'd'])
-  world.manual.ask('d', (node) => void node.elect(['c']))
-  // The others stop as soon as the new schedule begins. c has not heard of it, and keeps its old turns.
+  // The others stop as soon as the new schedule begins. c does not see it begin, and keeps its old turns.
   world.pass(60)
   const [a, c] = [world.manual.node('a').state, world.manual.node('c').state]
   expect(c.applied.length).toBeGreaterThan(a.applied.length)

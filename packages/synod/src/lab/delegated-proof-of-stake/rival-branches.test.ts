@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
+import { defaultDelegatedProofOfStakeOptions } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { ProducerWorld } from './producer-world.ts'
 
 // Goal: honest producers never make two branches irreversible. Method: partitions, and producers that miss turns, so
@@ -24,7 +26,7 @@ function produce(world: ProducerWorld, group: string, producers: string): void {
 
 function expectOneChain(world: ProducerWorld): void {
   world.heal()
-  world.pass(24)
+  world.pass(40)
   const decided = world.nodes.map(({ state }) => state.decided)
   for (const ids of decided) expect(ids[0]).toBe(decided[0]?.[0])
   for (const ids of decided) expect(ids.length).toBeGreaterThan(20)
@@ -80,15 +82,73 @@ test('a producer resumes if its clock was set back while its block waited for th
   expectOneChain(world)
 })
 
-test('a longer branch does not bring back producers that have handed over and shut down', () => {
-  const elected = ['e', 'f', 'g', 'h']
-  const world = new ProducerWorld([...four, ...elected], { schedule: four })
+const elected = ['e', 'f', 'g', 'h']
+
+/** Four producers and four candidates. b holds all the stake. */
+function electionWorld(safeElectionsFrom: number): ProducerWorld {
+  const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, stakes: { b: 1 }, schedule: four }
+  return new ProducerWorld([...four, ...elected], { rules: { genesis, producers: 4, safeElectionsFrom } })
+}
+
+test.each([
+  ['safe', 0, 'abcabc'],
+  ['earlier', Infinity, 'ab'],
+])('%s rules: a longer branch does not bring back producers that have handed over', (_, safeFrom, lastTurns) => {
+  const world = electionWorld(safeFrom)
   produce(world, 'a', 'a')
   world.manual.ask('b', (node) => void node.elect(elected))
   produce(world, 'bcd', 'bcd')
-  produce(world, 'd', 'dddddd')
-  produce(world, 'abc', 'ab')
+  produce(world, 'd', 'dddddddddddd')
+
+  produce(world, 'abc', lastTurns)
   for (const id of ['a', 'b']) world.manual.crash(id)
   produce(world, 'cdefgh', '')
+
+  expectOneChain(world)
+})
+
+/** The election takes effect on one branch, while its voters have already helped a rival to be proposed. */
+function electDuringFork(world: ProducerWorld): void {
+  produce(world, 'bcd', '')
+  world.manual.ask('b', (node) => void node.elect(elected))
+  produce(world, 'bcd', 'bc')
+  produce(world, 'd', 'd')
+
+  // b withdraws its vote, so the rival branch keeps the old producers.
+  world.manual.ask('b', (node) => void node.elect(four))
+  produce(world, 'a', 'aaa')
+  produce(world, 'abc', 'b')
+  produce(world, 'c', 'c')
+  produce(world, 'abd', 'b')
+  produce(world, 'a', 'a')
+
+  // Under the earlier rules, the new producers now take over the first branch, and the old ones finish the rival.
+  world.partition(['a', ...elected], ['b', 'c', 'd'])
+  world.pass(24)
+}
+
+test('an election during a fork makes only one branch irreversible', () => {
+  const world = electionWorld(0)
+
+  electDuringFork(world)
+
+  expectOneChain(world)
+})
+
+test('under the earlier rules, the same election makes two branches irreversible', () => {
+  const world = electionWorld(Infinity)
+
+  electDuringFork(world)
+
+  const firstBlocks = ['c', 'e'].map((id) => present(world.manual.node(id).state.decided[0], 'it has decided'))
+  expect(firstBlocks[0]).not.toBe(firstBlocks[1])
+})
+
+test('finality resumes if half of the producers have passed the election on another branch', () => {
+  const world = electionWorld(0)
+  world.manual.ask('b', (node) => void node.elect(elected))
+  produce(world, 'bc', 'bcbcbcbc')
+  produce(world, 'ad', 'dada')
+
   expectOneChain(world)
 })

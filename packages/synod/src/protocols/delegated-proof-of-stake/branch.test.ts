@@ -39,25 +39,42 @@ test('pitfall N22: a missed turn is skipped without shifting later turns', () =>
 test('pitfall N22: a new schedule starts once the block that proposes it is irreversible', () => {
   const choices = [choice('x', 'b c d e'), choice('y', 'a b c e')]
   let entry = present(after(root, { choices }), 'it contains two choices')
-  expect(entry.next).toEqual({ height: 1, schedule: ['b', 'c', 'e', 'd'] })
+  expect(entry.next).toEqual({ height: 1, schedule: ['b', 'c', 'd', 'e'] })
+
   const schedules: string[] = []
   for (let height = 2; height <= 6; height++) {
     entry = present(after(entry), 'it is valid')
     schedules.push(`${entry.irreversible} ${entry.schedule.join('')}`)
   }
-  expect(schedules).toEqual(['0 abcd', '0 abcd', '0 abcd', '1 bced', '1 bced'])
+
+  expect(schedules).toEqual(['0 abcd', '0 abcd', '0 abcd', '1 bcde', '1 bcde'])
 })
 
 test('the old producers make nothing irreversible after the block that replaces them', () => {
-  let entry = present(after(root, { choices: [choice('x', 'e f g h')] }), 'it contains a choice')
+  const choices = [choice('x', 'e f g h'), choice('y', 'e f g h')]
+  // b has reached height 3 on another branch, so the first block that passes both stages lies above the election.
+  let entry = present(after(root, { choices, confirmsFrom: 4 }), 'it contains two choices')
+  entry = present(after(entry, { confirmsFrom: 4 }), 'it is valid')
+
   while (entry.next !== undefined) entry = present(after(entry), 'it is valid')
-  expect([entry.proposed, entry.irreversible]).toEqual([1, 1])
+
+  expect(entry).toMatchObject({ term: 1, proposed: 1, irreversible: 1 })
   expect(entry.confirmations.flat()).toEqual([])
+})
+
+test('votes that arrive while a schedule waits are counted when it begins', () => {
+  let entry = present(after(root, { choices: [choice('x', 'a b c e'), choice('y', 'a b c e')] }), 'it is valid')
+  entry = present(after(entry, { choices: [choice('x', 'a b c f', 2), choice('y', 'a b c f', 2)] }), 'it is valid')
+
+  while (entry.term === 0) entry = present(after(entry), 'it is valid')
+
+  expect(entry.schedule).toEqual(['a', 'b', 'c', 'e'])
+  expect(entry.next).toEqual({ height: entry.height, schedule: ['a', 'b', 'c', 'f'] })
 })
 
 test('a vote counts only once, and only from a stakeholder', () => {
   expect(after(root, { choices: [choice('x', 'a'), choice('x', 'b')] })).toBe(undefined)
-  expect(after(root, { choices: [choice('x', 'a'), choice('x', 'b', 2)] })?.next?.schedule).toEqual(['b'])
+  expect(after(root, { choices: [choice('x', 'a'), choice('x', 'b', 2)] })?.choices['x']?.producers).toEqual(['b'])
   expect(after(root, { choices: [choice('a', 'a')] })).toBe(undefined)
   expect(after(root, { choices: [choice('x', 'a b c d e')] })).toBe(undefined)
 })
@@ -68,7 +85,7 @@ test('pitfall N4: an equivocating producer is barred once, and cannot be elected
   const one = present(after(root, { equivocations: [caught('a')] }), 'it contains a proof')
   expect(one.next?.schedule).toEqual(['b', 'c', 'd'])
   expect(after(one, { equivocations: [caught('a')] })).toBe(undefined)
-  const choices = [choice('x', 'a b c')]
+  const choices = ['x', 'y', 'z'].map((holder) => choice(holder, 'a b c'))
   expect(after(root, { equivocations: [caught('a')], choices })?.next?.schedule).toEqual(['b', 'c'])
   // With no producers, the chain would halt.
   expect(after(root, { equivocations: ['a', 'b', 'c', 'd'].map(caught) })?.next).toBe(undefined)

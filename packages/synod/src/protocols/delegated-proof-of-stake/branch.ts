@@ -1,28 +1,45 @@
 import {
   agreementAfter,
   firstAgreement,
-  isAcknowledged,
+  freshAgreement,
   type Agreement,
   type Equivocation,
+  type Rank,
   type TreeEntry,
 } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { isPossible, type Choice } from './choice.ts'
+import { earlierElection, earlierHandover } from './earlier-rules.ts'
+import { electedSchedule } from './election.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
 /** The producer schedule and election state of a branch, derived from its blocks alone. */
 export interface Branch extends Agreement {
   /** The producers in the order of their turns. */
   readonly schedule: readonly NodeId[]
-  /** The height of the block that proposed this schedule. Default: 0. */
+  /** The height of the block that elected this schedule. Default: 0. */
   readonly electedAt?: number
-  /** The next schedule, and the height of the block that proposes it. It begins after that block's second stage. */
-  readonly next: { readonly height: number; readonly schedule: readonly NodeId[] } | undefined
+  /** The same height, counting only elections under the safe rules. Default: 0. */
+  readonly term?: number
+  /** The next schedule, which begins once the block that elected it is irreversible. */
+  readonly next: NextSchedule | undefined
   readonly choices: Readonly<Record<NodeId, Choice>>
   /** Producers that signed two blocks for one slot. They can no longer be elected. */
   readonly barred: readonly NodeId[]
 }
+
+/** A schedule that has been elected, and has not begun yet. */
+export interface NextSchedule {
+  /** The height of the block that elected it. */
+  readonly height: number
+  readonly schedule: readonly NodeId[]
+  /** True if that block precedes the slot from which the safe rules apply. */
+  readonly followsEarlierRules?: boolean
+}
+
+/** The part of a branch that says who confirms its blocks, and how far they have come. */
+export type Office = Omit<Branch, 'choices' | 'barred'>
 
 export function firstBranch({ genesis: { schedule } }: DelegatedProofOfStakeOptions): Branch {
   return { ...firstAgreement, schedule, next: undefined, choices: {}, barred: [] }
@@ -33,41 +50,66 @@ export function producerOf(slot: number, { schedule }: Pick<Branch, 'schedule'>)
   return schedule[slot % schedule.length]
 }
 
+/** What the fork choice rule compares. */
+export function rankOf({ height, term = 0, proposed, irreversible, electedAt = 0 }: Branch): Required<Rank> {
+  // The earlier rules can hand over before the election is irreversible. A longer branch must not undo that, because
+  // the old producers may have shut down.
+  return { height, term, proposed, irreversible: Math.max(irreversible, electedAt) }
+}
+
 /** Extends the branch by one block, or returns undefined if it is invalid. Signatures are verified elsewhere. */
 export function branchAfter(
   parent: TreeEntry<Block, Branch>,
   block: Block,
   options: DelegatedProofOfStakeOptions,
+  safeElectionsFrom: number = options.safeElectionsFrom ?? 0,
 ): Branch | undefined {
-  const { schedule, next, electedAt = 0 } = parent
   if (block.slot <= parent.block.slot || producerOf(block.slot, parent) !== block.producer) return undefined
-  // The old producers must not finalize past the block that replaces them, or the new ones could finalize a conflict.
-  const agreement = agreementAfter(parent, block, schedule, next?.height)
+
+  const office = officeAfter(parent, block)
   const choices = choicesAfter(parent.choices, block.choices, options)
   const barred = barredAfter(parent.barred, block.equivocations)
-  if (agreement === undefined || choices === undefined || barred === undefined) return undefined
-  const chosen = { choices, barred }
-  // This decides who may sign the next block, so a stricter rule would make stored blocks invalid (README, "Limits").
-  if (next !== undefined && isAcknowledged(agreement, next.height, schedule))
-    return {
-      ...handedOver(agreement, next.schedule),
-      schedule: next.schedule,
-      electedAt: next.height,
-      next: undefined,
-      ...chosen,
-    }
+  if (office === undefined || choices === undefined || barred === undefined) return undefined
+
+  // One schedule waits at a time. Votes that arrive meanwhile are counted when it begins.
+  const branch = { ...office, choices, barred }
+  if (office.next !== undefined) return branch
+
+  if (block.slot < safeElectionsFrom) return { ...branch, next: earlierElection(parent, branch, options) }
+
+  // Counting visits every stakeholder, so it is skipped while the parent's result stands.
+  const wasCounted = parent.next === undefined && parent.block.slot >= safeElectionsFrom
+  if (wasCounted && choices === parent.choices && barred === parent.barred) return branch
+
+  const schedule = electedSchedule(branch, options)
+  return schedule === undefined ? branch : { ...branch, next: { height: branch.height, schedule } }
+}
+
+/** Counts the block's confirmations, and begins the next schedule if they make its election irreversible. */
+function officeAfter(parent: Branch, block: Block): Office | undefined {
+  const { schedule, next, electedAt = 0, term = 0 } = parent
+  if (next?.followsEarlierRules === true) return earlierHandover(parent, next, block)
+
+  const agreement = agreementAfter(parent, block, schedule)
+  if (agreement === undefined) return undefined
+  if (next === undefined || agreement.irreversible < next.height)
+    return { ...agreement, schedule, electedAt, term, next }
+
+  // The old producers may have passed both stages for a later block, but they decide only up to the election. Another
+  // branch may hand over with fewer blocks, and the new producers must be free to choose between the two.
   return {
-    ...agreement,
-    schedule,
-    electedAt,
-    next: next ?? proposal(agreement.height, schedule, chosen, options),
-    ...chosen,
+    ...freshAgreement(agreement.height, next.height),
+    schedule: next.schedule,
+    electedAt: next.height,
+    term: next.height,
+    next: undefined,
   }
 }
 
 /** Adds the equivocators to the barred producers. Returns undefined if one is already barred. */
 function barredAfter(before: readonly NodeId[], equivocations: readonly Equivocation[]): readonly NodeId[] | undefined {
   if (equivocations.length === 0) return before
+
   const after = new Set([...before, ...equivocations.map(({ producer }) => producer)])
   return after.size === before.length + equivocations.length ? [...after] : undefined
 }
@@ -79,6 +121,7 @@ function choicesAfter(
   { genesis, producers }: DelegatedProofOfStakeOptions,
 ): Branch['choices'] | undefined {
   if (made.length === 0) return before
+
   const after = { ...before }
   for (const choice of made) {
     const { holder, sequence } = choice
@@ -87,37 +130,4 @@ function choicesAfter(
     after[holder] = choice
   }
   return after
-}
-
-/** Proposes a new schedule if the election result differs from the current one, or a current producer is barred. */
-function proposal(
-  height: number,
-  schedule: readonly NodeId[],
-  chosen: Pick<Branch, 'choices' | 'barred'>,
-  options: DelegatedProofOfStakeOptions,
-): Branch['next'] {
-  const elected = electedBy(chosen, options)
-  const wanted = elected.length > 0 ? elected : schedule.filter((id) => !chosen.barred.includes(id))
-  // With no producers, the chain would halt.
-  const isNew = wanted.length > 0 && wanted.toSorted().join(' ') !== schedule.toSorted().join(' ')
-  return isNew ? { height, schedule: wanted } : undefined
-}
-
-/** The producers with the most stake voting for them. Ties are broken by name. */
-export function electedBy(
-  { choices, barred }: Pick<Branch, 'choices' | 'barred'>,
-  { genesis, producers }: DelegatedProofOfStakeOptions,
-): readonly NodeId[] {
-  const support = new Map<NodeId, number>()
-  for (const { holder, producers: chosen } of Object.values(choices))
-    for (const id of new Set(chosen)) support.set(id, (support.get(id) ?? 0) + (genesis.stakes[holder] ?? 0))
-  for (const id of barred) support.delete(id)
-  const ranked = [...support].toSorted(([a, one], [b, other]) => other - one || (a < b ? -1 : 1))
-  return ranked.slice(0, producers).map(([id]) => id)
-}
-
-/** Keeps the confirmations of producers that remain in the schedule, because they cannot confirm a height again. */
-function handedOver(agreement: Agreement, schedule: readonly NodeId[]): Agreement {
-  const confirmations = agreement.confirmations.map((by) => by.filter((id) => schedule.includes(id)))
-  return { ...agreement, confirmations }
 }

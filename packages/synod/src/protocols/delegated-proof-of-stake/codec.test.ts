@@ -38,6 +38,8 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constantFrom('block' as const, 'produced' as const), block }),
   fc.record({ type: fc.constant('decided' as const), id }),
   fc.record({ type: fc.constant('caught' as const), equivocation }),
+  fc.record({ type: fc.constant('voted' as const), choice }),
+  fc.record({ type: fc.constant('rules' as const), safeElectionsFrom: fc.maxSafeNat() }),
 )
 
 test('messages and records survive a round trip', () => {
@@ -54,6 +56,6 @@ test('messages and records survive a round trip', () => {
 })
 
 test('an unknown type code is malformed', () => {
-  for (const number of [0, 5, 200])
+  for (const number of [0, 7, 200])
     expect(() => delegatedProofOfStakeCodec.readRecord(new Reader(Uint8Array.of(number)))).toThrow(Malformed)
 })

@@ -27,5 +27,15 @@ export const delegatedProofOfStakeCodec: Codec<Message, Durable> = chainCodec<Me
       write: ({ equivocation }, out) => writeEquivocation(equivocation, out),
       read: (input) => ({ type: 'caught', equivocation: readEquivocation(input) }),
     },
+    voted: {
+      number: 5,
+      write: ({ choice }, out) => writeChoice(choice, out),
+      read: (input) => ({ type: 'voted', choice: readChoice(input) }),
+    },
+    rules: {
+      number: 6,
+      write: ({ safeElectionsFrom }, out) => out.u53(safeElectionsFrom),
+      read: (input) => ({ type: 'rules', safeElectionsFrom: input.u53() }),
+    },
   },
 )

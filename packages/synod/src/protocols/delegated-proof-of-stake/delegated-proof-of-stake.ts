@@ -1,44 +1,30 @@
 import {
-  above,
   Chain,
-  confirmableFrom,
-  finalize,
-  followBest,
   isEquivocation,
   isMadeByProducer,
   isSound,
-  longestAboveIrreversible,
   onExchange,
   onPayment,
   placeBlock,
   reportDecided,
   resendPayments,
   tellOthers,
-  type BlockId,
   type Exchanges,
   type Payment,
-  type TreeEntry,
 } from '../../chain/index.ts'
-import {
-  present,
-  type Dated,
-  type Decides,
-  type Environment,
-  type NodeId,
-  type Protocol,
-  type Reorganizes,
-  type Signs,
-  type TimerName,
-} from '../../core/index.ts'
-import { delegatedProofOfStakeBlocks, type Block } from './block.ts'
-import { branchAfter, producerOf, type Branch } from './branch.ts'
-import { isPossible, isSigned, signChoice, type Choice } from './choice.ts'
+import type { Milliseconds, NodeId, Protocol, TimerName } from '../../core/index.ts'
+import { activate, checkActivationSlot, extend } from './activation.ts'
+import type { Block } from './block.ts'
+import type { Branch } from './branch.ts'
+import { isSigned } from './choice.ts'
+import { followAddedBlocks, followBestBranch } from './head.ts'
 import type { Durable, Message } from './messages.ts'
+import { entryOf, type DelegatedProofOfStakeEnvironment, type Entry } from './node.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
-import { initialState, lockedHeight, type DelegatedProofOfStakeState } from './state.ts'
-
-/** The effects that `DelegatedProofOfStake` needs from its host. It must sign with the key for the node's name. */
-export type DelegatedProofOfStakeEnvironment = Environment<Message, Durable> & Decides & Reorganizes & Dated & Signs
+import { produce } from './producing.ts'
+import { restore } from './restore.ts'
+import { initialState, type DelegatedProofOfStakeState } from './state.ts'
+import { castVote, onChoice, onChoicesInBlocks, resendChoices } from './voting.ts'
 
 /** A node of a delegated proof-of-stake blockchain. It produces blocks if the stakeholders elect its name. */
 export class DelegatedProofOfStake
@@ -55,20 +41,22 @@ export class DelegatedProofOfStake
 
   /** `nodes` lists this node's peers, and may include the node itself. */
   constructor(env: DelegatedProofOfStakeEnvironment, nodes: readonly NodeId[], options: DelegatedProofOfStakeOptions) {
+    checkActivationSlot(options.safeElectionsFrom)
     this.env = env
     this.nodes = nodes
     this.options = options
     this.state = initialState(options)
-    const derive = (block: Block, parent: TreeEntry<Block, Branch>): Branch | undefined =>
-      this.isValid(block, parent) ? branchAfter(parent, block, options) : undefined
+
+    const derive = (block: Block, parent: Entry): Branch | undefined =>
+      this.isValid(block, parent) ? extend(this, parent, block) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
   }
 
   /** Whether the block's signatures are valid and it can still join the chain. The ledger checks its payments later. */
-  private isValid({ payments, choices, equivocations }: Block, parent: TreeEntry<Block, Branch>): boolean {
-    const { state, chain, options, env } = this
+  private isValid({ payments, choices, equivocations }: Block, parent: Entry): boolean {
+    const { state, options, env } = this
     return (
-      parent.height >= (chain.tree.get(state.irreversible)?.height ?? 0) &&
+      parent.height >= entryOf(this, state.irreversible).height &&
       payments.length <= options.paymentsMax &&
       payments.every((payment) => isSound(payment, env)) &&
       choices.every((choice) => isSigned(state.ledger.chain, choice, env)) &&
@@ -77,73 +65,17 @@ export class DelegatedProofOfStake
   }
 
   restore(record: Durable): void {
-    const { state } = this
-    switch (record.type) {
-      case 'block':
-        return this.restoreBlock(record.block)
-      case 'decided':
-        state.decided.push(record.id)
-        state.irreversible = record.id
-        return undefined
-      case 'produced':
-        return this.restoreProduced(record.block)
-      case 'caught':
-        state.equivocations[record.equivocation.producer] = record.equivocation
-    }
-  }
-
-  private restoreBlock(block: Block): void {
-    const { state, chain, options } = this
-    if (chain.tree.has(block.id)) return
-    chain.tree.restore(block, (parent) => present(branchAfter(parent, block, options), 'a stored block is valid'))
-    state.open.push(block.id)
-  }
-
-  /**
-   * Restores a block that this node produced. It may have been sent just before a power failure lost its `block`
-   * record. The `produced` record is written before validation, so an invalid block only counts as signed, as it did
-   * before the restart.
-   */
-  private restoreProduced(block: Block): void {
-    this.remember(block)
-    const parent = this.chain.tree.get(block.parent)
-    if (parent !== undefined && branchAfter(parent, block, this.options) !== undefined) this.restoreBlock(block)
-  }
-
-  /** Records that this node signed the block. Its parent must be in the tree. */
-  private remember(block: Block): void {
-    const { state, chain, options } = this
-    const parent = present(chain.tree.get(block.parent), 'a producer builds on a block that it knows')
-    state.produced = { block, height: Math.max(state.produced.height, parent.height + 1) }
-    state.locked = Math.max(lockedHeight(state), branchAfter(parent, block, options)?.proposed ?? 0)
+    restore(this, record)
   }
 
   start(): void {
+    activate(this)
+
     const decided = this.state.decided.length
-    this.follow()
+    followBestBranch(this)
     for (let height = 1; height <= decided; height++) reportDecided(this, height)
+
     this.onTurn()
-  }
-
-  /** Switches to the best branch, and updates the last irreversible block. */
-  private follow(): void {
-    const { state, chain } = this
-    followBest(this, () => this.longest())
-    const { irreversible } = present(chain.tree.get(chain.head), 'the head is in the tree')
-    const last = present(chain.at(irreversible), 'the chain has a block at each height')
-    if (irreversible > (chain.tree.get(state.irreversible)?.height ?? 0)) state.irreversible = last
-    finalize(this, state.irreversible)
-  }
-
-  private longest(): BlockId {
-    const { state } = this
-    const blocks = above(this, state.irreversible).map((entry) => {
-      const { block, height, arrival, proposed, electedAt = 0 } = entry
-      // The old producers may have shut down, so a branch that is merely longer must not undo their handover.
-      const irreversible = Math.max(entry.irreversible, electedAt)
-      return { id: block.id, parent: block.parent, height, arrival, proposed, irreversible }
-    })
-    return longestAboveIrreversible(blocks, state.irreversible)
   }
 
   /** Makes this node follow the chain without signing blocks, even if it is elected. Call it before `start`. */
@@ -156,27 +88,13 @@ export class DelegatedProofOfStake
     return onPayment(this, payment)
   }
 
-  /** Votes for producers with this node's stake. Returns false if the node has no stake or names too many. */
+  /**
+   * Votes for producers with this node's stake, in place of its previous vote. The vote is stored, and sent until it is
+   * in the chain. Returns false if the node has no stake, names more than `options.producers`, or already has 100 votes
+   * that the chain lacks.
+   */
   elect(producers: readonly NodeId[]): boolean {
-    const { state, env } = this
-    const sequence = (state.choices[env.self]?.sequence ?? this.chosen(env.self)) + 1
-    return this.choose(signChoice(state.ledger.chain, { holder: env.self, producers, sequence }, env), env.self)
-  }
-
-  /** The sequence number of the holder's last vote in the chain. */
-  private chosen(holder: NodeId): number {
-    return this.chain.tree.get(this.chain.head)?.choices[holder]?.sequence ?? 0
-  }
-
-  private choose(choice: Choice, from: NodeId): boolean {
-    const { state, env, options } = this
-    const { holder, sequence } = choice
-    if (!((options.genesis.stakes[holder] ?? 0) > 0) || !isPossible(choice, options.producers)) return false
-    const known = Math.max(state.choices[holder]?.sequence ?? 0, this.chosen(holder))
-    if (sequence !== known + 1 || !isSigned(state.ledger.chain, choice, env)) return false
-    state.choices[holder] = choice
-    tellOthers(this, { type: 'choice', choice }, from)
-    return true
+    return castVote(this, producers)
   }
 
   timeout(_timer: TimerName): void {
@@ -186,55 +104,45 @@ export class DelegatedProofOfStake
   /** Runs at the start of each turn, or earlier if the clock was set back. */
   private onTurn(): void {
     const { env, options, chain } = this
-    const begun = options.genesis.time * 1000
-    const slot = Math.max(0, Math.floor((env.date() - begun) / options.blockInterval))
+    const elapsed = env.date() - this.startOf(0)
+    const slot = Math.max(0, Math.floor(elapsed / options.blockInterval))
+
     tellOthers(this, { type: 'head', id: chain.head })
     resendPayments(this)
-    if (!this.abstains) this.produce(slot)
-    const next = Math.max(1, begun + (slot + 1) * options.blockInterval - env.date())
-    env.setTimer('turn', next, next)
+    resendChoices(this)
+    if (!this.abstains) produce(this, slot)
+
+    // A clock that is before the genesis may be corrected at any time, so no wait is longer than a turn.
+    const untilNextSlot = this.startOf(slot + 1) - env.date()
+    const wait = Math.max(1, Math.min(untilNextSlot, options.blockInterval))
+    env.setTimer('turn', wait, wait)
   }
 
-  /** Produces the slot's block if it is this producer's turn, unless it already did so before a restart. */
-  private produce(slot: number): void {
-    const { state, env, options, chain } = this
-    const parent = present(chain.tree.get(chain.head), 'the head is in the tree')
-    const last = Math.max(state.produced.block.slot, parent.block.slot)
-    if (slot <= last || producerOf(slot, parent) !== env.self) return
-    // The fork choice has not seen our last block if it waits for the disk, or arrived after the clock was set back.
-    if (parent.proposed < lockedHeight(state)) return this.publish(state.produced.block)
-    // The branch may contain a block with our signature that the journal lacks, for example after a disk was replaced.
-    const confirmsFrom = confirmableFrom(Math.max(state.produced.height, parent.last[env.self]?.height ?? 0))
-    const payments = state.pool.payments.slice(0, options.paymentsMax)
-    const choices = Object.values(state.choices).filter(({ holder, sequence }) => sequence === this.chosen(holder) + 1)
-    const equivocations = Object.values(state.equivocations).filter((one) => !parent.barred.includes(one.producer))
-    const own = { confirmsFrom, choices, equivocations }
-    const content = { parent: chain.head, producer: env.self, slot, payments, ...own }
-    const block = delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, env)
-    this.remember(block)
-    env.persist({ type: 'produced', block })
-    this.publish(block)
-  }
-
-  /** Sends the block to this node itself, so that it is broadcast only after its record is durable. */
-  private publish(block: Block): void {
-    const { env } = this
-    env.send(env.self, { type: 'blocks', blocks: [block], wanted: block.id })
+  private startOf(slot: number): Milliseconds {
+    const { genesis, blockInterval } = this.options
+    return genesis.time * 1000 + slot * blockInterval
   }
 
   receive(message: Message, from: NodeId): void {
-    if (message.type === 'choice') this.choose(message.choice, from)
+    if (message.type === 'choice') onChoice(this, message.choice, from)
     else onExchange(this, message, from)
   }
 
   take(block: Block): boolean {
     const { state, env, options, chain } = this
+
     // Clocks differ, so a block may arrive slightly before its slot. A block from the future may become valid later.
-    const isDue =
-      env.date() + options.blockInterval / 3 >= options.genesis.time * 1000 + block.slot * options.blockInterval
+    const isDue = env.date() + options.blockInterval / 3 >= this.startOf(block.slot)
     if (!isDue || chain.tree.has(block.id) || !isMadeByProducer(state.ledger.chain, block, env)) return false
-    const placed = placeBlock(this, block)
-    if (placed) this.follow()
-    return placed
+
+    const openBefore = state.open.length
+    if (!placeBlock(this, block)) return false
+
+    // Orphans that waited for this block have been added with it.
+    const added = state.open.slice(openBefore).map((id) => entryOf(this, id))
+    const choices = added.flatMap((entry) => entry.block.choices)
+    onChoicesInBlocks(this, choices)
+    followAddedBlocks(this, added)
+    return true
   }
 }

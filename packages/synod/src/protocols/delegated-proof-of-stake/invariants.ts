@@ -1,5 +1,6 @@
 import {
   atEachHead,
+  compareLocks,
   finalityLasts,
   honestAreSafe,
   ledgerFollowsTheChain,
@@ -19,7 +20,7 @@ const proposedBlockIsKept: Invariant<DelegatedProofOfStakeNode> = {
   watch: () =>
     atEachHead<DelegatedProofOfStakeState>(({ tree, applied, produced }) => {
       const [head, own] = [tree.entries[applied.at(-1)?.id ?? ''], tree.entries[produced.block.id]]
-      if (head === undefined || own === undefined || head.proposed >= own.proposed) return undefined
+      if (head === undefined || own === undefined || compareLocks(head, own) >= 0) return undefined
       return `has left proposed block ${own.proposed} for a branch that is proposed up to ${head.proposed}`
     }),
 }

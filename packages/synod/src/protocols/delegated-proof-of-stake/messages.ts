@@ -17,3 +17,7 @@ export type Durable =
   | Caught
   /** This node produced the block. The record keeps it from confirming a height twice after a restart. */
   | { readonly type: 'produced'; readonly block: Block }
+  /** This node cast the vote. The record keeps the vote from being lost, and its number from being reused. */
+  | { readonly type: 'voted'; readonly choice: Choice }
+  /** The safe election rules apply from this slot. Without such a record, a journal follows the earlier rules. */
+  | { readonly type: 'rules'; readonly safeElectionsFrom: number }

@@ -7,8 +7,17 @@ export interface DelegatedProofOfStakeOptions extends LedgerRules, ResponseLimit
   readonly genesis: Genesis
   /** The length of a producer's turn, in milliseconds. A missed turn is skipped. Default: 3,000. */
   readonly blockInterval: Milliseconds
-  /** The number of elected producers. Blocks become irreversible only if over two thirds take part. Default: 21. */
+  /**
+   * The number of seats that elections fill. Blocks become irreversible only if over two thirds of the current
+   * producers take part. Default: 21.
+   */
   readonly producers: number
+  /**
+   * The slot from which the safe election rules apply. Only a chain that was begun by a release before 0.2.0 needs it:
+   * upgrade all of its nodes, and give them the same future slot. Until then, a node that joins such a chain with an
+   * empty disk needs `Infinity`. Default: the value in the node's journal, which is 0 for a new chain.
+   */
+  readonly safeElectionsFrom?: number
   /** Maximum number of payments in a block. Default: 1,000. */
   readonly paymentsMax: number
   /** Maximum number of blocks kept while their parents are missing. Default: 100. */

@@ -7,32 +7,42 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 
 /**
  * The state of a `DelegatedProofOfStake` node. Its field `locked` is the greatest proposed height that this node's
- * blocks have shown. It builds on no branch with a lower one.
+ * blocks have shown in the term `lockedTerm`. It builds on no branch with an earlier term or a lower proposed height.
  */
-export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch>, WithLater<Lock, 'locked'> {
+export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch>, WithLater<Locked, 'locked'> {
   /** The last irreversible block. Every later chain contains it. */
   irreversible: BlockId
   /** Each stakeholder's latest vote. */
   readonly choices: Record<NodeId, Choice>
+  /** Each stakeholder's votes that are not irreversible yet, in the order of their numbers. */
+  pendingChoices?: Record<NodeId, Choice[]>
   /** The last block that this node produced, and the greatest height of its blocks on any branch. */
   produced: { readonly block: Block; readonly height: number }
+  /** The slots for which this node has signed a block. After a clock error, some of them may lie ahead. */
+  producedSlots?: Record<number, true>
+  /** The term to which `locked` belongs. */
+  lockedTerm?: number
+  /** The slot from which this node applies the safe election rules. It is undefined until the journal has one. */
+  safeElectionsFrom?: number
 }
 
-interface Lock {
+interface Locked {
   locked: number
-}
-
-/** A state that a program has built for an earlier release has no lock. */
-export function lockedHeight({ locked = 0 }: Partial<Lock>): number {
-  return locked
 }
 
 export function initialState(options: DelegatedProofOfStakeOptions): DelegatedProofOfStakeState {
   const genesis = genesisOf(options)
-  const chain = initialChain<Block, Branch>(genesis, firstBranch(options), options.genesis.balances)
-  const produced = { block: genesis, height: 0 }
-  const found = { choices: {}, equivocations: {} }
-  return { ...chain, ...found, decided: [], open: [], irreversible: genesis.id, produced, locked: 0 }
+
+  return {
+    ...initialChain<Block, Branch>(genesis, firstBranch(options), options.genesis.balances),
+    decided: [],
+    open: [],
+    equivocations: {},
+    irreversible: genesis.id,
+    choices: {},
+    produced: { block: genesis, height: 0 },
+    locked: 0,
+  }
 }
 
 /** The unsigned genesis block. Its ID, which names the chain, depends on all balances, stakes and producers. */

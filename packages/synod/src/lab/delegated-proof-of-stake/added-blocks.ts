@@ -1,0 +1,33 @@
+import type { BlockId } from '../../chain/index.ts'
+import { present, type NodeId } from '../../core/index.ts'
+import type { DelegatedProofOfStakeState, Entry } from '../../protocols/delegated-proof-of-stake/index.ts'
+import type { ParticipantNode } from '../../simulator/index.ts'
+
+export type Node = ParticipantNode<DelegatedProofOfStakeState>
+
+/** Returns a function that lists a node's blocks that no node of the run has had before, parents first. */
+export function newBlocks(): (node: Node) => readonly Entry[] {
+  const seen = new Set<BlockId>()
+  const lastCount = new Map<NodeId, number>()
+
+  return ({ id, state: { tree, open, applied } }) => {
+    if (lastCount.get(id) === tree.arrivals) return []
+    lastCount.set(id, tree.arrivals)
+
+    // A block can be decided in the event in which it arrives, and is then no longer open.
+    const firstNew = applied.findLastIndex((block) => seen.has(block.id)) + 1
+    const ids = new Set([...applied.slice(firstNew).map((block) => block.id), ...open])
+    const entries = [...ids].filter((block) => !seen.has(block)).flatMap((block) => tree.entries[block] ?? [])
+
+    for (const { block } of entries) seen.add(block.id)
+    return entries
+  }
+}
+
+export function entryIn({ tree }: DelegatedProofOfStakeState, id: BlockId): Entry {
+  return present(tree.entries[id], 'the block is in the tree')
+}
+
+export function headOf(state: DelegatedProofOfStakeState): Entry {
+  return entryIn(state, state.applied.at(-1)?.id ?? state.ledger.chain)
+}

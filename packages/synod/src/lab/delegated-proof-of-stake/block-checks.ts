@@ -1,0 +1,167 @@
+import type { Invariant, NodeId } from '../../core/index.ts'
+import type {
+  DelegatedProofOfStakeOptions,
+  DelegatedProofOfStakeState,
+  Entry,
+} from '../../protocols/delegated-proof-of-stake/index.ts'
+import { entryIn, newBlocks, type Node } from './added-blocks.ts'
+
+// Two irreversible branches need a long series of faults, which random runs rarely reach. These checks find the first
+// step instead. They state the rules a second time, from the blocks themselves, and share no code with the protocol.
+
+/** No node accepts an invalid block, and each derives from a block what the rules say. */
+export function blocksFollowTheRules(options: DelegatedProofOfStakeOptions): Invariant<Node> {
+  return {
+    name: 'turns, confirmations and elections follow the rules',
+    watch: () => {
+      const added = newBlocks()
+
+      return (node) => {
+        for (const entry of added(node)) {
+          const parent = entryIn(node.state, entry.block.parent)
+          const fault =
+            invalidity(node.state, entry, parent) ??
+            wrongVotes(entry, parent, options) ??
+            wrongFinality(node.state, entry, parent) ??
+            wrongElection(entry, options)
+          if (fault !== undefined) return `${node.id} has a block at height ${entry.height} that ${fault}`
+        }
+        return undefined
+      }
+    },
+  }
+}
+
+function invalidity(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
+  const { slot, producer, confirmsFrom, payments, choices, equivocations } = entry.block
+
+  if (slot <= parent.block.slot) return 'is not later than its parent'
+  // Only a Byzantine producer signs a slot that lies months after the end of a run.
+  if (slot >= 1_000_000) return 'is from the future'
+  if (parent.schedule[slot % parent.schedule.length] !== producer) return `${producer} has made out of turn`
+
+  const seals = [entry.block, ...payments, ...choices, ...equivocations.flatMap(({ blocks }) => blocks)]
+  if (seals.some(({ signature }) => signature.length === 0)) return 'has a forged signature'
+
+  const confirmsAgain = blocksOfSchedule(state, parent, confirmsFrom - 1).some(
+    ({ block }) => block.producer === producer,
+  )
+  return confirmsAgain ? `confirms height ${confirmsFrom} again` : undefined
+}
+
+function wrongVotes(entry: Entry, parent: Entry, options: DelegatedProofOfStakeOptions): string | undefined {
+  const latest = { ...parent.choices }
+  for (const choice of entry.block.choices) {
+    const { holder, sequence, producers } = choice
+    if (sequence !== (latest[holder]?.sequence ?? 0) + 1) return `has a vote of ${holder} out of sequence`
+    if (producers.length > options.producers) return `has a vote of ${holder} for too many producers`
+    latest[holder] = choice
+  }
+
+  const holders = Object.keys({ ...latest, ...entry.choices })
+  const miscounted = holders.find((holder) => latest[holder]?.sequence !== entry.choices[holder]?.sequence)
+  if (miscounted !== undefined) return `does not count the latest vote of ${miscounted}`
+
+  const guilty = [...parent.barred, ...entry.block.equivocations.map(({ producer }) => producer)]
+  return isSameSet(entry.barred, guilty) ? undefined : `bars [${entry.barred.join()}] instead of [${guilty.join()}]`
+}
+
+/** Checks both stages, and that a schedule begins exactly when its election has passed them. */
+function wrongFinality(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
+  const { schedule, next } = parent
+  const isQuorum = (producers: ReadonlySet<NodeId>): boolean => 3 * producers.size > 2 * schedule.length
+
+  const counted = [entry, ...blocksOfSchedule(state, parent, parent.irreversible)]
+  const isConfirmed = ({ height }: Entry): boolean => {
+    const confirming = counted.filter((one) => one.block.confirmsFrom <= height && height <= one.height)
+    return isQuorum(new Set(confirming.map(({ block }) => block.producer)))
+  }
+  // Only the heights that this block confirms can have gained a quorum.
+  const touched = ancestry(state, entry, Math.max(parent.proposed, entry.block.confirmsFrom - 1))
+  const proposed = touched.find(isConfirmed)?.height ?? parent.proposed
+
+  const shown = (one: Entry): number => (one === entry ? proposed : one.proposed)
+  let irreversible = proposed
+  while (irreversible > parent.irreversible && !isQuorum(lockedOn(irreversible, counted, shown))) irreversible--
+
+  const handsOver = next !== undefined && irreversible >= next.height
+  const expected = handsOver
+    ? { schedule: next.schedule, term: next.height, proposed: next.height, irreversible: next.height }
+    : { schedule, term: parent.term ?? 0, proposed, irreversible }
+  const found = {
+    schedule: entry.schedule,
+    term: entry.term,
+    proposed: entry.proposed,
+    irreversible: entry.irreversible,
+  }
+
+  if ((entry.electedAt ?? 0) > entry.irreversible) return 'begins a schedule whose election is not irreversible'
+  if (!handsOver && next !== undefined && entry.next?.height !== next.height) return 'drops the waiting schedule'
+  if (JSON.stringify(found) === JSON.stringify(expected)) return undefined
+  return `shows ${JSON.stringify(found)} instead of ${JSON.stringify(expected)}`
+}
+
+/** The producers that know this height to be proposed, and have left no block from there on unconfirmed. */
+function lockedOn(height: number, counted: readonly Entry[], shown: (entry: Entry) => number): Set<NodeId> {
+  const informed = new Set<NodeId>()
+  const withGap = new Set<NodeId>()
+  const confirmedUpTo = new Map<NodeId, number>()
+
+  for (const entry of counted.toReversed()) {
+    const { producer, confirmsFrom } = entry.block
+    const firstNeeded = Math.max(height, (confirmedUpTo.get(producer) ?? 0) + 1)
+    if (confirmsFrom > firstNeeded) withGap.add(producer)
+    if (shown(entry) >= height) informed.add(producer)
+    confirmedUpTo.set(producer, entry.height)
+  }
+  return new Set([...informed].filter((producer) => !withGap.has(producer)))
+}
+
+/** Checks the result of the election, unless an earlier result is still waiting. */
+function wrongElection(entry: Entry, { genesis, producers }: DelegatedProofOfStakeOptions): string | undefined {
+  const { schedule, next, choices, barred } = entry
+  if (next !== undefined && next.height < entry.height) return undefined
+
+  const holders = Object.entries(genesis.stakes)
+  const slateOf = (holder: NodeId): readonly NodeId[] => choices[holder]?.producers ?? schedule
+  const supportOf = (id: NodeId): number =>
+    sum(holders.map(([holder, stake]) => (slateOf(holder).includes(id) ? stake : 0)))
+  const hasThird = (id: NodeId): boolean => supportOf(id) > sum(holders.map(([, stake]) => stake)) / 3
+
+  const wanted = holders
+    .flatMap(([holder, stake]) => (stake > 0 ? slateOf(holder) : []))
+    .filter((id) => !barred.includes(id))
+  const staying = wanted.length > 0 && wanted.every(hasThird) ? [] : schedule.filter((id) => !barred.includes(id))
+  const eligible = new Set([...staying, ...wanted.filter(hasThird)])
+
+  // Stakes are integers, so half a unit breaks ties in favor of the current producers.
+  const scoreOf = (id: NodeId): number => supportOf(id) + (schedule.includes(id) ? 0.5 : 0)
+  const ranked = [...eligible].toSorted().toSorted((a, b) => scoreOf(b) - scoreOf(a))
+  const winners = ranked.slice(0, Math.max(producers, schedule.length))
+
+  const expected = winners.length > 0 ? winners : schedule
+  const found = next?.schedule ?? schedule
+  return isSameSet(found, expected) ? undefined : `elects [${found.join()}] instead of [${expected.join()}]`
+}
+
+/** The blocks above `floor` that the producers of `tip`'s branch have made since they took over, newest first. */
+function blocksOfSchedule(state: DelegatedProofOfStakeState, tip: Entry, floor: number): Entry[] {
+  const term = tip.term ?? 0
+  return ancestry(state, tip, floor).filter(({ block }) => (entryIn(state, block.parent).term ?? 0) === term)
+}
+
+/** The block and its ancestors above `floor`, newest first. */
+function ancestry(state: DelegatedProofOfStakeState, tip: Entry, floor: number): Entry[] {
+  const entries: Entry[] = []
+  for (let entry = tip; entry.height > Math.max(0, floor); entry = entryIn(state, entry.block.parent))
+    entries.push(entry)
+  return entries
+}
+
+function isSameSet(one: readonly NodeId[], other: readonly NodeId[]): boolean {
+  return one.toSorted().join() === other.toSorted().join()
+}
+
+function sum(amounts: readonly number[]): number {
+  return amounts.reduce((total, amount) => total + amount, 0)
+}

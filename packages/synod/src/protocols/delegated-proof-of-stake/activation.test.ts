@@ -1,0 +1,133 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import {
+  chainOptions,
+  headOf,
+  restart,
+  scheduleOf,
+  startProducers,
+  turn,
+  vote,
+  type Producers,
+} from '../../../test/fixtures/delegated-proof-of-stake/producers.ts'
+import { Reader } from '../../core/index.ts'
+import { delegatedProofOfStakeCodec } from './codec.ts'
+import type { Durable } from './messages.ts'
+import type { DelegatedProofOfStakeOptions } from './options.ts'
+
+// Goal: stored chains keep their election rules until their operators choose a slot. Method: f has too little stake to
+// win under the safe rules, and wins as the first voter under the earlier ones.
+
+interface Chain {
+  readonly world: Producers
+  /** Restarts every node with this option. */
+  readonly restartWith: (safeElectionsFrom: number | undefined) => void
+}
+
+/** A chain after ten turns. With `Infinity`, its journals are those that earlier releases wrote. */
+function chainBegunWith(safeElectionsFrom: number | undefined): Chain {
+  const options = { ...chainOptions('abcd', { a: 9, f: 1 }), safeElectionsFrom }
+  const world = startProducers('abcdef', options as DelegatedProofOfStakeOptions)
+  world.runFor(10.5 * turn)
+
+  const restartWith = (slot: number | undefined): void => {
+    options.safeElectionsFrom = slot
+    for (const id of world.ids) restart(world, id)
+  }
+  return { world, restartWith }
+}
+
+function scheduleAfterVote(world: Producers, names: string): string {
+  vote(world, 'f', names)
+  world.runFor(12 * turn)
+  return scheduleOf(world.node('a'))
+}
+
+test('a chain that 467ed4c1 has stored, with forks and early handovers, opens at the same head', () => {
+  const stored = JSON.parse(readFileSync(new URL('testdata/stored-chain.json', import.meta.url), 'utf8'))
+  const options = chainOptions('abcd', { a: 3, b: 2, e: 2, f: 1 })
+  const world = startProducers('abcdef', options)
+  world.crash(stored.node)
+  const disk = world.disk(stored.node) as Durable[]
+  disk.length = 0
+  for (const text of stored.records)
+    disk.push(delegatedProofOfStakeCodec.readRecord(new Reader(Buffer.from(text, 'base64'))))
+
+  world.start(stored.node)
+
+  const node = world.node(stored.node)
+  expect(node.chain.head).toBe(stored.head)
+  expect(node.state.decided).toHaveLength(stored.decided)
+  expect(headOf(node).schedule).toEqual(stored.schedule)
+  expect(disk, 'it writes nothing that the earlier release cannot read').toHaveLength(stored.records.length)
+})
+
+test('a new chain has the safe rules, also after a restart', () => {
+  const { world, restartWith } = chainBegunWith(undefined)
+
+  restartWith(undefined)
+
+  expect(scheduleAfterVote(world, 'cdef')).toBe('abcd')
+})
+
+test('a stored chain keeps the earlier rules without the option', () => {
+  const { world, restartWith } = chainBegunWith(Infinity)
+
+  restartWith(undefined)
+
+  expect(scheduleAfterVote(world, 'cdef')).toBe('cdef')
+  const types = new Set(world.disk('f').map(({ type }) => type))
+  expect([...types].toSorted(), 'earlier releases can read it').toEqual(['block', 'decided', 'produced'])
+})
+
+test('the safe rules begin at the chosen slot, and stay if the option is then omitted', () => {
+  const { world, restartWith } = chainBegunWith(Infinity)
+
+  restartWith(25)
+  expect(scheduleAfterVote(world, 'cdef')).toBe('cdef')
+  restartWith(undefined)
+  world.runFor(4 * turn)
+
+  expect(scheduleAfterVote(world, 'abef')).toBe('cdef')
+})
+
+test('an election that is waiting at the chosen slot ends under the rules that held it', () => {
+  const { world, restartWith } = chainBegunWith(Infinity)
+
+  restartWith(13)
+
+  expect(scheduleAfterVote(world, 'cdef')).toBe('cdef')
+  expect(headOf(world.node('a'))).toMatchObject({ electedAt: 11, term: 0 })
+})
+
+test('a past slot is accepted if no election has happened since', () => {
+  const { world, restartWith } = chainBegunWith(Infinity)
+
+  restartWith(0)
+
+  expect(scheduleAfterVote(world, 'cdef')).toBe('abcd')
+})
+
+test('a slot before a stored election is refused, and the chain still opens without it', () => {
+  const { world, restartWith } = chainBegunWith(Infinity)
+  scheduleAfterVote(world, 'cdef')
+  const { head } = world.node('a').chain
+
+  expect(() => restartWith(5)).toThrow(
+    /safeElectionsFrom: 5 would change .* slot 11\. Give all nodes a slot after 22\./,
+  )
+
+  restartWith(undefined)
+  expect(world.node('a').chain.head).toBe(head)
+})
+
+test('the safe rules cannot be withdrawn after they have decided an election', () => {
+  const { world, restartWith } = chainBegunWith(undefined)
+  scheduleAfterVote(world, 'cdef')
+
+  expect(() => restartWith(Infinity)).toThrow('The safe rules have applied since slot 0.')
+})
+
+test.each([-1, 1.5, Number.NaN, '7'])('%j is not a slot', (slot) => {
+  expect(() => chainBegunWith(slot as number)).toThrow('safeElectionsFrom must be a slot number')
+})

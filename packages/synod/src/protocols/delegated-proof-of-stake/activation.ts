@@ -1,0 +1,67 @@
+import { branchAfter, rankOf, type Branch } from './branch.ts'
+import type { Block } from './block.ts'
+import { entryOf, type Entry, type Node } from './node.ts'
+
+// Which election rules apply to a slot. The journal records this, because blocks do not show it.
+
+/** The activation slot of a chain that keeps the earlier rules. Unlike `Infinity`, it fits in a record. */
+const never = Number.MAX_SAFE_INTEGER
+
+/** Extends a branch by the rules that this node follows. A journal without a `rules` record has the earlier ones. */
+export function extend({ state, options }: Node, parent: Entry, block: Block): Branch | undefined {
+  return branchAfter(parent, block, options, state.safeElectionsFrom ?? never)
+}
+
+/** Whether the operators have yet to choose a slot. Until then, the journal must stay readable for earlier releases. */
+export function keepsEarlierRules({ state }: Node): boolean {
+  return state.safeElectionsFrom === never
+}
+
+export function checkActivationSlot(slot: number | undefined): void {
+  if (slot === undefined || slot === Infinity || (Number.isSafeInteger(slot) && slot >= 0)) return
+  const given = typeof slot === 'number' ? slot : JSON.stringify(slot)
+  throw new RangeError(`safeElectionsFrom must be a slot number, 0 or more, or Infinity, not ${given}`)
+}
+
+/** Settles the activation slot, once the journal has been read. Throws if the option contradicts stored blocks. */
+export function activate(node: Node): void {
+  const { state, env, options } = node
+  const stored = state.safeElectionsFrom ?? never
+  const isNewChain = state.safeElectionsFrom === undefined && state.open.length === 0
+  const wanted = Math.min(options.safeElectionsFrom ?? (isNewChain ? 0 : stored), never)
+
+  if (wanted !== stored) {
+    checkStoredBlocks(node, stored, wanted)
+    env.persist({ type: 'rules', safeElectionsFrom: wanted })
+  }
+  state.safeElectionsFrom = wanted
+}
+
+/** The slot may move only across blocks for which both sets of rules give the same result. */
+function checkStoredBlocks(node: Node, stored: number, wanted: number): void {
+  const { chain, options } = node
+  const entries = chain.tree.byArrival()
+
+  const changed = entries.find((entry) => {
+    const { block, height } = entry
+    if (height === 0 || block.slot < Math.min(stored, wanted)) return false
+    const branch = branchAfter(entryOf(node, block.parent), block, options, wanted)
+    return branch === undefined || outcomeOf(branch) !== outcomeOf(entry)
+  })
+  if (changed === undefined) return
+
+  const lastSlot = entries.reduce((last, { block }) => Math.max(last, block.slot), 0)
+  const isActive = stored <= lastSlot
+  const advice = isActive
+    ? `The safe rules have applied since slot ${stored}. Use that value, or omit the option.`
+    : `Give all nodes a slot after ${lastSlot}. If the others already use ${options.safeElectionsFrom}, this node has ` +
+      'missed the change, and must fetch the chain again with an empty directory.'
+  throw new RangeError(
+    `safeElectionsFrom: ${options.safeElectionsFrom} would change the election in the stored block of slot ` +
+      `${changed.block.slot}. ${advice}`,
+  )
+}
+
+function outcomeOf(branch: Branch): string {
+  return JSON.stringify([rankOf(branch), branch.schedule, branch.next])
+}

@@ -1,0 +1,57 @@
+import { agreementAfter, producersNeeded, type Agreement, type ProducedBlock } from '../../chain/index.ts'
+import type { NodeId } from '../../core/index.ts'
+import type { Branch, NextSchedule, Office } from './branch.ts'
+import type { DelegatedProofOfStakeOptions } from './options.ts'
+
+// The election rules of releases before 0.2.0, which apply to the slots before `safeElectionsFrom`. They decide who
+// may sign the blocks of stored chains, so they must not change. They are unsafe in two ways: the first voter decides
+// an election alone, and a handover during a fork can make two branches irreversible.
+
+/** Elects a schedule if the result differs from the current one, or a current producer is barred. */
+export function earlierElection(
+  parent: Branch,
+  branch: Branch,
+  options: DelegatedProofOfStakeOptions,
+): NextSchedule | undefined {
+  // The block that begins a schedule does not elect another.
+  if (parent.next !== undefined) return undefined
+
+  const { schedule, barred, height } = branch
+  const elected = electedBy(branch, options)
+  const wanted = elected.length > 0 ? elected : schedule.filter((id) => !barred.includes(id))
+
+  const isNew = wanted.length > 0 && wanted.toSorted().join(' ') !== schedule.toSorted().join(' ')
+  return isNew ? { height, schedule: wanted, followsEarlierRules: true } : undefined
+}
+
+/** The producers with the most stake voting for them. Ties are broken by name. */
+export function electedBy(
+  { choices, barred }: Pick<Branch, 'choices' | 'barred'>,
+  { genesis, producers }: DelegatedProofOfStakeOptions,
+): readonly NodeId[] {
+  const support = new Map<NodeId, number>()
+  for (const { holder, producers: chosen } of Object.values(choices))
+    for (const id of new Set(chosen)) support.set(id, (support.get(id) ?? 0) + (genesis.stakes[holder] ?? 0))
+  for (const id of barred) support.delete(id)
+
+  const ranked = [...support].toSorted(([a, one], [b, other]) => other - one || (a < b ? -1 : 1))
+  return ranked.slice(0, producers).map(([id]) => id)
+}
+
+/** Counts the block's confirmations, and begins the next schedule once a quorum knows its election to be proposed. */
+export function earlierHandover(parent: Branch, next: NextSchedule, block: ProducedBlock): Office | undefined {
+  const { schedule, electedAt = 0, term = 0 } = parent
+
+  const agreement = agreementAfter(parent, block, schedule, next.height)
+  if (agreement === undefined) return undefined
+  if (!isAcknowledged(agreement, next.height, schedule)) return { ...agreement, schedule, electedAt, term, next }
+
+  // The confirmations of producers that keep their seats still count.
+  const confirmations = agreement.confirmations.map((by) => by.filter((id) => next.schedule.includes(id)))
+  return { ...agreement, confirmations, schedule: next.schedule, electedAt: next.height, term, next: undefined }
+}
+
+function isAcknowledged({ last }: Agreement, height: number, producers: readonly NodeId[]): boolean {
+  const informed = producers.filter((id) => (last[id]?.proposed ?? 0) >= height)
+  return informed.length >= producersNeeded(producers.length)
+}

@@ -1,0 +1,69 @@
+import { expect, test } from 'vitest'
+import { chainOptions } from '../../../test/fixtures/delegated-proof-of-stake/producers.ts'
+import { electedSchedule } from './election.ts'
+
+interface Election {
+  readonly stakes: Record<string, number>
+  /** The names for which each holder has voted, as single letters. */
+  readonly votes: Record<string, string>
+  readonly seats?: number
+  readonly barred?: string
+}
+
+/** Counts an election while a, b, c and d are the producers. Returns the winners in alphabetical order. */
+function winners({ stakes, votes, seats = 4, barred = '' }: Election): string {
+  const options = { ...chainOptions('abcd', stakes), producers: seats }
+  const { schedule } = options.genesis
+  const choices = Object.entries(votes).map(([holder, names]) => {
+    return [holder, { holder, producers: names.split(''), sequence: 1, signature: new Uint8Array() }] as const
+  })
+
+  const elected = electedSchedule({ schedule, choices: Object.fromEntries(choices), barred: barred.split('') }, options)
+  return (elected ?? schedule).toSorted().join('')
+}
+
+test('the first voter does not decide alone', () => {
+  expect(winners({ stakes: { large: 6, small: 4 }, votes: { small: 'wxyz' } })).toBe('abcd')
+})
+
+test('a small holder cannot fill vacant seats', () => {
+  expect(winners({ stakes: { large: 2, small: 1 }, votes: { small: 'uvwxyz' }, seats: 21 })).toBe('abcd')
+})
+
+test('more than a third of the stake fills a vacant seat', () => {
+  expect(winners({ stakes: { large: 199, small: 100 }, votes: { small: 'x' }, seats: 21 })).toBe('abcdx')
+})
+
+test('a small holder cannot fill the seats that the others leave empty', () => {
+  expect(winners({ stakes: { large: 99, small: 1 }, votes: { large: 'ab', small: 'xy' } })).toBe('abcd')
+})
+
+test('a small holder does not become the only producer when the others disagree', () => {
+  const stakes = { p: 33, q: 33, r: 33, small: 1 }
+
+  expect(winners({ stakes, votes: { p: 'a', q: 'b', r: 'c', small: 'a' } })).toBe('abcd')
+})
+
+test('the first voter does not choose among more initial producers than there are seats', () => {
+  expect(winners({ stakes: { large: 99, small: 1 }, votes: { small: 'd' }, seats: 1 })).toBe('abcd')
+})
+
+test('a majority replaces a producer', () => {
+  expect(winners({ stakes: { large: 51, small: 49 }, votes: { large: 'abcx' } })).toBe('abcx')
+})
+
+test('a producer keeps its seat in a tie', () => {
+  expect(winners({ stakes: { p: 1, q: 1 }, votes: { p: 'abcA' } })).toBe('abcd')
+})
+
+test('all holders together can shrink the schedule', () => {
+  expect(winners({ stakes: { p: 1, q: 1 }, votes: { p: 'abc', q: 'abc' } })).toBe('abc')
+})
+
+test('a name that a vote repeats counts once', () => {
+  expect(winners({ stakes: { large: 3, small: 1 }, votes: { small: 'xxxx' } })).toBe('abcd')
+})
+
+test('a barred producer loses its seat, even in a chain without stake', () => {
+  expect(winners({ stakes: {}, votes: {}, barred: 'b' })).toBe('acd')
+})

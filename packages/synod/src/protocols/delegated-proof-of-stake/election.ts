@@ -1,0 +1,81 @@
+import type { NodeId } from '../../core/index.ts'
+import type { Branch } from './branch.ts'
+import type { DelegatedProofOfStakeOptions } from './options.ts'
+
+/** The part of a branch that decides an election. */
+type Electorate = Pick<Branch, 'schedule' | 'choices' | 'barred'>
+
+interface Candidate {
+  readonly id: NodeId
+  /** The total stake of its supporters. */
+  readonly support: number
+  /** Whether that is more than a third of all stake. */
+  readonly passesThreshold: boolean
+  readonly hasSeat: boolean
+}
+
+/** The schedule that the stakeholders want, or undefined if it has the current producers. */
+export function electedSchedule(
+  electorate: Electorate,
+  { genesis, producers }: DelegatedProofOfStakeOptions,
+): readonly NodeId[] | undefined {
+  const { schedule } = electorate
+  const candidates = candidatesOf(electorate, genesis.stakes)
+
+  // Without the threshold for newcomers, any stake would be enough to fill the vacant seats with its own names.
+  // A producer leaves without a successor only if nobody supports it, and no holder's candidate misses the threshold.
+  const supported = candidates.filter(({ support }) => support > 0)
+  const mayShrink = supported.length > 0 && supported.every(({ passesThreshold }) => passesThreshold)
+  const eligible = candidates.filter(({ passesThreshold, hasSeat }) => passesThreshold || (hasSeat && !mayShrink))
+
+  // The genesis may have more producers than there are seats, and the first voter must not choose among them.
+  const seats = Math.max(producers, schedule.length)
+  const ranked = eligible.toSorted(compareCandidates)
+  const elected = ranked.slice(0, seats).map(({ id }) => id)
+
+  // With no producers, the chain would halt.
+  if (elected.length === 0) return undefined
+  const isSame = elected.every((id) => schedule.includes(id)) && schedule.every((id) => elected.includes(id))
+  return isSame ? undefined : elected
+}
+
+function candidatesOf(electorate: Electorate, stakes: Readonly<Record<NodeId, number>>): Candidate[] {
+  const stakeOf = (holders: readonly NodeId[]): number => holders.reduce((sum, id) => sum + (stakes[id] ?? 0), 0)
+  const allStake = stakeOf(Object.keys(stakes))
+
+  const candidates: Candidate[] = []
+  for (const [id, holders] of supportersOf(electorate, stakes)) {
+    if (electorate.barred.includes(id)) continue
+    const support = stakeOf(holders)
+    candidates.push({ id, support, passesThreshold: 3 * support > allStake, hasSeat: electorate.schedule.includes(id) })
+  }
+  return candidates
+}
+
+/** The candidate with more stake comes first. A tie goes to a current producer, and then to the first name. */
+function compareCandidates(one: Candidate, other: Candidate): number {
+  if (one.support !== other.support) return other.support - one.support
+  if (one.hasSeat !== other.hasSeat) return one.hasSeat ? -1 : 1
+  return one.id < other.id ? -1 : 1
+}
+
+/**
+ * The holders who support each current producer, and each name that has a vote. A holder who has not voted supports
+ * the current producers, so that the first voter does not decide alone.
+ */
+export function supportersOf(
+  { schedule, choices }: Omit<Electorate, 'barred'>,
+  stakes: Readonly<Record<NodeId, number>>,
+): Map<NodeId, NodeId[]> {
+  const supporters = new Map<NodeId, NodeId[]>(schedule.map((id) => [id, []]))
+
+  for (const holder of Object.keys(stakes)) {
+    const supported = new Set(choices[holder]?.producers ?? schedule)
+    for (const id of supported) {
+      const holders = supporters.get(id) ?? []
+      holders.push(holder)
+      supporters.set(id, holders)
+    }
+  }
+  return supporters
+}

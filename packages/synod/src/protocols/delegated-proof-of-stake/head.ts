@@ -1,0 +1,67 @@
+import {
+  above,
+  compareBranches,
+  finalize,
+  followBest,
+  longestAboveIrreversible,
+  type BlockId,
+} from '../../chain/index.ts'
+import { present } from '../../core/index.ts'
+import { rankOf } from './branch.ts'
+import { entryOf, type Entry, type Node } from './node.ts'
+import { forgetIrreversibleChoices } from './voting.ts'
+
+/** Switches to the best branch among all blocks, and decides what it proves irreversible. */
+export function followBestBranch(node: Node): void {
+  followBest(node, () => bestOfAll(node))
+  decideIrreversible(node)
+}
+
+/**
+ * Does the same after `added` have joined the tree. Only they can beat the head, so the cost does not grow with the
+ * number of blocks that wait for finality.
+ */
+export function followAddedBlocks(node: Node, added: readonly Entry[]): void {
+  const { chain } = node
+
+  let best = entryOf(node, chain.head)
+  for (const entry of added) {
+    if (compareBranches(rankOf(entry), rankOf(best)) > 0 && containsIrreversible(node, entry)) best = entry
+  }
+
+  // If the ledger rejects a block, its descendants leave the tree, and any other block may be the best.
+  const { id } = best.block
+  followBest(node, () => (chain.tree.get(id) === undefined ? bestOfAll(node) : id))
+  decideIrreversible(node)
+}
+
+function bestOfAll(node: Node): BlockId {
+  const root = node.state.irreversible
+
+  const blocks = above(node, root).map((entry) => {
+    const { id, parent } = entry.block
+    const { height, term, proposed, irreversible } = rankOf(entry)
+    return { id, parent, arrival: entry.arrival, height, term, proposed, irreversible }
+  })
+  return longestAboveIrreversible(blocks, root)
+}
+
+/** After a restart, the tree also holds the branches that finality had pruned. */
+function containsIrreversible(node: Node, tip: Entry): boolean {
+  const { state, chain } = node
+
+  let fork = tip
+  while (chain.at(fork.height) !== fork.block.id) fork = entryOf(node, fork.block.parent)
+  return fork.height >= entryOf(node, state.irreversible).height
+}
+
+function decideIrreversible(node: Node): void {
+  const { state, chain } = node
+
+  const { irreversible } = entryOf(node, chain.head)
+  if (irreversible <= entryOf(node, state.irreversible).height) return
+
+  state.irreversible = present(chain.at(irreversible), 'the chain has a block at each height')
+  finalize(node, state.irreversible)
+  forgetIrreversibleChoices(node)
+}

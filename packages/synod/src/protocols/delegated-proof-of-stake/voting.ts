@@ -1,0 +1,132 @@
+import type { NodeId } from '../../core/index.ts'
+import { keepsEarlierRules } from './activation.ts'
+import type { Branch } from './branch.ts'
+import { isPossible, isSigned, signChoice, type Choice } from './choice.ts'
+import { entryOf, type Node } from './node.ts'
+
+// How a stakeholder's vote reaches the chain. A block must include a holder's votes without gaps, and a reorganization
+// can remove them again. So every node keeps each vote until it is irreversible, and sends it while its chain lacks it.
+
+/** The number of votes by which a holder may be ahead of the chain. It bounds the memory that one holder can use. */
+const choicesAheadMax = 100
+/** The number of votes that a producer puts into one block. */
+const choicesPerBlockMax = 1000
+
+/** Casts this node's vote. Returns false if the vote is not acceptable. */
+export function castVote(node: Node, producers: readonly NodeId[]): boolean {
+  if (!isAcceptable(node, nextVote(node, producers))) return false
+  signVote(node, producers)
+  return true
+}
+
+function nextVote({ state, env }: Node, producers: readonly NodeId[]): Omit<Choice, 'signature'> {
+  const sequence = (state.choices[env.self]?.sequence ?? 0) + 1
+  return { holder: env.self, producers: [...producers], sequence }
+}
+
+function signVote(node: Node, producers: readonly NodeId[]): void {
+  const { state, env } = node
+  const choice = signChoice(state.ledger.chain, nextVote(node, producers), env)
+
+  rememberChoice(node, choice)
+  if (!keepsEarlierRules(node)) env.persist({ type: 'voted', choice })
+  sendChoice(node, choice)
+}
+
+/** Keeps and relays a vote, unless it is known or invalid. */
+export function onChoice(node: Node, choice: Choice, from: NodeId): void {
+  const { state, env } = node
+  if (!isAcceptable(node, choice) || !isSigned(state.ledger.chain, choice, env)) return
+
+  rememberChoice(node, choice)
+  sendChoice(node, choice, from)
+}
+
+/** Keeps the votes of new blocks, and casts this node's vote again if one of them has taken its number. */
+export function onChoicesInBlocks(node: Node, choices: readonly Choice[]): void {
+  const { state, env } = node
+  const own = state.choices[env.self]
+  for (const choice of choices) rememberChoice(node, choice)
+  if (own === undefined) return
+
+  // That happens if the node has lost its disk, and has voted before it fetched its earlier votes.
+  const rival = choices.find(({ holder, sequence }) => holder === env.self && sequence === own.sequence)
+  const isDisplaced = rival !== undefined && JSON.stringify(rival.producers) !== JSON.stringify(own.producers)
+  if (isDisplaced) signVote(node, own.producers)
+}
+
+function isAcceptable(node: Node, choice: Omit<Choice, 'signature'>): boolean {
+  const { options, chain } = node
+  const { holder, sequence } = choice
+
+  const hasStake = (options.genesis.stakes[holder] ?? 0) > 0
+  if (!hasStake || !isPossible(choice, options.producers)) return false
+
+  const recorded = recordedSequence(entryOf(node, chain.head), holder)
+  return sequence > recorded && sequence <= recorded + choicesAheadMax && !isPending(node, choice)
+}
+
+function isPending({ state }: Node, { holder, sequence }: Pick<Choice, 'holder' | 'sequence'>): boolean {
+  const pending = state.pendingChoices?.[holder] ?? []
+  return pending.findLast((one) => one.sequence <= sequence)?.sequence === sequence
+}
+
+/** The number of the holder's last vote in this branch. */
+function recordedSequence({ choices }: Branch, holder: NodeId): number {
+  return choices[holder]?.sequence ?? 0
+}
+
+/** Keeps a valid vote, whether it came alone or in a block. */
+export function rememberChoice(node: Node, choice: Choice): void {
+  const { state } = node
+  const { holder, sequence } = choice
+  if (isPending(node, choice)) return
+
+  state.pendingChoices ??= {}
+  const pending = state.pendingChoices[holder] ?? []
+  const position = pending.findLastIndex((one) => one.sequence < sequence) + 1
+  pending.splice(position, 0, choice)
+  state.pendingChoices[holder] = pending
+
+  if (sequence > (state.choices[holder]?.sequence ?? 0)) state.choices[holder] = choice
+}
+
+export function forgetIrreversibleChoices(node: Node): void {
+  const { pendingChoices = {}, irreversible } = node.state
+  const final = entryOf(node, irreversible)
+
+  for (const [holder, pending] of Object.entries(pendingChoices)) {
+    const open = pending.filter(({ sequence }) => sequence > recordedSequence(final, holder))
+    if (open.length > 0) pendingChoices[holder] = open
+    else delete pendingChoices[holder]
+  }
+}
+
+/** The votes that a block on top of the head should include. */
+export function choicesForNextBlock(node: Node): readonly Choice[] {
+  const { state, chain } = node
+  const head = entryOf(node, chain.head)
+
+  const ready: Choice[] = []
+  for (const [holder, pending] of Object.entries(state.pendingChoices ?? {})) {
+    let expected = recordedSequence(head, holder) + 1
+    for (const choice of pending) {
+      if (choice.sequence !== expected) continue
+      ready.push(choice)
+      expected++
+    }
+  }
+  return ready.slice(0, choicesPerBlockMax)
+}
+
+/** Sends the votes that the chain lacks once more, because messages may be lost. */
+export function resendChoices(node: Node): void {
+  for (const choice of choicesForNextBlock(node)) sendChoice(node, choice)
+}
+
+/** The message waits for the disk, so that a holder never reuses the number of a vote that others have seen. */
+function sendChoice({ env, nodes }: Node, choice: Choice, except?: NodeId): void {
+  for (const id of nodes) {
+    if (id !== env.self && id !== except) env.send(id, { type: 'choice', choice })
+  }
+}
