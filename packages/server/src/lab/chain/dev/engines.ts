@@ -42,7 +42,7 @@ export interface MemberSettings extends Pick<
   /** The node's address, if it is not among the members. */
   readonly joinsAt: string | undefined
   readonly observer: {
-    begin(node: ChainNode): void
+    begin(node: ChainNode, records: readonly unknown[]): void
     adopts(kept: number): void
     decides(height: number): void
   }

@@ -57,8 +57,11 @@ export class ChainMember {
     settings: Omit<MemberSettings, 'node' | 'observer'>,
   ): Promise<void> {
     const observer = {
-      begin: (protocol: ChainNode) => {
+      begin: (protocol: ChainNode, records: readonly unknown[]) => {
         this.protocol = protocol
+        // A new node may get its first blocks as it starts, from peers that were admitted earlier.
+        if (records.length === 0) return
+
         // Some protocols select their chain when they start, just after this call. Restored blocks are not reported.
         queueMicrotask(() => {
           this.known.push(...protocol.state.applied.map(({ id }) => id))
