@@ -44,7 +44,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        campaign: [raft, multi-paxos, pbft, server]
+        campaign: [raft, multi-paxos, pbft, server, delegated-proof-of-stake]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4

@@ -1,9 +1,10 @@
 import { multiPaxosInvariants } from 'synod/internal/protocols/multi-paxos'
 import { raftInvariants } from 'synod/internal/protocols/raft'
 import { expect, test } from 'vitest'
+import { introductions } from '../../../packages/server/src/lab/simulate/introductions.ts'
 import { protocolNamed } from '../../../packages/server/src/lab/simulate/protocols.ts'
 import { guarantees } from '../../../packages/server/src/simulation/campaign/guarantees.ts'
-import { campaigns, readEntries } from './mutant.ts'
+import { campaigns, engineCampaigns, readEntries } from './mutant.ts'
 
 // Goal: each check of the campaigns has a planted bug that it must catch. `npm run mutants:campaigns` shows that it does.
 
@@ -41,16 +42,20 @@ function hasMutant(campaign: string, check: string): boolean {
   return expectations.some((expected) => expected.check === check && (!isOwn || expected.campaign === campaign))
 }
 
-test.each(campaigns)('each check of %s has a mutant with the line "campaign: NAME, check: CHECK"', (campaign) => {
+test.each(engineCampaigns)('each check of %s has a mutant with the line "campaign: NAME, check: CHECK"', (campaign) => {
   const checks = checksOf(campaign)
 
   expect(checks.length).toBeGreaterThan(10)
   expect(checks.filter((check) => !hasMutant(campaign, check))).toEqual([])
 })
 
-test.each(campaigns)('the mutants of %s name only checks that it declares', (campaign) => {
+test.each(engineCampaigns)('the mutants of %s name only checks that it declares', (campaign) => {
   const checks = checksOf(campaign)
   const named = expectations.filter((expected) => expected.campaign === campaign).flatMap(({ check }) => check ?? [])
 
   expect(named.filter((check) => !checks.includes(check))).toEqual([])
+})
+
+test('a mutant can name the campaign of every protocol', () => {
+  expect(campaigns.toSorted()).toEqual([...introductions.keys(), 'server'].toSorted())
 })

@@ -4,7 +4,6 @@ import { sideBySide } from '../../side-by-side.ts'
 import { Searcher, type Search, type SearchResult } from './campaign-search.ts'
 import { selectSearches } from './campaign-selection.ts'
 import { runCommand } from './command.ts'
-import { campaigns } from './mutant.ts'
 
 const defaults = { campaign: '', check: '', seed: randomInt(1, 2e9), seconds: 120, jobs: availableParallelism() }
 
@@ -14,7 +13,7 @@ const usage = `Plants each mutant that names a campaign, and runs that campaign 
 
   MODULE, NAME     select mutants, as for "npm run mutants"
   FILE             a patch (.patch or .diff), or a file of mutants (.txt) outside verify/mutants
-  --campaign NAME  ${campaigns.join(', ')}: select its mutants, and use it for bugs that name no campaign
+  --campaign NAME  a protocol, or server: select its mutants, and use it for bugs that name no campaign
   --check NAME     the same for one check. Violations of other checks are then ignored.
   --seed N         the first seed (default: a random one)
   --seconds N      the CPU time for each mutant (default: ${defaults.seconds})
@@ -51,7 +50,7 @@ function cellsOf({ name, campaign, check }: Search, { outcome, seed, runs, cpuSe
 }
 
 function line(width: number, [name, campaign, seed, runs, cpu, verdict]: Cells): string {
-  return [name.padEnd(width), campaign.padEnd(11), seed.padStart(10), runs.padStart(4), cpu.padStart(5), verdict].join(
+  return [name.padEnd(width), campaign.padEnd(25), seed.padStart(10), runs.padStart(4), cpu.padStart(5), verdict].join(
     '  ',
   )
 }

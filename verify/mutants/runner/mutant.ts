@@ -11,8 +11,25 @@ export interface Mutation {
   readonly new: string
 }
 
-/** The campaigns of `synod simulate` that a mutant can name. */
-export const campaigns: readonly string[] = ['raft', 'multi-paxos', 'pbft', 'server']
+/** The campaigns that declare all of their checks. Each check has a mutant that it must catch. */
+export const engineCampaigns: readonly string[] = ['raft', 'multi-paxos', 'pbft', 'server']
+
+/** The campaigns of `synod simulate` that a mutant can name. Importing the list would load the code before its mutation. */
+export const campaigns: readonly string[] = [
+  ...engineCampaigns,
+  'paxos',
+  'ben-or',
+  'failure-detectors',
+  'perfect-failure-detector',
+  'chandra-toueg',
+  'chandra-toueg-strong',
+  'byzantine-generals',
+  'byzantine-generals-signed',
+  'dolev-strong',
+  'proof-of-work',
+  'proof-of-stake',
+  'delegated-proof-of-stake',
+]
 
 /** A campaign that must find a bug. */
 export interface Expectation {
