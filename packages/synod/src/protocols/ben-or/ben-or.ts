@@ -11,7 +11,7 @@ import type { Protocol } from '../../core/index.ts'
 import type { Bit, Choice, Decided, Durable, Exchange, Message, Missing, Vote } from './messages.ts'
 import { exchanges } from './messages.ts'
 import { commonCoin, thresholdsOf, type BenOrOptions, type Thresholds } from './options.ts'
-import { fold, receivedVotes, initialState, votesOf, type BenOrState } from './state.ts'
+import { fold, hasStopped, receivedVotes, initialState, votesOf, type BenOrState } from './state.ts'
 
 /** The effects that `BenOr` needs from its host: messages, timers, storage and the `decide` callback. */
 export type BenOrEnvironment = Environment<Message, Durable> & Decides
@@ -20,7 +20,7 @@ export type BenOrEnvironment = Environment<Message, Durable> & Decides
  * How many rounds ahead votes are stored. The limit keeps a faulty node from exhausting memory. A node that is further
  * behind requests the votes again.
  */
-const roundsKeptAhead = 64
+export const roundsKeptAhead = 64
 
 /** A node that runs Ben-Or's randomized binary consensus. The decision is reported through `env.decide`. */
 export class BenOr implements Protocol<BenOrState, Message, Durable> {
@@ -44,8 +44,12 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
 
   start(): void {
     const { decided, round } = this.state
-    if (decided !== undefined) this.env.decide(1, decided.round, commandOf(decided.value))
-    else if (round > 0) this.requestVotes()
+    if (decided !== undefined) {
+      this.env.decide(1, decided.round, commandOf(decided.value))
+      this.helpOrStop(decided)
+    }
+
+    if (round > 0 && !hasStopped(this.state)) this.requestVotes()
   }
 
   /** Sets this node's input for round 1. Only the first call has an effect. */
@@ -70,13 +74,13 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
 
   /** Requests this round's votes again, in case a message was lost. */
   timeout(): void {
-    if (this.state.decided === undefined) this.requestVotes()
+    if (!hasStopped(this.state)) this.requestVotes()
   }
 
   /** Stores votes for later rounds too. Each node has one vote per exchange and round. */
   private onVote({ type, round, value }: Vote, from: NodeId): void {
     const { state } = this
-    if (state.decided !== undefined || round < state.round || round > state.round + roundsKeptAhead) return
+    if (hasStopped(state) || round < state.round || round > state.round + roundsKeptAhead) return
     const votes = receivedVotes(state, round)[type]
     if (from in votes) return
     votes[from] = value
@@ -86,23 +90,32 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   /** With crash faults, one report is enough. With Byzantine faults, f + 1 must agree, so that one is honest. */
   private onDecided(message: Decided, from: NodeId): void {
     const { state, options } = this
-    if (state.decided !== undefined || from in state.deciders) return
+    if (hasStopped(state) || from in state.deciders) return
     state.deciders[from] = message
-    const same = Object.values(state.deciders).filter(({ value }) => value === message.value)
+
+    const same = this.reportsOf(message.value)
     const needed = options.faults === 'crash' ? 1 : options.f + 1
     // Use the latest reported round. It is at least the honest node's round, so any property that holds from that round
     // on still holds.
-    if (same.length >= needed) this.decide(Math.max(...same.map(({ round }) => round)), message.value)
-    else this.advance()
+    const latest = Math.max(...same.map(({ round }) => round))
+    if (state.decided !== undefined) this.helpOrStop(state.decided)
+    else if (same.length >= needed) this.decide(latest, message.value)
+
+    this.advance()
+  }
+
+  private reportsOf(value: Bit): readonly Decided[] {
+    return Object.values(this.state.deciders).filter((report) => report.value === value)
   }
 
   /** Advances as long as there are enough votes. Votes for later rounds may have arrived early. */
   private advance(): void {
     const { state, thresholds } = this
-    while (state.round > 0 && state.decided === undefined) {
+    while (state.round > 0 && !hasStopped(state)) {
       const votes = votesOf(state, state.waitsFor)
       if (votes.length < thresholds.enough) return
       this.conclude(state.waitsFor, votes)
+      if (state.isHelping === true && state.decided !== undefined) this.helpOrStop(state.decided)
     }
   }
 
@@ -120,7 +133,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   private endRound(votes: readonly Choice[]): void {
     const { state, thresholds } = this
     const { value, count } = leading(votes)
-    if (count >= thresholds.decide) return this.decide(state.round, value)
+    if (count >= thresholds.decide && state.decided === undefined) return this.decide(state.round, value)
     // Toss the coin only after the votes are in. An adversary that knew it earlier could choose the votes to match.
     const next = count >= thresholds.adopt ? value : this.toss()
     this.vote('report', state.round + 1, next)
@@ -144,17 +157,47 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     env.setTimer('repeat', this.options.repeat, 2 * this.options.repeat)
   }
 
-  /** A node that has decided stops voting. It sends its decision, or the others could wait for its votes forever. */
+  /** The decision is sent to the others, for whom it replaces this node's votes in all later rounds. */
   private decide(round: number, value: Bit): void {
     const { state, env } = this
     const decided: Decided = { type: 'decided', round, value }
     fold(state, decided)
     env.persist(decided)
+    for (const id of this.nodes) if (id !== env.self) env.send(id, decided)
+    env.decide(1, round, commandOf(value))
+
+    this.helpOrStop(decided)
+  }
+
+  /** A node that has decided keeps voting for as long as the others may depend on it. */
+  private helpOrStop(decided: Decided): void {
+    const { state, env } = this
+    if (this.isNeeded(decided)) {
+      state.isHelping = true
+      // A node without an input takes part with the decided value.
+      if (state.round === 0) this.vote('report', 1, decided.value)
+      return
+    }
+
+    delete state.isHelping
     state.heard = []
     state.deciders = {}
     env.clearTimer('repeat')
-    for (const id of this.nodes) if (id !== env.self) env.send(id, decided)
-    env.decide(1, round, commandOf(value))
+  }
+
+  /** Whether the others could wait forever if this node stopped voting. The README has the argument. */
+  private isNeeded({ round, value }: Decided): boolean {
+    const { state, options } = this
+    // With crash faults, this node's report is enough for every other node to decide.
+    if (options.faults === 'crash') return false
+
+    // The report replaces only the votes of later rounds.
+    const hasCastAllVotes = state.said[round - 1]?.proposal !== undefined
+    if (hasCastAllVotes) return false
+
+    // Of 2f + 1 deciders, f + 1 are honest, and their reports are enough for every other node. This node is one.
+    const deciders = this.reportsOf(value).length + 1
+    return deciders < 2 * options.f + 1
   }
 
   private requestVotes(): void {
@@ -169,7 +212,9 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
       const value = said[round - 1]?.[type]
       if (value !== undefined) this.env.send(to, { type, round, value })
     }
-    if (decided !== undefined) this.env.send(to, decided)
+
+    // A node also requests its own votes, but must not count its own decision as another's.
+    if (decided !== undefined && to !== this.env.self) this.env.send(to, decided)
   }
 
   private get confirms(): boolean {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-export { BenOr } from './ben-or.ts'
+export { BenOr, roundsKeptAhead } from './ben-or.ts'
 export type { BenOrEnvironment } from './ben-or.ts'
 export { benOrCodec } from './codec.ts'
 export { isIrrelevant } from './irrelevant-messages.ts'

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../core/index.ts'
 import type { Message } from './messages.ts'
-import type { BenOrState } from './state.ts'
+import { hasStopped, type BenOrState } from './state.ts'
 
 /**
  * Whether the receiver would ignore this message in its current state and in every later one. The model checker drops
@@ -11,12 +11,12 @@ export function isIrrelevant(message: Message, from: NodeId, state: BenOrState):
     case 'report':
     case 'proposal':
     case 'confirmation': {
-      if (state.decided !== undefined || message.round < state.round) return true
+      if (hasStopped(state) || message.round < state.round) return true
       const heard = state.heard.find(({ round }) => round === message.round)
       return heard !== undefined && from in heard[message.type]
     }
     case 'decided':
-      return state.decided !== undefined || from in state.deciders
+      return hasStopped(state) || from in state.deciders
     // A request may always trigger a response.
     case 'missing':
       return false

@@ -14,6 +14,8 @@ export interface BenOrState {
   decided: Decided | undefined
   /** The decisions that other nodes have reported. */
   deciders: ByNode<Decided>
+  /** True while the node has decided, but keeps voting because others may need its votes. Only with Byzantine faults. */
+  isHelping?: boolean
 }
 
 export type Votes = Partial<Record<Exchange, Choice>>
@@ -22,6 +24,11 @@ export type Heard = { readonly round: number } & Record<Exchange, ByNode<Choice>
 
 export function initialState(): BenOrState {
   return { round: 0, waitsFor: 'report', said: [], heard: [], decided: undefined, deciders: {} }
+}
+
+/** Whether the node has decided and casts no more votes. It still responds to requests. */
+export function hasStopped({ decided, isHelping }: BenOrState): boolean {
+  return decided !== undefined && isHelping !== true
 }
 
 /** Applies a record. This is the only way that durable state changes, both at run time and during recovery. */

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { benOrWorld, type BenOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
 
 // Goal: a node that has decided does not block the others. Method: p1 decides and stops voting, and p3 crashes. p2, now
@@ -44,4 +44,64 @@ test('with Byzantine faults, a decision message counts as a vote only in later r
   expect(world.node('p1').state).toMatchObject({ round: 2, waitsFor: 'report' })
   votes('report', 2, 1, 'p5')
   expect(world.node('p1').state).toMatchObject({ round: 2, waitsFor: 'proposal' })
+})
+
+// Goal: with two Byzantine nodes, a node that decides on reports keeps voting while others depend on it. Method: eleven
+// nodes. The faulty p10 and p11 help only p1 to decide, tell only p2 of their own decisions, and fall silent.
+describe('with two Byzantine nodes', () => {
+  const faulty = ['p10', 'p11']
+
+  /** Returns a world in which only p1 and p2 have decided, and p2 has not cast its proposal. */
+  function deserted(hasInput: boolean): BenOrWorld {
+    const world = benOrWorld(11, { f: 2, faults: 'byzantine' })
+    const proposers = world.ids.filter((id) => hasInput || id !== 'p2')
+    for (const id of proposers) world.ask(id, (benOr) => benOr.propose(1))
+
+    world.deliverAll(({ to, message }) => to !== 'p2' && message.type === 'report')
+    world.deliverAll(({ to, message }) => ['p1', ...faulty].includes(to) && message.type === 'proposal')
+    world.deliverAll(({ to, message }) => to === 'p2' && message.type === 'decided')
+
+    for (const id of faulty) world.crash(id)
+    for (const one of world.underWay.filter(({ from }) => faulty.includes(from))) world.lose(one)
+    return world
+  }
+
+  function undecided(world: BenOrWorld): string[] {
+    return world.ids.filter((id) => !world.decided.some((decision) => decision.id === id))
+  }
+
+  test.each([true, false])('all honest nodes decide (the early decider has an input: %s)', (hasInput) => {
+    const world = deserted(hasInput)
+    expect(undecided(world)).toHaveLength(7)
+
+    world.deliverAll()
+
+    expect(undecided(world)).toEqual([])
+    expect(world.timers('p2')).toEqual([])
+  })
+
+  test('the early decider keeps voting after a restart', () => {
+    const world = deserted(true)
+
+    world.crash('p2')
+    world.start('p2')
+    world.deliverAll()
+
+    expect(undecided(world)).toEqual([])
+  })
+
+  test('a node votes until 2f + 1 have decided, and counts itself only once', () => {
+    const world = benOrWorld(11, { f: 2, faults: 'byzantine' })
+    const report = (from: string): void =>
+      world.ask('p1', (benOr) => benOr.receive({ type: 'decided', round: 1000, value: 1 }, from))
+
+    for (const id of ['p2', 'p3', 'p4']) report(id)
+    world.fire('p1', 'repeat')
+    world.deliverAll(({ from, to }) => from === 'p1' && to === 'p1')
+    expect(world.decided).toHaveLength(1)
+    expect(world.timers('p1')).toEqual(['repeat'])
+
+    report('p5')
+    expect(world.timers('p1')).toEqual([])
+  })
 })
