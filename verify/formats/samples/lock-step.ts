@@ -10,11 +10,13 @@ import { signature } from '../values.ts'
 
 function inLockStep(codec: Codec<LockStepMessage<unknown>, Joined>, message: unknown): Format {
   const instance = { instance: 'x' }
-  return protocolFormat(
+  const format = protocolFormat(
     codec,
-    { joined: [instance] },
+    { joined: [instance, { ...instance, decision: 'attack' }, { ...instance, decision: null }] },
     { begin: [instance], said: [{ ...instance, round: 2, message }] },
   )
+  // Decisions were added in a form that earlier releases ignore.
+  return { ...format, isExtensible: true }
 }
 
 const signed = { value: 'attack', signatures: [{ signer: 'a', signature }] }

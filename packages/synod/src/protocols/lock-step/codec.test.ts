@@ -40,11 +40,27 @@ test('messages survive a round trip, and invalid ones are rejected', () => {
   expectCoded(dolevStrongCodec, signed)
 })
 
-test('the journal record survives a round trip, and an unknown type is rejected', () => {
+test.each<Joined>([
+  { type: 'joined', instance: 'x' },
+  { type: 'joined', instance: 'x', decision: 'red' },
+  { type: 'joined', instance: 'x', decision: '' },
+  { type: 'joined', instance: 'x', decision: null },
+])('a journal record survives a round trip: %j', (record) => {
   const out = new Writer()
-  dolevStrongCodec.record({ type: 'joined', instance: 'x' }, out)
-  const bytes = out.control.slice(0, out.length)
-  expect(dolevStrongCodec.readRecord(new Reader(bytes))).toEqual({ type: 'joined', instance: 'x' })
-  bytes[0] = 2
-  expect(() => dolevStrongCodec.readRecord(new Reader(bytes))).toThrow('unknown lock-step record type 2')
+
+  dolevStrongCodec.record(record, out)
+
+  expect(dolevStrongCodec.readRecord(new Reader(out.control.slice(0, out.length)))).toEqual(record)
+})
+
+test.each(['[', '{}', '["x"]', '["x", 1]'])('a decision that is stored as %s is rejected', (json) => {
+  const out = new Writer()
+
+  dolevStrongCodec.record({ type: 'joined', instance: `\0decided ${json}` }, out)
+
+  expect(() => dolevStrongCodec.readRecord(new Reader(out.control.slice(0, out.length)))).toThrow(Malformed)
+})
+
+test('a record of an unknown type is rejected', () => {
+  expect(() => dolevStrongCodec.readRecord(new Reader(Uint8Array.of(3)))).toThrow('unknown lock-step record type 3')
 })

@@ -6,6 +6,12 @@ import type { SignedValue } from './signed-value.ts'
 const messages = { begin: 1, said: 2 } as const
 const records = { joined: 1 } as const
 
+/**
+ * A decision is stored in the place of the instance's name, after this prefix. Releases that stored no decisions take
+ * it for the record of another instance and ignore it, so they can still open the journal after a downgrade.
+ */
+const decisionPrefix = '\0decided '
+
 /** Encodes and decodes the messages of a synchronous algorithm. Pass it to `lockStepCodec`. */
 export interface AlgorithmCodec<Message> {
   /** The protocol's name, at most 64 bytes long. */
@@ -35,17 +41,37 @@ export function lockStepCodec<Message>(algorithm: AlgorithmCodec<Message>): Code
       if (round < 1) throw new Malformed('lock step has no round 0')
       return { type: 'said', instance, round, message: algorithm.read(input) }
     },
-    record({ instance }, out) {
-      out.u8(records.joined)
-      out.text(instance)
-    },
-    readRecord(input) {
-      const type = input.u8()
-      if (type !== records.joined) throw new Malformed(`unknown lock-step record type ${type}`)
-      return { type: 'joined', instance: input.text() }
-    },
+    record: writeRecord,
+    readRecord,
     urgency: () => 'urgent',
     attachment: () => undefined,
+  }
+}
+
+function writeRecord({ instance, decision }: Joined, out: Writer): void {
+  out.u8(records.joined)
+  out.text(decision === undefined ? instance : decisionPrefix + JSON.stringify([instance, decision]))
+}
+
+function readRecord(input: Reader): Joined {
+  const type = input.u8()
+  if (type !== records.joined) throw new Malformed(`unknown lock-step record type ${type}`)
+
+  const text = input.text()
+  if (!text.startsWith(decisionPrefix)) return { type: 'joined', instance: text }
+
+  const [instance, decision] = parseList(text.slice(decisionPrefix.length))
+  if (typeof instance !== 'string' || (typeof decision !== 'string' && decision !== null))
+    throw new Malformed('a lock-step decision must have an instance and a value')
+  return { type: 'joined', instance, decision }
+}
+
+function parseList(json: string): readonly unknown[] {
+  try {
+    const parsed: unknown = JSON.parse(json)
+    return Array.isArray(parsed) ? parsed : []
+  } catch {
+    throw new Malformed('a lock-step decision is not valid JSON')
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { decodeUtf8 } from '../../core/index.ts'
+import { decodeUtf8, overlay } from '../../core/index.ts'
 import { ManualWorld } from '../../testing/manual-world.ts'
 import { LockStep } from './lock-step.ts'
 import type { Joined, LockStepMessage } from './messages.ts'
@@ -56,7 +56,7 @@ class TimedWorld {
     this.world = new ManualWorld(
       ids,
       (env, nodes) =>
-        new LockStep({ ...env, now: () => this.now }, nodes, new RollCall(env.self, nodes), {
+        new LockStep(overlay(env, { now: () => this.now }), nodes, new RollCall(env.self, nodes), {
           instance: 'roll',
           delayMax,
           driftMax: 0,
@@ -137,7 +137,22 @@ test('a message for another instance is ignored', () => {
   expect(world.node('a').state.round).toBe(0)
 })
 
-test('a restarted node no longer participates', () => {
+test('a node reports its decision again after a restart', () => {
+  const timed = new TimedWorld(['a', 'b'])
+  timed.world.ask('a', (node) => node.propose(''))
+  for (const round of [1, 2]) {
+    timed.world.deliverAll()
+    timed.endRound(round * length)
+  }
+
+  timed.world.crash('a')
+  timed.world.start('a')
+
+  expect(timed.decided()).toEqual(['a: b1@1 b2@2', 'b: a1@1 a2@2', 'a: b1@1 b2@2'])
+  expect(timed.world.underWay).toEqual([])
+})
+
+test('a node that is restarted during the rounds no longer participates', () => {
   const timed = new TimedWorld()
   timed.world.ask('a', (node) => node.propose(''))
   timed.world.crash('a')
@@ -145,6 +160,7 @@ test('a restarted node no longer participates', () => {
   timed.world.ask('a', (node) => expect(node.propose('')).toBe(false))
   timed.world.deliverAll()
   expect(timed.world.node('a').state.round).toBe(0)
+  expect(timed.decided()).toEqual([])
   expect(timed.world.timers('a')).toEqual([])
 })
 

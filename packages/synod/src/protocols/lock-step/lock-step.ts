@@ -51,13 +51,22 @@ export class LockStep<State, Message> implements Protocol<
     this.length = roundLength(options, algorithm.rounds)
   }
 
-  restore({ instance }: Joined): void {
-    if (instance === this.options.instance) this.state.joined = true
+  restore({ instance, decision }: Joined): void {
+    const { state } = this
+    if (instance !== this.options.instance) return
+    state.joined = true
+    if (decision === undefined) return
+
+    state.round = this.algorithm.rounds + 1
+    state.decision = decision ?? undefined
   }
 
-  /** Does nothing. A restarted node has missed rounds and forgotten what it sent, so it no longer takes part. */
+  /**
+   * Reports the decision again if the node had one before a restart. A node that was restarted during the rounds has
+   * missed messages and forgotten what it sent, so it stays silent and never decides.
+   */
   start(): void {
-    return undefined
+    if (this.state.round > this.algorithm.rounds) this.reportDecision()
   }
 
   /**
@@ -89,8 +98,15 @@ export class LockStep<State, Message> implements Protocol<
     state.heard = state.heard.filter((one) => one.round > round)
     state.round = round + 1
     if (round < algorithm.rounds) return this.sendRound()
+
     state.decision = algorithm.decision(state.place)
-    env.decide(1, round, state.decision === undefined ? undefined : commandOf(state.decision))
+    env.persist({ type: 'joined', instance: options.instance, decision: state.decision ?? null })
+    this.reportDecision()
+  }
+
+  private reportDecision(): void {
+    const { decision } = this.state
+    this.env.decide(1, this.algorithm.rounds, decision === undefined ? undefined : commandOf(decision))
   }
 
   private begin(value: Value | undefined): void {

@@ -1,3 +1,5 @@
+import type { Value } from './synchronous.ts'
+
 /** A message between `LockStep` nodes. Messages for a different instance are dropped. */
 export type LockStepMessage<Message> = Begin | Said<Message>
 
@@ -15,8 +17,10 @@ export interface Said<Message> {
   readonly message: Message
 }
 
-/** The only journal record of `LockStep`. It shows that this node has taken part in the instance. */
+/** The journal record of `LockStep`. A node writes it when it begins an instance, and again with its decision. */
 export interface Joined {
   readonly type: 'joined'
   readonly instance: string
+  /** The decided value, or null for the default. Missing in the record that is written at the beginning. */
+  readonly decision?: Value | null
 }

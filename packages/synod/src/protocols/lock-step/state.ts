@@ -9,11 +9,11 @@ export interface LockStepState<State, Message> {
   round: number
   /** The local time at which this node started, in milliseconds. */
   began: Milliseconds
-  /** The algorithm's state; undefined in round 0. */
+  /** The algorithm's state; undefined in round 0, and after a restart. */
   place: State | undefined
   /** Messages received for this and later rounds. */
   heard: Heard<Message>[]
-  /** The decision, set after the last round. Undefined stands for the default value. */
+  /** The decision, set after the last round. Undefined stands for the default value. Durable. */
   decision: Value | undefined
 }
 
