@@ -77,6 +77,27 @@ describe('φ', () => {
     }
   })
 
+  test('records an outage as ten usual intervals', () => {
+    const before = regularArrivals(30, 100)
+
+    const after = arrived(before, before.last + 600_000, false, options)
+
+    expect(after.intervals.at(-1)).toBe(1000)
+    expect(phi(after, after.last + 2000, 'normal')).toBeGreaterThan(options.threshold)
+  })
+
+  test('does not let one outage raise the limit for the next', () => {
+    let arrivals = regularArrivals(30, 100)
+
+    for (let i = 0; i < 4; i++) arrivals = arrived(arrivals, arrivals.last + 600_000, false, options)
+
+    expect(Math.max(...arrivals.intervals)).toBe(1000)
+  })
+
+  test('adapts to heartbeats that are always much slower than expected', () => {
+    expect(regularArrivals(40, 60_000).mean).toBe(60_000)
+  })
+
   test('ignores intervals outside the sample window', () => {
     let arrivals = regularArrivals(5, 1000)
     for (let i = 1; i <= options.samples; i++) arrivals = arrived(arrivals, 5000 + i * 100, false, options)

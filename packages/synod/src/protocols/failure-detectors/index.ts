@@ -4,11 +4,13 @@
  *
  * @module
  */
+export type { AccrualState } from './accrual.ts'
 export { detectorCodec, readDetectorMessage, writeDetectorMessage } from './codec.ts'
 export type { DetectorState, FailureDetector } from './detector.ts'
 export { GossipDetector } from './gossip.ts'
 export { HeartbeatDetector } from './heartbeat.ts'
 export type { HeartbeatState } from './heartbeat.ts'
+export type { HeartbeatInterval } from './heartbeat-listener.ts'
 export { detectorInvariants } from './invariants.ts'
 export { initialDetection, promises } from './kinds.ts'
 export type { Detection, DetectorOptions } from './kinds.ts'

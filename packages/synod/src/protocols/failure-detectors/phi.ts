@@ -35,10 +35,29 @@ export function noArrivals(now: Milliseconds, options: ArrivalOptions): Arrivals
   return withStatistics(now, [expected * 0.75, expected * 1.25], options)
 }
 
+/** The longest interval that is recorded, as a multiple of the usual one. */
+const outageFactor = 10
+
 /** Records a heartbeat. If `isGap`, the process was down in between, so the interval is ignored. */
 export function arrived(arrivals: Arrivals, now: Milliseconds, isGap: boolean, options: ArrivalOptions): Arrivals {
   if (isGap) return { ...arrivals, last: now }
-  return withStatistics(now, [...arrivals.intervals, Math.max(0, now - arrivals.last)].slice(-options.samples), options)
+
+  const interval = capped(Math.max(0, now - arrivals.last), arrivals.intervals, options)
+  return withStatistics(now, [...arrivals.intervals, interval].slice(-options.samples), options)
+}
+
+/**
+ * Limits the weight of an outage. Recorded in full, one partition of ten minutes would raise the deviation to a minute,
+ * and hide the next crash for several. The limit follows the median, which a few outages do not move, so the detector
+ * still adapts to a process whose heartbeats are always slow.
+ */
+function capped(interval: Milliseconds, recent: readonly Milliseconds[], { expected }: ArrivalOptions): Milliseconds {
+  // The usual interval is at least the expected one, because heartbeats that arrive in a burst have a median of 0.
+  if (interval <= outageFactor * expected) return interval
+
+  const sorted = recent.toSorted((a, b) => a - b)
+  const median = sorted[Math.floor((sorted.length - 1) / 2)] ?? expected
+  return Math.min(interval, outageFactor * Math.max(median, expected))
 }
 
 /** Skips a period in which this process could not receive anything. */
