@@ -12,7 +12,7 @@
  */
 export { mineAfter } from './chains/mined-headers.ts'
 export { spendAsProducer, spendAsValidator } from './chains/two-blocks.ts'
-export type { LockStepSettings } from './lock-step/lock-step-subject.ts'
+export type { LockStepSettings } from './lock-step/lock-step-description.ts'
 export { judgeHistory, type HistoryJudge } from './log-engine/judge-history.ts'
 export { WatchesAndLocks } from './log-engine/watches-and-locks.ts'
 export { describedModel, DescribedSpace } from './model-checking/described/described-model.ts'

@@ -14,7 +14,7 @@ export { anomalyText, checkRequestId, type ClientRequest } from './requests.ts'
 export type { OutcomeCounts } from './clients.ts'
 export { bottlenecksAmong, drawBottlenecks } from './plan/bottlenecks.ts'
 export type { Bottleneck } from './plan/bottlenecks.ts'
-export { between, chance, Draws, pick } from './plan/draws.ts'
+export { between, chance, Draws, pick, shuffled, within } from './plan/draws.ts'
 export type { Duration } from './plan/draws.ts'
 export {
   bottleneckText,

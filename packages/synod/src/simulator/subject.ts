@@ -1,5 +1,5 @@
 import type { Invariant, Milliseconds, NodeId, Ports, RandomState } from '../core/index.ts'
-import type { FaultType } from './plan/faults.ts'
+import type { Fault, FaultType } from './plan/faults.ts'
 import type { AdminOperation, Plan } from './plan/plan.ts'
 import type { StrikeTarget } from './strikes/strike-target.ts'
 import type { World } from './world.ts'
@@ -45,6 +45,8 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   readonly frail: (nodes: number) => number
   /** Whether the protocol's work ends with one decision. If so, the clients begin close to a fault. Default: false. */
   readonly decidesOnce?: boolean
+  /** @internal Returns a plan's faults, adapted so that they coincide with the protocol's work. Default: unchanged. */
+  readonly aimFaults?: (stream: RandomState, plan: Plan) => readonly Fault[]
   /** Returns whether the protocol tolerates a plan's settings. `shrink` keeps the nodes that this requires. */
   readonly tolerates?: (plan: Plan) => boolean
   /** Generates the protocol's settings for a run. The result must be a JSON value, and is stored in the plan. */

@@ -158,7 +158,11 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     patience: subject.pace * 40,
     ...(outage.length > 0 && { outage }),
   }
-  return subject.decidesOnce === true ? { ...plan, operations: closeToAFault(draws, plan, subject.pace) } : plan
+  const timed = subject.decidesOnce === true ? { ...plan, operations: closeToAFault(draws, plan, subject.pace) } : plan
+  if (subject.aimFaults === undefined || without === 'all') return timed
+
+  const aimedFaults = subject.aimFaults(draws.for('swarm: aimed faults'), timed)
+  return { ...timed, faults: byTime(aimedFaults.filter(({ type, at }) => !without.includes(type) && at < duration)) }
 }
 
 function drawTimes(

@@ -24,6 +24,7 @@ const checksOfCauses: ReadonlySet<string> = new Set([
   'a leader commits through an entry of its own term',
   'a read covers what was decided when it arrived',
   'a quorum was heard after the read arrived',
+  'each message follows from the messages received',
 ])
 
 /** A run without a rule is meant to show the damage that follows, so it must not end at the broken rule itself. */

@@ -28,3 +28,18 @@ test('the liveness check excludes a Byzantine participant from the core', () => 
     expect(run.progress?.core, `seed ${seed}`).toEqual(['a', 'b', 'd', 'e', 'f'])
   }
 })
+
+// Goal: the attack `desert` leaves the honest nodes depending on one that has decided early. Method: eleven nodes
+// with the same input, and b, which gets none.
+test('two Byzantine participants cannot stall the others by deserting them', () => {
+  const plan = drawPlan(benOrSubject, 1, { nodes: 11, without: 'all', duration: 1000 })
+  const settings = { benOr: { faults: 'byzantine' }, liars: ['j', 'k'], attack: 'desert' }
+  const operations = plan.nodes
+    .filter((node) => node !== 'b')
+    .map((node) => ({ at: 300, client: `client ${node}`, node, operation: { propose: 1 } }))
+
+  const run = simulate(benOrSubject, { ...plan, settings, operations })
+
+  expect(run.violation).toBe(undefined)
+  expect(run.reached).toContain('a node decides before it has cast its votes')
+})

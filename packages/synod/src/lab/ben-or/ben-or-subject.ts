@@ -1,4 +1,4 @@
-import { choose, overlay, type NodeId, type RandomState } from '../../core/index.ts'
+import { choose, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   BenOr,
   benOrCodec,
@@ -11,38 +11,38 @@ import {
   type Message,
 } from '../../protocols/ben-or/index.ts'
 import {
+  chance,
   consensusInvariants,
-  describeProtocol,
+  declareCheck,
   pick,
+  shuffled,
+  type CheckContext,
   type Json,
   type Participant,
   type ParticipantNode,
+  type Plan,
+  type ProtocolDescription,
   type Subject,
 } from '../../simulator/index.ts'
+import { describeWithReferees, type RefereesOf } from '../simulation/referee.ts'
+import { RememberedDecisions } from '../simulation/remembered-decisions.ts'
 import { whenever } from '../simulation/situations.ts'
+import { BenOrReferee } from './ben-or-referee.ts'
+import { attacks, byzantineEnvironment, type Attack } from './liars.ts'
 
 export interface BenOrSettings {
   readonly benOr: Partial<BenOrOptions>
   /** The Byzantine participants. More than f of them can violate agreement. */
   readonly liars: readonly NodeId[]
+  /** What the Byzantine participants do. Default: `random`. */
+  readonly attack?: Attack
 }
 
-/** The system under test for `synod simulate ben-or`. */
-export const benOrSubject: Subject<
-  Participant<BenOr, Message, Durable>,
-  ParticipantNode<BenOrState>
-> = describeProtocol({
+const description: ProtocolDescription<BenOr, Message, Durable> = {
   name: 'ben-or',
-  make: (env: BenOrEnvironment, nodes: readonly NodeId[], settings: Json) => {
-    const { liars } = settingsOf(settings)
-    return new BenOr(
-      liars.includes(env.self) ? byzantineEnvironment(env) : env,
-      nodes,
-      optionsOf(settings, nodes.length),
-    )
-  },
+  make: makeNode,
   codec: benOrCodec,
-  sizes: [1, 2, 3, 3, 4, 5, 6, 7],
+  sizes: [1, 2, 3, 3, 4, 5, 5, 6, 7, 7, 11, 11, 12],
   pace: 300,
   decidesOnce: true,
   inputs: { propose: (stream) => (choose(stream, 2) === 0 ? 0 : 1) },
@@ -57,8 +57,35 @@ export const benOrSubject: Subject<
     whenever('a vote of a later round', ({ state }) => state.heard.some(({ round }) => round > state.round)),
     whenever('going on after a restart', ({ state, incarnation }) => incarnation > 1 && state.round > 1),
     whenever('two rounds at once', (_, nodes) => new Set(nodes.map(({ state }) => state.round)).size > 2),
+    whenever('two Byzantine nodes claim a decision', hasTwoFalseDecisions),
+    whenever('a node decides before it has cast its votes', ({ state }) => isDecidedEarly(state)),
   ],
-})
+}
+
+/** The system under test for `synod simulate ben-or`. */
+export const benOrSubject: Subject<
+  Participant<BenOr, Message, Durable>,
+  ParticipantNode<BenOrState>
+> = describeWithReferees(description, prepareReferees)
+
+function makeNode(env: BenOrEnvironment, nodes: readonly NodeId[], settings: Json): BenOr {
+  const { liars, attack = 'random' } = settingsOf(settings)
+  const options = optionsOf(settings, nodes.length)
+  if (!liars.includes(env.self)) return new BenOr(env, nodes, options)
+
+  const honest = nodes.filter((id) => !liars.includes(id))
+  return new BenOr(byzantineEnvironment(env, { attack, honest, f: options.f }), nodes, options)
+}
+
+function prepareReferees({ nodes, settings }: Plan, context: CheckContext): RefereesOf<Message, Durable> {
+  const { liars } = settingsOf(settings as Json)
+  const options = optionsOf(settings as Json, nodes.length)
+  const check = declareCheck(context, 'each vote follows from the votes received')
+  const decisions = new RememberedDecisions(context)
+
+  return (id) =>
+    liars.includes(id) ? [] : [new BenOrReferee(id, nodes.length, options, check), decisions.refereeOf(id)]
+}
 
 function settingsOf(settings: Json): BenOrSettings {
   return { benOr: {}, liars: [], ...(settings as Partial<BenOrSettings> | null) }
@@ -71,11 +98,30 @@ function optionsOf(settings: Json, nodes: number): BenOrOptions {
 }
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
-  const seed = choose(stream, 1_000_000)
-  const confirmed = choose(stream, 2) === 0
-  if (nodes.length > 5 && choose(stream, 2) === 0)
-    return { benOr: { faults: 'byzantine' }, liars: [pick(stream, nodes)] }
-  return choose(stream, 2) === 0 ? { benOr: {} } : { benOr: { coin: { type: 'common', seed, confirmed } } }
+  // Groups of eleven or more are drawn for the sake of two liars. With crash faults, they would need too many rounds.
+  const liarsMax = Math.floor((nodes.length - 1) / 5)
+  if (liarsMax > 1 || (liarsMax === 1 && chance(stream, 0.5))) {
+    const count = chance(stream, 0.9) ? liarsMax : liarsMax - 1
+    const liars = shuffled(stream, nodes).slice(0, count).toSorted()
+    return { benOr: { faults: 'byzantine' }, liars, attack: pick(stream, [...attacks, 'desert']) }
+  }
+
+  // With the highest f, n − f, f + 1 and a majority are almost the same number. A lower one tells them apart.
+  const lowerF = Math.floor((nodes.length - 1) / 4)
+  const coin = { type: 'common', seed: choose(stream, 1_000_000), confirmed: chance(stream, 0.5) }
+  return { benOr: { ...(chance(stream, 0.3) && { f: lowerF }), ...(chance(stream, 0.5) && { coin }) } }
+}
+
+/** Whether a node holds two reports of decisions that their senders have not made. */
+function hasTwoFalseDecisions(
+  { state }: ParticipantNode<BenOrState>,
+  nodes: readonly ParticipantNode<BenOrState>[],
+): boolean {
+  return nodes.filter(({ id, decided }) => id in state.deciders && decided.length === 0).length > 1
+}
+
+function isDecidedEarly({ decided, said }: BenOrState): boolean {
+  return decided !== undefined && said[decided.round - 1]?.proposal === undefined
 }
 
 function isAdopted({ said }: BenOrState): boolean {
@@ -83,24 +129,4 @@ function isAdopted({ said }: BenOrState): boolean {
     const next = said[i + 1]?.report
     return proposal === '?' && next !== undefined && report !== undefined && next !== report
   })
-}
-
-/**
- * The environment of a Byzantine participant. It replaces each vote, for each receiver, by another one or by nothing,
- * at random. Messages to itself and its records stay honest, so that it keeps following the protocol.
- */
-function byzantineEnvironment(env: BenOrEnvironment): BenOrEnvironment {
-  const tamper = (to: string, message: Message, send: (said: Message) => void): void => {
-    if (to === env.self || message.type === 'missing') return send(message)
-    const [zero, one, nothing] = [0, 1, 2]
-    const lie = env.choose(message.type === 'report' ? 3 : 4)
-    if (lie === nothing) return undefined
-    if (message.type === 'decided')
-      return send({ ...message, value: lie === zero ? 0 : 1, round: 1 + env.choose(1000) })
-    send({ ...message, value: lie === zero ? 0 : lie === one ? 1 : '?' })
-  }
-  return overlay(env, {
-    send: (to, message) => tamper(to, message, (said) => env.send(to, said)),
-    sendAhead: (to, message) => tamper(to, message, (said) => env.sendAhead(to, said)),
-  } satisfies Partial<typeof env>)
 }

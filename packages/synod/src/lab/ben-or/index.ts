@@ -6,9 +6,9 @@ import { explorableByzantineBenOr } from './byzantine-model.ts'
 
 export { benOrSubject, type BenOrSettings } from './ben-or-subject.ts'
 
-const benOr = { ...defaultBenOrOptions, f: 1, coin: { type: 'common', seed: 1, confirmed: true } }
+const benOr = { ...defaultBenOrOptions, f: 0, coin: { type: 'common', seed: 1, confirmed: true } }
 
 export const benOrEntry: ProtocolEntry = {
-  subjects: [registerSubject(benOrSubject, { settings: { benOr, liars: ['a'] } })],
+  subjects: [registerSubject(benOrSubject, { settings: { benOr, liars: ['a'], attack: 'random' } })],
   models: [explorableBenOr, explorableByzantineBenOr],
 }

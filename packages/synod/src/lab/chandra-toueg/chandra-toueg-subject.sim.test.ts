@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { majority } from '../../core/index.ts'
 import { describeProtocol, drawPlan, simulate, type Plan } from '../../simulator/index.ts'
-import { chandraTouegDescription, chandraTouegSubject, strongConsensusSubject } from './chandra-toueg-subject.ts'
+import { chandraTouegDescription, chandraTouegSubject } from './chandra-toueg-subject.ts'
+import { strongConsensusSubject } from './strong-subject.ts'
 
 // Goal: consensus is reached exactly when the paper says it can be, also if half of the processes crash (pitfall L12).
 // Method: random simulator runs, and runs with a fixed number of permanent crashes.

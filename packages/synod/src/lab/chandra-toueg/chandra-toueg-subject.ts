@@ -3,27 +3,24 @@ import {
   ChandraToueg,
   chandraTouegCodec,
   chandraTouegInvariants,
-  StrongConsensus,
-  strongCodec,
   type ChandraTouegEnvironment,
+  type ChandraTouegOptions,
   type ChandraTouegState,
   type DetectorMaker,
   type Durable,
   type Message,
-  type StrongEnvironment,
-  type StrongMessage,
-  type StrongState,
 } from '../../protocols/chandra-toueg/index.ts'
 import {
   GossipDetector,
   HeartbeatDetector,
-  PerfectDetector,
   RingDetector,
+  type HeartbeatInterval,
   type HeartbeatState,
   type RingState,
 } from '../../protocols/failure-detectors/index.ts'
 import {
   consensusInvariants,
+  declareCheck,
   describeProtocol,
   jsonCommand,
   pick,
@@ -35,17 +32,23 @@ import {
   type Subject,
 } from '../../simulator/index.ts'
 import type { AsJson } from '../simulation/as-json.ts'
+import { withReferees } from '../simulation/referee.ts'
+import { RememberedDecisions } from '../simulation/remembered-decisions.ts'
+import { mostlyLosing, withRoughStart } from '../simulation/rough-start.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
+import { ChandraTouegReferee } from './chandra-toueg-referee.ts'
 
-const pace: Milliseconds = 400
-const interval = { intervalMin: pace / 8, intervalMax: pace / 4 }
-const again = { againMin: pace / 4, againMax: pace / 2 }
+export const pace: Milliseconds = 400
+export const interval: HeartbeatInterval = { intervalMin: pace / 8, intervalMax: pace / 4 }
+export const again: Omit<ChandraTouegOptions, 'detector'> = { againMin: pace / 4, againMax: pace / 2 }
 
 /** The randomly generated detector settings. */
 export interface ChandraTouegSettings {
   readonly detector: 'heartbeat' | 'gossip'
   /** The initial timeout. A short one causes many false suspicions until the detector adapts. */
   readonly timeout: Milliseconds
+  /** Up to this round, most messages that tell of a coordinator's proposal are lost. Default: 0. */
+  readonly lossyRounds?: number
 }
 
 /** The detectors of class ◊S. */
@@ -60,10 +63,6 @@ function detectorOf({ detector, timeout }: ChandraTouegSettings): DetectorMaker 
   }
 }
 
-/** The delay bound exceeds the longest link outage, which is a tenth of the liveness timeout, or 4 × `pace`. */
-const perfect: DetectorMaker = (env, nodes, place) =>
-  new PerfectDetector(env, nodes, { ...interval, delayMax: 6 * pace }, () => place().output)
-
 /** Adds an input that proposes a JSON value. */
 export class AskedChandraToueg extends ChandraToueg {
   ask(value: string): boolean {
@@ -71,13 +70,7 @@ export class AskedChandraToueg extends ChandraToueg {
   }
 }
 
-export class AskedStrongConsensus extends StrongConsensus {
-  ask(value: string): boolean {
-    return this.propose(jsonCommand(value))
-  }
-}
-
-function color(stream: RandomState): string {
+export function color(stream: RandomState): string {
   return pick(stream, ['red', 'green', 'blue'])
 }
 
@@ -86,67 +79,52 @@ type Node = ParticipantNode<ChandraTouegState>
 /** Exported so that tests can simulate variants. */
 export const chandraTouegDescription: ProtocolDescription<AskedChandraToueg, Message, Durable> = {
   name: 'chandra-toueg',
-  make: (env: ChandraTouegEnvironment, nodes: readonly NodeId[], settings: Json) =>
-    new AskedChandraToueg(env, nodes, { ...again, detector: detectorOf(settings as AsJson<ChandraTouegSettings>) }),
+  make: makeNode,
   codec: chandraTouegCodec,
-  sizes: [1, 2, 3, 3, 4, 5, 5, 7],
+  sizes: [1, 2, 3, 3, 3, 4, 4, 5, 5, 7],
   pace,
   decidesOnce: true,
   inputs: { ask: color },
   settings: (stream: RandomState): Json => ({
     detector: pick(stream, ['heartbeat', 'gossip']),
     timeout: pick(stream, [1, 4, 20, pace / 2]),
+    lossyRounds: pick(stream, [0, 30, 200, 200]),
   }),
   situations: situationsOf(),
 }
 
 /** Consensus with a ◊S detector, which uses either heartbeats or a ring with gossip. */
-export const chandraTouegSubject: Subject<Participant<AskedChandraToueg, Message, Durable>, Node> = withInvariants(
-  describeProtocol(chandraTouegDescription),
-)
+export const chandraTouegSubject: Subject<Participant<AskedChandraToueg, Message, Durable>, Node> = {
+  ...describeProtocol(chandraTouegDescription),
+  aimFaults: (stream, plan) => withRoughStart(stream, plan, pace),
+  play(plan, stage) {
+    const { nodes } = plan
+    const invariants = [...chandraTouegInvariants(nodes.length), ...consensusInvariants]
+    const check = declareCheck(stage, 'each message follows from the messages received')
+    const decisions = new RememberedDecisions(stage)
 
-/** The algorithm's own invariants need the number of participants. */
-function withInvariants(
-  subject: Subject<Participant<AskedChandraToueg, Message, Durable>, Node>,
-): Subject<Participant<AskedChandraToueg, Message, Durable>, Node> {
-  return {
-    ...subject,
-    play(plan, stage) {
-      const own = chandraTouegInvariants(plan.nodes.length)
-      return Object.assign(subject.play(plan, stage), { invariants: [...own, ...consensusInvariants] })
-    },
-  }
+    const refereed = withReferees<AskedChandraToueg, Message, Durable>(
+      { ...chandraTouegDescription, invariants },
+      (id) => [new ChandraTouegReferee(id, nodes, check), decisions.refereeOf(id)],
+    )
+    return describeProtocol(refereed).play(plan, stage)
+  },
 }
 
-/**
- * The paper's algorithm for class S, run with a perfect detector. All processes but one may crash, and links lose and
- * duplicate messages.
- */
-export const strongConsensusSubject: Subject<
-  Participant<AskedStrongConsensus, StrongMessage, never>,
-  ParticipantNode<StrongState>
-> = describeProtocol({
-  name: 'chandra-toueg-strong',
-  make: (env: StrongEnvironment, nodes: readonly NodeId[]) =>
-    new AskedStrongConsensus(env, nodes, { ...again, detector: perfect }),
-  codec: strongCodec,
-  sizes: [1, 2, 3, 4, 5],
-  pace,
-  inputs: { ask: color },
-  invariants: consensusInvariants,
-  quorum: 'all that work',
-  recovers: false,
-  // Pauses are excluded, because a perfect detector would wrongly report a long pause as a crash.
-  faults: ['crash', 'loss', 'duplication'],
-  situations: [
-    whenever('fewer than half are left', (node, nodes) => suspected(node) * 2 > nodes.length),
-    whenever('one is left', (node, nodes) => nodes.length > 1 && suspected(node) === nodes.length - 1),
-    whenever('one decides beside a crashed one', (node) => node.decided.length > 0 && suspected(node) > 0),
-  ],
-})
+function makeNode(env: ChandraTouegEnvironment, nodes: readonly NodeId[], json: Json): AskedChandraToueg {
+  const settings = json as AsJson<ChandraTouegSettings>
+  const { lossyRounds = 0 } = settings
+  const lossy = mostlyLosing(env, (message: Message) => spreadsValue(message) && message.round <= lossyRounds)
+  return new AskedChandraToueg(lossy, nodes, { ...again, detector: detectorOf(settings) })
+}
 
-function suspected({ state }: { readonly state: { readonly detection: ChandraTouegState['detection'] } }): number {
-  return state.detection.output.suspected.length
+function spreadsValue(message: Message): message is Extract<Message, { type: 'proposal' | 'estimate' }> {
+  return message.type === 'proposal' || (message.type === 'estimate' && message.timestamp > 0)
+}
+
+function hasRivalEstimates({ estimates }: ChandraTouegState): boolean {
+  const adopted = Object.values(estimates).filter(({ timestamp }) => timestamp > 0)
+  return new Set(adopted.map(({ estimate }) => estimate?.checksum)).size > 1
 }
 
 function situationsOf(): readonly Situation<Node>[] {
@@ -161,6 +139,7 @@ function situationsOf(): readonly Situation<Node>[] {
       ({ state }) =>
         state.proposal !== undefined && Object.values(state.estimates).some(({ timestamp }) => timestamp > 0),
     ),
+    whenever('estimates from earlier rounds differ', ({ state }) => hasRivalEstimates(state)),
     whenever('a nack', ({ state }) => Object.values(state.answers).includes(false)),
     whenever('a coordinator is suspected by mistake', (node, nodes) =>
       nodes.some(

@@ -1,8 +1,10 @@
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { explorableChandraToueg } from './chandra-toueg-model.ts'
-import { chandraTouegSubject, strongConsensusSubject } from './chandra-toueg-subject.ts'
+import { chandraTouegSubject } from './chandra-toueg-subject.ts'
+import { strongConsensusSubject } from './strong-subject.ts'
 
-export { chandraTouegSubject, strongConsensusSubject } from './chandra-toueg-subject.ts'
+export { chandraTouegSubject } from './chandra-toueg-subject.ts'
+export { strongConsensusSubject } from './strong-subject.ts'
 
 export const chandraTouegEntry: ProtocolEntry = {
   subjects: [registerSubject(chandraTouegSubject), registerSubject(strongConsensusSubject)],

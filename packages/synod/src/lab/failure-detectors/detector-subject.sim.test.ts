@@ -13,9 +13,10 @@ describe('once the faults end, the connected processes', () => {
     const settings = detectorSettings.find((one) => one.name === name)
     for (const seed of [1, 2]) {
       const plan = { ...drawPlan(detectorSubject, seed, { duration: 30_000 }), settings }
-      const { violation, progress, figures } = simulate(detectorSubject, plan)
+      const { violation, progress, figures, checks } = simulate(detectorSubject, plan)
       expect(violation).toBe(undefined)
       expect(progress?.took).toBeGreaterThan(0)
+      expect(checks?.get('a crash is detected in time')).toBe(true)
       expect(figures.map(({ series }) => series)).toEqual([name, name, name])
     }
   })

@@ -24,7 +24,11 @@ import {
 } from '../../simulator/index.ts'
 import type { AsJson } from '../simulation/as-json.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
+import { recentIntervals } from './accrual-window.ts'
+import { CrashProbe } from './crash-probe.ts'
 import { DetectorQuality } from './detector-quality.ts'
+import { noEarlySuspicion } from './early-suspicions.ts'
+import { Withdrawals } from './withdrawals.ts'
 
 type Simulated = Participant<DetectorProcess, DetectorMessage, Life>
 type Node = ParticipantNode<DetectorProcessState>
@@ -133,9 +137,16 @@ function watched(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
       return Object.assign(play, {
         invariants: [
           ...play.invariants,
+          noEarlySuspicion(checker.options, (id) => stage.world.node(id).clock.now()),
+          ...(checker.options.kind === 'perfect' ? [] : [recentIntervals(checker.options)]),
           { name: 'strong accuracy', watch: () => (node: Node) => checker.observe(node) },
         ],
-        settled: (core: readonly NodeId[]) => checker.settled(core, play),
+        settled: (core: readonly NodeId[]) => {
+          if (!checker.settled(core, play)) return false
+          // The simulator now removes the remaining faults, and continues for `calmTime`.
+          Object.assign(play, { calmTime: checker.probe.schedule(core) })
+          return true
+        },
         waitsFor: (id: NodeId) =>
           `suspects ${play.node(id) === undefined ? 'nobody yet' : checker.suspectedBy(id).join(', ') || 'nobody'}`,
         figures: () => checker.quality.figures(checker.name),
@@ -147,10 +158,12 @@ function watched(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
 class ClassChecker {
   readonly name: string
   readonly quality: DetectorQuality
-  private readonly options: DetectorOptions
+  readonly probe: CrashProbe<Simulated>
+  readonly options: DetectorOptions
   private readonly plan: Plan
   private readonly stage: RunContext<Simulated>
   private readonly seen = new Map<NodeId, Node>()
+  private readonly withdrawals = new Withdrawals()
   /** The time since which the class's properties have held. */
   private since: Milliseconds | undefined
   private asked = false
@@ -162,6 +175,12 @@ class ClassChecker {
     this.plan = plan
     this.stage = stage
     this.quality = new DetectorQuality(plan.nodes)
+    this.probe = new CrashProbe(stage, {
+      options,
+      running: () => plan.nodes.filter((id) => this.isUp(id)),
+      suspects: (by, of) => this.suspectedBy(by).includes(of),
+      mistakesAbout: (id) => this.withdrawals.mostAbout(id),
+    })
   }
 
   suspectedBy(id: NodeId): readonly NodeId[] {
@@ -172,6 +191,7 @@ class ClassChecker {
   /** Called after every event. P must never be wrong; the others may be, and are measured. */
   observe(node: Node): string | undefined {
     this.seen.set(node.id, node)
+    this.withdrawals.observe(node)
     // After `duration`, the liveness check cuts links, so suspicions are no longer mistakes.
     if (this.stage.now() <= this.plan.duration)
       this.quality.observe(

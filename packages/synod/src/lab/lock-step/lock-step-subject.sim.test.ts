@@ -19,11 +19,22 @@ function reached<Simulated extends SimulatedNode, Node>(subject: Subject<Simulat
 }
 
 test('Dolev-Strong: honest nodes agree despite crashes and Byzantine faults', () => {
-  expect(reached(dolevStrongSubject)).toContain('the default is decided')
+  expect([...reached(dolevStrongSubject)]).toEqual(
+    expect.arrayContaining([
+      'the default is decided',
+      'a value is extracted in the last of several rounds',
+      'a message has one signature too few',
+      'a message has a repeated signer',
+      'a message has a first signer other than the sender',
+      'a node drops out during the rounds',
+    ]),
+  )
 })
 
 test('SM(m) and OM(m): loyal generals agree, whatever the traitors send', () => {
-  expect(reached(signedMessagesSubject)).toContain('two orders are seen')
+  expect([...reached(signedMessagesSubject)]).toEqual(
+    expect.arrayContaining(['two orders are seen', 'an order arrives in the last round, with m ≥ 2']),
+  )
   expect(reached(oralMessagesSubject)).toContain('a lieutenant does not do what the commander told it')
 })
 
@@ -39,6 +50,23 @@ test('exceeding the delay bound violates agreement without any traitor', () => {
     Array.from({ length: 12 }, (_, seed) => simulate(dolevStrongSubject, quiet(seed, delayMax)).violation?.invariant)
   expect(new Set(broken(110))).toEqual(new Set([undefined]))
   expect(broken(20).filter((one) => one?.startsWith('IC') === true).length).toBeGreaterThan(0)
+})
+
+test('a node that crashes after its decision reports it again', () => {
+  const crash = { type: 'crash', node: 'b', at: 4500, for: 100 } as const
+
+  const { violation, checks } = simulate(dolevStrongSubject, { ...quiet(1, 110), faults: [crash] })
+
+  expect(violation).toBe(undefined)
+  expect(checks?.get('a decision is reported again after a restart')).toBe(true)
+})
+
+test('an unknown attack is reported with the known ones', () => {
+  const settings = { sender: 'a', faults: 1, liars: ['a'], attack: 'siege' }
+
+  const { violation } = simulate(dolevStrongSubject, { ...quiet(1, 110), settings })
+
+  expect(violation?.message).toContain('the attack must be one of random, late reveal, equivocation, forgery')
 })
 
 test('invalid settings are reported as a violation instead of throwing', () => {

@@ -62,6 +62,31 @@ function* deliveries(
     const some = chosen.filter((messages) => messages.length > 0)
     for (const order of some.length > 2 ? rotations(some) : [some]) yield order.flat()
   }
+
+  // A correct node ignores these, so one at a time is enough.
+  for (const value of choice.values) {
+    for (const invalid of invalidChains(view, choice.scope, value)) yield [invalid, ...view.timely]
+  }
+}
+
+/** Returns messages that are long enough for the round, but repeat a signer, lack the sender, or forge signatures. */
+function invalidChains(
+  { round, traitors, signatures }: TraitorView<SignedValue, ReadSignatures>,
+  scope: Scope,
+  value: Value,
+): Incoming<SignedValue>[] {
+  const [from] = traitors
+  if (from === undefined) return []
+
+  const own = traitors.flatMap(
+    (self) => countersigned({ self, ...signatures.port(self) }, scope, { value, signatures: [] }).signatures,
+  )
+  const ofSender = own.filter(({ signer }) => signer === scope.sender)
+  const ofOthers = own.filter(({ signer }) => signer !== scope.sender)
+
+  const repeated = Array.from({ length: Math.max(2, round) }, () => ofSender).flat()
+  const forged = [{ signer: scope.sender, signature: new Uint8Array(4) }, ...ofOthers]
+  return [repeated, ofOthers, forged].map((chain) => ({ from, message: { value, signatures: chain } }))
 }
 
 function rotations<T>(items: readonly T[]): T[][] {

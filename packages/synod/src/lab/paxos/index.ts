@@ -7,7 +7,7 @@ export { paxosSubject } from './paxos-subject.ts'
 
 const paxos = { ...defaultPaxosOptions, quorums: { prepare: 2, accept: 2 }, distinguished: 'a' }
 /** Only the playground reads `hideBallots`, but the replay files that it saves contain it. */
-const settings = { paxos, hideBallots: false }
+const settings = { paxos, lossyRounds: 0, hideBallots: false }
 
 export const paxosEntry: ProtocolEntry = {
   subjects: [registerSubject(paxosSubject, { settings })],

@@ -1,4 +1,4 @@
-import { choose, type NodeId, type RandomState } from '../../core/index.ts'
+import { choose, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultPaxosOptions,
   Paxos,
@@ -13,15 +13,22 @@ import {
 } from '../../protocols/paxos/index.ts'
 import {
   consensusInvariants,
-  describeProtocol,
+  declareCheck,
   jsonCommand,
   pick,
+  type CheckContext,
   type Json,
   type Participant,
   type ParticipantNode,
+  type Plan,
+  type ProtocolDescription,
   type Subject,
 } from '../../simulator/index.ts'
+import { describeWithReferees, type RefereesOf } from '../simulation/referee.ts'
+import { RememberedDecisions } from '../simulation/remembered-decisions.ts'
+import { mostlyLosing, withRoughStart } from '../simulation/rough-start.ts'
 import { whenever } from '../simulation/situations.ts'
+import { PaxosReferee } from './paxos-referee.ts'
 
 /** The production class; clients propose colors. */
 export class AskedPaxos extends Paxos {
@@ -32,19 +39,18 @@ export class AskedPaxos extends Paxos {
 
 export interface PaxosSettings {
   readonly paxos: PaxosOptions
+  /** In ballots up to this round, most messages that tell of a proposal are lost. Default: 0. */
+  readonly lossyRounds?: number
 }
 
-/** The system under test for `synod simulate paxos`. */
-export const paxosSubject: Subject<
-  Participant<AskedPaxos, Message, Durable>,
-  ParticipantNode<PaxosState>
-> = describeProtocol({
+const pace: Milliseconds = 400
+
+const description: ProtocolDescription<AskedPaxos, Message, Durable> = {
   name: 'paxos',
-  make: (env: PaxosEnvironment, nodes: readonly NodeId[], settings: Json) =>
-    new AskedPaxos(env, nodes, optionsOf(settings)),
+  make: makeNode,
   codec: paxosCodec,
-  sizes: [1, 2, 3, 3, 4, 5],
-  pace: 400,
+  sizes: [1, 2, 3, 3, 3, 4, 4, 5, 5, 5],
+  pace,
   decidesOnce: true,
   inputs: { ask: (stream) => pick(stream, ['red', 'green', 'blue']) },
   settings: drawSettings,
@@ -57,11 +63,38 @@ export const paxosSubject: Subject<
     whenever('two ballots at once', (_, nodes) => nodes.filter(({ state }) => state.attempt).length > 1),
     whenever('a proposer is refused', ({ state }) => state.refusals > 0),
     whenever('a value of another ballot is proposed', ({ state }) => isAdopted(state)),
+    whenever('promises report different values', ({ state }) => hasRivalReports(state)),
     { name: 'an acceptor accepts twice', watch: acceptsTwice },
     whenever('what was chosen is told again after a restart', isDecidedAgain),
     whenever('a ballot of somebody without a wish', ({ state }) => isInquiry(state)),
   ],
-})
+}
+
+/** The system under test for `synod simulate paxos`. */
+export const paxosSubject: Subject<Participant<AskedPaxos, Message, Durable>, ParticipantNode<PaxosState>> = {
+  ...describeWithReferees(description, prepareReferees),
+  aimFaults: (stream, plan) => withRoughStart(stream, plan, pace),
+}
+
+function makeNode(env: PaxosEnvironment, nodes: readonly NodeId[], settings: Json): AskedPaxos {
+  const lossyRounds = (settings as Partial<PaxosSettings> | null)?.lossyRounds ?? 0
+  const lossy = mostlyLosing(env, (message: Message) => spreadsValue(message) && message.ballot.round <= lossyRounds)
+  return new AskedPaxos(lossy, nodes, optionsOf(settings))
+}
+
+function spreadsValue(message: Message): message is Extract<Message, { type: 'accept' | 'promise' }> {
+  return message.type === 'accept' || (message.type === 'promise' && message.accepted !== undefined)
+}
+
+function prepareReferees({ nodes, settings }: Plan, context: CheckContext): RefereesOf<Message, Durable> {
+  const check = declareCheck(context, 'each message follows from the messages received')
+  const decisions = new RememberedDecisions(context)
+
+  // The default is computed here, so that the referee does not depend on `quorumsOf`.
+  const majority = Math.floor(nodes.length / 2) + 1
+  const { quorums = { prepare: majority, accept: majority } } = optionsOf(settings as Json)
+  return (id) => [new PaxosReferee(id, quorums, check), decisions.refereeOf(id)]
+}
 
 function optionsOf(settings: Json): PaxosOptions {
   return { ...defaultPaxosOptions, ...(settings as Partial<PaxosSettings> | null)?.paxos }
@@ -78,12 +111,18 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
       ...(choose(stream, 3) === 0 && { distinguished }),
       ...(choose(stream, 2) === 0 && { acceptedTo: 'proposer' }),
     },
+    lossyRounds: pick(stream, [0, 4, 8, 12]),
   }
 }
 
 /** Whether the node proposes a value that an acceptor has reported from an earlier ballot. */
 export function isAdopted({ attempt }: PaxosState): boolean {
   return attempt?.value !== undefined && Object.values(attempt.promises).some((report) => report !== null)
+}
+
+function hasRivalReports({ attempt }: PaxosState): boolean {
+  const values = Object.values(attempt?.promises ?? {}).flatMap((report) => report?.value.checksum ?? [])
+  return new Set(values).size > 1
 }
 
 function isInquiry({ attempt, wish }: PaxosState): boolean {

@@ -1,0 +1,60 @@
+import type { Invariant, Milliseconds, NodeId } from '../../core/index.ts'
+import type { DetectorOptions, DetectorProcessState, DetectorState } from '../../protocols/failure-detectors/index.ts'
+import type { ParticipantNode } from '../../simulator/index.ts'
+
+/** One incarnation of a detector, after its previous event. */
+interface Observer {
+  readonly incarnation: number
+  previous: DetectorState
+  /** When it last accepted a message from each process, on its own clock. */
+  readonly heardAt: Map<NodeId, Milliseconds>
+}
+
+/** Allows for rounding errors in times. */
+const tolerance: Milliseconds = 0.001
+
+/** A detector suspects a process only after a silence as long as its timeout. `clockOf` reads a node's own clock. */
+export function noEarlySuspicion(
+  options: DetectorOptions,
+  clockOf: (id: NodeId) => Milliseconds,
+): Invariant<ParticipantNode<DetectorProcessState>> {
+  const silenceMin = shortestTimeout(options)
+
+  return {
+    name: 'no suspicion before the timeout',
+    watch: () => {
+      const observers = new Map<NodeId, Observer>()
+
+      return ({ id, incarnation, state: { detection } }) => {
+        // Gossip also repeats the suspicions of others, so only its inner detector follows the rule.
+        const current = { ...(options.kind === 'gossip' ? detection.inner : detection.output) }
+        const known = observers.get(id)
+        const observer: Observer =
+          known?.incarnation === incarnation ? known : { incarnation, previous: current, heardAt: new Map() }
+        observers.set(id, observer)
+
+        const { previous, heardAt } = observer
+        observer.previous = current
+        const now = clockOf(id)
+        for (const [other, stamp] of Object.entries(current.heard)) {
+          if (stamp !== previous.heard[other]) heardAt.set(other, now)
+        }
+
+        for (const other of current.suspected) {
+          const silence = now - (heardAt.get(other) ?? -Infinity)
+          if (!previous.suspected.includes(other) && silence + tolerance < silenceMin)
+            return `${id} suspects ${other} after a silence of only ${silence} ms`
+        }
+        return undefined
+      }
+    },
+  }
+}
+
+function shortestTimeout(options: DetectorOptions): Milliseconds {
+  if (options.kind === 'perfect') return options.intervalMax + options.delayMax
+  if (options.kind !== 'accrual') return options.timeout + options.grace
+
+  // After a burst of heartbeats, the mean interval can be almost 0. From φ = 1 on, one deviation is still too early.
+  return options.distribution === 'normal' && options.threshold >= 1 ? options.deviationMin : 0
+}

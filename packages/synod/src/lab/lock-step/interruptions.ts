@@ -1,0 +1,60 @@
+import type { Milliseconds, NodeId } from '../../core/index.ts'
+import type { LockStepState } from '../../protocols/lock-step/index.ts'
+import type { ParticipantNode, Plan } from '../../simulator/index.ts'
+
+/** The part of the simulator's world that tells whether a node runs. */
+interface NodeStatus {
+  readonly now: Milliseconds
+  isUp(id: NodeId): boolean
+  node(id: NodeId): { readonly life: number }
+}
+
+/**
+ * Finds the nodes that were down or paused at some time between the beginning of the instance and their decision. The
+ * synchronous model counts them as faulty.
+ */
+export class Interruptions {
+  readonly nodes: Set<NodeId> = new Set()
+  private readonly plan: Plan
+  private readonly world: NodeStatus
+  private readonly finished = new Set<NodeId>()
+  /** When the first node began, and each node's incarnation at that time. */
+  private beginning: { readonly at: Milliseconds; readonly lives: ReadonlyMap<NodeId, number> } | undefined
+
+  constructor(plan: Plan, world: NodeStatus) {
+    this.plan = plan
+    this.world = world
+  }
+
+  /** Call this just before the first node begins. */
+  begin(): void {
+    const { plan, world } = this
+    this.beginning ??= { at: world.now, lives: new Map(plan.nodes.map((id) => [id, world.node(id).life])) }
+    this.update()
+  }
+
+  /** Call this after every event. */
+  observe({ id, decided }: ParticipantNode<LockStepState<unknown, unknown>>): void {
+    this.update()
+    if (decided.length > 0) this.finished.add(id)
+  }
+
+  private update(): void {
+    const { beginning, world } = this
+    if (beginning === undefined) return
+
+    for (const [id, life] of beginning.lives) {
+      if (this.finished.has(id)) continue
+      const hasCrashed = !world.isUp(id) || world.node(id).life !== life
+      if (hasCrashed || this.wasPaused(id, beginning.at)) this.nodes.add(id)
+    }
+  }
+
+  /** Uses the plan, because a pause may begin and end between two events. */
+  private wasPaused(id: NodeId, since: Milliseconds): boolean {
+    return this.plan.faults.some(
+      (fault) =>
+        fault.type === 'stall' && fault.node === id && fault.at <= this.world.now && fault.at + fault.for >= since,
+    )
+  }
+}

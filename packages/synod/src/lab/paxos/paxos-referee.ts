@@ -1,0 +1,132 @@
+import type { Command, NodeId } from '../../core/index.ts'
+import {
+  isLower,
+  isSame,
+  noBallot,
+  type Ballot,
+  type Durable,
+  type Message,
+  type PaxosState,
+  type Proposal,
+  type Quorums,
+} from '../../protocols/paxos/index.ts'
+import type { Check } from '../../simulator/index.ts'
+import type { Referee } from '../simulation/referee.ts'
+
+/** Checks each message of one node, in its three roles, against the messages that it has received. */
+export class PaxosReferee implements Referee<Message, Durable> {
+  private readonly id: NodeId
+  private readonly quorums: Quorums
+  private readonly check: Check
+  /** What the node has stored, which is all that it may tell the others. */
+  private readonly stored: Pick<PaxosState, 'round' | 'promised' | 'accepted'> = {
+    round: 0,
+    promised: noBallot,
+    accepted: undefined,
+  }
+  /** The proposals that acceptors have reported in their promises, by ballot. */
+  private readonly promises = new Map<string, Map<NodeId, Proposal | undefined>>()
+  /** The acceptors that have accepted, by ballot. */
+  private readonly acceptances = new Map<string, Set<NodeId>>()
+  private wasTold = false
+
+  constructor(id: NodeId, quorums: Quorums, check: Check) {
+    this.id = id
+    this.quorums = quorums
+    this.check = check
+  }
+
+  restored(record: Durable): void {
+    this.note(record)
+  }
+
+  received(message: Message, from: NodeId): void {
+    if (message.type === 'chosen') this.wasTold = true
+
+    if (message.type === 'promise') {
+      const promises = this.promises.get(nameOf(message.ballot)) ?? new Map<NodeId, Proposal | undefined>()
+      this.promises.set(nameOf(message.ballot), promises.set(from, message.accepted))
+    }
+
+    if (message.type === 'accepted') {
+      const acceptors = this.acceptances.get(nameOf(message.ballot)) ?? new Set<NodeId>()
+      this.acceptances.set(nameOf(message.ballot), acceptors.add(from))
+    }
+  }
+
+  persisted(record: Durable): void {
+    this.report(`stores "${record.type}"`, this.checkRecord(record))
+    this.note(record)
+  }
+
+  sent(message: Message): void {
+    this.report(`sends "${message.type}"`, this.checkMessage(message))
+  }
+
+  private report(action: string, broken: string | undefined): void {
+    this.check.inForce()
+    if (broken !== undefined) this.check.fail(`${this.id} ${action}, but ${broken}`)
+  }
+
+  private note(record: Durable): void {
+    const { stored } = this
+    if (record.type === 'began') this.stored.round = record.round
+    if (record.type === 'promised' || record.type === 'accepted') stored.promised = record.ballot
+    if (record.type === 'accepted') stored.accepted = record
+  }
+
+  private checkRecord(record: Durable): string | undefined {
+    if (record.type === 'began')
+      return record.round > this.stored.round ? undefined : `it has begun round ${this.stored.round} before`
+
+    if (record.type === 'chosen') {
+      const count = this.acceptances.get(nameOf(record.ballot))?.size ?? 0
+      const isChosen = this.wasTold || count >= this.quorums.accept
+      return isChosen ? undefined : `only ${count} acceptors have accepted ${nameOf(record.ballot)}`
+    }
+
+    const { promised } = this.stored
+    return isLower(record.ballot, promised) ? `it has promised the higher ballot ${nameOf(promised)}` : undefined
+  }
+
+  private checkMessage(message: Message): string | undefined {
+    const { promised, accepted } = this.stored
+
+    if (message.type === 'prepare' && message.ballot.round !== this.stored.round)
+      return `it has not stored round ${message.ballot.round}`
+
+    if (message.type === 'promise' && !isSame(message.ballot, promised))
+      return `its stored promise is ${nameOf(promised)}, and not ${nameOf(message.ballot)}`
+
+    if (message.type === 'promise' && !isSameProposal(message.accepted, accepted))
+      return 'it does not report the last proposal that it has accepted'
+
+    if (message.type === 'accepted' && !isSameProposal(message, accepted)) return 'it has not stored that proposal'
+
+    return message.type === 'accept' ? this.checkProposal(message) : undefined
+  }
+
+  /** P2c. */
+  private checkProposal({ ballot, value }: Proposal): string | undefined {
+    const reports = [...(this.promises.get(nameOf(ballot))?.values() ?? [])]
+    if (reports.length < this.quorums.prepare) return `only ${reports.length} acceptors have promised ${nameOf(ballot)}`
+
+    const earlier = reports.filter((report) => report !== undefined)
+    const highest = earlier.find((report) => !earlier.some((other) => isLower(report.ballot, other.ballot)))
+    if (highest === undefined || isSameValue(highest.value, value)) return undefined
+    return `an acceptor has reported another value from ${nameOf(highest.ballot)}`
+  }
+}
+
+function nameOf({ round, id }: Ballot): string {
+  return `${round}.${id}`
+}
+
+function isSameProposal(a: Proposal | undefined, b: Proposal | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b
+  return isSame(a.ballot, b.ballot) && isSameValue(a.value, b.value)
+}
+
+function isSameValue(a: Command, b: Command): boolean {
+  return a.checksum === b.checksum
+}
