@@ -33,6 +33,7 @@ const wrong: [string[], string][] = [
   [['raft-vs-pbft', '--rows', 'c3'], '--rows is c3: rows are put c1 m1, put c64 m1'],
   [['scale', '--rows', 'puts,sun'], '--rows names sun: expected one of memory, puts'],
   [['scale', '--beside', '/nowhere/etcd'], '--beside is /nowhere/etcd: there is no such file'],
+  [['chains', '--blocks', '1000,10'], '--blocks is 10: expected at least 200'],
   [['etcd', '--rounds', 'many'], '--rounds is many: expected a positive integer'],
 ]
 

@@ -62,6 +62,10 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'the cost of Byzantine fault tolerance: four PBFT members against three Raft members',
     run: async (options) => (await import('./engines/raft-vs-pbft.ts')).main(options),
   },
+  chains: {
+    about: "CPU time and memory of a blockchain node's restart and catch-up, with and without finality",
+    run: async (options) => (await import('./chains/main.ts')).main(options),
+  },
   simulator: withoutOptions('the speed of the simulator with all invariants enabled', async () =>
     (await import('./simulator.ts')).main(),
   ),
