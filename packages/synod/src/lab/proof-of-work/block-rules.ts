@@ -16,11 +16,16 @@ export function brokenByEntry(
   const parent = tree.entries[block.parent]
   if (parent === undefined || height !== parent.height + 1) return 'does not follow its parent'
 
-  const target = decodeTarget(block.bits)
-  if (BigInt(`0x${block.id}`) > target) return 'has a hash above its target'
-  if (work !== parent.work + 2n ** 256n / (target + 1n)) return 'has the wrong cumulative work'
+  if (!meetsTarget(block)) return 'has a hash above its target'
+
+  const hashes = 2n ** 256n / (decodeTarget(block.bits) + 1n)
+  if (work !== parent.work + hashes) return 'has the wrong cumulative work'
 
   return brokenByContent(block, parent, tree, options)
+}
+
+export function meetsTarget({ id, bits }: Block): boolean {
+  return BigInt(`0x${id}`) <= decodeTarget(bits)
 }
 
 /** Returns the rule that a block or a candidate breaks on top of `parent`, if any. */

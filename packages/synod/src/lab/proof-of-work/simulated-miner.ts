@@ -1,6 +1,5 @@
 import { assert, overlay, type NodeId, type Signs, type TimerName } from '../../core/index.ts'
 import {
-  hasWork,
   ProofOfWork,
   type Block,
   type Message,
@@ -8,6 +7,7 @@ import {
   type ProofOfWorkOptions,
 } from '../../protocols/proof-of-work/index.ts'
 import { paymentOf, type Give } from '../chains/account-owner.ts'
+import { brokenByContent, meetsTarget } from './block-rules.ts'
 import { revealsWithheld, blocksToPublish, publicHeight, type SelfishState } from './selfish-strategy.ts'
 
 /** A payment order for hand-written plans. Sending one payer's orders to two nodes can cause a double spend. */
@@ -55,7 +55,7 @@ export class SimulatedMiner extends ProofOfWork {
       this.publish(blocksToPublish(this.state, self, false))
   }
 
-  /** Checks the rule for timestamps in the future. An invariant cannot, because it does not see the node's clock. */
+  /** Checks which blocks the node refuses. An invariant cannot, because it sees neither those nor the node's clock. */
   override take(block: Block): boolean {
     const { chain, env, options } = this
     const isKept = (): boolean => chain.tree.has(block.id) || chain.tree.isOrphan(block.id)
@@ -65,9 +65,16 @@ export class SimulatedMiner extends ProofOfWork {
     const isConnected = super.take(block)
 
     if (isEarly) assert(isKept() === wasKept, 'a block from the future is dropped')
-    else if (chain.tree.has(block.parent))
-      assert(isKept() || !hasWork(block, options.genesis.bits), 'a timely block is kept')
+    else if (!wasKept && this.mustConnect(block)) assert(isConnected, 'a valid block is connected')
     return isConnected
+  }
+
+  /** Whether a block is certainly valid. One with payments may still be rejected by the ledger. */
+  private mustConnect(block: Block): boolean {
+    const { chain, state, options } = this
+    const parent = chain.tree.get(block.parent)
+    if (parent === undefined || block.payments.length > 0) return false
+    return meetsTarget(block) && brokenByContent(block, parent, state.tree, options) === undefined
   }
 
   private publish(blocks: readonly Block[]): void {

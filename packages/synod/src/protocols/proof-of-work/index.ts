@@ -4,7 +4,7 @@
  *
  * @module
  */
-export { blockOf, hashOf, hasWork, headerOf, isSolved } from './block.ts'
+export { blockOf, hashOf, headerOf, isSolved } from './block.ts'
 export type { Block, BlockContent } from './block.ts'
 export { proofOfWorkCodec } from './codec.ts'
 export { medianTime, nextBits } from './difficulty.ts'
