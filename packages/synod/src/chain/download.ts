@@ -14,6 +14,8 @@ export function request<Block extends ChainBlock, Derived>(
   if (chain.tree.has(wanted)) return
 
   const downloads = (state.downloads ??= {})
+  // Joiners come and go, and must not lengthen the locator forever.
+  for (const id of Object.keys(downloads)) if (id !== peer && !node.nodes.includes(id)) delete downloads[id]
   downloads[peer] = { reached: downloads[peer]?.reached, arrivals: state.tree.arrivals }
   env.sendAhead(peer, { type: 'ask', wanted, known: locator(node) })
 }
