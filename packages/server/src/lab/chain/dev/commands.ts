@@ -14,7 +14,7 @@ partition a b | c d      split the network
 heal                     reconnect the network
 join e                   add a node with an empty disk: e, f, g or h
 elect a b c e            DPoS: vote for these producers with all stake
-elect a b c e at a b     DPoS: vote with the stake of a and b only
+elect a b c e at a b c   DPoS: vote with the stake of a, b and c only
 accounts                 show each account's balance
 status                   show the chain's length, and how much of it is decided
 wait 3                   wait until all are three blocks past the longest chain
