@@ -21,6 +21,8 @@ export const paymentInBlock: Situation<AnyChain> = whenever('a payment in a bloc
 /** A block contains evidence that a producer signed two blocks for one slot. */
 export const punishedBlocks: Situation<
   ParticipantNode<ChainNodeState<ChainBlock & { readonly equivocations: readonly Equivocation[] }, unknown>>
-> = whenever('a producer was caught with two blocks', ({ state }) =>
-  Object.values(state.tree.entries).some(({ block }) => block.equivocations.length > 0),
-)
+> = whenever('a producer was caught with two blocks', ({ state }) => {
+  // This runs after every event, and most blocks are the head of some node for a while.
+  const head = state.tree.entries[state.applied.at(-1)?.id ?? '']
+  return head !== undefined && head.block.equivocations.length > 0
+})

@@ -31,3 +31,11 @@ export function entryIn({ tree }: DelegatedProofOfStakeState, id: BlockId): Entr
 export function headOf(state: DelegatedProofOfStakeState): Entry {
   return entryIn(state, state.applied.at(-1)?.id ?? state.ledger.chain)
 }
+
+/** The block and its ancestors above `floor`, newest first. */
+export function ancestry(state: DelegatedProofOfStakeState, tip: Entry, floor: number): Entry[] {
+  const entries: Entry[] = []
+  for (let entry = tip; entry.height > Math.max(0, floor); entry = entryIn(state, entry.block.parent))
+    entries.push(entry)
+  return entries
+}

@@ -4,7 +4,7 @@ import type {
   DelegatedProofOfStakeState,
   Entry,
 } from '../../protocols/delegated-proof-of-stake/index.ts'
-import { entryIn, newBlocks, type Node } from './added-blocks.ts'
+import { ancestry, entryIn, newBlocks, type Node } from './added-blocks.ts'
 
 // Two irreversible branches need a long series of faults, which random runs rarely reach. These checks find the first
 // step instead. They state the rules a second time, from the blocks themselves, and share no code with the protocol.
@@ -148,14 +148,6 @@ function wrongElection(entry: Entry, { genesis, producers }: DelegatedProofOfSta
 function blocksOfSchedule(state: DelegatedProofOfStakeState, tip: Entry, floor: number): Entry[] {
   const term = tip.term ?? 0
   return ancestry(state, tip, floor).filter(({ block }) => (entryIn(state, block.parent).term ?? 0) === term)
-}
-
-/** The block and its ancestors above `floor`, newest first. */
-function ancestry(state: DelegatedProofOfStakeState, tip: Entry, floor: number): Entry[] {
-  const entries: Entry[] = []
-  for (let entry = tip; entry.height > Math.max(0, floor); entry = entryIn(state, entry.block.parent))
-    entries.push(entry)
-  return entries
 }
 
 function isSameSet(one: readonly NodeId[], other: readonly NodeId[]): boolean {

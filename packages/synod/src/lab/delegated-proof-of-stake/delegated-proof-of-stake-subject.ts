@@ -13,7 +13,7 @@ import { chainSubject, liarsOf, type LiarSettings } from '../chains/chain-subjec
 import { paymentInBlock, punishedBlocks, reorganization } from '../chains/situations.ts'
 import { blocksFollowTheRules } from './block-checks.ts'
 import { LyingProducer } from './lying-producer.ts'
-import { conductChecks, hasServedVotes } from './node-checks.ts'
+import { allTakePart, conductChecks } from './node-checks.ts'
 import { SimulatedProducer } from './simulated-producer.ts'
 import { electionSituations } from './situations.ts'
 
@@ -49,7 +49,7 @@ export const delegatedProofOfStakeSubject: Subject<
   quorum: (nodes, settings) => nodes - crashesTolerated(settings),
   // A quorum that shares a wrong time finalizes blocks of the future, and the chain then waits for that time.
   farOffMax: (_, settings) => Math.floor(leastProducers(settings) / 2),
-  settled: hasServedVotes,
+  settled: allTakePart,
   liars: liarsOf,
   inputs: { favor: drawFavorites },
 })

@@ -5,7 +5,7 @@ import type {
   DelegatedProofOfStakeState,
   Entry,
 } from '../../protocols/delegated-proof-of-stake/index.ts'
-import { entryIn, headOf, newBlocks, type Node } from './added-blocks.ts'
+import { ancestry, entryIn, headOf, newBlocks, type Node } from './added-blocks.ts'
 
 // What the safety argument assumes about an honest node. Like the checks of blocks, these share no code with the protocol.
 
@@ -31,6 +31,8 @@ function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
           const { producer } = entry.block
           if (liars.includes(producer)) continue
 
+          if (confirmsOldBlocks(node.state, entry)) return `${producer} confirms blocks that are over eight rounds old`
+
           const signed = { entry, parent: entryIn(node.state, entry.block.parent) }
           const earlier = signedBy.get(producer) ?? []
           for (const other of earlier) {
@@ -44,6 +46,13 @@ function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
       }
     },
   }
+}
+
+/** A producer whose clock is ahead would lock itself to a block that nobody else accepts. */
+function confirmsOldBlocks(state: DelegatedProofOfStakeState, entry: Entry): boolean {
+  const { slot, confirmsFrom, parent } = entry.block
+  const oldestSlot = slot - 8 * entryIn(state, parent).schedule.length
+  return ancestry(state, entry, confirmsFrom - 1).some(({ block }) => block.slot < oldestSlot)
 }
 
 /** Compares two blocks of one producer. Their slots do not show which was signed first, because clocks can go back. */
@@ -148,10 +157,14 @@ function remembersBlock(durable: DelegatedProofOfStakeState, block: Block): bool
   return durable.produced.height >= entry.height && compare(lock, lockOf(entry)) >= 0
 }
 
-/** Whether the latest vote of each of these nodes is in the chain, and the elected producers have taken over. */
-export function hasServedVotes(core: readonly Node[]): boolean {
+/** Whether each of these nodes has its latest vote in the chain, and takes its turns if it has been elected. */
+export function allTakePart(core: readonly Node[]): boolean {
   return core.every(({ id, state }) => {
-    const { choices, next } = headOf(state)
-    return next === undefined && choices[id]?.sequence === state.choices[id]?.sequence
+    const head = headOf(state)
+    const hasVoted = head.next === undefined && head.choices[id]?.sequence === state.choices[id]?.sequence
+
+    const lastRound = ancestry(state, head, head.height - head.schedule.length)
+    const hasProduced = lastRound.some(({ block }) => block.producer === id)
+    return hasVoted && (hasProduced || !head.schedule.includes(id))
   })
 }
