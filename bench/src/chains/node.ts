@@ -81,13 +81,18 @@ async function reachLength(node: RunningParticipant<ChainNode>): Promise<void> {
   }
 }
 
-function retainedBytes(): number {
-  present(globalThis.gc, 'the process has --expose-gc')()
+async function retainedBytes(): Promise<number> {
+  const collect = present(globalThis.gc, 'the process has --expose-gc')
+  // Array buffers are released in the background, after the collection that finds them unreachable.
+  collect()
+  await sleep(pollMs)
+  collect()
+
   const { heapUsed, arrayBuffers } = process.memoryUsage()
   return heapUsed + arrayBuffers
 }
 
-const bytesBefore = retainedBytes()
+const bytesBefore = await retainedBytes()
 const cpuBefore = process.cpuUsage()
 
 const node = await start()
@@ -101,7 +106,7 @@ if (decides !== variant.decides)
 const report: Report = {
   cpuSeconds: (user + system) / 1e6,
   residentBytes: process.memoryUsage.rss(),
-  memoryBytes: retainedBytes() - bytesBefore,
+  memoryBytes: (await retainedBytes()) - bytesBefore,
   date: time.now,
 }
 
