@@ -63,7 +63,7 @@ export const introductions: ReadonlyMap<string, Introduction> = new Map(
     'dolev-strong': { seeds: 200, mainChecks: broadcast, lesson: 'dolev-strong' },
     'proof-of-work': { seeds: 6, mainChecks: ['most work wins', ledger, 'progress'], lesson: 'proof-of-work' },
     'proof-of-stake': {
-      seeds: 3,
+      seeds: 8,
       mainChecks: [finality, 'accountable safety', ledger, 'progress'],
       lesson: 'proof-of-stake',
     },

@@ -13,7 +13,9 @@ const proofOfStake = { ...defaultProofOfStakeOptions, maturity: 0 }
 
 export const proofOfStakeEntry: ProtocolEntry = {
   subjects: [
-    registerSubject(proofOfStakeSubject, { settings: { proofOfStake, stakes: [1], attack: 'forge', liars: ['a'] } }),
+    registerSubject(proofOfStakeSubject, {
+      settings: { proofOfStake, stakes: [1], attack: 'forge', leapSlot: 1, liars: ['a'] },
+    }),
   ],
   models: [explorableCasper, explorableProofOfStake],
 }

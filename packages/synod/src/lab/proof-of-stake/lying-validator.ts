@@ -65,21 +65,13 @@ export class LyingValidator extends SimulatedValidator {
   }
 }
 
-/** A Byzantine validator that never equivocates, but votes around its earlier votes once per eight epochs. */
-export class SurroundingValidator extends SimulatedValidator {
-  override timeout(timer: TimerName): void {
-    const { state, env, options } = this
-    const last = state.signed.at(-1)
-    const epoch = epochOf(state.slot, options)
-    if (timer !== 'vote' || last === undefined || epoch % 8 !== 7) return super.timeout(timer)
+/** A surround vote gets its signer slashed, which ends its forgeries. So it comes late. */
+const surroundEpoch = 20
 
-    const genesis = { epoch: 0, root: state.ledger.chain }
-    const content = { ...last, source: genesis, target: { epoch, root: last.head } }
-    tellOthers(this, { type: 'vote', vote: signVote(state.ledger.chain, content, env) })
-  }
-}
-
-/** A Byzantine validator that sends a block which breaks one rule, in place of most of its blocks and in other slots. */
+/**
+ * A Byzantine validator that sends a block which breaks one rule, in place of most of its blocks and in other slots. It
+ * also forges votes, and finally surrounds its own.
+ */
 export class ForgingValidator extends SimulatedValidator {
   override take(block: Block): boolean {
     const isOwnAndNew = block.producer === this.env.self && block.slot === this.state.slot
@@ -91,13 +83,28 @@ export class ForgingValidator extends SimulatedValidator {
   }
 
   override timeout(timer: TimerName): void {
-    super.timeout(timer)
-    const { state, chain, options, env } = this
+    const { state, options, env } = this
     const last = state.signed.at(-1)
-    if (timer !== 'vote' || last === undefined || env.choose(4) !== 0) return
+    if (timer !== 'vote' || last === undefined) return super.timeout(timer)
 
+    const epoch = epochOf(state.slot, options)
+    if (epoch >= surroundEpoch && epoch > last.target.epoch) return this.surround(last, epoch)
+
+    super.timeout(timer)
+    if (env.choose(4) !== 0) return
     tellOthers(this, { type: 'vote', vote: this.inAnotherName(last) })
+    this.produceOutOfTurn()
+  }
 
+  private surround({ validator, head }: Vote, epoch: number): void {
+    const { chain } = this.state.ledger
+    const content = { validator, source: { epoch: 0, root: chain }, target: { epoch, root: head }, head }
+    tellOthers(this, { type: 'vote', vote: signVote(chain, content, this.env) })
+  }
+
+  /** Sends a block in its own name, and one in the leader's. */
+  private produceOutOfTurn(): void {
+    const { state, chain, options, env } = this
     const leader = leaderAt(state.slot, state.ledger.chain, options)
     if (leader === undefined || leader === env.self) return
     const empty = { parent: chain.head, slot: state.slot, payments: [], votes: [], proofs: [], equivocations: [] }

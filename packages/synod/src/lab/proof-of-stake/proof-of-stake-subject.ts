@@ -1,4 +1,4 @@
-import type { NodeId } from '../../core/index.ts'
+import { overlay, type Milliseconds, type NodeId } from '../../core/index.ts'
 import {
   branchIn,
   epochOf,
@@ -16,16 +16,17 @@ import type { Json, Participant, ParticipantNode, Situation, Subject } from '../
 import { chainSubject, liarsOf } from '../chains/chain-subject.ts'
 import { paymentInBlock, punishedBlocks, reorganization } from '../chains/situations.ts'
 import { whenever } from '../simulation/situations.ts'
-import { ForgingValidator, LyingValidator, SurroundingValidator } from './lying-validator.ts'
+import { leapOf, noDistantVote } from './far-clocks.ts'
+import { ForgingValidator, LyingValidator } from './lying-validator.ts'
 import { startOperator } from './operator.ts'
-import { ruleChecks } from './rule-checks.ts'
+import { durableFirst, ruleChecks } from './rule-checks.ts'
 import { drawSettings, farOffMax, optionsOf, settingsOf } from './settings.ts'
 import { SimulatedValidator } from './simulated-validator.ts'
 
 type Node = ParticipantNode<ProofOfStakeState>
 type StakeSubject = Subject<Participant<SimulatedValidator, Message, Durable>, Node>
 
-const attackers = { equivocate: LyingValidator, surround: SurroundingValidator, forge: ForgingValidator }
+const attackers = { equivocate: LyingValidator, forge: ForgingValidator }
 
 function headOf({ tree, applied }: ProofOfStakeState): ProofOfStakeState['tree']['entries'][string] | undefined {
   return tree.entries[applied.at(-1)?.id ?? '']
@@ -41,10 +42,6 @@ const situations: readonly Situation<Node>[] = [
   whenever('a validator lost its stake by its votes', ({ state }) => (headOf(state)?.block.proofs.length ?? 0) > 0),
   punishedBlocks,
   whenever('a node needs a trusted checkpoint', ({ state }) => state.awaitsCheckpoint),
-  whenever(
-    'a clock is too far ahead for a vote',
-    ({ state }) => state.slot > (state.time?.confirmed ?? Infinity) + 100,
-  ),
 ]
 
 /** Counts the runs in which accountable safety excuses a conflict. */
@@ -83,20 +80,24 @@ function hasLeakedAll(state: ProofOfStakeState, options: ProofOfStakeOptions): b
   return Object.values(stakes).every((stake) => stake === 0)
 }
 
-/** `watch` is called with each honest node that starts. */
-function validatorsWith(watch: (node: SimulatedValidator) => void): StakeSubject {
+/** `watch` is called with each honest node that starts. `clockError` is added to its time of day. */
+function validatorsWith(
+  watch: (node: SimulatedValidator) => void,
+  clockError: (id: NodeId) => Milliseconds,
+): StakeSubject {
   return chainSubject({
     name: 'proof-of-stake',
     make: (env, nodes, options: ProofOfStakeOptions, settings) => {
       const { attack = 'equivocate' } = settingsOf(settings)
       if (liarsOf(settings).includes(env.self)) return new attackers[attack](env, nodes, options)
 
-      const node = new SimulatedValidator(env, nodes, options)
+      const date = (): Milliseconds => env.date() + clockError(env.self)
+      const node = new SimulatedValidator(overlay(env, { date }), nodes, options)
       watch(node)
       return node
     },
     codec: proofOfStakeCodec,
-    sizes: [1, 2, 3, 3, 4, 4, 4, 5, 6],
+    sizes: [1, 2, 3, 3, 4, 4, 4, 4, 5, 5, 6],
     options: optionsOf,
     settings: drawSettings,
     invariants: proofOfStakeInvariants,
@@ -108,17 +109,22 @@ function validatorsWith(watch: (node: SimulatedValidator) => void): StakeSubject
 
 /** The system under test for `synod simulate proof-of-stake`. */
 export const proofOfStakeSubject: StakeSubject = {
-  ...validatorsWith(() => undefined),
+  ...validatorsWith(
+    () => undefined,
+    () => 0,
+  ),
   play(plan, stage) {
     const settings = plan.settings as Json
     const options = optionsOf(settings, plan.nodes)
-    const play = validatorsWith(ruleChecks(options, stage)).play(plan, stage)
+    const clockError = (id: NodeId): Milliseconds => leapOf(id, plan, options, stage.now())
+    const play = validatorsWith(ruleChecks(options, stage), clockError).play(plan, stage)
     const statesOf = (ids: readonly NodeId[]): ProofOfStakeState[] => ids.flatMap((id) => play.node(id)?.state ?? [])
 
     if (settingsOf(settings).proofOfStake.absenceMax !== undefined) startOperator(stage, 2 * options.blockInterval)
 
     const settled = play.settled.bind(play)
     return Object.assign(play, {
+      invariants: [...play.invariants, durableFirst(liarsOf(settings)), noDistantVote(settings, options, stage.now)],
       situations: [...situations, ...excuses(options)],
       core: (candidates: readonly NodeId[]) => {
         const honest = candidates.filter((id) => play.takesPart(id) && !liarsOf(settings).includes(id))

@@ -1,12 +1,13 @@
 // Conflicting finality needs a rare run, so each rule is also checked on every step, against a second statement of it.
 import type { BlockId } from '../../chain/index.ts'
+import type { Invariant, NodeId } from '../../core/index.ts'
 import type {
   ProofOfStake,
   ProofOfStakeOptions,
   ProofOfStakeState,
   Vote,
 } from '../../protocols/proof-of-stake/index.ts'
-import { declareCheck, type Check } from '../../simulator/index.ts'
+import { declareCheck, type Check, type ParticipantNode } from '../../simulator/index.ts'
 import type { Checks } from '../chains/watched-node.ts'
 import { forgedSignature } from './lying-validator.ts'
 import { checkpointOf, contradict, differenceOf, justifiedOf, textOf } from './reference-branch.ts'
@@ -70,6 +71,27 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
       report(honestVotes, isSlashable ? 'signed a slashable vote' : checkOwnVote(node, vote, reference))
       signed.push(vote)
     }
+  }
+}
+
+/** Nobody knows of an honest validator's vote or block that the validator would forget in a crash. */
+export function durableFirst(liars: readonly NodeId[]): Invariant<ParticipantNode<ProofOfStakeState>> {
+  return {
+    name: 'votes and blocks are stored before they are sent',
+    watch: () => (node, nodes) => {
+      for (const { id, durable } of nodes) {
+        if (id === node.id || liars.includes(id)) continue
+
+        const epoch = node.state.latest[id]?.targetEpoch ?? 0
+        if (epoch > (durable.signed.at(-1)?.target.epoch ?? 0))
+          return `${node.id} has the vote of ${id} for epoch ${epoch}, which ${id} has not stored`
+
+        const slot = node.state.time?.blockSlots[id]
+        if (slot !== undefined && durable.producedSlots?.[slot] !== true)
+          return `${node.id} has the block of ${id} for slot ${slot}, which ${id} has not stored`
+      }
+      return undefined
+    },
   }
 }
 

@@ -4,7 +4,7 @@ import { pick, type Json } from '../../simulator/index.ts'
 import { liarsOf, type LiarSettings } from '../chains/chain-subject.ts'
 
 /** What a Byzantine validator does. */
-export type Attack = 'equivocate' | 'surround' | 'forge'
+export type Attack = 'equivocate' | 'forge'
 
 /** The randomly generated settings for proof of stake, which are stored in the plan. */
 export interface ProofOfStakeSettings extends LiarSettings {
@@ -13,6 +13,8 @@ export interface ProofOfStakeSettings extends LiarSettings {
   readonly stakes?: readonly number[]
   /** Default: `equivocate`. */
   readonly attack?: Attack
+  /** The slot in which all clocks that may be far off leap ahead together, for a short time. Default: none. */
+  readonly leapSlot?: number
 }
 
 export function settingsOf(settings: Json): ProofOfStakeSettings {
@@ -43,8 +45,14 @@ export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Jso
     poolMax: pick(stream, [3, 10_000]),
   }
   const stakes = drawStakes(stream, nodes.length)
-  const attack = pick(stream, ['equivocate', 'equivocate', 'surround', 'forge', 'forge'])
-  return { proofOfStake, stakes, attack, liars: nodes.slice(0, drawLiarCount(stream, stakes)) }
+  const attack = pick(stream, ['equivocate', 'forge', 'forge'])
+  return {
+    proofOfStake,
+    stakes,
+    attack,
+    leapSlot: 5 + choose(stream, 60),
+    liars: nodes.slice(0, drawLiarCount(stream, stakes)),
+  }
 }
 
 /** Small multiples of one unit make sums of exactly two thirds common. One more coin makes them just miss. */
@@ -57,6 +65,9 @@ function drawStakes(stream: RandomState, count: number): number[] {
     () => unit * (1 + choose(stream, weightMax)) + choose(stream, extraMax + 1),
   )
 
+  // The first validators are the Byzantine ones, so small stakes there let more of them stay below a third.
+  stakes.sort((a, b) => a - b)
+
   const hasObserver = count > 3 && choose(stream, 4) === 0
   return hasObserver ? stakes.with(count - 1, 0) : stakes
 }
@@ -64,7 +75,7 @@ function drawStakes(stream: RandomState, count: number): number[] {
 /** Often as many as the bound allows. With one more, conflicting blocks may become final, and must be accountable. */
 function drawLiarCount(stream: RandomState, stakes: readonly number[]): number {
   const tolerated = countBelow(1 / 3, stakes, sum(stakes))
-  const count = pick(stream, [0, Math.min(1, tolerated), tolerated, tolerated, tolerated + 1])
+  const count = pick(stream, [0, tolerated, tolerated, tolerated, tolerated + 1])
   return count <= stakes.length - 2 ? count : 0
 }
 
