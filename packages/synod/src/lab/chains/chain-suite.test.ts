@@ -55,13 +55,13 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
     if (what === 0) world.partition(ids.slice(0, 1 + choose(stream, 3)), [])
     else if (what === 1) world.heal()
     else if (what === 2) {
-      world.manual.crash(id)
-      world.manual.start(id)
+      world.crash(id)
+      world.start(id)
     } else if (what === 3) {
       const order = { to: choose(stream, ids.length), amount: 1 + choose(stream, 5) }
-      world.manual.ask(id, (node) => void onPayment(node, paymentOf(node, world.signatures.port(id), order)))
+      world.ask(id, (node) => void onPayment(node, paymentOf(node, world.signatures.port(id), order)))
     } else grow(id)
-    world.exchange()
+    world.deliverAll()
     check()
   }
   world.heal()

@@ -24,25 +24,25 @@ test('pitfall N18: a producer that equivocated is not elected again', () => {
 function rivalOf(world: StakeWorld, { payments, ...block }: Block): Block {
   const signer = world.signatures.port(block.producer)
   const votes = block.votes.slice(0, -1)
-  return proofOfStakeBlocks.sign(world.manual.node('a').state.ledger.chain, { ...block, payments, votes }, signer)
+  return proofOfStakeBlocks.sign(world.node('a').state.ledger.chain, { ...block, payments, votes }, signer)
 }
 
 function stakes(world: StakeWorld): Readonly<Record<string, number>> {
-  const { chain } = world.manual.node('a')
+  const { chain } = world.node('a')
   return present(chain.tree.get(chain.head), 'the head is in the tree').stakes
 }
 
 test('a second block for a finalized slot is evidence too, and survives a restart', () => {
   const world = new StakeWorld(['a', 'b', 'c', 'd'])
   world.pass(30)
-  const { state } = world.manual.node('a')
+  const { state } = world.node('a')
   const old = Object.values(state.tree.entries).find(({ block, height }) => height < 10 && block.votes.length > 0)
   const block = present(old, 'an old block contains votes').block
   const rival = rivalOf(world, block)
-  world.manual.ask('a', (node) => node.receive({ type: 'blocks', blocks: [rival], wanted: rival.id }, 'x'))
-  world.manual.crash('a')
-  world.manual.start('a')
-  expect(Object.keys(world.manual.node('a').state.equivocations)).toEqual([block.producer])
+  world.ask('a', (node) => node.receive({ type: 'blocks', blocks: [rival], wanted: rival.id }, 'x'))
+  world.crash('a')
+  world.start('a')
+  expect(Object.keys(world.node('a').state.equivocations)).toEqual([block.producer])
   world.pass(12)
   expect(stakes(world)[block.producer]).toBe(0)
   expect(Object.values(stakes(world)).filter((stake) => stake === 0)).toHaveLength(1)

@@ -62,8 +62,8 @@ function spendInTwoBlocks<
   { isNext, sign }: Chain<Block>,
   { slots, punishment }: TwoBlocksOptions,
 ): TwoBlocks {
-  const { manual, signatures } = world
-  const { chain, state } = manual.node(merchant)
+  const { signatures } = world
+  const { chain, state } = world.node(merchant)
   const paid: BlockId[] = []
   const pay = (to: NodeId): Payment => {
     const sequence = chain.ledger.account(attacker).sequence + 1
@@ -83,18 +83,18 @@ function spendInTwoBlocks<
     if (isNext()) {
       world.partition([merchant, attacker], others)
       const [payment, instead] = [pay(merchant), pay(attacker)]
-      manual.ask(attacker, (node) => void onPayment(node, payment))
-      world.exchange()
+      world.ask(attacker, (node) => void onPayment(node, payment))
+      world.deliverAll()
       world.pass(1)
       const first = present(chain.tree.get(chain.head), 'the head is in the tree').block
       if (first.producer === attacker && first.payments.length > 0) {
         paid.push(first.id)
         const second = sign({ ...first, payments: [instead] })
-        manual.ask(others[0], (node) =>
+        world.ask(others[0], (node) =>
           onBlocks(node, { type: 'blocks', blocks: [second], wanted: second.id }, attacker),
         )
       }
-      world.exchange()
+      world.deliverAll()
       world.heal()
     } else world.pass(1)
   }
@@ -106,7 +106,7 @@ function spendInTwoBlocks<
 /** The attack on proof of stake. */
 export function spendAsValidator(options: TwoBlocksOptions): TwoBlocks {
   const world = new StakeWorld(nodes, { rules })
-  const { chain } = world.manual.node(attacker).state.ledger
+  const { chain } = world.node(attacker).state.ledger
   const signer = world.signatures.port(attacker)
   return spendInTwoBlocks<SimulatedValidator, Stake.Message, Stake.Durable, Stake.Block, Stake.Branch>(
     world,
@@ -121,7 +121,7 @@ export function spendAsValidator(options: TwoBlocksOptions): TwoBlocks {
 /** The attack on delegated proof of stake. */
 export function spendAsProducer(options: TwoBlocksOptions): TwoBlocks {
   const world = new ProducerWorld(nodes, { rules })
-  const { state, chain } = world.manual.node(attacker)
+  const { state, chain } = world.node(attacker)
   const signer = world.signatures.port(attacker)
   const isNext = (): boolean => {
     const { schedule } = present(chain.tree.get(chain.head), 'the head is in the tree')

@@ -6,10 +6,10 @@ test('a block is accepted slightly before its slot, but no earlier', () => {
   const world = new ProducerWorld(['a', 'b', 'c', 'd'], { rules: { blockInterval: 3000 } })
   world.partition(['b'])
   world.pass(1)
-  const block = present(world.manual.node('b').state.produced.block, "it was b's turn")
+  const block = present(world.node('b').state.produced.block, "it was b's turn")
   const deliver = (): boolean => {
-    world.manual.ask('a', (node) => node.receive({ type: 'blocks', blocks: [block], wanted: block.id }, 'b'))
-    return world.manual.node('a').chain.head === block.id
+    world.ask('a', (node) => node.receive({ type: 'blocks', blocks: [block], wanted: block.id }, 'b'))
+    return world.node('a').chain.head === block.id
   }
   world.now -= 1001
   expect(deliver()).toBe(false)

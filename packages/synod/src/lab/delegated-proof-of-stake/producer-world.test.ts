@@ -9,12 +9,12 @@ const four = ['a', 'b', 'c', 'd']
 
 test('pitfall N20: a block is sent only after its confirmed heights are durable', () => {
   const world = new ProducerWorld(four, { disks: 'by hand' })
-  const blocks = (): number => world.manual.underWay.filter(({ message }) => message.type === 'blocks').length
+  const blocks = (): number => world.underWay.filter(({ message }) => message.type === 'blocks').length
   world.now += 3000
-  world.manual.fire('b', 'turn')
-  expect(world.manual.node('b').state.produced.height).toBe(1)
+  world.fire('b', 'turn')
+  expect(world.node('b').state.produced.height).toBe(1)
   expect(blocks()).toBe(0)
-  world.manual.sync('b')
+  world.sync('b')
   expect(blocks()).toBe(1)
 })
 
@@ -23,11 +23,11 @@ test('pitfall N20: a producer that restarts on another branch confirms no height
   world.pass(8)
   world.partition(['a'], ['b', 'c', 'd'])
   world.pass(8)
-  world.manual.crash('a')
+  world.crash('a')
   world.heal()
-  world.manual.start('a')
+  world.start('a')
   world.pass(16)
-  const { state } = world.manual.node('a')
+  const { state } = world.node('a')
   const own = Object.values(state.tree.entries).flatMap(({ block }) =>
     block.producer === 'a' ? [block.confirmsFrom] : [],
   )
@@ -41,13 +41,13 @@ test('pitfall N20: a restarted producer has every block that it sent', () => {
   const world = new ProducerWorld(four, { disks: 'by hand' })
   for (const slots of [1, 4]) {
     world.now += slots * 3000
-    world.manual.fire('b', 'turn')
+    world.fire('b', 'turn')
   }
-  world.manual.sync('b')
-  expect(world.manual.underWay.filter(({ message }) => message.type === 'blocks')).toHaveLength(2)
-  world.manual.crash('b')
-  world.manual.start('b')
-  const { tree } = world.manual.node('b').state
+  world.sync('b')
+  expect(world.underWay.filter(({ message }) => message.type === 'blocks')).toHaveLength(2)
+  world.crash('b')
+  world.start('b')
+  const { tree } = world.node('b').state
   expect(Object.values(tree.entries).map(({ block }) => block.slot)).toEqual([0, 1, 5])
 })
 
@@ -55,40 +55,40 @@ test('a producer that has no record of its own blocks signs valid ones, and can 
   const world = new ProducerWorld(four)
   world.pass(6)
   // Its peers return the blocks after a disk was replaced, but not the records of having produced them.
-  const { state } = world.manual.node('a')
+  const { state } = world.node('a')
   state.produced = { ...state.produced, height: 0 }
   world.pass(2)
   expect(world.nodes.map((node) => node.state.applied.length)).toEqual([8, 8, 8, 8])
-  world.manual.crash('a')
-  world.manual.start('a')
-  expect(world.manual.node('a').state.applied).toHaveLength(8)
+  world.crash('a')
+  world.start('a')
+  expect(world.node('a').state.applied).toHaveLength(8)
 })
 
 test('an invalid block that a producer has recorded stays out of the tree after a restart', () => {
   const world = new ProducerWorld(four)
   world.pass(7)
-  const { state, chain } = world.manual.node('a')
+  const { state, chain } = world.node('a')
   const empty = { payments: [], choices: [], equivocations: [] }
   const content = { parent: chain.head, producer: 'a', slot: 8, confirmsFrom: 1, ...empty }
   const block = delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, world.signatures.port('a'))
-  world.manual.ask('a', ({ env }) => env.persist({ type: 'produced', block }))
-  world.manual.crash('a')
-  world.manual.start('a')
-  const restarted = world.manual.node('a')
+  world.ask('a', ({ env }) => env.persist({ type: 'produced', block }))
+  world.crash('a')
+  world.start('a')
+  const restarted = world.node('a')
   expect(restarted.chain.tree.get(block.id)).toBeUndefined()
   expect(restarted.state.produced.block.slot).toBe(8)
   world.pass(5)
-  expect(world.manual.node('b').state.applied).toHaveLength(11)
+  expect(world.node('b').state.applied).toHaveLength(11)
 })
 
 test('a producer leaves its longer branch for one on which it was elected as the only producer', () => {
   const world = new ProducerWorld(four, { rules: { producers: 1 } })
-  for (const id of four) world.manual.ask(id, (node) => void node.elect(['c']))
-  world.exchange()
+  for (const id of four) world.ask(id, (node) => void node.elect(['c']))
+  world.deliverAll()
   world.partition(['c'], ['a', 'b', 'd'])
   // The others stop as soon as the new schedule begins. c does not see it begin, and keeps its old turns.
   world.pass(60)
-  const [a, c] = [world.manual.node('a').state, world.manual.node('c').state]
+  const [a, c] = [world.node('a').state, world.node('c').state]
   expect(c.applied.length).toBeGreaterThan(a.applied.length)
   const decided = a.decided.length
   world.heal()
@@ -99,7 +99,7 @@ test('a producer leaves its longer branch for one on which it was elected as the
 
 test('two of four producers make no block irreversible, and all converge after the partition', () => {
   const world = new ProducerWorld(four)
-  const final = (id: string): number => world.manual.node(id).state.decided.length
+  const final = (id: string): number => world.node(id).state.decided.length
   world.partition(['a', 'b'], ['c', 'd'])
   world.pass(24)
   expect(four.map(final)).toEqual([0, 0, 0, 0])

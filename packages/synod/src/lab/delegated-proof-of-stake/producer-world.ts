@@ -27,7 +27,8 @@ export class ProducerWorld extends ChainWorld<SimulatedProducer, Message, Durabl
     const { schedule = nodes } = options
     const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, balances: all(10), stakes: all(1), schedule }
     const rules = { ...defaultDelegatedProofOfStakeOptions, genesis, producers: schedule.length, ...options.rules }
-    super(nodes, rules.genesis.time * 1000, (env, ids) => new SimulatedProducer(env, ids, rules), undefined, options)
+    const startDate = rules.genesis.time * 1000
+    super(nodes, (env, ids) => new SimulatedProducer(env, ids, rules), { ...options, startDate })
     this.interval = rules.blockInterval
   }
 

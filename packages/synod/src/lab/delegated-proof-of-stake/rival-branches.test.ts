@@ -10,17 +10,17 @@ const four = ['a', 'b', 'c', 'd']
 
 /** Connects only the nodes in `group`, and lets `producers` take their next turns. All other turns are missed. */
 function produce(world: ProducerWorld, group: string, producers: string): void {
-  world.partition(...world.manual.ids.filter((id) => !group.includes(id)).map((id) => [id]))
+  world.partition(...world.ids.filter((id) => !group.includes(id)).map((id) => [id]))
   for (const { env, chain } of world.nodes) {
-    for (const peer of world.manual.ids)
-      if (peer !== env.self) world.manual.ask(env.self, () => env.send(peer, { type: 'head', id: chain.head }))
+    for (const peer of world.ids)
+      if (peer !== env.self) world.ask(env.self, () => env.send(peer, { type: 'head', id: chain.head }))
   }
-  world.exchange()
+  world.deliverAll()
   for (const id of producers) {
     do world.now += 3000
     while (four[++world.slot % 4] !== id)
-    world.manual.fire(id, 'turn')
-    world.exchange()
+    world.fire(id, 'turn')
+    world.deliverAll()
   }
 }
 
@@ -48,8 +48,8 @@ test('a producer does not leave a block that it has just proposed, while its dis
   const slots = [1, 4].map((turns) => {
     world.now += turns * 3000
     // The block that d sends to itself is not delivered.
-    world.manual.fire('d', 'turn')
-    return world.manual.node('d').state.produced.block.slot
+    world.fire('d', 'turn')
+    return world.node('d').state.produced.block.slot
   })
   expect(slots).toEqual([3, 3])
 })
@@ -71,12 +71,12 @@ test('producers that have confirmed a higher rival block do not make a lower one
 
 test('a producer resumes if its clock was set back while its block waited for the disk', () => {
   const world = new ProducerWorld(four)
-  world.manual.crash('a')
+  world.crash('a')
   world.pass(8)
   world.now += 3000
-  world.manual.fire('b', 'turn')
+  world.fire('b', 'turn')
   world.now -= 1500
-  world.exchange()
+  world.deliverAll()
   world.now += 1500
   world.pass(24)
   expectOneChain(world)
@@ -96,12 +96,12 @@ test.each([
 ])('%s rules: a longer branch does not bring back producers that have handed over', (_, safeFrom, lastTurns) => {
   const world = electionWorld(safeFrom)
   produce(world, 'a', 'a')
-  world.manual.ask('b', (node) => void node.elect(elected))
+  world.ask('b', (node) => void node.elect(elected))
   produce(world, 'bcd', 'bcd')
   produce(world, 'd', 'dddddddddddd')
 
   produce(world, 'abc', lastTurns)
-  for (const id of ['a', 'b']) world.manual.crash(id)
+  for (const id of ['a', 'b']) world.crash(id)
   produce(world, 'cdefgh', '')
 
   expectOneChain(world)
@@ -110,12 +110,12 @@ test.each([
 /** The election takes effect on one branch, while its voters have already helped a rival to be proposed. */
 function electDuringFork(world: ProducerWorld): void {
   produce(world, 'bcd', '')
-  world.manual.ask('b', (node) => void node.elect(elected))
+  world.ask('b', (node) => void node.elect(elected))
   produce(world, 'bcd', 'bc')
   produce(world, 'd', 'd')
 
   // b withdraws its vote, so the rival branch keeps the old producers.
-  world.manual.ask('b', (node) => void node.elect(four))
+  world.ask('b', (node) => void node.elect(four))
   produce(world, 'a', 'aaa')
   produce(world, 'abc', 'b')
   produce(world, 'c', 'c')
@@ -140,13 +140,13 @@ test('under the earlier rules, the same election makes two branches irreversible
 
   electDuringFork(world)
 
-  const firstBlocks = ['c', 'e'].map((id) => present(world.manual.node(id).state.decided[0], 'it has decided'))
+  const firstBlocks = ['c', 'e'].map((id) => present(world.node(id).state.decided[0], 'it has decided'))
   expect(firstBlocks[0]).not.toBe(firstBlocks[1])
 })
 
 test('finality resumes if half of the producers have passed the election on another branch', () => {
   const world = electionWorld(0)
-  world.manual.ask('b', (node) => void node.elect(elected))
+  world.ask('b', (node) => void node.elect(elected))
   produce(world, 'bc', 'bcbcbcbc')
   produce(world, 'ad', 'dada')
 

@@ -1,14 +1,4 @@
-import {
-  overlay,
-  sha256,
-  type Command,
-  type Decides,
-  type Environment,
-  type Milliseconds,
-  type NodeId,
-  type Signs,
-  type TimerName,
-} from '../../core/index.ts'
+import { overlay, type Command, type Milliseconds, type NodeId, type TimerName } from '../../core/index.ts'
 import {
   Pbft,
   type Content,
@@ -19,19 +9,6 @@ import {
 } from '../../protocols/pbft/index.ts'
 import { agreedTo, distorted, type Attack, type Attacker } from './attacks.ts'
 import { Twin } from './twins.ts'
-
-const nothing = (): void => undefined
-
-/** The PBFT-specific part of the environment, for a replica that runs without a member. */
-export const bareReplica: Omit<PbftEnvironment, keyof Environment<unknown, unknown> | keyof Decides | keyof Signs> = {
-  digest: sha256,
-  led: nothing,
-  readable: nothing,
-  unreadable: nothing,
-  reconfigured: nothing,
-  install: nothing,
-  takeSnapshot: nothing,
-}
 
 /** The production class, with a callback that runs just before it starts. */
 export class StartedPbft extends Pbft {

@@ -21,8 +21,8 @@ function chainOf({ applied, tree }: ProofOfStakeState): readonly Block[] {
 
 function deliver(world: StakeWorld, to: NodeId, blocks: readonly Block[]): void {
   const wanted = present(blocks.at(-1), 'there are blocks to show').id
-  world.manual.ask(to, (node) => node.receive({ type: 'blocks', blocks, wanted }, 'x'))
-  world.exchange()
+  world.ask(to, (node) => node.receive({ type: 'blocks', blocks, wanted }, 'x'))
+  world.deliverAll()
 }
 
 export interface VotesOnBothSides {
@@ -40,8 +40,8 @@ export function voteOnBothSides({ slashing }: { readonly slashing: boolean }): V
   const signatures = new VirtualSignatures()
   const sideOf = (honest: NodeId): StakeWorld => new StakeWorld(validators, { nodes: [honest, 'c', 'd'], signatures })
   const [one, other] = [sideOf('a'), sideOf('b')]
-  for (const side of [one, other]) side.passUntil(() => side.manual.node('c').state.decided.length > 4, epochsMax)
-  const [a, b] = [one.manual.node('a'), other.manual.node('b')]
+  for (const side of [one, other]) side.passUntil(() => side.node('c').state.decided.length > 4, epochsMax)
+  const [a, b] = [one.node('a'), other.node('b')]
   const splitsFinality = contradict(a.state, b.state)
   deliver(one, 'a', chainOf(b.state))
   for (let slot = 0; slot < 4 * one.rules.slotsPerEpoch; slot++) {
@@ -71,14 +71,14 @@ export function rewritePast({ checkpoint }: { readonly checkpoint: boolean }): b
   for (const world of [real, forged]) world.pass(epochs * world.rules.slotsPerEpoch)
   const rules = { absenceMax: checkpoint ? 4 : epochs }
   const newNode = new StakeWorld(validators, { nodes: ['new'], signatures, rules, slot: real.slot })
-  const { state: truth } = real.manual.node('a')
-  const deceive = (): void => deliver(newNode, 'new', chainOf(forged.manual.node('b').state))
+  const { state: truth } = real.node('a')
+  const deceive = (): void => deliver(newNode, 'new', chainOf(forged.node('b').state))
   deceive()
-  newNode.manual.ask('new', (node) => void node.trust(truth.finalized))
+  newNode.ask('new', (node) => void node.trust(truth.finalized))
   deceive()
   deliver(newNode, 'new', chainOf(truth))
   newNode.pass(1)
-  return contradict(newNode.manual.node('new').state, truth)
+  return contradict(newNode.node('new').state, truth)
 }
 
 export interface Leak {
@@ -98,14 +98,14 @@ export function leakApart(quotient: number): Leak {
   world.pass(2 * world.rules.slotsPerEpoch)
   const begun = world.epoch
   world.partition(['a', 'b'], ['c', 'd'])
-  const states = (): ProofOfStakeState[] => ['a', 'c'].map((id) => world.manual.node(id).state)
+  const states = (): ProofOfStakeState[] => ['a', 'c'].map((id) => world.node(id).state)
   const isApart = world.passUntil(() => {
     const [a, c] = states()
     return a !== undefined && c !== undefined && contradict(a, c)
   }, 10 * epochsMax)
   const epochs = isApart ? world.epoch - begun : undefined
   world.heal()
-  deliver(world, 'a', chainOf(world.manual.node('c').state))
+  deliver(world, 'a', chainOf(world.node('c').state))
   world.pass(world.rules.slotsPerEpoch)
-  return { epochs, punished: Object.keys(world.manual.node('a').state.proofs) }
+  return { epochs, punished: Object.keys(world.node('a').state.proofs) }
 }

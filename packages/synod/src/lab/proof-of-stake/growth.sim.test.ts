@@ -62,13 +62,13 @@ function costsOf(validators: readonly NodeId[], slots: number): Record<string, n
     world.heal()
     world.pass(10)
   }
-  const a = world.manual.node('a')
+  const a = world.node('a')
   const costs = { running: running.reads }
 
   const restart = new Meter()
   const restarted = new SimulatedValidator(a.env, [], world.rules)
   restart.watchTree(restarted)
-  for (const record of world.manual.disk('a')) restarted.restore(restart.watchRecord(record))
+  for (const record of world.disk('a')) restarted.restore(restart.watchRecord(record))
   restarted.start()
   expect(restarted.chain.head).toBe(a.chain.head)
 
@@ -98,9 +98,9 @@ test('the cost of receiving a long rival branch is linear', () => {
     world.pass(slots)
 
     const meter = new Meter()
-    const a = world.manual.node('a')
+    const a = world.node('a')
     meter.watchTree(a)
-    for (const block of chainOf(world.manual.node('b'))) expect(a.take(block)).toBe(true)
+    for (const block of chainOf(world.node('b'))) expect(a.take(block)).toBe(true)
     return meter.reads
   }
 

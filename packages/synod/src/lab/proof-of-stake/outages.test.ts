@@ -10,20 +10,20 @@ const four = ['a', 'b', 'c', 'd']
 const rules = { slotsPerEpoch: 2, absenceMax: 4 }
 
 function decidedAt(world: StakeWorld, id: NodeId): number {
-  return world.manual.node(id).state.decided.length
+  return world.node(id).state.decided.length
 }
 
 function trust(world: StakeWorld, id: NodeId, checkpoint: Checkpoint): boolean {
   let isAccepted = false
-  world.manual.ask(id, (node) => void (isAccepted = node.trust(checkpoint)))
+  world.ask(id, (node) => void (isAccepted = node.trust(checkpoint)))
   return isAccepted
 }
 
 /** Stops these nodes, and restarts them after the slots have passed. */
 function stopFor(world: StakeWorld, ids: readonly NodeId[], slots: number): void {
-  for (const id of ids) world.manual.crash(id)
+  for (const id of ids) world.crash(id)
   world.pass(slots)
-  for (const id of ids) world.manual.start(id)
+  for (const id of ids) world.start(id)
 }
 
 describe('a trusted checkpoint', () => {
@@ -33,7 +33,7 @@ describe('a trusted checkpoint', () => {
     stopFor(world, four, 1000)
     const before = decidedAt(world, 'a')
 
-    const accepted = four.map((id) => trust(world, id, world.manual.node(id).state.finalized))
+    const accepted = four.map((id) => trust(world, id, world.node(id).state.finalized))
     world.pass(16)
 
     expect(accepted).toEqual([true, true, true, true])
@@ -44,14 +44,14 @@ describe('a trusted checkpoint', () => {
     const world = new StakeWorld(four, { rules: { ...rules, responseBlocksMax: 2 } })
     world.pass(8)
     stopFor(world, ['d'], 30)
-    const { finalized } = world.manual.node('a').state
+    const { finalized } = world.node('a').state
     expect(trust(world, 'd', { ...finalized, root: 'f'.repeat(64) })).toBe(true)
     stopFor(world, ['d'], 0)
 
     expect(trust(world, 'd', finalized)).toBe(true)
     world.pass(2)
 
-    expect(world.manual.node('d').state.decided).toEqual(world.manual.node('a').state.decided)
+    expect(world.node('d').state.decided).toEqual(world.node('a').state.decided)
     expect(trust(world, 'd', finalized)).toBe(false)
   })
 
@@ -64,7 +64,7 @@ describe('a trusted checkpoint', () => {
     expect(trust(world, 'a', { epoch: 10, root: 'abc' })).toBe(false)
     expect(trust(world, 'a', { epoch: 17, root })).toBe(false)
     expect(trust(world, 'a', { epoch: 1, root })).toBe(false)
-    expect(world.manual.node('a').state.awaitsCheckpoint).toBe(true)
+    expect(world.node('a').state.awaitsCheckpoint).toBe(true)
   })
 })
 
@@ -81,7 +81,7 @@ describe('a clock that is far ahead', () => {
     const world = new StakeWorld(four, { rules })
     world.pass(8)
     misleadTwo(world)
-    const { state, chain } = world.manual.node('a')
+    const { state, chain } = world.node('a')
     expect(chain.tree.get(chain.head)?.block.slot).toBeGreaterThan(1000)
 
     world.pass(1)
@@ -97,16 +97,16 @@ describe('a clock that is far ahead', () => {
     const world = new StakeWorld(four, { rules: { ...rules, absenceMax: 16 } })
     world.pass(8)
     misleadTwo(world, () => stopFor(world, ['a', 'b'], 0))
-    expect(world.manual.node('a').state.awaitsCheckpoint).toBe(true)
+    expect(world.node('a').state.awaitsCheckpoint).toBe(true)
 
     world.pass(1)
 
-    expect(world.manual.node('a').state.awaitsCheckpoint).toBe(false)
+    expect(world.node('a').state.awaitsCheckpoint).toBe(false)
   })
 
   test('is believed once it has kept its time for as long as the jump', () => {
     const world = new StakeWorld(four, { nodes: ['a'], rules: { slotsPerEpoch: 2 }, slot: 40 })
-    const { signed } = world.manual.node('a').state
+    const { signed } = world.node('a').state
 
     world.pass(30)
     expect(signed).toEqual([])

@@ -16,13 +16,13 @@ test('all agree, and a block is final after two epochs of votes', () => {
   expect(new Set(states.map(({ applied }) => applied.at(-1)?.id)).size).toBe(1)
   expect(states.map(({ applied }) => applied.length)).toEqual([24, 24, 24, 24])
   expect(states.map(({ finalized }) => finalized.epoch)).toEqual([4, 4, 4, 4])
-  const decided = world.manual.decided.filter(({ id }) => id === 'a').map(({ index }) => index)
+  const decided = world.decided.filter(({ id }) => id === 'a').map(({ index }) => index)
   expect(decided).toEqual(Array.from({ length: 16 }, (_, i) => i + 1))
 })
 
 test('finality continues without one of four validators, and stalls without two', () => {
   const world = new StakeWorld(four)
-  const epoch = (id: string): number => world.manual.node(id).state.finalized.epoch
+  const epoch = (id: string): number => world.node(id).state.finalized.epoch
   world.partition(['a', 'b', 'c'], ['d'])
   world.pass(24)
   expect(epoch('a')).toBeGreaterThan(1)
@@ -40,35 +40,34 @@ test('finality continues without one of four validators, and stalls without two'
 test('a validator restarts after it has signed an invalid block, and restores each valid block once', () => {
   const world = new StakeWorld(four)
   world.pass(3)
-  const { state, chain } = world.manual.node('a')
+  const { state, chain } = world.node('a')
   const head = present(chain.tree.get(chain.head), 'the head is in the tree').block
   const { producer } = head
   // A block needs a later slot than its parent.
   const content = { ...head, parent: head.id }
   const invalid = proofOfStakeBlocks.sign(state.ledger.chain, content, world.signatures.port(producer))
-  world.manual.ask(producer, (node) => {
+  world.ask(producer, (node) => {
     expect(node.take(invalid)).toBe(false)
     node.env.persist({ type: 'block', block: head })
   })
-  world.manual.crash(producer)
-  world.manual.start(producer)
-  expect(world.manual.node(producer).state.open).toEqual(state.open)
+  world.crash(producer)
+  world.start(producer)
+  expect(world.node(producer).state.open).toEqual(state.open)
 })
 
 describe('pitfall N3: the signing guard', () => {
   test('a vote is not sent or resent before it is durable', () => {
     const world = new StakeWorld(['a', 'b'], { slot: 9, disks: 'by hand' })
-    const { manual } = world
     const votes = (): number =>
-      manual.underWay.filter(({ from, message }) => from === 'a' && message.type === 'vote').length
+      world.underWay.filter(({ from, message }) => from === 'a' && message.type === 'vote').length
     for (let slot = 0; slot < 2; slot++) {
       world.now += world.rules.blockInterval
-      manual.fire('a', 'slot')
-      manual.fire('a', 'vote')
+      world.fire('a', 'slot')
+      world.fire('a', 'vote')
     }
-    expect(manual.node('a').state.signed).toHaveLength(1)
+    expect(world.node('a').state.signed).toHaveLength(1)
     expect(votes()).toBe(0)
-    manual.sync('a')
+    world.sync('a')
     expect(votes()).toBeGreaterThan(0)
   })
 
@@ -76,11 +75,11 @@ describe('pitfall N3: the signing guard', () => {
     const world = new StakeWorld(four)
     for (let i = 0; i < 6; i++) {
       world.pass(3)
-      world.manual.crash('a')
-      world.manual.start('a')
+      world.crash('a')
+      world.start('a')
     }
     for (const { state } of world.nodes) expect(state.proofs).toEqual({})
-    expect(world.manual.node('a').state.finalized.epoch).toBeGreaterThan(1)
+    expect(world.node('a').state.finalized.epoch).toBeGreaterThan(1)
   })
 })
 
@@ -93,11 +92,11 @@ describe('pitfall N8: equivocating validators', () => {
     twins.pass(8)
     world.partition(['a'], ['b', 'c'])
     world.pass(8)
-    const { chain, state } = world.manual.node('a')
+    const { chain, state } = world.node('a')
     const own = chain.head
-    for (const { manual } of [world, twins])
-      for (const vote of ['b', 'c'].flatMap((id) => manual.node(id).state.signed))
-        world.manual.ask('a', (node) => node.receive({ type: 'vote', vote }, 'b'))
+    for (const each of [world, twins])
+      for (const vote of ['b', 'c'].flatMap((id) => each.node(id).state.signed))
+        world.ask('a', (node) => node.receive({ type: 'vote', vote }, 'b'))
     expect(Object.keys(state.proofs).toSorted()).toEqual(['b', 'c'])
     world.heal()
     world.pass(1)
@@ -110,10 +109,10 @@ describe('pitfall N8: equivocating validators', () => {
     const twin = new StakeWorld(four, { slot: 8, signatures: world.signatures, nodes: ['d'] })
     twin.pass(4)
     world.pass(4)
-    const other = present(twin.manual.node('d').state.signed.at(-1), 'it has voted')
-    world.manual.ask('a', (node) => node.receive({ type: 'vote', vote: other }, 'd'))
+    const other = present(twin.node('d').state.signed.at(-1), 'it has voted')
+    world.ask('a', (node) => node.receive({ type: 'vote', vote: other }, 'd'))
     world.pass(8)
-    const { state } = world.manual.node('b')
+    const { state } = world.node('b')
     expect(state.tree.entries[state.applied.at(-1)?.id ?? '']?.stakes).toMatchObject({ a: 32_000_000, d: 0 })
   })
 })
@@ -121,7 +120,7 @@ describe('pitfall N8: equivocating validators', () => {
 test('pitfall N13: a vote for a distant epoch is dropped without verifying its signature', () => {
   const world = new StakeWorld(four)
   world.pass(12)
-  const node = world.manual.node('a')
+  const node = world.node('a')
   const vote = present(node.state.signed.at(-1), 'it has voted')
   let verified = 0
   node.env.verify = () => ++verified > 0
@@ -138,10 +137,10 @@ test('pitfall N14: branches that conflict with a finalized block are pruned', ()
   world.partition(['a', 'b', 'c'], ['d'])
   world.pass(8)
   world.heal()
-  const { state } = world.manual.node('a')
+  const { state } = world.node('a')
   const besides = (): number => Object.keys(state.tree.entries).length - 1 - state.applied.length
-  const blocks = Object.values(world.manual.node('d').state.tree.entries).map(({ block }) => block)
-  world.manual.ask('a', (node) => node.receive({ type: 'blocks', blocks, wanted: state.finalized.root }, 'd'))
+  const blocks = Object.values(world.node('d').state.tree.entries).map(({ block }) => block)
+  world.ask('a', (node) => node.receive({ type: 'blocks', blocks, wanted: state.finalized.root }, 'd'))
   expect(besides()).toBeGreaterThan(0)
   world.pass(20)
   expect(state.open.length).toBeLessThan(12)
@@ -152,15 +151,15 @@ test('a validator that was offline neither votes nor proposes until it has the t
   const signatures = new VirtualSignatures()
   const others = new StakeWorld(four, { nodes: ['b', 'c', 'd'], signatures })
   others.pass(40)
-  const truth = others.manual.node('b').state
+  const truth = others.node('b').state
   const late = new StakeWorld(four, { nodes: ['a'], signatures, rules: { absenceMax: 6 }, slot: others.slot })
-  const a = late.manual.node('a')
-  late.manual.ask('a', (node) => expect(node.trust(truth.finalized)).toBe(true))
+  const a = late.node('a')
+  late.ask('a', (node) => expect(node.trust(truth.finalized)).toBe(true))
   late.pass(32)
   expect([a.state.signed, a.state.produced, a.state.applied]).toEqual([[], 0, []])
   const blocks = truth.applied.map(({ id }) => present(truth.tree.entries[id], 'the tree has the chain').block)
   const wanted = present(blocks.at(-1), 'the others have made blocks').id
-  late.manual.ask('a', (node) => node.receive({ type: 'blocks', blocks, wanted }, 'b'))
+  late.ask('a', (node) => node.receive({ type: 'blocks', blocks, wanted }, 'b'))
   late.pass(32)
   expect(a.state.signed.length).toBeGreaterThan(0)
   expect(a.state.produced).toBeGreaterThan(0)

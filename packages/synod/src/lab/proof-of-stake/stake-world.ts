@@ -1,4 +1,4 @@
-import type { NodeId } from '../../core/index.ts'
+import { overlay, type Milliseconds, type NodeId } from '../../core/index.ts'
 import {
   defaultProofOfStakeOptions,
   type Block,
@@ -7,8 +7,8 @@ import {
   type Message,
   type ProofOfStakeOptions,
 } from '../../protocols/proof-of-stake/index.ts'
-import type { VirtualSignatures } from '../../simulator/index.ts'
 import { ChainWorld } from '../chains/chain-world.ts'
+import type { ManualEnvironment } from '../../testing/manual-environment.ts'
 import type { ManualWorldOptions } from '../../testing/manual-world.ts'
 import { SimulatedValidator } from './simulated-validator.ts'
 
@@ -16,7 +16,6 @@ export interface StakeWorldOptions extends ManualWorldOptions {
   readonly rules?: Partial<ProofOfStakeOptions>
   /** The nodes that run here. Default: all validators. */
   readonly nodes?: readonly NodeId[]
-  readonly signatures?: VirtualSignatures
   /** The slot in which the nodes start. */
   readonly slot?: number
 }
@@ -33,15 +32,27 @@ export function rulesFor(validators: readonly NodeId[], rules: Partial<ProofOfSt
 /** Validators in lockstep: each slot's block arrives before its votes, which arrive before the next slot. */
 export class StakeWorld extends ChainWorld<SimulatedValidator, Message, Durable, Block, Branch> {
   readonly rules: ProofOfStakeOptions
+  /** How far each node's date is ahead of the world's. Default: 0. */
+  readonly clockErrors: Map<NodeId, Milliseconds>
   slot: number
+  private readonly firstSlot: number
 
   constructor(validators: readonly NodeId[], options: StakeWorldOptions = {}) {
     const rules = rulesFor(validators, options.rules)
-    const { nodes = validators, slot = 0, signatures } = options
-    const begins = rules.genesis.time * 1000 + slot * rules.blockInterval
-    super(nodes, begins, (env, ids) => new SimulatedValidator(env, ids, rules), signatures, options)
+    const { nodes = validators, slot = 0 } = options
+    const startDate = rules.genesis.time * 1000 + slot * rules.blockInterval
+
+    const clockErrors = new Map<NodeId, Milliseconds>()
+    const make = (env: ManualEnvironment<Message, Durable>, ids: readonly NodeId[]): SimulatedValidator => {
+      const date = (): Milliseconds => env.date() + (clockErrors.get(env.self) ?? 0)
+      return new SimulatedValidator(overlay(env, { date }), ids, rules)
+    }
+
+    super(nodes, make, { ...options, startDate })
+    this.clockErrors = clockErrors
     this.rules = rules
     this.slot = slot
+    this.firstSlot = slot
   }
 
   get epoch(): number {
@@ -49,10 +60,10 @@ export class StakeWorld extends ChainWorld<SimulatedValidator, Message, Durable,
   }
 
   pass(slots: number): void {
-    const { genesis, blockInterval } = this.rules
+    const { blockInterval } = this.rules
     for (let i = 0; i < slots; i++) {
       this.slot++
-      this.now = genesis.time * 1000 + this.slot * blockInterval
+      this.now = (this.slot - this.firstSlot) * blockInterval
       this.fireAll('slot')
       this.now += blockInterval / 2
       this.fireAll('vote')

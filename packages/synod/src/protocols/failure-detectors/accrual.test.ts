@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { AccrualDetector, initialAccrualState, type AccrualOptions } from './accrual.ts'
 import { arrived, noArrivals, phi, phiExponential, phiNormal, type Arrivals } from './phi.ts'
-import { ManualWorld, heartbeat } from '../../../test/fixtures/failure-detectors/manual-world.ts'
+import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-detectors/recording-environment.ts'
 
 // Goal: pitfalls L3, L4 and L5: φ matches its closed form however late a heartbeat is, and is defined before the first
 // heartbeat. Method: reference values, and one detector with a manual clock.
@@ -107,19 +107,19 @@ describe('φ', () => {
 })
 
 describe('the accrual detector', () => {
-  function started(): { world: ManualWorld; detector: AccrualDetector } {
-    const world = new ManualWorld('a')
+  function started(): { env: RecordingEnvironment; detector: AccrualDetector } {
+    const env = new RecordingEnvironment('a')
     const state = { ...initialAccrualState }
-    const detector = new AccrualDetector(world, ['a', 'b', 'c'], options, () => state)
+    const detector = new AccrualDetector(env, ['a', 'b', 'c'], options, () => state)
     detector.start(1)
-    return { world, detector }
+    return { env, detector }
   }
 
   /** Advances the clock to `until`, firing the polling timer on schedule. */
-  function pollUntil({ world, detector }: ReturnType<typeof started>, until: number): void {
-    while (world.time < until) {
-      world.time += options.lookEvery
-      world.fire(detector, 'look')
+  function pollUntil({ env, detector }: ReturnType<typeof started>, until: number): void {
+    while (env.time < until) {
+      env.time += options.lookEvery
+      env.fire(detector, 'look')
     }
   }
 
@@ -135,8 +135,8 @@ describe('the accrual detector', () => {
 
   test('does not count its own pause as silence from other processes (L5)', () => {
     const a = started()
-    a.world.time = 100_000
-    a.world.fire(a.detector, 'look')
+    a.env.time = 100_000
+    a.env.fire(a.detector, 'look')
     expect(a.detector.suspected).toEqual([])
   })
 
@@ -152,9 +152,9 @@ describe('the accrual detector', () => {
   test("does not count a peer's downtime as a heartbeat interval (L6)", () => {
     const a = started()
     a.detector.receive(heartbeat(1, 1), 'b')
-    a.world.time = 100_000
+    a.env.time = 100_000
     a.detector.receive(heartbeat(1, 2), 'b')
-    a.world.time += 500
+    a.env.time += 500
     expect(a.detector.phi('b')).toBeGreaterThan(options.threshold)
   })
 })

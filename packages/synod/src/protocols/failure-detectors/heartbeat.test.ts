@@ -1,31 +1,31 @@
 import { describe, expect, test } from 'vitest'
 import { freshness, initialDetectorState } from './detector.ts'
 import { HeartbeatDetector, initialHeartbeatState, type HeartbeatState } from './heartbeat.ts'
-import { ManualWorld, heartbeat } from '../../../test/fixtures/failure-detectors/manual-world.ts'
+import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-detectors/recording-environment.ts'
 
 // Goal: pitfalls L1, L5 and L6: the detector of figure 10 increases its timeout after each false suspicion, does not
 // suspect others because of its own pause, and distinguishes incarnations. Method: one manually driven detector.
 
 const options = { intervalMin: 50, intervalMax: 100, timeout: 200, growth: 70, grace: 10 }
 
-function started(): { world: ManualWorld; detector: HeartbeatDetector; state: HeartbeatState } {
-  const world = new ManualWorld('a')
+function started(): { env: RecordingEnvironment; detector: HeartbeatDetector; state: HeartbeatState } {
+  const env = new RecordingEnvironment('a')
   const state = { ...initialHeartbeatState }
-  const detector = new HeartbeatDetector(world, ['a', 'b', 'c'], options, () => state)
+  const detector = new HeartbeatDetector(env, ['a', 'b', 'c'], options, () => state)
   detector.start(1)
-  return { world, detector, state }
+  return { env, detector, state }
 }
 
-function silent({ world, detector }: ReturnType<typeof started>, id: string): void {
-  world.fire(detector, `silence ${id}`)
-  world.fire(detector, `doubt ${id}`)
+function silent({ env, detector }: ReturnType<typeof started>, id: string): void {
+  env.fire(detector, `silence ${id}`)
+  env.fire(detector, `doubt ${id}`)
 }
 
 describe('◊P with heartbeats', () => {
   test('sends periodic heartbeats to all other processes', () => {
-    const { world, detector } = started()
-    world.fire(detector, 'beat')
-    expect(world.sent.map(({ to, message }) => `${to} ${message.type} ${message.sequence}`)).toEqual([
+    const { env, detector } = started()
+    env.fire(detector, 'beat')
+    expect(env.sent.map(({ to, message }) => `${to} ${message.type} ${message.sequence}`)).toEqual([
       'b heartbeat 1',
       'c heartbeat 1',
       'b heartbeat 2',
@@ -45,18 +45,18 @@ describe('◊P with heartbeats', () => {
       silent(a, 'b')
       a.detector.receive(heartbeat(i + 1), 'b')
       expect(a.detector.suspected).toEqual([])
-      expect(a.world.timers.get('silence b')).toBe(timeout)
+      expect(a.env.timers.get('silence b')).toBe(timeout)
     }
-    expect(a.world.timers.get('silence c')).toBe(options.timeout)
+    expect(a.env.timers.get('silence c')).toBe(options.timeout)
   })
 
   test('processes pending heartbeats after its own pause, before suspecting anyone (L5)', () => {
-    const { world, detector } = started()
+    const { env, detector } = started()
     // When the process resumes, its timers fire before it reads the messages that arrived during the pause.
-    for (const id of ['b', 'c']) world.fire(detector, `silence ${id}`)
+    for (const id of ['b', 'c']) env.fire(detector, `silence ${id}`)
     for (const id of ['b', 'c']) detector.receive(heartbeat(1), id)
     expect(detector.suspected).toEqual([])
-    expect([...world.timers.keys()]).not.toContain('doubt b')
+    expect([...env.timers.keys()]).not.toContain('doubt b')
   })
 
   test('trusts a restarted process again without increasing its timeout (L6)', () => {
@@ -65,7 +65,7 @@ describe('◊P with heartbeats', () => {
     silent(a, 'b')
     a.detector.receive(heartbeat(1, 2), 'b')
     expect(a.detector.suspected).toEqual([])
-    expect(a.world.timers.get('silence b')).toBe(options.timeout)
+    expect(a.env.timers.get('silence b')).toBe(options.timeout)
   })
 
   test('ignores reordered heartbeats and those from an earlier incarnation (L6)', () => {

@@ -4,7 +4,7 @@ import { initialDetectorState, type FailureDetector } from './detector.ts'
 import { GossipDetector } from './gossip.ts'
 import { initialRingState, RingDetector } from './ring.ts'
 import { PerfectDetector } from './perfect.ts'
-import { ManualWorld, heartbeat } from '../../../test/fixtures/failure-detectors/manual-world.ts'
+import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-detectors/recording-environment.ts'
 
 // Goal: the ring is a ◊W detector, and figure 3 transforms it into ◊S. Pitfall L2: gossip from a process clears the
 // suspicion of it, and no process suspects itself. Method: one manually driven detector of each kind.
@@ -13,33 +13,33 @@ const interval = { intervalMin: 50, intervalMax: 100 }
 const ringOptions = { ...interval, timeout: 200, growth: 70, grace: 10 }
 
 describe('◊W with a ring', () => {
-  function started(): { world: ManualWorld; detector: RingDetector } {
-    const world = new ManualWorld('b')
+  function started(): { env: RecordingEnvironment; detector: RingDetector } {
+    const env = new RecordingEnvironment('b')
     const state = { ...initialRingState }
-    const detector = new RingDetector(world, ['a', 'b', 'c', 'd'], ringOptions, () => state)
+    const detector = new RingDetector(env, ['a', 'b', 'c', 'd'], ringOptions, () => state)
     detector.start(1)
-    return { world, detector }
+    return { env, detector }
   }
-  const asked = ({ world }: ReturnType<typeof started>): string =>
-    world.sent
+  const asked = ({ env }: ReturnType<typeof started>): string =>
+    env.sent
       .splice(0)
       .map(({ to }) => to)
       .join(' ')
   const alive = (sequence: number, incarnation = 1): DetectorMessage => ({ type: 'alive', sequence, incarnation })
-  function silent({ world, detector }: ReturnType<typeof started>, id: string): void {
-    world.fire(detector, `silence ${id}`)
-    world.fire(detector, `doubt ${id}`)
+  function silent({ env, detector }: ReturnType<typeof started>, id: string): void {
+    env.fire(detector, `silence ${id}`)
+    env.fire(detector, `doubt ${id}`)
   }
 
   test('polls its successors only up to the first one that it trusts', () => {
     const b = started()
     expect(asked(b)).toBe('c')
     silent(b, 'c')
-    b.world.fire(b.detector, 'ask')
+    b.env.fire(b.detector, 'ask')
     expect(asked(b)).toBe('c d')
     silent(b, 'd')
     silent(b, 'a')
-    b.world.fire(b.detector, 'ask')
+    b.env.fire(b.detector, 'ask')
     expect(asked(b)).toBe('c d a')
     expect(b.detector.suspected).toEqual(['a', 'c', 'd'])
   })
@@ -50,20 +50,20 @@ describe('◊W with a ring', () => {
     silent(b, 'd')
     b.detector.receive(alive(1), 'c')
     expect(b.detector.suspected).toEqual([])
-    expect([...b.world.timers.keys()].filter((timer) => timer !== 'ask')).toEqual(['silence c'])
-    expect(b.world.timers.get('silence c')).toBe(270)
+    expect([...b.env.timers.keys()].filter((timer) => timer !== 'ask')).toEqual(['silence c'])
+    expect(b.env.timers.get('silence c')).toBe(270)
   })
 
   test('responds to a poll from any process', () => {
     const b = started()
     asked(b)
     b.detector.receive({ type: 'ask', sequence: 1, incarnation: 1 }, 'd')
-    expect(b.world.sent).toMatchObject([{ to: 'd', message: { type: 'alive' } }])
+    expect(b.env.sent).toMatchObject([{ to: 'd', message: { type: 'alive' } }])
   })
 })
 
 describe('◊S from ◊W with gossip', () => {
-  function started(own: readonly string[]): { world: ManualWorld; detector: GossipDetector } {
+  function started(own: readonly string[]): { env: RecordingEnvironment; detector: GossipDetector } {
     const inner: FailureDetector = {
       start: () => undefined,
       receive: () => undefined,
@@ -71,11 +71,11 @@ describe('◊S from ◊W with gossip', () => {
       suspects: (id) => own.includes(id),
       suspected: own,
     }
-    const world = new ManualWorld('a')
+    const env = new RecordingEnvironment('a')
     const state = { ...initialDetectorState }
-    const detector = new GossipDetector(world, ['a', 'b', 'c'], inner, { gossipMin: 50, gossipMax: 60 }, () => state)
+    const detector = new GossipDetector(env, ['a', 'b', 'c'], inner, { gossipMin: 50, gossipMax: 60 }, () => state)
     detector.start(1)
-    return { world, detector }
+    return { env, detector }
   }
   const suspicions = (sequence: number, ...suspected: string[]): DetectorMessage => ({
     type: 'suspicions',
@@ -85,8 +85,8 @@ describe('◊S from ◊W with gossip', () => {
   })
 
   test('broadcasts and adopts the suspicions of its inner detector', () => {
-    const { world, detector } = started(['c'])
-    expect(world.sent).toMatchObject([
+    const { env, detector } = started(['c'])
+    expect(env.sent).toMatchObject([
       { to: 'b', message: { type: 'suspicions', suspected: ['c'] } },
       { to: 'c', message: { type: 'suspicions', suspected: ['c'] } },
     ])
@@ -115,12 +115,12 @@ describe('◊S from ◊W with gossip', () => {
 })
 
 test('P never withdraws a suspicion', () => {
-  const world = new ManualWorld('a')
+  const env = new RecordingEnvironment('a')
   const state = { ...initialDetectorState }
-  const detector = new PerfectDetector(world, ['a', 'b'], { ...interval, delayMax: 400 }, () => state)
+  const detector = new PerfectDetector(env, ['a', 'b'], { ...interval, delayMax: 400 }, () => state)
   detector.start(1)
-  expect(world.timers.get('silence b')).toBe(500)
-  world.fire(detector, 'silence b')
+  expect(env.timers.get('silence b')).toBe(500)
+  env.fire(detector, 'silence b')
   detector.receive(heartbeat(1), 'b')
   expect(detector.suspected).toEqual(['b'])
 })

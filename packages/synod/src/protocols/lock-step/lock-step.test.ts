@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { decodeUtf8, overlay } from '../../core/index.ts'
+import { decodeUtf8 } from '../../core/index.ts'
 import { ManualWorld } from '../../testing/manual-world.ts'
 import { LockStep } from './lock-step.ts'
 import type { Joined, LockStepMessage } from './messages.ts'
@@ -49,14 +49,13 @@ class RollCall implements Synchronous<readonly string[], string> {
 type Node = LockStep<readonly string[], string>
 
 class TimedWorld {
-  now = 0
   readonly world: ManualWorld<Node, LockStepMessage<string>, Joined>
 
   constructor(ids: readonly string[] = ['a', 'b', 'c']) {
     this.world = new ManualWorld(
       ids,
       (env, nodes) =>
-        new LockStep(overlay(env, { now: () => this.now }), nodes, new RollCall(env.self, nodes), {
+        new LockStep(env, nodes, new RollCall(env.self, nodes), {
           instance: 'roll',
           delayMax,
           driftMax: 0,
@@ -66,7 +65,7 @@ class TimedWorld {
 
   /** Sets the clock, and ends the round on all running nodes. */
   endRound(at: number): void {
-    this.now = at
+    this.world.now = at
     for (const id of this.world.ids) if (this.world.isUp(id)) this.world.fire(id, 'round')
   }
 
@@ -100,7 +99,7 @@ test('an early message waits for its round', () => {
   const timed = new TimedWorld(['a', 'b'])
   timed.world.ask('a', (node) => node.propose(''))
   timed.world.deliverAll()
-  timed.now = length
+  timed.world.now = length
   timed.world.fire('a', 'round')
   // b is still in its first round.
   timed.world.deliverAll()
@@ -168,7 +167,7 @@ test('a node withdraws if its own timer exceeds the delay bound', () => {
   const timed = new TimedWorld()
   timed.world.ask('a', (node) => node.propose(''))
   timed.world.deliverAll()
-  timed.now = length + delayMax + 1
+  timed.world.now = length + delayMax + 1
   timed.world.fire('a', 'round')
   expect(timed.world.underWay).toEqual([])
   expect(timed.world.timers('a')).toEqual([])

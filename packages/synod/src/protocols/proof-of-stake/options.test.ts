@@ -11,7 +11,7 @@ test('a chain runs with the largest total stake, and draws each validator', () =
   world.pass(16)
 
   expect(world.nodes.map(({ state }) => state.produced > 0)).toEqual([true, true])
-  expect(world.manual.node('a').state.decided).not.toEqual([])
+  expect(world.node('a').state.decided).not.toEqual([])
 })
 
 test('stakes that cannot be drawn from are refused', () => {
