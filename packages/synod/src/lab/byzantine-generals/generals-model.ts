@@ -14,6 +14,7 @@ import {
 } from '../../protocols/byzantine-generals/index.ts'
 import { interactiveConsistency, type Incoming, type SigningEnvironment } from '../../protocols/lock-step/index.ts'
 import { choices, LockStepSpace, subsets, type LockStepModel, type TraitorView } from '../lock-step/lock-step-model.ts'
+import { senderDecidesItsValue } from '../lock-step/sender-validity.ts'
 import { signedValues, type ReadSignatures } from '../lock-step/signed-deliveries.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 
@@ -136,7 +137,11 @@ export function signedModel(bounds: GeneralsBounds): LockStepModel<SignedState, 
     values: orders,
     late,
     ...signedValues({ scope, values: orders, subsets: false }),
-    properties: [...interactiveConsistency(commander), sameOrders],
+    properties: [
+      ...interactiveConsistency(commander),
+      sameOrders,
+      senderDecidesItsValue(commander, (state: SignedState) => state.orders[0]),
+    ],
   }
 }
 

@@ -3,6 +3,7 @@ import { describeModel, integer, toggle, type Explorable } from '../../explorer/
 import { DolevStrong, sameExtracted, type DolevStrongState, type Message } from '../../protocols/dolev-strong/index.ts'
 import { interactiveConsistency, type Scope, type SigningEnvironment } from '../../protocols/lock-step/index.ts'
 import { LockStepSpace, type LockStepModel } from '../lock-step/lock-step-model.ts'
+import { senderDecidesItsValue } from '../lock-step/sender-validity.ts'
 import { signedValues, type ReadSignatures } from '../lock-step/signed-deliveries.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 
@@ -53,7 +54,11 @@ export function dolevStrongModel(bounds: DolevStrongBounds): LockStepModel<Dolev
     values,
     late,
     ...signedValues({ scope, values, subsets: bounds.subsets }),
-    properties: [...interactiveConsistency(sender), sameExtracted],
+    properties: [
+      ...interactiveConsistency(sender),
+      sameExtracted,
+      senderDecidesItsValue(sender, (state: DolevStrongState) => state.extracted[0]),
+    ],
   }
 }
 

@@ -35,6 +35,7 @@ import { LockStepNodes } from './lock-step-nodes.ts'
 import { LockStepReferee } from './lock-step-referee.ts'
 import { lockStepSituations } from './lock-step-situations.ts'
 import { RoundChecks } from './round-checks.ts'
+import { senderDecidesItsInput } from './sender-validity.ts'
 import { Forgeries } from './traitors.ts'
 
 export const lockStepDetails: SubjectDetails = {
@@ -146,7 +147,7 @@ function invariantsOf<State, Message>(
     faults + 1,
     isCorrect,
   )
-  return [...[...own, agreement].map(whileTolerated), integrity]
+  return [...[...own, agreement, senderDecidesItsInput(sender)].map(whileTolerated), integrity]
 }
 
 /** Returns a `submit` that lets the instance begin only when the delay bound will hold until its end. */

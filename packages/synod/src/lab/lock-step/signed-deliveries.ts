@@ -64,8 +64,9 @@ function* deliveries(
   }
 
   // A correct node ignores these, so one at a time is enough.
+  const honest = choice.values.flatMap((value) => view.timely.filter(({ message }) => message.value === value))
   for (const value of choice.values) {
-    for (const invalid of invalidChains(view, choice.scope, value)) yield [invalid, ...view.timely]
+    for (const invalid of invalidChains(view, choice.scope, value)) yield [invalid, ...honest]
   }
 }
 
