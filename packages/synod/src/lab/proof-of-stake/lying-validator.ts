@@ -65,12 +65,9 @@ export class LyingValidator extends SimulatedValidator {
   }
 }
 
-/** A surround vote gets its signer slashed, which ends its forgeries. So it comes late. */
-const surroundEpoch = 20
-
 /**
  * A Byzantine validator that sends a block which breaks one rule, in place of most of its blocks and in other slots. It
- * also forges votes, and finally surrounds its own.
+ * also forges votes.
  */
 export class ForgingValidator extends SimulatedValidator {
   override take(block: Block): boolean {
@@ -83,23 +80,12 @@ export class ForgingValidator extends SimulatedValidator {
   }
 
   override timeout(timer: TimerName): void {
-    const { state, options, env } = this
-    const last = state.signed.at(-1)
-    if (timer !== 'vote' || last === undefined) return super.timeout(timer)
-
-    const epoch = epochOf(state.slot, options)
-    if (epoch >= surroundEpoch && epoch > last.target.epoch) return this.surround(last, epoch)
-
     super.timeout(timer)
-    if (env.choose(4) !== 0) return
+    const last = this.state.signed.at(-1)
+    if (timer !== 'vote' || last === undefined || this.env.choose(4) !== 0) return
+
     tellOthers(this, { type: 'vote', vote: this.inAnotherName(last) })
     this.produceOutOfTurn()
-  }
-
-  private surround({ validator, head }: Vote, epoch: number): void {
-    const { chain } = this.state.ledger
-    const content = { validator, source: { epoch: 0, root: chain }, target: { epoch, root: head }, head }
-    tellOthers(this, { type: 'vote', vote: signVote(chain, content, this.env) })
   }
 
   /** Sends a block in its own name, and one in the leader's. */
@@ -128,19 +114,26 @@ export class ForgingValidator extends SimulatedValidator {
 
     const vote = block.votes.at(-1) ?? state.signed.at(-1)
     if (vote !== undefined) {
-      const own = (change: Partial<Vote>): Vote =>
-        signVote(state.ledger.chain, { ...vote, validator: env.self, ...change }, env)
       const elsewhere = state.ledger.chain
       changes.push(
         { votes: [vote, vote] },
         { votes: [{ ...vote, signature: forgedSignature }] },
-        { votes: [own({ target: { ...vote.target, root: elsewhere } })] },
-        { votes: [own({ source: { epoch: vote.target.epoch - 1, root: block.id } })] },
+        ...this.misdirected(vote).map((one) => ({ votes: [one] })),
         { proofs: [[vote, vote]], votes: [] },
         { proofs: [[vote, { ...vote, head: elsewhere, signature: forgedSignature }]], votes: [] },
       )
     }
     return changes.map((change) => this.sealed({ ...block, ...change }))
+  }
+
+  /** Genuine votes that the branch must not contain. They are also double votes. */
+  protected misdirected(vote: Vote): Vote[] {
+    const { chain } = this.state.ledger
+    const own = { ...vote, validator: this.env.self }
+    return [
+      signVote(chain, { ...own, target: { epoch: vote.target.epoch, root: chain } }, this.env),
+      signVote(chain, { ...own, source: { epoch: vote.target.epoch - 1, root: vote.head } }, this.env),
+    ]
   }
 
   private inAnotherName(vote: Vote): Vote {
@@ -154,5 +147,30 @@ export class ForgingValidator extends SimulatedValidator {
 
   private publish(block: Block): void {
     tellOthers(this, { type: 'blocks', blocks: [block], wanted: block.id })
+  }
+}
+
+/** A surround vote gets its signer slashed, which ends its forgeries. So it comes late. */
+const surroundEpoch = 20
+
+/** A forger whose only slashable votes surround its earlier ones. */
+export class SurroundingValidator extends ForgingValidator {
+  override timeout(timer: TimerName): void {
+    const last = this.state.signed.at(-1)
+    const epoch = epochOf(this.state.slot, this.options)
+    const isDue = timer === 'vote' && last !== undefined && epoch >= surroundEpoch && epoch > last.target.epoch
+
+    if (isDue) this.surround(last, epoch)
+    else super.timeout(timer)
+  }
+
+  protected override misdirected(): Vote[] {
+    return []
+  }
+
+  private surround({ validator, head }: Vote, epoch: number): void {
+    const { chain } = this.state.ledger
+    const content = { validator, source: { epoch: 0, root: chain }, target: { epoch, root: head }, head }
+    tellOthers(this, { type: 'vote', vote: signVote(chain, content, this.env) })
   }
 }

@@ -85,7 +85,7 @@ describe('a clock that is far ahead', () => {
     expect(chain.tree.get(chain.head)?.block.slot).toBeGreaterThan(1000)
 
     world.pass(1)
-    expect(chain.tree.get(chain.head)?.block.slot).toBeLessThan(20)
+    expect(chain.tree.byArrival().filter(({ block }) => block.slot > 1000)).toEqual([])
     const height = state.applied.length
     world.pass(12)
 

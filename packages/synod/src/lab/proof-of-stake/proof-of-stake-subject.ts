@@ -17,7 +17,7 @@ import { chainSubject, liarsOf } from '../chains/chain-subject.ts'
 import { paymentInBlock, punishedBlocks, reorganization } from '../chains/situations.ts'
 import { whenever } from '../simulation/situations.ts'
 import { leapOf, noDistantVote } from './far-clocks.ts'
-import { ForgingValidator, LyingValidator } from './lying-validator.ts'
+import { ForgingValidator, LyingValidator, SurroundingValidator } from './lying-validator.ts'
 import { startOperator } from './operator.ts'
 import { durableFirst, ruleChecks } from './rule-checks.ts'
 import { drawSettings, farOffMax, optionsOf, settingsOf } from './settings.ts'
@@ -26,7 +26,7 @@ import { SimulatedValidator } from './simulated-validator.ts'
 type Node = ParticipantNode<ProofOfStakeState>
 type StakeSubject = Subject<Participant<SimulatedValidator, Message, Durable>, Node>
 
-const attackers = { equivocate: LyingValidator, forge: ForgingValidator }
+const attackers = { equivocate: LyingValidator, forge: ForgingValidator, surround: SurroundingValidator }
 
 function headOf({ tree, applied }: ProofOfStakeState): ProofOfStakeState['tree']['entries'][string] | undefined {
   return tree.entries[applied.at(-1)?.id ?? '']

@@ -4,7 +4,7 @@ import { pick, type Json } from '../../simulator/index.ts'
 import { liarsOf, type LiarSettings } from '../chains/chain-subject.ts'
 
 /** What a Byzantine validator does. */
-export type Attack = 'equivocate' | 'forge'
+export type Attack = 'equivocate' | 'forge' | 'surround'
 
 /** The randomly generated settings for proof of stake, which are stored in the plan. */
 export interface ProofOfStakeSettings extends LiarSettings {
@@ -45,7 +45,7 @@ export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Jso
     poolMax: pick(stream, [3, 10_000]),
   }
   const stakes = drawStakes(stream, nodes.length)
-  const attack = pick(stream, ['equivocate', 'forge', 'forge'])
+  const attack = pick(stream, ['equivocate', 'forge', 'surround'])
   return {
     proofOfStake,
     stakes,
