@@ -22,8 +22,9 @@ type Rule = (state: ProofOfStakeState) => string | undefined
  */
 export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: ProofOfStake) => void {
   const reference = new ReferenceTree(options)
+  const validBlocks = declareCheck(run, 'blocks follow the rules')
   const afterChoice = new Map<Check, Rule>([
-    [declareCheck(run, 'blocks follow the rules'), blockRule(reference)],
+    [validBlocks, blockRule(reference)],
     [declareCheck(run, 'the heaviest branch wins'), (state) => checkHead(state, reference)],
     [declareCheck(run, 'finality follows the votes'), finalityRule(reference)],
     [declareCheck(run, 'received votes take effect'), checkKnownVotes],
@@ -54,9 +55,13 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
 
     const take = node.take.bind(node)
     node.take = (block) => {
-      const isTaken = take(block)
-      if (isTaken) checkChoice()
-      return isTaken
+      const { tree, decided } = node.state
+      const forksBelowFinal = (tree.entries[block.parent]?.height ?? Infinity) < decided.length
+      if (!take(block)) return false
+
+      if (forksBelowFinal) report(validBlocks, 'accepted a block that conflicts with a final one')
+      else checkChoice()
+      return true
     }
 
     const timeout = node.timeout.bind(node)
