@@ -140,6 +140,17 @@ describe('the accrual detector', () => {
     expect(a.detector.suspected).toEqual([])
   })
 
+  test('notices a crash soon after its own pause, if a heartbeat is handled before the overdue check', () => {
+    const a = started()
+    a.env.time = 100_000
+    a.detector.receive(heartbeat(1), 'b')
+    a.env.fire(a.detector, 'look')
+
+    pollUntil(a, 105_000)
+
+    expect(a.detector.suspected).toEqual(['b', 'c'])
+  })
+
   test('waits longer after a false suspicion', () => {
     const a = started()
     pollUntil(a, 400)

@@ -80,7 +80,7 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
   timeout(timer: TimerName): void {
     if (timer === 'beat') return this.sendHeartbeats()
     const now = this.clock.now()
-    this.discountPause(now - this.state.nextLook)
+    this.discountPause(now)
     for (const id of this.others)
       if (this.phi(id) >= this.options.threshold) this.become({ suspected: including(this.state.suspected, id) })
     this.scheduleCheck(now)
@@ -93,11 +93,17 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
   }
 
   /** This process received nothing while it was paused, so that time does not count as the others' silence. */
-  private discountPause(late: Milliseconds): void {
+  private discountPause(now: Milliseconds): void {
+    const late = now - this.state.nextLook
     if (late < this.options.lookEvery) return
+
     for (const id of this.others) {
       const arrivals = this.state.arrivals[id]
-      if (arrivals !== undefined) this.put(id, later(arrivals, late))
+      if (arrivals === undefined) continue
+
+      // A heartbeat may have been handled since the pause ended. Moving it into the future would hide a crash.
+      const silence = now - arrivals.last
+      this.put(id, later(arrivals, Math.min(late, silence)))
     }
   }
 
