@@ -11,7 +11,9 @@ import {
   type Producers,
 } from '../../../test/fixtures/delegated-proof-of-stake/producers.ts'
 import { Reader } from '../../core/index.ts'
+import { ManualWorld } from '../../testing/manual-world.ts'
 import { delegatedProofOfStakeCodec } from './codec.ts'
+import { DelegatedProofOfStake } from './delegated-proof-of-stake.ts'
 import type { Durable } from './messages.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
@@ -125,7 +127,22 @@ test('the safe rules cannot be withdrawn after they have decided an election', (
   const { world, restartWith } = chainBegunWith(undefined)
   scheduleAfterVote(world, 'cdef')
 
-  expect(() => restartWith(Infinity)).toThrow('The safe rules have applied since slot 0.')
+  expect(() => restartWith(Infinity)).toThrow('The safe rules have applied since slot 0 on this node.')
+})
+
+test('a node that has joined without the option is told to fetch the chain again', () => {
+  const options = chainOptions('abcd', { a: 9, f: 1 })
+  const forgetful = new Set(['e'])
+  const world: Producers = new ManualWorld(['a', 'b', 'c', 'd', 'e', 'f'], (env, ids) => {
+    const own = forgetful.has(env.self) ? options : { ...options, safeElectionsFrom: Infinity }
+    return new DelegatedProofOfStake(env, ids, own)
+  })
+  scheduleAfterVote(world, 'cdef')
+  expect(world.node('e').chain.head).not.toBe(world.node('a').chain.head)
+
+  forgetful.clear()
+
+  expect(() => restart(world, 'e')).toThrow('must fetch it again with an empty directory')
 })
 
 test.each([-1, 1.5, Number.NaN, '7'])('%j is not a slot', (slot) => {

@@ -53,7 +53,8 @@ function checkStoredBlocks(node: Node, stored: number, wanted: number): void {
   const lastSlot = entries.reduce((last, { block }) => Math.max(last, block.slot), 0)
   const isActive = stored <= lastSlot
   const advice = isActive
-    ? `The safe rules have applied since slot ${stored}. Use that value, or omit the option.`
+    ? `The safe rules have applied since slot ${stored} on this node. If the others use that value, omit the option. ` +
+      'Otherwise this node has left their chain, and must fetch it again with an empty directory.'
     : `Give all nodes a slot after ${lastSlot}. If the others already use ${options.safeElectionsFrom}, this node has ` +
       'missed the change, and must fetch the chain again with an empty directory.'
   throw new RangeError(
