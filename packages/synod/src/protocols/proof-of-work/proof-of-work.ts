@@ -10,6 +10,7 @@ import {
   resendPayments,
   targetOf,
   tellOthers,
+  type BlockId,
   type ChainNode,
   type Exchanges,
   type Payment,
@@ -127,6 +128,9 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
 
   receive(message: Message, from: NodeId): void {
     onExchange(this, message, from)
+
+    if (message.type === 'head') tellIfBehind(this, from, message.id)
+    if (message.type === 'blocks') tellIfBehind(this, from, message.wanted)
   }
 
   take(block: Block): boolean {
@@ -136,6 +140,18 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   headChanged(): void {
     mine(this)
   }
+}
+
+/**
+ * Announces the head to a peer whose newest block has less work. The next periodic announcement may be minutes away.
+ * Until then, a new miner would extend the genesis at the easiest target, and decide its own blocks.
+ */
+function tellIfBehind({ chain, env }: Miner, peer: NodeId, peerHead: BlockId): void {
+  const own = present(chain.tree.get(chain.head), 'the head is in the tree')
+  const theirs = chain.tree.get(peerHead)
+
+  const isBehind = theirs !== undefined && theirs.work < own.work
+  if (isBehind) env.sendAhead(peer, { type: 'head', id: chain.head })
 }
 
 /** Adds a block, and follows the chain with the most work. Returns true if any block was connected to the tree. */
