@@ -61,15 +61,19 @@ export const formats: readonly Format[] = [
     },
     { ...messages(staked), vote: [{ vote }] },
   ),
-  protocolFormat(
-    delegatedProofOfStakeCodec,
-    {
-      ...records(delegated),
-      produced: [{ block: delegated }],
-      caught: [{ equivocation }],
-      voted: [{ choice }],
-      rules: [{ safeElectionsFrom: 500 }],
-    },
-    { ...messages(delegated), choice: [{ choice }] },
-  ),
+  // A journal gets the records `voted` and `rules` only in a new chain, or once its operators have chosen the new rules.
+  {
+    isExtensible: true,
+    ...protocolFormat(
+      delegatedProofOfStakeCodec,
+      {
+        ...records(delegated),
+        produced: [{ block: delegated }],
+        caught: [{ equivocation }],
+        voted: [{ choice }],
+        rules: [{ safeElectionsFrom: 500 }],
+      },
+      { ...messages(delegated), choice: [{ choice }] },
+    ),
+  },
 ]

@@ -74,7 +74,7 @@ export function integer(min: number, max: number): Shape<number> {
 const amount = number(0, Number.MAX_SAFE_INTEGER, 'a number that is not negative')
 
 /** The numeric settings for which 0 is valid, although their sample is positive. */
-const mayBeZero = new Set(['keepEntries', 'faults', 'maturity', 'reward'])
+const mayBeZero = new Set(['keepEntries', 'faults', 'maturity', 'reward', 'boost'])
 
 /** The settings whose valid values cannot be inferred from a sample. */
 const boundedSettings: Fields = {

@@ -4,7 +4,7 @@ export { /** @deprecated Internal, with no public replacement. */ type BlockCont
 export { /** @deprecated Internal, with no public replacement. */ branchAfter } from '../../protocols/delegated-proof-of-stake/branch.ts'
 export { /** @deprecated Internal, with no public replacement. */ electedBy } from '../../protocols/delegated-proof-of-stake/earlier-rules.ts'
 export { /** @deprecated Internal, with no public replacement. */ firstBranch } from '../../protocols/delegated-proof-of-stake/branch.ts'
-export { /** @deprecated Internal. Derive the type from `DelegatedProofOfStake`. */ type Branch } from '../../protocols/delegated-proof-of-stake/branch.ts'
+export { /** @deprecated Internal. Derive the type from `DelegatedProofOfStake`. */ type Branch } from '../../protocols/delegated-proof-of-stake/branch-state.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ delegatedProofOfStakeInvariants } from '../../protocols/delegated-proof-of-stake/invariants.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ type DelegatedProofOfStakeNode } from '../../protocols/delegated-proof-of-stake/invariants.ts'
 export { /** @deprecated Internal. Derive the type from `Message`. */ type Chosen } from '../../protocols/delegated-proof-of-stake/messages.ts'

@@ -95,9 +95,15 @@ export function liarsOf(settings: Json): readonly NodeId[] {
 }
 
 /** The plan settings that all chains have. A plan without them has right clocks and the default limits. */
-interface SharedSettings {
+export interface SharedSettings {
   readonly clocks?: ClockSettings
   readonly responseLimits?: ResponseLimits
+}
+
+/** A sample of each of them, from which a plan's settings are validated. */
+export const sharedSettingSamples: Required<SharedSettings> = {
+  clocks: { stepFactors: [1], farOff: ['a'], correctedAfter: 1 },
+  responseLimits: { responseBlocksMax: 1, responsePaymentsMax: 1 },
 }
 
 /** The parts of a run that its nodes use. */

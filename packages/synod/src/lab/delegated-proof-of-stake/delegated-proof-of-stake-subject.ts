@@ -20,6 +20,10 @@ import { electionSituations } from './situations.ts'
 /** The randomly generated settings for delegated proof of stake, which are stored in the plan. */
 export interface DelegatedProofOfStakeSettings extends LiarSettings {
   readonly delegatedProofOfStake: Partial<DelegatedProofOfStakeOptions>
+  /** The stake of each node, in the order of the nodes. Default: 1 each. */
+  readonly stakes?: readonly number[]
+  /** The number of initial producers, which are the first nodes. Default: 4. */
+  readonly seated?: number
   /** Every vote names a producer for each seat, so that no election shrinks the schedule. */
   readonly fullSlates?: boolean
 }
@@ -60,10 +64,14 @@ function settingsOf(settings: Json): Partial<DelegatedProofOfStakeSettings> {
 
 /** The chain's rules in a run with these settings. */
 export function producerOptions(settings: Json, nodes: readonly NodeId[]): DelegatedProofOfStakeOptions {
-  const all = (amount: number): Record<NodeId, number> => Object.fromEntries(nodes.map((id) => [id, amount]))
-  const { genesis: first } = defaultDelegatedProofOfStakeOptions
-  const genesis = { ...first, balances: all(100), stakes: all(1), schedule: nodes.slice(0, 4) }
-  const { delegatedProofOfStake = {} } = settingsOf(settings)
+  const { delegatedProofOfStake = {}, stakes = [], seated = 4 } = settingsOf(settings)
+
+  const genesis = {
+    ...defaultDelegatedProofOfStakeOptions.genesis,
+    balances: Object.fromEntries(nodes.map((id) => [id, 100])),
+    stakes: Object.fromEntries(nodes.map((id, i) => [id, stakes[i] ?? 1])),
+    schedule: nodes.slice(0, seated),
+  }
   const rules = { ...defaultDelegatedProofOfStakeOptions, genesis, blockInterval: 2000, producers: 4 }
   return { ...rules, ...delegatedProofOfStake }
 }
@@ -75,11 +83,9 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
 
   // Unequal stakes let one holder decide an election. Equal ones cause ties, and shares of exactly a third.
   const amounts = pick(stream, [[1], [0, 1, 1], [1, 1, 10], [1, 2, 3, 30]])
-  const stakes = Object.fromEntries(nodes.map((id) => [id, pick(stream, amounts)]))
-  const { genesis } = producerOptions(null, nodes)
+  const stakes = nodes.map(() => pick(stream, amounts))
 
   const delegatedProofOfStake = {
-    genesis: { ...genesis, stakes, schedule: nodes.slice(0, producers) },
     producers: producers + pick(stream, [0, 0, 0, 1]),
     maturity: pick(stream, [0, 3, 100]),
     paymentsMax: pick(stream, [1, 5, 1000]),
@@ -90,7 +96,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   // Safety needs fewer than a third of every schedule to be Byzantine, so these runs must not shrink it.
   const liars = nodes.slice(0, chance(stream, 0.6) ? faultsTolerated(producers) : 0)
   const fullSlates = liars.length > 0 || chance(stream, 0.7)
-  return { delegatedProofOfStake, liars, fullSlates }
+  return { delegatedProofOfStake, stakes, seated: producers, liars, fullSlates }
 }
 
 /** Consecutive positions make votes overlap, so that they often elect someone. */
@@ -106,8 +112,8 @@ function faultsTolerated(producers: number): number {
 
 /** The size of the smallest schedule that a run's votes can elect. */
 function leastProducers(settings: Json): number {
-  const { delegatedProofOfStake, fullSlates = false } = settingsOf(settings)
-  return fullSlates ? (delegatedProofOfStake?.genesis?.schedule.length ?? 1) : 1
+  const { seated = 1, fullSlates = false } = settingsOf(settings)
+  return fullSlates ? seated : 1
 }
 
 /** The number of nodes that may stay down. Byzantine producers use up the whole allowance. */

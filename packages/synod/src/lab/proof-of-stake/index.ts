@@ -1,4 +1,5 @@
 import { defaultProofOfStakeOptions } from '../../protocols/proof-of-stake/index.ts'
+import { sharedSettingSamples } from '../chains/chain-subject.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { explorableCasper } from './casper-model.ts'
 import { explorableProofOfStake } from './epochs-model.ts'
@@ -14,7 +15,7 @@ const proofOfStake = { ...defaultProofOfStakeOptions, maturity: 0 }
 export const proofOfStakeEntry: ProtocolEntry = {
   subjects: [
     registerSubject(proofOfStakeSubject, {
-      settings: { proofOfStake, stakes: [1], attack: 'forge', leapSlot: 1, liars: ['a'] },
+      settings: { ...sharedSettingSamples, proofOfStake, stakes: [1], attack: 'forge', leapSlot: 1, liars: ['a'] },
     }),
   ],
   models: [explorableCasper, explorableProofOfStake],

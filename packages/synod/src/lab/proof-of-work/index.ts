@@ -1,4 +1,5 @@
 import { defaultProofOfWorkOptions } from '../../protocols/proof-of-work/index.ts'
+import { sharedSettingSamples } from '../chains/chain-subject.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { proofOfWorkSubject } from './proof-of-work-subject.ts'
 
@@ -12,6 +13,8 @@ export { timewarp } from './timewarp.ts'
 const proofOfWork = { ...defaultProofOfWorkOptions, maturity: 0 }
 
 export const proofOfWorkEntry: ProtocolEntry = {
-  subjects: [registerSubject(proofOfWorkSubject, { settings: { proofOfWork, power: 1 } })],
+  subjects: [
+    registerSubject(proofOfWorkSubject, { settings: { ...sharedSettingSamples, proofOfWork, power: 1, liars: ['a'] } }),
+  ],
   models: [],
 }

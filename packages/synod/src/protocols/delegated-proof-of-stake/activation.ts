@@ -1,4 +1,5 @@
-import { branchAfter, rankOf, type Branch } from './branch.ts'
+import type { Branch } from './branch-state.ts'
+import { branchAfter, rankOf } from './branch.ts'
 import type { Block } from './block.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
 

@@ -15,7 +15,7 @@ import {
 import type { Milliseconds, NodeId, Protocol, TimerName } from '../../core/index.ts'
 import { activate, checkActivationSlot, extend } from './activation.ts'
 import type { Block } from './block.ts'
-import type { Branch } from './branch.ts'
+import type { Branch } from './branch-state.ts'
 import { isSigned } from './choice.ts'
 import { followAddedBlocks, followBestBranch } from './head.ts'
 import type { Durable, Message } from './messages.ts'

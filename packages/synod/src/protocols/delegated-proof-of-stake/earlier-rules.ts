@@ -1,6 +1,6 @@
 import { agreementAfter, producersNeeded, type Agreement, type ProducedBlock } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
-import type { Branch, NextSchedule, Office } from './branch.ts'
+import type { Branch, NextSchedule, Office } from './branch-state.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
 // The election rules of releases before 0.2.0, which apply to the slots before `safeElectionsFrom`. They decide who

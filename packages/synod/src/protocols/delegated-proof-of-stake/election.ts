@@ -1,5 +1,5 @@
 import type { NodeId } from '../../core/index.ts'
-import type { Branch } from './branch.ts'
+import type { Branch } from './branch-state.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
 /** The part of a branch that decides an election. */

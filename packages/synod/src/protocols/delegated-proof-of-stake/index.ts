@@ -7,7 +7,7 @@
 export { delegatedProofOfStakeBlocks } from './block.ts'
 export type { Block } from './block.ts'
 export { branchAfter, firstBranch, producerOf, rankOf } from './branch.ts'
-export type { Branch } from './branch.ts'
+export type { Branch } from './branch-state.ts'
 export { signChoice } from './choice.ts'
 export type { Choice } from './choice.ts'
 export { delegatedProofOfStakeCodec } from './codec.ts'

@@ -9,7 +9,7 @@ import {
   type Signs,
 } from '../../core/index.ts'
 import type { Block } from './block.ts'
-import type { Branch } from './branch.ts'
+import type { Branch } from './branch-state.ts'
 import type { Durable, Message } from './messages.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 import type { DelegatedProofOfStakeState } from './state.ts'

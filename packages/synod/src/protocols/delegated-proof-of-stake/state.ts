@@ -1,7 +1,8 @@
 import { initialChain, type BlockId, type SignedChainState } from '../../chain/index.ts'
 import { encodeUtf8, sha256, type NodeId, type WithLater } from '../../core/index.ts'
 import { delegatedProofOfStakeBlocks, type Block } from './block.ts'
-import { firstBranch, type Branch } from './branch.ts'
+import type { Branch } from './branch-state.ts'
+import { firstBranch } from './branch.ts'
 import type { Choice } from './choice.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../core/index.ts'
 import { keepsEarlierRules } from './activation.ts'
-import type { Branch } from './branch.ts'
+import type { Branch } from './branch-state.ts'
 import { isPossible, isSigned, signChoice, type Choice } from './choice.ts'
 import { entryOf, type Node } from './node.ts'
 

@@ -12,17 +12,9 @@ import { present, type NodeId } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { branchIn, latestJustified, totalOf, type Branch } from './branch.ts'
 import { epochOf } from './duties.ts'
-import { addToStrands, outlineOf, strandsFrom, tipsOf, type Strands } from './strands.ts'
+import type { Candidates } from './state.ts'
+import { addToStrands, outlineOf, strandsFrom, tipsOf } from './strands.ts'
 import { entryOf, type Validator } from './validator.ts'
-
-/** The blocks among which the fork choice searches: the base and its descendants. */
-export interface Candidates extends Strands {
-  readonly base: BlockId
-  /** No branch that leaves out the base has justified a later epoch. */
-  readonly justifiedEpoch: number
-  /** How many of the open blocks have been examined. */
-  examined: number
-}
 
 /** The base stays this many epochs' worth of blocks below the head, so that ordinary forks begin above it. */
 const epochsAboveBase = 2

@@ -2,19 +2,11 @@
 // A wrong clock must therefore not cause one. A validator votes only close to a slot that is confirmed, either by the
 // signatures of two thirds of the stake or by the time that has passed on its timers.
 import { isSupermajority } from '../../chain/index.ts'
-import type { NodeId } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { totalOf } from './branch.ts'
 import { epochOf } from './duties.ts'
+import type { TimeEvidence } from './state.ts'
 import { lastDecided, type Validator } from './validator.ts'
-
-/** The evidence that a node has of the current time, apart from its own clock. */
-export interface TimeEvidence {
-  /** A slot that is known to have begun. */
-  confirmed: number
-  /** The slot of each validator's newest block. */
-  readonly blockSlots: Record<NodeId, number>
-}
 
 /** How many epochs after the confirmed slot a validator may vote. */
 const epochsAheadMax = 2

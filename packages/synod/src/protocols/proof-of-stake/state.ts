@@ -8,8 +8,7 @@ import {
 import { encodeUtf8, sha256, type NodeId } from '../../core/index.ts'
 import { proofOfStakeBlocks, type Block } from './block.ts'
 import { firstBranch, type Branch } from './branch.ts'
-import type { Candidates } from './candidates.ts'
-import type { TimeEvidence } from './clock.ts'
+import type { Strands } from './strands.ts'
 import type { ProofOfStakeOptions } from './options.ts'
 import type { Proof, Vote } from './vote.ts'
 
@@ -42,6 +41,23 @@ export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
   producedSlots?: Record<number, true>
   /** Whether the node was offline for too long to identify the true chain, and needs a trusted checkpoint. */
   awaitsCheckpoint: boolean
+}
+
+/** The blocks among which the fork choice searches: the base and its descendants. */
+export interface Candidates extends Strands {
+  readonly base: BlockId
+  /** No branch that leaves out the base has justified a later epoch. */
+  readonly justifiedEpoch: number
+  /** How many of the open blocks have been examined. */
+  examined: number
+}
+
+/** The evidence that a node has of the current time, apart from its own clock. */
+export interface TimeEvidence {
+  /** A slot that is known to have begun. */
+  confirmed: number
+  /** The slot of each validator's newest block. */
+  readonly blockSlots: Record<NodeId, number>
 }
 
 export function initialState(options: ProofOfStakeOptions): ProofOfStakeState {
