@@ -115,3 +115,12 @@ describe('a clock that is far ahead', () => {
     expect(signed).not.toEqual([])
   })
 })
+
+test('validators whose timers are always half a slot late still finalize blocks', () => {
+  const world = new StakeWorld(['a', 'b', 'c', 'd'])
+  for (const id of world.ids) world.clockErrors.set(id, world.rules.blockInterval / 2)
+
+  world.pass(24)
+
+  expect(world.node('a').state.decided.length).toBeGreaterThan(8)
+})

@@ -185,8 +185,9 @@ export class ProofOfStake
     }
     if (this.hasCurrentChain && !this.abstains) produce(this)
 
-    const untilVote = beginningOf(slot, options) + options.blockInterval / parts - env.date()
-    if (untilVote > 0) env.setTimer('vote', untilVote, untilVote)
+    // A busy node may begin the slot after the time for its vote, and must still vote and announce its head.
+    const untilVote = Math.max(1, beginningOf(slot, options) + options.blockInterval / parts - env.date())
+    env.setTimer('vote', untilVote, untilVote)
     this.setSlotTimer()
   }
 
