@@ -61,6 +61,7 @@ export const formats: readonly Format[] = [
     },
     { ...messages(staked), vote: [{ vote }] },
   ),
+  // Earlier releases drop the message `rules`.
   // A journal gets the records `voted` and `rules` only in a new chain, or once its operators have chosen the new rules.
   {
     isExtensible: true,
@@ -73,7 +74,7 @@ export const formats: readonly Format[] = [
         voted: [{ choice }],
         rules: [{ safeElectionsFrom: 500 }],
       },
-      { ...messages(delegated), choice: [{ choice }] },
+      { ...messages(delegated), choice: [{ choice }], rules: [{ safeElectionsFrom: 500 }] },
     ),
   },
 ]

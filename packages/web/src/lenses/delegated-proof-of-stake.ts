@@ -86,6 +86,7 @@ function seatOf(id: NodeId, { schedule, next }: Branch): string {
 
 function meaningOf(frame: Uint8Array): Meaning {
   const message = delegatedProofOfStakeCodec.readMessage(openFrame(frame, crc32))
+  if (message.type === 'rules') return { kind: 'asks', text: 'the election rules' }
   if (message.type !== 'choice') return meaningOfExchange(message)
   const { holder, producers } = message.choice
   return { kind: 'asks', text: `${holder} votes for ${producers.join(', ')}`, isOnce: true }

@@ -145,6 +145,33 @@ test('a node that has joined without the option is told to fetch the chain again
   expect(() => restart(world, 'e')).toThrow('must fetch it again with an empty directory')
 })
 
+/** Restarts e with an empty disk. */
+function wipe(world: Producers): void {
+  world.crash('e')
+  const disk = world.disk('e') as Durable[]
+  disk.length = 0
+  world.start('e')
+}
+
+test.each([Infinity, 25])('a node that joins a stored chain without the option is told to use %d', (slot) => {
+  const { world, restartWith } = chainBegunWith(Infinity)
+  restartWith(slot)
+  restartWith(undefined)
+
+  wipe(world)
+
+  expect(() => world.runFor(4 * turn)).toThrow(new RegExp(`the same safeElectionsFrom as the others .. has ${slot}`))
+})
+
+test('one producer of four cannot stop a node by reporting other rules', () => {
+  const { world } = chainBegunWith(undefined)
+
+  for (const from of ['a', 'a', 'f'])
+    world.ask('e', (node) => node.receive({ type: 'rules', safeElectionsFrom: 9 }, from))
+
+  expect(world.node('e').state.dissenters).toEqual(['a'])
+})
+
 test.each([-1, 1.5, Number.NaN, '7'])('%j is not a slot', (slot) => {
   expect(() => chainBegunWith(slot as number)).toThrow('safeElectionsFrom must be a slot number')
 })

@@ -1,6 +1,8 @@
 import type { Branch } from './branch-state.ts'
+import type { NodeId } from '../../core/index.ts'
 import { branchAfter, rankOf } from './branch.ts'
 import type { Block } from './block.ts'
+import type { Rules } from './messages.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
 
 // Which election rules apply to a slot. The journal records this, because blocks do not show it.
@@ -61,6 +63,31 @@ function checkStoredBlocks(node: Node, stored: number, wanted: number): void {
   throw new RangeError(
     `safeElectionsFrom: ${options.safeElectionsFrom} would change the election in the stored block of slot ` +
       `${changed.block.slot}. ${advice}`,
+  )
+}
+
+/** A peer with an empty journal assumes a new chain, so it must learn if that is wrong. */
+export function reportRules({ state, env }: Node, peer: NodeId): void {
+  const { safeElectionsFrom = 0 } = state
+  if (safeElectionsFrom > 0) env.sendAhead(peer, { type: 'rules', safeElectionsFrom })
+}
+
+/**
+ * Throws if this node has wrongly taken the chain for a new one. It would stop following the chain at some election.
+ * More than a third of the initial producers must say so, because Byzantine ones could otherwise stop any node.
+ */
+export function onRules({ state, options }: Node, { safeElectionsFrom }: Rules, from: NodeId): void {
+  const { schedule } = options.genesis
+  const usesDefault = options.safeElectionsFrom === undefined && state.safeElectionsFrom === 0
+  if (!usesDefault || safeElectionsFrom === 0 || !schedule.includes(from)) return
+
+  state.dissenters = [...new Set([...(state.dissenters ?? []), from])]
+  if (3 * state.dissenters.length <= schedule.length) return
+
+  const value = safeElectionsFrom === never ? 'Infinity' : safeElectionsFrom
+  throw new Error(
+    `${state.dissenters.join(', ')} report that this chain began with the election rules of an earlier release. ` +
+      `Restart this node with the same safeElectionsFrom as the others (${from} has ${value}).`,
   )
 }
 

@@ -14,6 +14,11 @@ export const delegatedProofOfStakeCodec: Codec<Message, Durable> = chainCodec<Me
       write: ({ choice }, out) => writeChoice(choice, out),
       read: (input) => ({ type: 'choice', choice: readChoice(input) }),
     },
+    rules: {
+      number: 7,
+      write: ({ safeElectionsFrom }, out) => out.u53(safeElectionsFrom),
+      read: (input) => ({ type: 'rules', safeElectionsFrom: input.u53() }),
+    },
   },
   {
     ...blockForms(blocks),

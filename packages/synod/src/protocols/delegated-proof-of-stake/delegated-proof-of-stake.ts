@@ -13,7 +13,7 @@ import {
   type Payment,
 } from '../../chain/index.ts'
 import type { Milliseconds, NodeId, Protocol, TimerName } from '../../core/index.ts'
-import { activate, checkActivationSlot, extend } from './activation.ts'
+import { activate, checkActivationSlot, extend, onRules, reportRules } from './activation.ts'
 import type { Block } from './block.ts'
 import type { Branch } from './branch-state.ts'
 import { isSigned } from './choice.ts'
@@ -124,8 +124,11 @@ export class DelegatedProofOfStake
   }
 
   receive(message: Message, from: NodeId): void {
-    if (message.type === 'choice') onChoice(this, message.choice, from)
-    else onExchange(this, message, from)
+    if (message.type === 'choice') return onChoice(this, message.choice, from)
+    if (message.type === 'rules') return onRules(this, message, from)
+
+    if (message.type === 'ask') reportRules(this, from)
+    onExchange(this, message, from)
   }
 
   take(block: Block): boolean {

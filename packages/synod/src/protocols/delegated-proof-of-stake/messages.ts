@@ -3,12 +3,18 @@ import type { Block } from './block.ts'
 import type { Choice } from './choice.ts'
 
 /** A message between `DelegatedProofOfStake` nodes. */
-export type Message = ExchangeMessage<Block> | Chosen
+export type Message = ExchangeMessage<Block> | Chosen | Rules
 
 /** A stakeholder's vote, sent by the holder or relayed. */
 export interface Chosen {
   readonly type: 'choice'
   readonly choice: Choice
+}
+
+/** Tells a peer that fetches blocks that this chain began with the earlier election rules. */
+export interface Rules {
+  readonly type: 'rules'
+  readonly safeElectionsFrom: number
 }
 
 /** A journal record of `DelegatedProofOfStake`. */

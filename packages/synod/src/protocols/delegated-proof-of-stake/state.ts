@@ -25,6 +25,8 @@ export interface DelegatedProofOfStakeState extends SignedChainState<Block, Bran
   lockedTerm?: number
   /** The slot from which this node applies the safe election rules. It is undefined until the journal has one. */
   safeElectionsFrom?: number
+  /** The initial producers that have reported another slot, while this node uses the default. */
+  dissenters?: readonly NodeId[]
 }
 
 interface Locked {

@@ -101,7 +101,9 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
       const schedule = Object.keys(member.members)
       const genesis = { time, balances, stakes: equalStakes(member), schedule }
       const producers = schedule.length
-      const options = { ...defaultDelegatedProofOfStakeOptions, genesis, blockInterval, producers, reward: 0 }
+      // Earlier releases could hold no election here, so their chains can have the safe rules from the start too.
+      const rules = { genesis, blockInterval, producers, reward: 0, safeElectionsFrom: 0 }
+      const options = { ...defaultDelegatedProofOfStakeOptions, ...rules }
       return runParticipant<DelegatedProofOfStake, DelegatedMessage, DelegatedDurable>({
         ...member,
         ...joining(joinsAt, { signs: true }),
