@@ -77,6 +77,7 @@ test('a delegated proof-of-stake node runs on a state without `locked`', () => {
     self: 'a',
     date: () => genesis.time * 1000 + options.blockInterval,
     sign: () => new Uint8Array(64),
+    verify: () => true,
     ...Object.fromEntries(['persist', 'send', 'setTimer', 'adopt', 'decide'].map((name) => [name, nothing])),
   } as unknown as DelegatedProofOfStakeEnvironment
   const node = new DelegatedProofOfStake(env, ['a'], options)

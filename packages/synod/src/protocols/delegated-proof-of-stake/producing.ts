@@ -1,4 +1,4 @@
-import { compareLocks, confirmableFrom, type Lock } from '../../chain/index.ts'
+import { compareLocks, confirmableFrom, ownSigner, type Lock } from '../../chain/index.ts'
 import { extend } from './activation.ts'
 import { delegatedProofOfStakeBlocks, type Block } from './block.ts'
 import { producerOf } from './branch.ts'
@@ -29,7 +29,7 @@ export function produce(node: Node, slot: number): void {
     choices: choicesForNextBlock(node),
     equivocations: Object.values(state.equivocations).filter(({ producer }) => !parent.barred.includes(producer)),
   }
-  const block = delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, env)
+  const block = delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, ownSigner(env))
 
   rememberProduced(node, block)
   env.persist({ type: 'produced', block })

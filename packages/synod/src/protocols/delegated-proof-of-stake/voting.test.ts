@@ -97,4 +97,5 @@ test('a node without stake, and a vote for too many producers, are refused', () 
 
   expect(vote(world, 'a', 'abcd')).toBe(false)
   expect(vote(world, 'e', 'abcde')).toBe(false)
+  expect(() => world.node('e').elect('abc' as never)).toThrow('elect takes an array of names')
 })

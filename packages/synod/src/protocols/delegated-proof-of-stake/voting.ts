@@ -1,3 +1,4 @@
+import { ownSigner } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import { keepsEarlierRules } from './activation.ts'
 import type { Branch } from './branch-state.ts'
@@ -14,6 +15,7 @@ const choicesPerBlockMax = 1000
 
 /** Casts this node's vote. Returns false if the vote is not acceptable. */
 export function castVote(node: Node, producers: readonly NodeId[]): boolean {
+  if (!Array.isArray(producers)) throw new TypeError(`elect takes an array of names, as in elect(['a', 'b'])`)
   if (!isAcceptable(node, nextVote(node, producers))) return false
   signVote(node, producers)
   return true
@@ -26,7 +28,7 @@ function nextVote({ state, env }: Node, producers: readonly NodeId[]): Omit<Choi
 
 function signVote(node: Node, producers: readonly NodeId[]): void {
   const { state, env } = node
-  const choice = signChoice(state.ledger.chain, nextVote(node, producers), env)
+  const choice = signChoice(state.ledger.chain, nextVote(node, producers), ownSigner(env))
 
   rememberChoice(node, choice)
   if (!keepsEarlierRules(node)) env.persist({ type: 'voted', choice })

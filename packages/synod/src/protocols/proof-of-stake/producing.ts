@@ -1,3 +1,4 @@
+import { ownSigner } from '../../chain/index.ts'
 import { proofOfStakeBlocks } from './block.ts'
 import { branchFor, canContain, hasStake, type Branch } from './branch.ts'
 import { leaderAt } from './duties.ts'
@@ -27,7 +28,7 @@ export function produce(node: Validator): void {
   const payments = state.pool.payments.slice(0, options.paymentsMax)
   const evidence = { votes: votesFor(node, branch), proofs, equivocations }
   const content = { parent: chain.head, producer: env.self, slot, payments, ...evidence }
-  const block = proofOfStakeBlocks.sign(state.ledger.chain, content, env)
+  const block = proofOfStakeBlocks.sign(state.ledger.chain, content, ownSigner(env))
   // Send the block to ourselves, so that it is broadcast only after the slot is durable.
   env.send(env.self, { type: 'blocks', blocks: [block], wanted: block.id })
 }

@@ -1,4 +1,4 @@
-import { judgeVote, laterVote, tellOthers, type Link, type TreeEntry } from '../../chain/index.ts'
+import { judgeVote, ownSigner, laterVote, tellOthers, type Link, type TreeEntry } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { branchIn, hasStake, latestJustified, type Branch } from './branch.ts'
@@ -21,7 +21,7 @@ export function vote(node: Validator): void {
   const content = voteFor(entryOf(node, chain.head), { validator: env.self, epoch, last }, options)
   if (content === undefined) return
 
-  const signed = signVote(state.ledger.chain, content, env)
+  const signed = signVote(state.ledger.chain, content, ownSigner(env))
   state.signed.push(signed)
   env.persist({ type: 'signed', vote: signed })
   // Send the vote to ourselves, so that it is broadcast only after it is durable.

@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { chainOptions } from '../../test/fixtures/delegated-proof-of-stake/producers.ts'
+import { overlay } from '../core/index.ts'
+import { rulesFor } from '../lab/proof-of-stake/stake-world.ts'
+import { DelegatedProofOfStake } from '../protocols/delegated-proof-of-stake/index.ts'
+import { ProofOfStake } from '../protocols/proof-of-stake/index.ts'
+import { VirtualSignatures } from '../simulator/index.ts'
+import { ManualWorld } from '../testing/manual-world.ts'
+
+const signatures = new VirtualSignatures()
+const wrongKey = { sign: signatures.port('someone else').sign }
+const mismatch = 'the signing key of a does not match its public key'
+
+test('a producer with the wrong key stops before it stores a block or a vote', () => {
+  const options = chainOptions('a', { a: 1 })
+  const world = new ManualWorld(['a'], (env, ids) => new DelegatedProofOfStake(overlay(env, wrongKey), ids, options))
+
+  expect(() => world.ask('a', (node) => node.elect(['a']))).toThrow(mismatch)
+  expect(() => world.runFor(60_000)).toThrow(mismatch)
+
+  world.sync('a')
+  expect(world.disk('a')).toEqual([{ type: 'rules', safeElectionsFrom: 0 }])
+})
+
+test('a validator with the wrong key stops', () => {
+  const world = new ManualWorld(['a'], (env, ids) => new ProofOfStake(overlay(env, wrongKey), ids, rulesFor(ids)))
+
+  expect(() => world.runFor(60_000)).toThrow(mismatch)
+})
