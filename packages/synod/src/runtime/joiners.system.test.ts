@@ -231,5 +231,6 @@ test('wrong options are rejected with advice', async () => {
   await expect(start('e', { join: { address: addressAt(0) } })).rejects.toThrow('belongs to member a')
   await expect(start('e', { join: { address: 'nowhere' } })).rejects.toThrow('join.address: nowhere is not host:port')
   await expect(start('e', { join: { address }, ...closed })).rejects.toThrow('has a fixed set of participants')
+  await expect(start('e', { join: { address, sign: true } as never })).rejects.toThrow('did you mean `signs`?')
   await expect(start('a', { joinersMax: -1 })).rejects.toThrow('joinersMax: expected an integer from 0 to 1000')
 })

@@ -1,12 +1,17 @@
-import { isNodeId, type NodeId } from '../core/index.ts'
+import { checkSpelling, isNodeId, type NodeId } from '../core/index.ts'
 import { addressIn, writeContact, type Address } from '../member/index.ts'
 import { signerFeature, type Role } from '../participant/index.ts'
 import { checkAddresses, isLoopback, type AddressOptions } from './member-addresses.ts'
 
 /** The options of `runParticipant` that say who takes part. */
 interface GroupOptions extends AddressOptions {
-  readonly join?: { readonly address: string; readonly signs?: boolean }
+  readonly join?: Join
   readonly joinersMax?: number
+}
+
+interface Join {
+  readonly address: string
+  readonly signs?: boolean
 }
 
 /** A participant's place in its group. */
@@ -37,7 +42,7 @@ export function groupOf(options: GroupOptions): Group {
   if (!Number.isInteger(joinersMax) || joinersMax < 0 || joinersMax > joinersLimit)
     throw new TypeError(`joinersMax: expected an integer from 0 to ${joinersLimit}, found ${joinersMax}`)
 
-  if (join !== undefined) checkJoiner(options, join.address)
+  if (join !== undefined) checkJoiner(options, join)
   else if (!members.includes(node))
     throw new TypeError(
       `node: ${node} is not one of the members (${members.join(', ')}). To join a running blockchain, set \`join\``,
@@ -55,7 +60,10 @@ export function groupOf(options: GroupOptions): Group {
   return { ...shared, role: 'signer', ownContact, joinersMax: 0 }
 }
 
-function checkJoiner({ node, members }: GroupOptions, address: string): void {
+function checkJoiner({ node, members }: GroupOptions, join: Join): void {
+  checkSpelling('join', join, ['address', 'signs'])
+  const { address } = join
+
   if (Object.keys(members).length === 0) throw new TypeError('members: a joiner must name the founding members')
   if (Object.hasOwn(members, node))
     throw new TypeError(`node: ${node} is the name of a member, so a joiner needs another name`)

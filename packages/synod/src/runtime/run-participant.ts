@@ -96,7 +96,8 @@ export interface RunParticipantOptions<
 export interface RunningParticipant<P> {
   /**
    * Calls `input` with the protocol, for example to propose a value, and returns its result. Returns undefined without
-   * calling it if this participant has not been admitted yet, or if it has stopped.
+   * calling it if this participant has not been admitted yet, or if it has stopped. If `input` throws, the participant
+   * halts, because the protocol's state may be half changed.
    */
   call<Result>(input: (protocol: P) => Result): Result | undefined
   /**

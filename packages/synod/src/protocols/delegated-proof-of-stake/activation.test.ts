@@ -11,9 +11,7 @@ import {
   type Producers,
 } from '../../../test/fixtures/delegated-proof-of-stake/producers.ts'
 import { Reader } from '../../core/index.ts'
-import { ManualWorld } from '../../testing/manual-world.ts'
 import { delegatedProofOfStakeCodec } from './codec.ts'
-import { DelegatedProofOfStake } from './delegated-proof-of-stake.ts'
 import type { Durable } from './messages.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
@@ -116,7 +114,7 @@ test('a slot before a stored election is refused, and the chain still opens with
   const { head } = world.node('a').chain
 
   expect(() => restartWith(5)).toThrow(
-    /safeElectionsFrom: 5 would change .* slot 11\. Give all nodes a slot after 22\./,
+    /safeElectionsFrom: 5 would make the irreversible block of slot \d+ invalid.* a slot in the future/,
   )
 
   restartWith(undefined)
@@ -127,22 +125,34 @@ test('the safe rules cannot be withdrawn after they have decided an election', (
   const { world, restartWith } = chainBegunWith(undefined)
   scheduleAfterVote(world, 'cdef')
 
-  expect(() => restartWith(Infinity)).toThrow('The safe rules have applied since slot 0 on this node.')
+  expect(() => restartWith(Infinity)).toThrow('This node has used the safe rules since slot 0.')
 })
 
-test('a node that has joined without the option is told to fetch the chain again', () => {
-  const options = chainOptions('abcd', { a: 9, f: 1 })
-  const forgetful = new Set(['e'])
-  const world: Producers = new ManualWorld(['a', 'b', 'c', 'd', 'e', 'f'], (env, ids) => {
-    const own = forgetful.has(env.self) ? options : { ...options, safeElectionsFrom: Infinity }
-    return new DelegatedProofOfStake(env, ids, own)
-  })
-  scheduleAfterVote(world, 'cdef')
-  expect(world.node('e').chain.head).not.toBe(world.node('a').chain.head)
+test('a producer that has missed the change returns with its disk', () => {
+  const options = { ...chainOptions('ab', { a: 9, f: 1 }), safeElectionsFrom: Infinity }
+  const world = startProducers('abf', options)
+  world.runFor(10.5 * turn)
+  options.safeElectionsFrom = 12
+  for (const id of ['a', 'f']) restart(world, id)
+  world.runFor(4 * turn)
+  // Only b takes this for an election, and waits for producers that never come.
+  vote(world, 'f', 'xy')
+  world.runFor(20 * turn)
+  const stalledAt = world.node('a').state.decided.length
 
-  forgetful.clear()
+  restart(world, 'b')
+  world.runFor(20 * turn)
+  restart(world, 'b')
+  world.runFor(4 * turn)
 
-  expect(() => restart(world, 'e')).toThrow('must fetch it again with an empty directory')
+  expect(world.node('a').state.decided.length).toBeGreaterThan(stalledAt + 10)
+  expect(world.node('b').chain.head).toBe(world.node('a').chain.head)
+})
+
+test('a misspelled option is refused', () => {
+  const options = { ...chainOptions('a', {}), safeElectionFrom: 7 }
+
+  expect(() => startProducers('a', options)).toThrow('did you mean `safeElectionsFrom`?')
 })
 
 /** Restarts e with an empty disk. */
@@ -161,6 +171,10 @@ test.each([Infinity, 25])('a node that joins a stored chain without the option i
   wipe(world)
 
   expect(() => world.runFor(4 * turn)).toThrow(new RegExp(`the same safeElectionsFrom as the others .. has ${slot}`))
+
+  restartWith(slot)
+  expect(scheduleAfterVote(world, 'cdef')).toBe('cdef')
+  expect(world.node('e').chain.head).toBe(world.node('a').chain.head)
 })
 
 test('one producer of four cannot stop a node by reporting other rules', () => {
@@ -172,6 +186,6 @@ test('one producer of four cannot stop a node by reporting other rules', () => {
   expect(world.node('e').state.dissenters).toEqual(['a'])
 })
 
-test.each([-1, 1.5, Number.NaN, '7'])('%j is not a slot', (slot) => {
+test.each([-1, 1.5, Number.NaN, '7', 1_798_698_000])('%j is not a slot', (slot) => {
   expect(() => chainBegunWith(slot as number)).toThrow('safeElectionsFrom must be a slot number')
 })

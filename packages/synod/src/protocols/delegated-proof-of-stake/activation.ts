@@ -1,9 +1,11 @@
 import type { Branch } from './branch-state.ts'
-import type { NodeId } from '../../core/index.ts'
-import { branchAfter, rankOf } from './branch.ts'
+import { compareLocks, tellOthers } from '../../chain/index.ts'
+import { checkSpelling, type NodeId } from '../../core/index.ts'
+import { branchAfter } from './branch.ts'
 import type { Block } from './block.ts'
 import type { Rules } from './messages.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
+import type { DelegatedProofOfStakeOptions } from './options.ts'
 
 // Which election rules apply to a slot. The journal records this, because blocks do not show it.
 
@@ -20,56 +22,83 @@ export function keepsEarlierRules({ state }: Node): boolean {
   return state.safeElectionsFrom === never
 }
 
-export function checkActivationSlot(slot: number | undefined): void {
-  if (slot === undefined || slot === Infinity || (Number.isSafeInteger(slot) && slot >= 0)) return
+/** No activation is planned this far ahead, so a larger number is a timestamp. */
+const centuryMs = 100 * 365 * 24 * 60 * 60 * 1000
+
+export function checkActivationSlot(options: DelegatedProofOfStakeOptions): void {
+  checkSpelling('DelegatedProofOfStake', options, ['safeElectionsFrom'])
+
+  const slot = options.safeElectionsFrom
+  if (slot === undefined || slot === Infinity) return
+  if (Number.isSafeInteger(slot) && slot >= 0 && slot * options.blockInterval < centuryMs) return
+
   const given = typeof slot === 'number' ? slot : JSON.stringify(slot)
-  throw new RangeError(`safeElectionsFrom must be a slot number, 0 or more, or Infinity, not ${given}`)
+  throw new RangeError(`safeElectionsFrom must be a slot number, counted from the genesis, or Infinity, not ${given}`)
 }
 
-/** Settles the activation slot, once the journal has been read. Throws if the option contradicts stored blocks. */
+/** Settles the activation slot, once the journal has been read. Throws if the option contradicts decided blocks. */
 export function activate(node: Node): void {
   const { state, env, options } = node
   const stored = state.safeElectionsFrom ?? never
   const isNewChain = state.safeElectionsFrom === undefined && state.open.length === 0
   const wanted = Math.min(options.safeElectionsFrom ?? (isNewChain ? 0 : stored), never)
 
-  if (wanted !== stored) {
-    checkStoredBlocks(node, stored, wanted)
-    env.persist({ type: 'rules', safeElectionsFrom: wanted })
-  }
-  state.safeElectionsFrom = wanted
+  changeRules(node, wanted)
+  if (wanted !== stored) env.persist({ type: 'rules', safeElectionsFrom: wanted })
 }
 
-/** The slot may move only across blocks for which both sets of rules give the same result. */
-function checkStoredBlocks(node: Node, stored: number, wanted: number): void {
-  const { chain, options } = node
-  const entries = chain.tree.byArrival()
+/**
+ * Moves the activation slot of a node that has not started, and derives its blocks again. A node that has missed the
+ * change may hold blocks that are now invalid. They are dropped, unless the node has decided one.
+ */
+export function changeRules(node: Node, wanted: number): void {
+  const { state, chain } = node
+  const stored = state.safeElectionsFrom ?? never
+  state.safeElectionsFrom = wanted
+  if (wanted === stored) return
 
-  const changed = entries.find((entry) => {
-    const { block, height } = entry
-    if (height === 0 || block.slot < Math.min(stored, wanted)) return false
-    const branch = branchAfter(entryOf(node, block.parent), block, options, wanted)
-    return branch === undefined || outcomeOf(branch) !== outcomeOf(entry)
-  })
-  if (changed === undefined) return
+  const affected = chain.tree
+    .byArrival()
+    .filter(({ block, height }) => height > 0 && block.slot >= Math.min(stored, wanted))
+  for (const { block, height, arrival } of affected) {
+    const parent = chain.tree.get(block.parent)
+    const branch = parent && extend(node, parent, block)
 
-  const lastSlot = entries.reduce((last, { block }) => Math.max(last, block.slot), 0)
-  const isActive = stored <= lastSlot
-  const advice = isActive
-    ? `The safe rules have applied since slot ${stored} on this node. If the others use that value, omit the option. ` +
-      'Otherwise this node has left their chain, and must fetch it again with an empty directory.'
-    : `Give all nodes a slot after ${lastSlot}. If the others already use ${options.safeElectionsFrom}, this node has ` +
-      'missed the change, and must fetch the chain again with an empty directory.'
-  throw new RangeError(
-    `safeElectionsFrom: ${options.safeElectionsFrom} would change the election in the stored block of slot ` +
-      `${changed.block.slot}. ${advice}`,
+    if (branch !== undefined) state.tree.entries[block.id] = { ...branch, block, height, arrival }
+    else if (state.decided[height - 1] === block.id) throw contradiction(node, block.slot, stored)
+    else chain.tree.forget([block.id])
+  }
+  state.open = state.open.filter((id) => chain.tree.get(id) !== undefined)
+
+  renewLock(node)
+}
+
+/** A lock on a dropped block could never be met again, so the lock follows from the node's remaining blocks. */
+function renewLock({ state, env, chain }: Node): void {
+  const own = chain.tree.byArrival().filter(({ block }) => block.producer === env.self)
+  const highest = own.toSorted(compareLocks).at(-1)
+
+  state.lockedTerm = highest?.term ?? 0
+  state.locked = highest?.proposed ?? 0
+}
+
+function contradiction(node: Node, slot: number, stored: number): RangeError {
+  const lastDecided = entryOf(node, node.state.irreversible).block.slot
+  const advice =
+    stored <= lastDecided
+      ? `This node has used the safe rules since slot ${stored}. If the others have too, omit the option.`
+      : `If the others have not changed their rules yet, give all nodes a slot in the future.`
+
+  return new RangeError(
+    `safeElectionsFrom: ${node.options.safeElectionsFrom} would make the irreversible block of slot ${slot} invalid. ` +
+      `${advice} Otherwise this node has left their chain, and must join it again with an empty directory.`,
   )
 }
 
 /** A peer with an empty journal assumes a new chain, so it must learn if that is wrong. */
-export function reportRules({ state, env }: Node, peer: NodeId): void {
-  const { safeElectionsFrom = 0 } = state
-  if (safeElectionsFrom > 0) env.sendAhead(peer, { type: 'rules', safeElectionsFrom })
+export function reportRules(node: Node): void {
+  const { safeElectionsFrom = 0 } = node.state
+  if (safeElectionsFrom > 0) tellOthers(node, { type: 'rules', safeElectionsFrom })
 }
 
 /**
@@ -89,8 +118,4 @@ export function onRules({ state, options }: Node, { safeElectionsFrom }: Rules, 
     `${state.dissenters.join(', ')} report that this chain began with the election rules of an earlier release. ` +
       `Restart this node with the same safeElectionsFrom as the others (${from} has ${value}).`,
   )
-}
-
-function outcomeOf(branch: Branch): string {
-  return JSON.stringify([rankOf(branch), branch.schedule, branch.next])
 }

@@ -41,7 +41,7 @@ export class DelegatedProofOfStake
 
   /** `nodes` lists this node's peers, and may include the node itself. */
   constructor(env: DelegatedProofOfStakeEnvironment, nodes: readonly NodeId[], options: DelegatedProofOfStakeOptions) {
-    checkActivationSlot(options.safeElectionsFrom)
+    checkActivationSlot(options)
     this.env = env
     this.nodes = nodes
     this.options = options
@@ -92,6 +92,9 @@ export class DelegatedProofOfStake
    * Votes for producers with this node's stake, in place of its previous vote. The vote is stored, and sent until it is
    * in the chain. Returns false if the node has no stake, names more than `options.producers`, or already has 100 votes
    * that the chain lacks.
+   *
+   * The chain cannot tell whether a name belongs to a running node. If an election gives a third of the seats to absent
+   * or misspelled names, no block becomes irreversible again, and no later election takes effect.
    */
   elect(producers: readonly NodeId[]): boolean {
     return castVote(this, producers)
@@ -108,6 +111,7 @@ export class DelegatedProofOfStake
     const slot = Math.max(0, Math.floor(elapsed / options.blockInterval))
 
     tellOthers(this, { type: 'head', id: chain.head })
+    reportRules(this)
     resendPayments(this)
     resendChoices(this)
     if (!this.abstains) produce(this, slot)
@@ -126,8 +130,6 @@ export class DelegatedProofOfStake
   receive(message: Message, from: NodeId): void {
     if (message.type === 'choice') return onChoice(this, message.choice, from)
     if (message.type === 'rules') return onRules(this, message, from)
-
-    if (message.type === 'ask') reportRules(this, from)
     onExchange(this, message, from)
   }
 

@@ -11,7 +11,7 @@ export interface Chosen {
   readonly choice: Choice
 }
 
-/** Tells a peer that fetches blocks that this chain began with the earlier election rules. */
+/** Sent in each turn, if the chain began with the earlier election rules. */
 export interface Rules {
   readonly type: 'rules'
   readonly safeElectionsFrom: number

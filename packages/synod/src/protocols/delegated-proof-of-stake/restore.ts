@@ -1,5 +1,5 @@
 import { present } from '../../core/index.ts'
-import { extend } from './activation.ts'
+import { changeRules, extend } from './activation.ts'
 import type { Block } from './block.ts'
 import type { Durable } from './messages.ts'
 import { entryOf, type Node } from './node.ts'
@@ -12,7 +12,7 @@ export function restore(node: Node, record: Durable): void {
 
   switch (record.type) {
     case 'rules':
-      state.safeElectionsFrom = record.safeElectionsFrom
+      changeRules(node, record.safeElectionsFrom)
       break
     case 'block':
       restoreBlock(node, record.block)

@@ -1,4 +1,4 @@
-import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { chainEngineNames } from './engine-names.ts'
@@ -128,3 +128,12 @@ for (const engine of chainEngineNames) {
     expect(stdout).toContain('alice 5, bob 5, carol 0: the same at a, b, c, d')
   })
 }
+
+test("a new chain points to another engine's stored chain", async () => {
+  using folder = temporaryFolder()
+  mkdirSync(join(folder.path, 'chain', 'proof-of-stake'), { recursive: true })
+
+  const { stdout } = await synod(await flagsFor(folder.path, 'proof-of-work'), { stdin: 'quit\n' }).ended()
+
+  expect(stdout).toContain('To resume the stored one instead, pass --engine proof-of-stake.')
+})

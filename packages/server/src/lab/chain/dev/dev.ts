@@ -7,7 +7,7 @@ import { guarded } from '../../../cli/dev/dev-directory.ts'
 import { onStopSignals } from '../../../cli/stop-signals.ts'
 import { CommandError, exitCodes } from '../../../config/exit.ts'
 import { founders, joiners } from './commands.ts'
-import type { ChainEngineName } from './engine-names.ts'
+import { chainEngineNames, type ChainEngineName } from './engine-names.ts'
 import { chainEngines, type ChainSettings } from './engines.ts'
 import { Launcher } from './launcher.ts'
 import { ChainSession } from './session.ts'
@@ -69,6 +69,11 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
       `${founders.join(', ')} ${engine.verb} a block about every ${blockInterval / 1000} s. ` +
         `${height === 0 ? 'alice has 10' : `Resuming after block ${height}`}. Type help for the commands.`,
     )
+
+    // A user who has forgotten --engine would otherwise take the stored chain for lost.
+    const other = chainEngineNames.find((engineName) => engineName !== name && existsSync(join(dataDir, engineName)))
+    if (height === 0 && other !== undefined)
+      terminal.print(`This is a new ${name} chain. To resume the stored one instead, pass --engine ${other}.`)
 
     const earlierJoiners = joiners.filter((id) => existsSync(join(directory, id)))
     for (const id of earlierJoiners) if (!(await session.execute(`join ${id}`))) return

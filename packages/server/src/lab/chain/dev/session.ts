@@ -97,7 +97,8 @@ export class ChainSession implements MemberEvents {
     const byText = new Map<string, NodeId[]>()
     for (const { member, undone, redone } of this.reorganizations.splice(0)) {
       const text = `undo ${listed(undone)}; redo ${listed(redone)}`
-      byText.set(text, [...(byText.get(text) ?? []), member])
+      const ids = byText.get(text) ?? []
+      if (!ids.includes(member)) byText.set(text, [...ids, member])
     }
     for (const [text, ids] of byText)
       this.print(`${ids.toSorted().join(', ')} ${ids.length === 1 ? 'reorganizes' : 'reorganize'}: ${text}`)
