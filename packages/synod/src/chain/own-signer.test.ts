@@ -8,7 +8,7 @@ import { VirtualSignatures } from '../simulator/index.ts'
 import { ManualWorld } from '../testing/manual-world.ts'
 
 const signatures = new VirtualSignatures()
-const wrongKey = { sign: signatures.port('someone else').sign }
+const wrongKey = { sign: (statement: Uint8Array) => signatures.port('someone else').sign(statement) }
 const mismatch = 'the signing key of a does not match its public key'
 
 test('a producer with the wrong key stops before it stores a block or a vote', () => {
