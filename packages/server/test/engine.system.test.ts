@@ -206,7 +206,7 @@ test('a member joins with the consent of the others and survives a restart, and 
     await cluster.until(puts)
 
     const removed = await runHere(['member', 'remove', 'm2', ...endpoints])
-    expect(removed).toMatchObject({ code: 0, stdout: expect.stringMatching(/is removed/) })
+    expect(removed, removed.stderr).toMatchObject({ code: 0, stdout: expect.stringMatching(/is removed/) })
     await cluster.until(async () => cluster.member(2).halted?.code === 'removed')
     await cluster.until(puts)
   } finally {
