@@ -129,6 +129,71 @@ test('a renewal that cannot be recorded is not acknowledged', async () => {
   expect(await renew()).toBe(1)
 })
 
+test('the first renewals of new leases do not wait for the log', async () => {
+  await upgrade()
+  await wait(60_000, 60_000)
+  await grant(600, 5)
+
+  for (let id = 1n; id <= 5n; id++) {
+    expect(etcd.lessor.renewHere(id)).toBe(600)
+    await wait(1000)
+  }
+})
+
+/** Renews a lease 8 seconds after the only checkpoint since its grant. The next one is due 2 seconds later. */
+async function renewBeforeRecord(count = 1): Promise<void> {
+  await upgrade()
+  await wait(60_000, 60_000)
+  await grant(100, count)
+  await wait(500)
+  await wait(8000, 8000)
+  for (let id = 1n; id <= count; id++) expect(etcd.lessor.renewHere(id)).toBe(100)
+}
+
+test('a renewal that is acknowledged before its record is listed in the next checkpoint', async () => {
+  await renewBeforeRecord()
+
+  await wait(2000, 2000)
+  await changeLeader()
+
+  expect(etcd.lessor.remaining(1n)).toBe(100)
+})
+
+test('an acknowledged renewal outlasts a checkpoint that fails', async () => {
+  await renewBeforeRecord()
+
+  replica.failure = noLeader
+  await wait(500)
+  replica.failure = undefined
+  await wait(2000, 2000)
+  await changeLeader()
+
+  expect(etcd.lessor.remaining(1n)).toBe(100)
+})
+
+test('a checkpoint that cannot list every renewal does not advance the clock', async () => {
+  await renewBeforeRecord(10_001)
+
+  // The leader is lost after the first of the two checkpoints.
+  now += 2000
+  etcd.lessor.tick()
+  vi.spyOn(etcd.member, 'submit').mockImplementation(() => {})
+  await settle()
+  await changeLeader()
+
+  expect(etcd.lessor.remaining(10_001n)).toBe(100)
+})
+
+test('the renewal of a new lease waits after two checkpoints that may still be applied', async () => {
+  await upgrade()
+  await grant(100)
+
+  replica.failure = noLeader
+  await wait(20_000, 10_000)
+
+  expect(etcd.lessor.renewHere(1n)).toBeUndefined()
+})
+
 test('a checkpoint says nothing about a lease that was granted after the leader read its clock', async () => {
   await upgrade()
   now = 9000
@@ -144,6 +209,7 @@ test('a leader change adds at most a minute to a long lease', async () => {
   await upgrade()
   await grant(3600)
   await renew()
+  await wait(500)
   await wait(1_800_000, 60_000)
   await changeLeader()
   expect(etcd.lessor.remaining(1n)).toBe(1800 + 60 + 2)
@@ -169,12 +235,12 @@ test('an idle cluster writes nothing without leases, and little for a long one',
   expect(replica.index - before).toBeLessThanOrEqual(1 + 10)
 })
 
-test('leases that are renewed all the time cost two entries a minute, and only their first renewal waits', async () => {
+test('leases that are renewed all the time cost two entries a minute, and no renewal waits', async () => {
   await upgrade()
   await grant(30, 200)
   const before = replica.index
-  expect(await renew(200)).toBe(200)
   const ask = vi.spyOn(etcd.lessor, 'ask')
+  expect(await renew(200)).toBe(200)
   while (now < 180_000) {
     await wait(10_000, 5000)
     expect(await renew(200)).toBe(200)

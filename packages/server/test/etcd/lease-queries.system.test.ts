@@ -8,17 +8,19 @@ import { initialMemberIdentity } from '../../src/member-identity.ts'
 import { configFor, ImmediateReplica } from '../fixtures/one-node.ts'
 
 // Goal: the leader responds to a lease query only if its promise holds, and a follower falls back to the log.
-// Method: one member, with the test at the other end of its link. The lessor's clock is stopped.
+// Method: one member, with the test at the other end of its link. The test controls the lessor's clock.
 
 let replica: ImmediateReplica
 let etcd: EtcdParts
 let link: LeaseQueryLink
+let now: number
 /** The callbacks of the queries that the member has sent. */
 let sent: ((seconds: number | undefined) => void)[]
 
 beforeEach(async () => {
   const config = configFor('m1')
   const identity = initialMemberIdentity(config)
+  now = 0
   sent = []
   link = {
     responder: undefined,
@@ -28,7 +30,11 @@ beforeEach(async () => {
     },
   }
   replica = Object.assign(new ImmediateReplica(identity.self), { leaseQueries: link })
-  etcd = createEtcdParts({ identity, replica, machine: replica.machine, applied: () => replica.index }, config, () => 0)
+  etcd = createEtcdParts(
+    { identity, replica, machine: replica.machine, applied: () => replica.index },
+    config,
+    () => now,
+  )
   await apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 60 })
 })
 
@@ -66,6 +72,7 @@ test('with authentication, a query must follow a read', async () => {
   expect(query(true, false)).toBe(60)
   vi.spyOn(etcd.member.store.users, 'enabled', 'get').mockReturnValue(true)
   expect([query(true, false), query(true, true)]).toEqual([undefined, 60])
+  expect(link.recorder?.({ lease: 1n, renews: true, followsRead: false }, () => {})).toBe(false)
   expect(etcd.lessor.renewWithoutRead([1n], () => {})).toBe(false)
 })
 
@@ -80,12 +87,17 @@ test('renewals without a read succeed only together', () => {
   expect(outcomes).toEqual([[60, 30], undefined])
 })
 
-test('pitfall G5: a renewal that must be recorded is declined until it is', async () => {
+test('pitfall G5: a renewal that must be recorded gets its response once it is', async () => {
   await apply({ type: 'upgrade' })
-  await tick()
+  for (now = 0; now <= 10_000; now += 5000) await tick()
+  const responses: number[] = []
+
   expect(query(true)).toBeUndefined()
-  await tick()
-  expect(query(true)).toBe(60)
+  link.recorder?.({ lease: 1n, renews: true, followsRead: false }, (seconds) => responses.push(seconds))
+  expect(responses).toEqual([])
+
+  await turns()
+  expect(responses).toEqual([60])
 })
 
 test('a query that fails is repeated through the log', () => {

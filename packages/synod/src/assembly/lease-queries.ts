@@ -1,4 +1,4 @@
-import type { Milliseconds, NodeId } from '../core/index.ts'
+import { longestRoundTrip, type Milliseconds, type NodeId } from '../core/index.ts'
 import { Member, type MemberCore, type PeerMessage, type RequestTracker } from '../member/index.ts'
 
 type Core = Pick<
@@ -26,6 +26,8 @@ const pairVotersMax = 3
 class LeaseQueries implements RequestTracker {
   /** Set while a lessor listens. Queries are declined until then. */
   responder: ((query: QueryMessage['query']) => number | undefined) | undefined
+  /** Takes a renewal that `responder` has declined, and responds once it is recorded. Returns false to decline it too. */
+  recorder: ((query: QueryMessage['query'], renewed: (seconds: number) => void) => boolean) | undefined
   private readonly core: Core
   private readonly pending = new Map<number, Pending>()
   private sent = 0
@@ -48,14 +50,26 @@ class LeaseQueries implements RequestTracker {
     // Responses to the queries from before a restart may still arrive.
     const id = this.core.sequences.requestId(++this.sent)
     if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
-    this.pending.set(id, { responded, until: ports.clock.now() + options.retry + this.core.links.roundTrip(leader) })
+    this.pending.set(id, { responded, until: ports.clock.now() + this.timeout(leader) })
     this.core.timers.ensure('repeat', options.retry)
     return true
   }
 
+  /** A renewal may wait for the checkpoint in flight, and then for its own. */
+  private timeout(leader: NodeId): Milliseconds {
+    const { options, links, status } = this.core
+    const commit = longestRoundTrip(links, status.membership.voters)
+    return options.retry + links.roundTrip(leader) + 2 * commit
+  }
+
   handleQuery(from: NodeId, message: QueryMessage): void {
-    const seconds = this.mayRespond(from, message) ? this.responder?.(message.query) : undefined
-    this.core.transmit(from, { type: 'leaseTime', id: message.id, seconds })
+    const respond = (seconds: number | undefined): void =>
+      void this.core.transmit(from, { type: 'leaseTime', id: message.id, seconds })
+    if (!this.mayRespond(from, message)) return respond(undefined)
+
+    const seconds = this.responder?.(message.query)
+    const respondsLater = seconds === undefined && this.recorder?.(message.query, respond) === true
+    if (!respondsLater) respond(seconds)
   }
 
   private mayRespond(from: NodeId, { term, query }: QueryMessage): boolean {

@@ -78,6 +78,21 @@ test('pitfall G5: a member that repairs its journal does not confirm the leader'
   expect([send(5n, false), send(6n, true)]).toEqual([undefined, [6]])
 })
 
+test('a renewal that the leader records first gets one response, after the record', () => {
+  const { cluster, leader, send } = started()
+  const { leaseQueries } = cluster.present(leader)
+  const waiting: ((seconds: number) => void)[] = []
+  leaseQueries.responder = () => undefined
+  leaseQueries.recorder = (_, renewed) => waiting.push(renewed) > 0
+
+  const responses = send(5n, false)
+  expect(responses).toEqual([])
+
+  waiting[0]?.(60)
+  cluster.run(50)
+  expect(responses).toEqual([60])
+})
+
 test('a query without a response is given up after the retry interval, or when the leader changes', () => {
   const { cluster, leader, send } = started()
   cluster.present(leader).leaseQueries.handleQuery = () => {}

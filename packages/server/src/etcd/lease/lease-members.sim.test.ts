@@ -19,7 +19,7 @@ test('a lease can be renewed through any member', () =>
 test('a follower renews a lease and reports its time without writing to the log', () =>
   simulateMembers(3, {}, async (cluster) => {
     await cluster.ask(1, 'Lease/LeaseGrant', { ID: '7', TTL: 600 })
-    // The first renewal of a term is recorded, and checkpoints may be written at any time.
+    // Checkpoints may be written at any time.
     await cluster.until(async () => {
       const follower = ((await cluster.leader()) % 3) + 1
       const { raftIndex } = await cluster.ask(follower, 'Maintenance/Status')

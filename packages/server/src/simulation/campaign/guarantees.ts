@@ -14,6 +14,7 @@ export const guarantees = [
   'a watch that requires a leader makes progress or ends',
   'a lease does not expire before its holder is told',
   'a lease that is renewed at a healthy majority does not expire',
+  'a new leader honors an acknowledged renewal',
   'each holder of a lock has its own token',
   'a lock has one holder at a time',
   'a revoked permission gives no further access',

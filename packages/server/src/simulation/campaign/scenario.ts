@@ -12,6 +12,7 @@ import { checkCatchUp, checkCopies, checkEveryMember, writeLargeValues } from '.
 import { enableAuthentication, logInRepeatedly, Permissions } from './permissions.ts'
 import type { Outage, Plan } from './plan.ts'
 import { Registers, writeBulk, writeBurst } from './registers.ts'
+import { checkRenewals } from './renewals.ts'
 import { isFailure, Trial, violation } from './trial.ts'
 import { checkManyStreams, Follower, watchAt } from './watches.ts'
 
@@ -34,7 +35,7 @@ export function campaignSetup(plan: Plan, counts: Map<string, number>, inForce: 
     ),
     faults: randomFaultsMs > 0 ? [...defaultFaultTypes, ...(plan.extraFaults ?? [])] : [],
     bottlenecks,
-    timeLimit: 300_000,
+    timeLimit: 360_000,
     prepare: async (world) => prepare(new Trial(world, hasUsers, counts, inForce), plan),
     scenario: async (world) => play(new Trial(world, hasUsers, counts, inForce), plan),
   }
@@ -75,6 +76,7 @@ async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes }: P
   registers.check()
   await checkManyStreams(trial, await world.leader())
   await checkCatchUp(trial)
+  await checkRenewals(trial)
   await checkAcknowledgedChange(trial)
   await stopMembers(trial)
 }

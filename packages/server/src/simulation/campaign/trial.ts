@@ -84,9 +84,10 @@ export class Trial {
     return connect(clientUrlOf(member), this.hasUsers ? { user: root } : {})
   }
 
-  /** A client for any RPC, as root. */
-  connectAdmin(): Cluster {
-    const endpoints = this.world.members.map((host) => ({
+  /** A client for any RPC, as root. It knows all members, or only the given one. */
+  connectAdmin(member?: string): Cluster {
+    const hosts = member === undefined ? this.world.members : [member]
+    const endpoints = hosts.map((host) => ({
       url: `http://${host}:2379`,
       host,
       port: 2379,

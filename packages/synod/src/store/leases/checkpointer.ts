@@ -1,4 +1,5 @@
 import type { Milliseconds } from '../../core/index.ts'
+import type { LeaseCheckpointOperation } from '../operations/operation-types.ts'
 import type { Lease } from './leases.ts'
 import type { LessorMember, LessorPorts } from './lessor-ports.ts'
 
@@ -14,13 +15,24 @@ const renewalsMax = 10_000
 
 const ignore = (): void => {}
 
+/** A reading of the lease clock, and the last grant before it. */
+type Reading = Pick<LeaseCheckpointOperation, 'time' | 'grantedThrough'>
+
 /**
  * Writes the lease checkpoints for one leader's term, so that leases expire even if no leader lasts as long as their
  * TTL.
  *
- * A checkpoint advances one clock for all leases (`Leases.time`), and each lease has a time after which it was
- * certainly not renewed (`Lease.renewedBy`). The leader acknowledges a renewal only before that time. A checkpoint
- * moves that time a whole window ahead, so a lease that is renewed constantly appears in the log only twice per window.
+ * Checkpoints advance one clock for all leases (`Leases.time`). The next leader shortens a lease by as much as that
+ * clock is ahead of the lease's `renewedBy`. A checkpoint that lists a lease moves `renewedBy` a whole window ahead, so
+ * a lease that is renewed constantly appears in the log only twice per window.
+ *
+ * The next leader may have any subset of this term's checkpoints that includes the applied ones. Two rules make sure
+ * that no such subset charges a lease for time before an acknowledged renewal:
+ *
+ * 1. A renewal is acknowledged only if no checkpoint proposed so far has a time beyond the lease's `renewedBy`.
+ *    Otherwise it waits until a checkpoint that lists the lease is applied.
+ * 2. A renewal near or past the end of its window stays queued until a checkpoint that lists it is applied, and a
+ *    checkpoint advances the clock only if it lists the whole queue.
  */
 export class Checkpointer {
   private readonly member: LessorMember
@@ -29,7 +41,11 @@ export class Checkpointer {
   /** The local time and the lease time at the takeover. */
   private readonly startedAt: Milliseconds
   private readonly startTime: Milliseconds
-  private proposedAt: Milliseconds
+  /** The reading in the latest checkpoint, which may not be applied yet, and the local time at which it was taken. */
+  private reading: Reading
+  private readAt: Milliseconds
+  /** `grantedThrough` of the reading before that one. */
+  private grantedEarlier = 0
   private isInFlight = false
   /** The renewals for the next checkpoint, each with the callbacks that wait for it. */
   private readonly renewals = new Map<bigint, (() => void)[]>()
@@ -53,7 +69,8 @@ export class Checkpointer {
     this.term = term
     this.startedAt = ports.now()
     this.startTime = member.store.leases.time
-    this.proposedAt = this.startedAt
+    this.reading = { time: this.startTime, grantedThrough: 0 }
+    this.readAt = this.startedAt
   }
 
   /** The current lease time. A faulty PBFT member may have set it to the largest number that can be encoded. */
@@ -63,11 +80,19 @@ export class Checkpointer {
   }
 
   /** Whether the next leader would honor a renewal that is acknowledged now. Extends the window before it closes. */
-  allowsRenewal({ id, renewedBy = 0 }: Lease): boolean {
+  allowsRenewal({ id, grantedAt, renewedBy }: Lease): boolean {
     if (!this.member.store.isUpgraded) return true
-    const left = renewedBy - this.time
-    if (left < renewalWindowMs / 2 && !this.renewals.has(id)) this.renewals.set(id, [])
-    return left > 0
+
+    const left = (renewedBy ?? 0) - this.time
+    if (left < renewalWindowMs / 2) this.enqueue(id)
+
+    // A new lease gets its `renewedBy` from the first reading after its grant, so only a second one can charge it.
+    if (renewedBy === undefined) return grantedAt > this.grantedEarlier
+    return renewedBy >= this.reading.time
+  }
+
+  private enqueue(id: bigint): void {
+    if (!this.renewals.has(id)) this.renewals.set(id, [])
   }
 
   /** Calls `recorded` once a checkpoint with this renewal is applied. If the checkpoint fails, it is never called. */
@@ -89,7 +114,7 @@ export class Checkpointer {
   private isDue(): boolean {
     const { time } = this
     const now = this.ports.now()
-    const waited = now - this.proposedAt
+    const waited = now - this.readAt
     const isDueForAll = waited >= Math.min(intervalMaxMs, (now - this.startedAt) / 3)
     for (const { renewedBy = 0, ttlSeconds } of this.member.store.leases.values())
       if (renewedBy < time && (isDueForAll || waited >= (ttlSeconds * 1000) / 10)) return true
@@ -99,20 +124,44 @@ export class Checkpointer {
   private propose(): void {
     if (this.isInFlight) return
     this.isInFlight = true
-    this.proposedAt = this.ports.now()
+
     const { renewed, waiting } = this.takeRenewals()
-    const { term, time } = this
-    const grantedThrough = this.member.store.leases.clock
+    const listsWholeQueue = this.renewals.size === 0
+    if (listsWholeQueue && this.needsReading(renewed)) this.readClock()
+
     const finish = (recorded: readonly (() => void)[]): void =>
       this.ports.later(() => {
         this.isInFlight = false
         for (const call of recorded) call()
         if (this.isScheduled) this.propose()
       })
+    const failed = (): void => {
+      // Some of these renewals may have been acknowledged.
+      for (const id of renewed) this.enqueue(id)
+      finish([])
+    }
+
+    const renewableUntil = this.time + renewalWindowMs
     this.member.submit(
-      { type: 'leaseCheckpoint', term, time, grantedThrough, renewed, renewableUntil: time + renewalWindowMs },
-      { applied: () => finish(waiting), readable: ignore, failed: () => finish([]) },
+      { type: 'leaseCheckpoint', term: this.term, ...this.reading, renewed, renewableUntil },
+      { applied: () => finish(waiting), readable: ignore, failed },
     )
+  }
+
+  /**
+   * A checkpoint repeats the last reading if it can, because a new one makes the next renewal of every idle lease wait.
+   * But listing a lease has no effect until a reading has followed its grant.
+   */
+  private needsReading(renewed: readonly bigint[]): boolean {
+    const { leases } = this.member.store
+    const isNew = (id: bigint): boolean => (leases.get(id)?.grantedAt ?? 0) > this.reading.grantedThrough
+    return renewed.some(isNew) || this.isDue()
+  }
+
+  private readClock(): void {
+    this.grantedEarlier = this.reading.grantedThrough
+    this.reading = { time: this.time, grantedThrough: this.member.store.leases.clock }
+    this.readAt = this.ports.now()
   }
 
   private takeRenewals(): { readonly renewed: bigint[]; readonly waiting: (() => void)[] } {

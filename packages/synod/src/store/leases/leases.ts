@@ -24,8 +24,8 @@ export class Lease {
   /** The sequence number of the lease's end, or undefined while it is active. */
   endedAt: number | undefined
   /**
-   * The lease was not granted or renewed after this lease time. A time in the future allows the current leader to renew
-   * it without writing to the log. It is undefined until the first checkpoint after the grant.
+   * A new leader counts the lease as idle from this lease time on. A time in the future allows the current leader to
+   * renew it without writing to the log. It is undefined until the first checkpoint after the grant.
    */
   renewedBy: number | undefined = undefined
   readonly attached: Set<KeyId>

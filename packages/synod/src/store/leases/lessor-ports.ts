@@ -16,6 +16,11 @@ export interface LeaseQueryLink {
   /** On the leader: returns the lease's TTL in seconds, or undefined to decline. */
   responder: ((query: LeaseQuery) => number | undefined) | undefined
   /**
+   * On the leader: takes a renewal that `responder` has declined, and calls `renewed` once it is recorded in the log.
+   * That may never happen. Returns false to decline it too.
+   */
+  recorder?: ((query: LeaseQuery, renewed: (seconds: number) => void) => boolean) | undefined
+  /**
    * Returns false if the query cannot be sent. Otherwise `responded` is called once, after the call returns, and with
    * undefined if the leader declined or did not respond.
    */

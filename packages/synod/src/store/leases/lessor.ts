@@ -45,8 +45,12 @@ export class Lessor implements StoreObserver {
     this.graceMs = graceMs
     this.member = member
     this.ports = ports
+
     const { leaseQueries } = member.replica
-    if (leaseQueries !== undefined) leaseQueries.responder = (query) => this.respond(query)
+    if (leaseQueries === undefined) return
+    leaseQueries.responder = (query) => this.respond(query)
+    leaseQueries.recorder = (query, renewed) =>
+      query.renews && this.mayServe(query) && this.renewInLog(query.lease, renewed)
   }
 
   start(): void {
@@ -255,11 +259,15 @@ export class Lessor implements StoreObserver {
     }
   }
 
-  private respond({ lease, renews, followsRead }: LeaseQuery): number | undefined {
+  private respond(query: LeaseQuery): number | undefined {
+    if (!this.mayServe(query)) return undefined
+    return query.renews ? this.renew(query.lease) : this.remaining(query.lease)
+  }
+
+  private mayServe({ followsRead }: LeaseQuery): boolean {
     // The sender may not know yet that authentication is enabled.
-    if (!followsRead && this.member.store.users.enabled) return undefined
-    if (!this.leads()) return undefined
-    return renews ? this.renew(lease) : this.remaining(lease)
+    if (!followsRead && this.member.store.users.enabled) return false
+    return this.leads()
   }
 
   /**
