@@ -198,6 +198,7 @@ async function assemble(
     hooks: {
       ...hooks,
       started,
+      callerOf: (context) => context.caller,
       sizeBytes: () => machine.store.sizeInUseBytes,
       isDiverged: failedCheckIn(config.directory),
     },

@@ -1,5 +1,5 @@
 import { assert } from 'synod/internal/core'
-import type { Failure } from 'synod/internal/core'
+import type { Caller, Failure } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
 import type {
@@ -45,6 +45,10 @@ export class WriteCall implements StoreContext {
     this.responses = responses
     this.call = call
     this.onResult = onResult
+  }
+
+  get caller(): Caller {
+    return this.call
   }
 
   get pairsMax(): number {

@@ -1,5 +1,5 @@
 import type { Logger } from 'synod/internal/core'
-import { Code } from 'synod/internal/grpc'
+import { Code, decodeTimeout } from 'synod/internal/grpc'
 import type { MethodCounts, Unary } from 'synod/internal/grpc'
 import { outcomeOf } from '../etcd/failures.ts'
 import { answerJson } from './exchange.ts'
@@ -22,7 +22,7 @@ export class GatewayExchange {
   protected readonly route: Method
   protected readonly counts: MethodCounts
   protected readonly log: Logger
-  private readonly began = performance.now()
+  protected readonly began: number = performance.now()
   private isCounted = false
 
   constructor(exchange: Exchange, route: Method, counts: MethodCounts, log: Logger) {
@@ -72,6 +72,13 @@ export class GatewayCall extends GatewayExchange implements Unary {
   constructor(exchange: Exchange, route: Method, counts: MethodCounts, log: Logger) {
     super(exchange, route, counts, log)
     counts.messagesReceived++
+  }
+
+  /** A `Grpc-Timeout` header, as in etcd's gateway, keeps a write from being proposed too late. A malformed one is ignored. */
+  get timeLeft(): number | undefined {
+    const header = this.exchange.header('grpc-timeout')
+    const timeout = header === undefined ? undefined : decodeTimeout(header)
+    return timeout === undefined ? undefined : this.began + timeout - performance.now()
   }
 
   get cancelled(): boolean {

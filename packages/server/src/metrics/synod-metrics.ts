@@ -158,6 +158,15 @@ export const synodMetricGroups: MetricGroups = {
     ),
     labelled(
       'counter',
+      'synod_proposals_dropped_total',
+      'Writes that were rejected before they were proposed. Label: reason (overloaded, or abandoned if the client had given up).',
+      ({ meters }) => [
+        [{ reason: 'overloaded' }, meters.counters.proposalsShed],
+        [{ reason: 'abandoned' }, meters.counters.proposalsAbandoned],
+      ],
+    ),
+    labelled(
+      'counter',
       'synod_limit_hits_total',
       'Number of times that a limit was reached. Label: limit.',
       ({ grpc, web }) => limitHits([...grpc(), ...web.listenersCounters, ...web.ports.map(({ counters }) => counters)]),

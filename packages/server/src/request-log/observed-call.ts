@@ -54,6 +54,10 @@ export class ObservedCall implements Required<Unary> {
     return this.call.deadline
   }
 
+  get timeLeft(): number | undefined {
+    return this.call.timeLeft
+  }
+
   get cancelled(): boolean {
     return this.call.cancelled
   }

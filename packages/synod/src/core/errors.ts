@@ -16,7 +16,11 @@ export class SynodError<Detail extends { readonly code: string }> extends Error 
 /** Why an operation was rejected. */
 export type RejectedDetail =
   | { readonly code: 'no-leader' }
-  | { readonly code: 'overloaded' }
+  /**
+   * `limit` is set if the operation was dropped from a member's queue: `deadline` if it could not complete before its
+   * caller's deadline, and `queue` if it had waited for as long as the member allows.
+   */
+  | { readonly code: 'overloaded'; readonly limit?: 'deadline' | 'queue' }
   /** The operation is too large for a peer message. */
   | { readonly code: 'too-large' }
   | { readonly code: 'no-space' }

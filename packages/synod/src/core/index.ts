@@ -104,6 +104,7 @@ export { checkOptions, checkReleasedOptions, checkSpelling, checkValue } from '.
 export { aBoolean, aFunction, anArray, anObject, anyValue, aString, oneOf } from './options.ts'
 export { anIntegerFrom, aNonNegativeNumber, aNumber, aPositiveNumber } from './options.ts'
 export type { Advice, Rule, Rules } from './options.ts'
+export { hasGivenUp, type Caller } from './caller.ts'
 export { Slab } from './slab.ts'
 export { finish, sortedInSteps, type RunSteps, type Steps } from './steps.ts'
 export { noWatermark, readWatermark, writeWatermark } from './watermark.ts'

@@ -14,13 +14,33 @@ export class Slab {
 
   copy(bytes: Uint8Array, length: number): Uint8Array {
     if (length > smallBytes) return bytes.slice(0, length)
+
+    const copy = this.allocate(length)
+    copy.set(length === bytes.length ? bytes : bytes.subarray(0, length))
+    return copy
+  }
+
+  /** Copies the parts into one array. */
+  join(parts: readonly Uint8Array[]): Uint8Array {
+    const [first] = parts
+    if (first !== undefined && parts.length === 1) return this.copy(first, first.length)
+
+    const length = parts.reduce((sum, part) => sum + part.length, 0)
+    const joined = length > smallBytes ? new Uint8Array(length) : this.allocate(length)
+    let offset = 0
+    for (const part of parts) {
+      joined.set(part, offset)
+      offset += part.length
+    }
+    return joined
+  }
+
+  private allocate(length: number): Uint8Array {
     if (length > this.page.length - this.used) {
       this.page = new Uint8Array(pageBytes)
       this.used = 0
     }
-    const copy = this.page.subarray(this.used, this.used + length)
-    copy.set(length === bytes.length ? bytes : bytes.subarray(0, length))
     this.used += length
-    return copy
+    return this.page.subarray(this.used - length, this.used)
   }
 }

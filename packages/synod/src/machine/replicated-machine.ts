@@ -1,4 +1,4 @@
-import { assert, Malformed, Reader, Rejected, Unknown } from '../core/index.ts'
+import { assert, Malformed, Reader, Rejected, Unknown, type Caller } from '../core/index.ts'
 import type {
   ApplyControl,
   Failure,
@@ -21,6 +21,8 @@ import { SystemState } from './system/system-state.ts'
 
 /** Represents an operation or a read on the member that accepted it. Exactly one of the methods is called, once. */
 export interface MachineContext {
+  /** Who waits for a command. An operation without a caller is internal, and is proposed first. */
+  readonly caller?: Caller
   /**
    * Called when the operation is applied. `outcome` is a command's outcome, or undefined if its session has expired.
    * `session` is the newest session, which this operation may have opened.

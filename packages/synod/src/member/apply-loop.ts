@@ -18,7 +18,10 @@ type Core<Context> = Pick<
 /** The parts that the engine's outputs concern. */
 interface Parts<Context> {
   readonly journal: { readonly hasOpenBatch: boolean }
-  readonly proposals: Pick<Proposals<Context>, 'outstanding' | 'timings' | 'termDecided' | 'decided' | 'stateReplaced'>
+  readonly proposals: Pick<
+    Proposals<Context>,
+    'outstanding' | 'timings' | 'termDecided' | 'decided' | 'applied' | 'stateReplaced'
+  >
   readonly reads: Pick<Reads<Context>, 'outstanding' | 'readable' | 'unreadable' | 'applied'>
   readonly changes: Pick<MembershipChanges, 'decided' | 'stateReplaced'>
   readonly snapshots: Pick<Snapshots<never>, 'advance' | 'install'>
@@ -41,8 +44,9 @@ export class ApplyLoop<Context> implements ApplyControl {
   /** The outputs that wait for the stage to become `idle`. */
   private readonly backlog: Output[] = []
   private lastTerm: Term = 0
-  /** For the current command: the total apply time before it, and whether this member's clients wait for it. */
+  /** For the current command: the total apply time before it, its size, and whether this member's clients wait for it. */
   private timeBefore: Milliseconds = 0
+  private commandBytes = 0
   private isOwn = false
 
   constructor(core: Core<Context>, parts: Parts<Context>) {
@@ -134,6 +138,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     const contexts = command.origin === options.self ? proposals.decided(command) : undefined
     state.enterStage({ type: 'inEntry', index, term })
     this.timeBefore = applyTime.total
+    this.commandBytes = command.bytes.length
     this.isOwn = contexts !== undefined
     applyTime.start()
     const isUnfinished = machine.applyInSteps?.(index, command.bytes, contexts, this)
@@ -147,6 +152,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     if (!state.runsEngine) return
     if (isUnfinished) return state.stage.type === 'blocked' ? undefined : timers.set('apply', 1)
     state.enterStage(idle)
+    this.parts.proposals.applied(this.commandBytes)
     this.core.hooks.applied?.(applyTime.total - this.timeBefore, this.isOwn ? this.parts.proposals.timings : undefined)
     this.entryApplied(index, term, false)
   }

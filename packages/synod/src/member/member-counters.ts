@@ -6,6 +6,10 @@ export class MemberCounters {
   leaderChanges = 0
   /** Number of operations that were rejected or had an unknown outcome. */
   proposalsFailed = 0
+  /** Of those, the operations that were rejected because of overload. */
+  proposalsShed = 0
+  /** Of those, the operations whose callers had given up before they were proposed. */
+  proposalsAbandoned = 0
   readsFailed = 0
   /** Requests for a read index that were not confirmed within the retry interval. */
   slowReadIndexes = 0

@@ -1,4 +1,5 @@
 import type {
+  Caller,
   Codec,
   Command,
   Digests,
@@ -42,6 +43,11 @@ export interface MemberHooks<Context> {
   decided?(index: Index, command: Command): void
   /** Returns an operation with which a new command begins, for data that its other operations share. */
   preface?(): { readonly operation: Uint8Array; readonly context: Context } | undefined
+  /**
+   * Returns who waits for an operation, or undefined for an internal operation, which overtakes those of clients. Without
+   * this hook, all operations keep their order.
+   */
+  callerOf?(context: Context): Caller | undefined
   /** Returns the size of the state, for health reports. */
   sizeBytes?(): number
   /** Whether the state has differed from the peers', and no majority has confirmed it since. Called in every tick. */

@@ -98,7 +98,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.timers = core.timers
     this.state = core.state
 
-    const proposals = (this.proposals = new Proposals(core))
+    const proposals = (this.proposals = new Proposals(core, (): number => syncWatch.recentTime))
     const reads = (this.reads = new Reads(core, proposals))
     const space = new DiskSpace()
     const syncingAfter = (): number | undefined => (this.disk.isSyncing ? this.journal.durable : undefined)

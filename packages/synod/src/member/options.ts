@@ -17,7 +17,10 @@ export interface ProposalLimits {
    * batched into the next command. Default: 2.
    */
   readonly undecided: number
-  /** Request timeout. After it, an operation fails with `Rejected` or `Unknown`. Default: 7,000 ms. */
+  /**
+   * Request timeout. An operation that was not proposed within this time fails with `Rejected`, and one that was not
+   * decided within this time of being proposed fails with `Unknown`. Default: 7,000 ms.
+   */
   readonly patience: Milliseconds
   /** Backoff after the engine or the leader has refused a command. Default: 20 ms. */
   readonly pause: Milliseconds

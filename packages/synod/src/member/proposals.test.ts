@@ -5,6 +5,7 @@ import { defaultMemberOptions } from './options.ts'
 import { Proposals } from './proposals.ts'
 
 function followerProposals(parts: object): Proposals<undefined> {
+  let sequence = 0
   const follower = {
     options: { ...defaultMemberOptions, self: 'b' },
     status: { leader: 'a', leading: false, term: 1, membership: { voters: [] } },
@@ -13,12 +14,13 @@ function followerProposals(parts: object): Proposals<undefined> {
     engine: { faultModel: crashFaults },
     ports: { clock: { now: () => 0 }, checksum: () => 0 },
     hooks: {},
+    applyTime: { total: 0 },
     timers: { ensureWithin: () => {} },
-    sequences: { take: () => 1 },
+    sequences: { take: () => ++sequence },
     transmit: () => {},
     ...parts,
   }
-  return new Proposals(follower as unknown as MemberCore<undefined>)
+  return new Proposals(follower as unknown as MemberCore<undefined>, () => 0)
 }
 
 /** When a follower sends a command of this size to a leader that does not respond. */
@@ -43,10 +45,12 @@ test('a large command is forwarded again less often than a small one', () => {
 test('each command has one preface, however many operations it has', () => {
   const proposals = followerProposals({ hooks: { preface: () => ({ operation: Uint8Array.of(0) }) } })
   for (const operation of [1, 2, 3]) proposals.submit(Uint8Array.of(operation), undefined)
-  expect(proposals.outstanding).toBe(4)
   proposals.flush()
-  proposals.submit(Uint8Array.of(4), undefined)
-  expect(proposals.outstanding).toBe(6)
+  expect(proposals.outstanding).toBe(4)
+
+  for (const operation of [4, 5, 6]) proposals.submit(Uint8Array.of(operation), undefined)
+  proposals.flush()
+  expect(proposals.outstanding).toBe(8)
 })
 
 test('an operation that does not fit in a message is rejected', () => {

@@ -2,7 +2,6 @@ import {
   assert,
   isByzantineEngine,
   Rejected,
-  Slab,
   Unknown,
   type Command,
   type Failure,
@@ -11,11 +10,14 @@ import {
   type Term,
 } from '../core/index.ts'
 import { Admission } from './admission.ts'
+import { FlightWindow, type Flight } from './flight-window.ts'
 import type { MemberCore } from './member-core.ts'
 import type { CommandTimings } from './member-parts.ts'
+import { lengthBytes } from './operation-queue.ts'
 import type { ProposalLimits } from './options.ts'
 import type { PeerMessage } from './peer-messages.ts'
 import { Pipeline, roundTripsVia, type Departure } from './pipeline.ts'
+import { ProposalQueue, type Draft } from './proposal-queue.ts'
 import type { RequestTracker } from './requests.ts'
 
 type Core<Context> = Pick<
@@ -32,6 +34,7 @@ type Core<Context> = Pick<
   | 'links'
   | 'transmit'
   | 'hooks'
+  | 'applyTime'
 >
 
 /** Every release and every engine can replicate an operation of this size. */
@@ -43,21 +46,19 @@ const bytesPerRetry = 4 * 1024 * 1024
 /** The leader confirms a forwarded command of this size. A smaller one is cheap to resend, and is confirmed then. */
 const confirmedBytes = 32 * 1024
 
-/** The operations of one tick, or of several ticks if no command could be sent meanwhile. */
-interface Batch<Context> {
-  bytes: Uint8Array
-  length: number
-  contexts: Context[]
-  deadline: Milliseconds
-}
+/** A Byzantine engine decides a command in this many steps, each with a message delay and a sync. */
+const byzantinePhases = 3
 
-interface Pending<Context> extends Batch<Context> {
+interface Pending<Context> {
+  /** The operations, until they have timed out. */
+  draft: Draft<Context> | undefined
   readonly command: Command
   /** The term whose leader is to propose the command. */
   readonly term: Term
   readonly leader: NodeId
   /** When the command was given to the engine or sent to the leader. */
   readonly departure: Departure
+  readonly flight: Flight
   /** When the command was last sent to the leader, or Infinity once the leader has confirmed it. */
   forwarded: Milliseconds
 }
@@ -89,14 +90,18 @@ export class Proposals<Context> implements RequestTracker {
   readonly limits: ProposalLimits
   /** The timings of the last decided command. The object is reused. */
   readonly timings: CommandTimings = { opened: 0, proposed: 0, decided: 0, operations: 0, bytes: 0 }
-  /** Batches that are not proposed yet or are known to be lost, oldest first. */
-  private readonly queue: Batch<Context>[] = []
+  private readonly queue: ProposalQueue<Context>
   /** Proposed commands by sequence, in the order in which they were proposed. */
   private readonly pending = new Map<number, Pending<Context>>()
   private readonly pipeline: Pipeline
   private readonly admission: Admission
-  private operations = 0
-  private bytes = 0
+  private readonly window = new FlightWindow()
+  private readonly syncTime: () => Milliseconds
+  /** The operations in `pending` that wait for a response. */
+  private readonly proposed = { count: 0, bytes: 0 }
+  /** This member's command that the state machine is applying. */
+  private applying: Pending<Context> | undefined
+  private wantsEmptyCommand = false
   /**
    * On the leader: the final outcomes of the commands that each origin forwarded in `forwardTerm`. The origin already
    * knows those below `lowest`.
@@ -106,24 +111,30 @@ export class Proposals<Context> implements RequestTracker {
     { lowest: number; readonly sequences: Map<number, ForwardOutcome> }
   >()
   private forwardTerm: Term = 0
-  private spareBuffer: Uint8Array | undefined
-  private readonly slab = new Slab()
   /**
    * Nothing is proposed before this time. After a refusal, the member that refused may need a moment to learn who
    * leads.
    */
   private pausedUntil: Milliseconds = 0
 
-  constructor(core: Core<Context>) {
+  /** `syncTime` returns how long this member's recent syncs took. */
+  constructor(core: Core<Context>, syncTime: () => Milliseconds) {
     this.core = core
+    this.syncTime = syncTime
     this.limits = core.options.proposals
     this.pipeline = new Pipeline(core)
     this.admission = new Admission(core)
+    this.queue = new ProposalQueue(core, (bytes, batches) => this.pipeline.isTooLarge(bytes, batches))
   }
 
   /** Number of operations that wait for a response. */
   get outstanding(): number {
-    return this.operations
+    return this.queue.count + this.proposed.count
+  }
+
+  /** Whether this client operation is in no command yet. If its caller gives up now, it will never be applied. */
+  isQueued(context: Context): boolean {
+    return this.queue.includes(context)
   }
 
   /**
@@ -135,82 +146,64 @@ export class Proposals<Context> implements RequestTracker {
       const message = `the operation has ${operation.length} bytes, but the limit is ${operationBytesMax}: split it into smaller ones`
       return new Rejected(message, { code: 'too-large' })
     }
-    if (this.operations >= this.limits.operations || this.bytes + operation.length > this.limits.bytes) {
-      return new Rejected('too many operations are in flight: try again later', { code: 'overloaded' })
-    }
-    let batch = this.queue.at(-1)
-    if (batch === undefined || this.isClosed(batch, operation.length)) batch = this.open()
-    const preface = batch.length === 0 ? this.core.hooks.preface?.() : undefined
-    if (preface !== undefined) this.append(batch, preface.operation, preface.context)
-    this.append(batch, operation, context)
-    return undefined
-  }
+    if (this.queue.push(operation, context, this.core.ports.clock.now(), this.proposed)) return undefined
 
-  private append(batch: Batch<Context>, operation: Uint8Array, context: Context): void {
-    const end = batch.length + 4 + operation.length
-    if (end > batch.bytes.length) {
-      const larger = new Uint8Array(Math.max(end, batch.bytes.length * 2))
-      larger.set(batch.bytes.subarray(0, batch.length))
-      batch.bytes = larger
-    }
-    const { bytes, length } = batch
-    bytes[length] = operation.length & 0xff
-    bytes[length + 1] = (operation.length >>> 8) & 0xff
-    bytes[length + 2] = (operation.length >>> 16) & 0xff
-    bytes[length + 3] = operation.length >>> 24
-    bytes.set(operation, length + 4)
-    batch.length = end
-    batch.contexts.push(context)
-    this.operations++
-    this.bytes += operation.length
-  }
-
-  /**
-   * Whether the batch accepts no more operations, because it is full or so old that a new operation would time out too
-   * early.
-   */
-  private isClosed(batch: Batch<Context>, bytes: number): boolean {
-    const size = batch.length + bytes
-    if (batch.length > 0 && (size > this.limits.commandBytes || this.pipeline.isTooLarge(size, this.queue.length)))
-      return true
-    return batch.deadline < this.core.ports.clock.now() + 0.9 * this.limits.patience
-  }
-
-  private open(): Batch<Context> {
-    const bytes = this.spareBuffer ?? new Uint8Array(4096)
-    this.spareBuffer = undefined
-    const batch = { bytes, length: 0, contexts: [], deadline: this.core.ports.clock.now() + this.limits.patience }
-    this.queue.push(batch)
-    return batch
+    this.core.counters.proposalsShed++
+    return new Rejected('too many operations are in flight: try again later', { code: 'overloaded' })
   }
 
   /** Called once per tick. Proposes the waiting commands, or forwards them to the leader. */
   flush(): void {
-    while (this.queue.length > 0) {
-      const { options, status } = this.core
-      const forwards = !this.core.faultModel.isByzantine
-      const { leading, term } = status
-      const leader = forwards ? status.leader : options.self
-      const inFlight = this.inFlight(term)
-      if (leader === undefined || !this.mayFollow(inFlight)) return
-      const quiet = this.pausedUntil === 0 ? 0 : this.pausedUntil - this.core.ports.clock.now()
-      if (quiet > 0) return this.core.timers.ensureWithin('repeat', quiet)
-      const [batch] = this.queue
-      if (batch === undefined) return
-      const command = this.seal(batch)
-      const isTakenHere = leading || !forwards
-      if (isTakenHere && !this.admission.propose(command)) return this.pause()
-      this.pausedUntil = 0
-      this.queue.shift()
-      const now = this.core.ports.clock.now()
-      const { commands, bytes } = inFlight
-      const departure = { at: now, commands: commands + 1, bytes: bytes + batch.length, decided: status.decided }
-      const pending = { ...batch, bytes: command.bytes, command, term, leader, departure, forwarded: now }
-      assert(!this.pending.has(command.sequence), 'no command is proposed twice')
-      this.pending.set(command.sequence, pending)
-      if (batch.bytes.length <= 4 * this.limits.commandBytes) this.spareBuffer = batch.bytes
-      if (!isTakenHere) this.forward(pending)
+    if (this.queue.count === 0 && !this.wantsEmptyCommand) return
+
+    let mayContinue = true
+    while (mayContinue) mayContinue = this.proposeNext()
+    this.queue.rejectDropped(this.core.ports.clock.now())
+  }
+
+  /** Returns true if another command may follow at once. */
+  private proposeNext(): boolean {
+    const { options, status, faultModel, ports, applyTime } = this.core
+    const forwards = !faultModel.isByzantine
+    const { leading, term } = status
+    const leader = forwards ? status.leader : options.self
+    const inFlight = this.inFlight(term)
+    const now = ports.clock.now()
+    const windowBytes = this.window.size(now)
+    // Two commands share the window, so that one is on its way while the other is stored or applied.
+    const commandBytes = Math.min(this.limits.commandBytes, windowBytes / 2)
+
+    if (leader === undefined) return false
+    if (inFlight.commands >= this.limits.undecided && inFlight.bytes >= windowBytes) return false
+    if (!this.mayFollow(inFlight, commandBytes)) return false
+    if (now < this.pausedUntil) {
+      this.core.timers.ensureWithin('repeat', this.pausedUntil - now)
+      return false
     }
+
+    const draft = this.queue.take(now, commandBytes)
+    if (draft.contexts.length === 0 && !this.wantsEmptyCommand) return false
+
+    const command = this.seal(draft.bytes)
+    const isTakenHere = leading || !forwards
+    if (isTakenHere && !this.admission.propose(command)) {
+      this.queue.putBack(draft)
+      this.pause()
+      return false
+    }
+    this.wantsEmptyCommand = false
+
+    const bytes = inFlight.bytes + draft.bytes.length
+    const departure = { at: now, commands: inFlight.commands + 1, bytes, decided: status.decided }
+    const flight = this.window.depart(now, bytes, applyTime.total)
+    const pending = { draft, command, term, leader, departure, flight, forwarded: now }
+    assert(!this.pending.has(command.sequence), 'no command is proposed twice')
+    this.pending.set(command.sequence, pending)
+    this.proposed.count += draft.contexts.length
+    this.proposed.bytes += operationBytesOf(draft)
+
+    if (!isTakenHere) this.forward(pending)
+    return this.queue.count > 0
   }
 
   private inFlight(term: Term): InFlight<Context> {
@@ -230,22 +223,17 @@ export class Proposals<Context> implements RequestTracker {
    * messages, so a batch that can still grow waits until it is as large as the command before it. Between distant
    * members, the pipeline lets it leave sooner.
    */
-  private mayFollow({ commands, bytes, oldest, newest }: InFlight<Context>): boolean {
+  private mayFollow({ commands, bytes, oldest, newest }: InFlight<Context>, commandBytes: number): boolean {
     const { engine, faultModel, status, links } = this.core
     if (isByzantineEngine(engine)) {
-      if (engine.canPipeline?.(this.queue[0]?.length ?? 0) !== true) return commands === 0
+      if (engine.canPipeline?.(this.queue.nextBytes) !== true) return commands === 0
       if (status.membership.voters.some((id) => links.releaseOf(id) === 'earlier')) return false
     }
     if (oldest === undefined || newest === undefined) return true
-    const isGrowing = this.queue.length === 1 && (this.queue[0]?.contexts.length ?? 0) < newest.contexts.length
+    const isFull = this.queue.exceeds(commandBytes)
+    const isGrowing = !isFull && this.queue.count < submittedIn(newest)
     if (!faultModel.isByzantine && commands < this.limits.undecided && !isGrowing) return true
-    const at = this.pipeline.nextDeparture(
-      newest.leader,
-      oldest.departure,
-      newest.departure,
-      bytes,
-      this.queue.length > 1,
-    )
+    const at = this.pipeline.nextDeparture(newest.leader, oldest.departure, newest.departure, bytes, isFull)
     if (at === Infinity) return false
     const wait = at - this.core.ports.clock.now()
     if (wait > 0) this.core.timers.ensureWithin('departure', wait)
@@ -254,11 +242,10 @@ export class Proposals<Context> implements RequestTracker {
 
   /** Proposes an empty command unless others are in flight. Its decision reveals where the log ends. */
   proposeNothing(): void {
-    if (this.queue.length === 0 && this.pending.size === 0) this.open()
+    if (this.queue.count === 0 && this.pending.size === 0) this.wantsEmptyCommand = true
   }
 
-  private seal(batch: Batch<Context>): Command {
-    const bytes = this.slab.copy(batch.bytes, batch.length)
+  private seal(bytes: Uint8Array): Command {
     const command = {
       origin: this.core.options.self,
       sequence: this.core.sequences.take(),
@@ -276,7 +263,7 @@ export class Proposals<Context> implements RequestTracker {
   /** Resends a command if its decision is overdue, since the link may have lost it or the response. */
   private forwardAgain(pending: Pending<Context>, now: Milliseconds): void {
     const { options, links, timers } = this.core
-    const intervals = Math.max(1, Math.floor(pending.length / bytesPerRetry))
+    const intervals = Math.max(1, Math.floor(pending.command.bytes.length / bytesPerRetry))
     const left = pending.forwarded + intervals * options.retry + roundTripsVia(this.core, pending.leader) - now
     if (left > 0) return timers.ensureWithin('repeat', left)
     // The link is still carrying what was sent at about that time.
@@ -332,10 +319,10 @@ export class Proposals<Context> implements RequestTracker {
     this.pending.delete(sequence)
     if (reason === 'no-space') {
       // A repair would replace its empty command at once, and be refused again.
-      if (pending.contexts.length === 0) this.pause()
+      if (submittedIn(pending) === 0) this.pause()
       this.fail(pending, new Rejected('the leader has no space left on its disk', { code: 'no-space' }))
     } else {
-      this.requeue([pending])
+      this.requeue(pending)
       this.pause()
     }
   }
@@ -357,20 +344,43 @@ export class Proposals<Context> implements RequestTracker {
     assert(pending.command.checksum === command.checksum, 'a sequence number is never reused for another command')
     this.pending.delete(command.sequence)
     if (this.core.faultModel.isByzantine) this.requeueLost((other) => other.command.sequence < command.sequence)
-    this.recordTimings(pending)
-    this.pipeline.decided(pending.leader, pending.departure, this.timings.decided)
-    this.operations -= pending.contexts.length
-    this.bytes -= pending.length - 4 * pending.contexts.length
-    return pending.contexts.length === 0 ? undefined : pending.contexts
+
+    const now = this.core.ports.clock.now()
+    const draft = this.release(pending)
+    this.applying = pending
+    this.pipeline.decided(pending.leader, pending.departure, now)
+    if (draft === undefined || draft.contexts.length === 0) return undefined
+
+    this.recordTimings(draft, pending.departure, now)
+    this.queue.decided(draft, pending.departure.at, now)
+    return draft.contexts
   }
 
-  private recordTimings({ deadline, departure, contexts, length }: Pending<Context>): void {
+  private recordTimings(draft: Draft<Context>, departure: Departure, now: Milliseconds): void {
     const { timings } = this
-    timings.opened = deadline - this.limits.patience
+    const { arrivals, internalStart, clientStart } = draft
+    timings.opened = Math.min(arrivals[internalStart.index] ?? now, arrivals[clientStart.index] ?? now)
     timings.proposed = departure.at
-    timings.decided = this.core.ports.clock.now()
-    timings.operations = contexts.length
-    timings.bytes = length - 4 * contexts.length
+    timings.decided = now
+    timings.operations = draft.contexts.length
+    timings.bytes = operationBytesOf(draft)
+  }
+
+  /** Called when the state machine has applied a command of any member. */
+  applied(commandBytes: number): void {
+    const { ports, status, faultModel, applyTime } = this.core
+    const own = this.applying
+    this.applying = undefined
+    this.window.applied(commandBytes)
+    // The time that an election took says nothing about the load.
+    if (own === undefined || own.term !== status.term) return
+
+    const now = ports.clock.now()
+    const { shedding } = this.queue
+    const phases = faultModel.isByzantine ? byzantinePhases : 1
+    const unavoidable = phases * (this.syncTime() + roundTripsVia(this.core, own.leader))
+    shedding.measured(now - own.departure.at)
+    this.window.landed(own.flight, now, applyTime.total, unavoidable, shedding.isActive(now))
   }
 
   /**
@@ -382,18 +392,16 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   private requeueLost(isLost: (pending: Pending<Context>) => boolean): void {
-    const lost = [...this.pending.values()].filter(isLost)
-    if (lost.length === 0) return
-    for (const pending of lost) this.pending.delete(pending.command.sequence)
-    this.requeue(lost)
+    for (const pending of this.pending.values()) {
+      if (!isLost(pending)) continue
+      this.pending.delete(pending.command.sequence)
+      this.requeue(pending)
+    }
   }
 
-  private requeue(lost: readonly Pending<Context>[]): void {
-    // A proposed command's bytes are shared and may still be waiting for the disk, so they must not be modified.
-    const batches = lost.map((pending) => ({ ...pending, bytes: pending.bytes.slice() }))
-    this.queue.unshift(...batches.filter((batch) => batch.contexts.length > 0))
-    // Refusals arrive one by one, which would reverse the order.
-    this.queue.sort((a, b) => a.deadline - b.deadline)
+  private requeue(lost: Pending<Context>): void {
+    const draft = this.release(lost)
+    if (draft !== undefined) this.queue.putBack(draft)
   }
 
   /** Called when a snapshot has replaced the state. This member cannot tell which commands in flight it includes. */
@@ -416,7 +424,7 @@ export class Proposals<Context> implements RequestTracker {
   repeat(now: Milliseconds): boolean {
     const { term, leading } = this.core.status
     for (const pending of this.pending.values()) {
-      if (pending.deadline <= now && pending.contexts.length > 0) {
+      if (pending.departure.at + this.limits.patience <= now && pending.draft !== undefined) {
         this.fail(
           pending,
           new Unknown('timed out: the operation may have been applied, or may still be', { code: 'timeout' }),
@@ -425,36 +433,46 @@ export class Proposals<Context> implements RequestTracker {
       const isForwarded = !leading && pending.term === term && pending.leader !== this.core.options.self
       if (isForwarded && pending.forwarded < Infinity) this.forwardAgain(pending, now)
     }
-    while (this.queue[0] !== undefined && this.queue[0].deadline <= now) {
-      const batch = this.queue.shift()
-      if (batch !== undefined)
-        this.fail(
-          batch,
-          new Rejected('no leader accepted the operation in time: it was not applied', { code: 'no-leader' }),
-        )
-    }
-    return this.queue.length > 0 || this.pending.size > 0
+    this.queue.dropOverdue(now)
+    this.queue.rejectDropped(now)
+    return this.queue.count > 0 || this.pending.size > 0
   }
 
   /** Fails all operations, because the member has halted. */
   stop(): void {
-    for (const batch of this.queue.splice(0))
-      this.fail(batch, new Rejected('the member is stopping', { code: 'stopping' }))
+    this.queue.dropAll()
+    this.queue.rejectDropped(this.core.ports.clock.now())
     for (const pending of this.pending.values()) {
       this.fail(pending, new Unknown('the member stopped before the response arrived', { code: 'stopping' }))
     }
     this.pending.clear()
   }
 
-  private fail(batch: Batch<Context>, error: Failure): void {
-    this.operations -= batch.contexts.length
-    this.bytes -= batch.length - 4 * batch.contexts.length
-    for (const context of batch.contexts) {
+  private fail(pending: Pending<Context>, error: Failure): void {
+    for (const context of this.release(pending)?.contexts ?? []) {
       this.core.counters.proposalsFailed++
       this.core.fail(context, error)
     }
-    batch.contexts = []
-    batch.length = 0
-    assert(this.operations >= 0, 'no operation is answered twice')
   }
+
+  /** Takes the operations out of a command, so that none gets a second response. */
+  private release(pending: Pending<Context>): Draft<Context> | undefined {
+    const { draft } = pending
+    if (draft === undefined) return undefined
+
+    pending.draft = undefined
+    this.proposed.count -= draft.contexts.length
+    this.proposed.bytes -= operationBytesOf(draft)
+    assert(this.proposed.count >= 0, 'no operation is answered twice')
+    return draft
+  }
+}
+
+function operationBytesOf({ bytes, contexts }: Draft<unknown>): number {
+  return bytes.length - lengthBytes * contexts.length
+}
+
+/** The number of operations that wait for a command, without its preface. */
+function submittedIn({ draft }: Pending<unknown>): number {
+  return draft === undefined ? 0 : draft.contexts.length - draft.internalStart.index
 }

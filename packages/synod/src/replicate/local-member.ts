@@ -142,6 +142,11 @@ export class LocalMember {
     return out.length
   }
 
+  /** Whether a command that was sent is still in the member's queue, from which it is dropped if its caller gives up. */
+  isQueued(context: MachineContext): boolean {
+    return this.member.proposals.isQueued(context)
+  }
+
   /** Calls `state` at the moment when the state is recent enough for a linearizable read. */
   async read<State>(state: () => State): Promise<{ readonly state: State } | Failure> {
     return this.call<{ readonly state: State }>((settle) => {

@@ -36,7 +36,13 @@ function proposer(...answers: (Applied | Failure)[]): { readonly proposer: Propo
     return 1
   }
   const host = { self: 'a', incarnation, now: () => asked.length, enter: (call: () => void) => call() }
-  const calls = { submit, send, refusal: undefined, explained: <Answer>(answer: Answer) => answer }
+  const calls = {
+    submit,
+    send,
+    isQueued: () => false,
+    refusal: undefined,
+    explained: <Answer>(answer: Answer) => answer,
+  }
   const upgrades = { isReady: true, ready: async () => undefined, timestamp: () => undefined }
   const parts = { member: { ...host, ...calls }, rejections: { isFinal: async () => true }, upgrades, mark }
   const keys = { clock: { reading: 0 }, state: { isFinalized: false }, keyRetention: 1 }

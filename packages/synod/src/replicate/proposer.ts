@@ -1,4 +1,4 @@
-import { isError, Rejected, Unknown, type Failure } from '../core/index.ts'
+import { hasGivenUp, isError, Rejected, Unknown, type Caller, type Failure } from '../core/index.ts'
 import { encodeValue, fingerprintOf, isClientCall, isName, rejectionOf } from '../machine/index.ts'
 import type { ClientCall, MachineContext, Outcome, Thrown } from '../machine/index.ts'
 import { abortedBefore, abortedMeanwhile } from './abort.ts'
@@ -11,7 +11,7 @@ import type { Upgrades } from './upgrades.ts'
 interface ProposerParts {
   readonly member: Pick<
     LocalMember,
-    'self' | 'incarnation' | 'now' | 'enter' | 'submit' | 'send' | 'refusal' | 'explained'
+    'self' | 'incarnation' | 'now' | 'enter' | 'submit' | 'send' | 'isQueued' | 'refusal' | 'explained'
   >
   readonly rejections: Pick<Rejections, 'isFinal'>
   readonly upgrades: Pick<Upgrades, 'isReady' | 'ready' | 'timestamp'>
@@ -31,6 +31,8 @@ export interface ProposalOptions {
   /** The encoded request that a repeated `key` must match. Default: the command. */
   readonly request?: string
   readonly client?: ClientCall | undefined
+  /** The client in another process that waits for the result. */
+  readonly remote?: Caller | undefined
 }
 
 /** Limits on the commands in flight. They leave capacity within the member's own limits for all other operations. */
@@ -64,6 +66,15 @@ class Numbered implements MachineContext {
     this.proposal = proposal
     this.session = session
     this.sequence = ++session.last
+  }
+
+  get caller(): Caller {
+    return this.proposal
+  }
+
+  /** Whether it may have been applied, or may still be even if its caller gives up now. */
+  get mayBeApplied(): boolean {
+    return this.unknown !== undefined || !this.proposer.isQueued(this)
   }
 
   applied(outcome: Outcome | undefined): void {
@@ -115,7 +126,7 @@ export class Proposer {
   /**
    * Returns the state machine's response. Throws `Rejected`, `Unknown`, or `NotPlain` if the command cannot be encoded.
    */
-  propose(command: unknown, { signal, key, request, client }: ProposalOptions = {}): Promise<unknown> {
+  propose(command: unknown, { signal, key, request, client, remote }: ProposalOptions = {}): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (key !== undefined && !isName(key))
         throw new Rejected('`key` must be a string of 1 to 256 characters', { code: 'malformed' })
@@ -124,13 +135,26 @@ export class Proposer {
       this.hasKeys ||= key !== undefined
       const began = this.member.now()
       const text = encodeValue(command, 'command')
-      const proposal = new Proposal(text, began, began + this.parts.timeout, this.stats, resolve, reject)
+      const proposal = new Proposal(
+        text,
+        began,
+        began + this.parts.timeout,
+        this.member.now,
+        this.stats,
+        resolve,
+        reject,
+      )
       if (key !== undefined) proposal.key = { name: key, fingerprint: fingerprintOf(request ?? proposal.text) }
       proposal.client = client
+      proposal.remote = remote
       if (signal !== undefined) proposal.abortWith(signal)
       this.unsent.push(proposal)
       this.schedule()
     })
+  }
+
+  isQueued(numbered: Numbered): boolean {
+    return this.member.isQueued(numbered)
   }
 
   /** Sends what can be sent. Also called periodically, outside the member. */
@@ -173,7 +197,7 @@ export class Proposer {
       const text = this.marked(proposal)
       if (text === undefined) continue
       const numbered = new Numbered(this, proposal, session, text)
-      proposal.isSent = true
+      proposal.sentAs = numbered
       this.sent.push(numbered)
       this.inFlight++
       numbered.bytes = this.send(numbered)
@@ -223,7 +247,7 @@ export class Proposer {
     if (outcome !== undefined || numbered.unknown !== undefined) return proposal.reject(forgotten(outcome))
     // The command was not applied. Its next attempt has a new session.
     if (this.session === numbered.session) this.session = undefined
-    proposal.isSent = false
+    proposal.sentAs = undefined
     this.unsent.push(proposal)
     this.schedule()
   }
@@ -245,7 +269,7 @@ export class Proposer {
       const { proposal } = numbered
       const failure = this.member.explained(reported)
       if (failure instanceof Unknown) numbered.unknown = failure
-      if (isRetryable(failure) && now < proposal.until && !proposal.isSettled) {
+      if (isRetryable(failure) && now < proposal.until && !hasGivenUp(proposal)) {
         this.member.enter(() => this.send(numbered))
         continue
       }
@@ -315,22 +339,25 @@ function unconfirmed({ message }: Thrown): Unknown {
 
 /** Whether the same operation may succeed at the next attempt. */
 function isRetryable({ detail }: Failure): boolean {
+  if (detail.code === 'overloaded') return detail.limit === 'queue'
   return detail.code === 'timeout' || detail.code === 'no-leader'
 }
 
 /** One call of `propose`: its command, and the promise that its caller waits for. */
-class Proposal {
+class Proposal implements Caller {
   /** The encoded command. */
   readonly text: string
   /** The command is not sent, or sent again, after this time. */
   readonly until: number
   key: { readonly name: string; readonly fingerprint: number } | undefined
   client: ClientCall | undefined
-  /** Whether the command may be in the log. */
-  isSent = false
+  remote: Caller | undefined
+  /** Set once the member has the command. */
+  sentAs: Numbered | undefined
   /** Whether the caller has its response. */
   isSettled = false
   private readonly began: number
+  private readonly now: () => number
   private readonly stats: CallStats
   private readonly onAnswer: (answer: unknown) => void
   private readonly onFailure: (failure: Failure) => void
@@ -340,6 +367,7 @@ class Proposal {
     text: string,
     began: number,
     until: number,
+    now: () => number,
     stats: CallStats,
     resolve: (answer: unknown) => void,
     reject: (failure: Failure) => void,
@@ -347,9 +375,19 @@ class Proposal {
     this.text = text
     this.began = began
     this.until = until
+    this.now = now
     this.stats = stats
     this.onAnswer = resolve
     this.onFailure = reject
+  }
+
+  get cancelled(): boolean {
+    return this.isSettled || this.remote?.cancelled === true
+  }
+
+  /** A remote caller has its own timeout, and sends the command again if this member's is shorter. */
+  get timeLeft(): number | undefined {
+    return this.remote === undefined ? this.until - this.now() : this.remote.timeLeft
   }
 
   abortWith(signal: AbortSignal): void {
@@ -360,7 +398,11 @@ class Proposal {
 
   /** Called by the signal. */
   handleEvent(): void {
-    if (this.signal !== undefined) this.reject(this.isSent ? abortedMeanwhile(this.signal) : abortedBefore(this.signal))
+    const { signal } = this
+    if (signal === undefined) return
+
+    const mayBeApplied = this.sentAs?.mayBeApplied === true
+    this.reject(mayBeApplied ? abortedMeanwhile(signal) : abortedBefore(signal))
   }
 
   resolve(answer: unknown): void {

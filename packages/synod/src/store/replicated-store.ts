@@ -10,6 +10,7 @@ import {
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
+  type Caller,
 } from '../core/index.ts'
 import type { LateReader } from './limits/pair-budget.ts'
 import type { Budget } from './limits/budget.ts'
@@ -30,6 +31,8 @@ export interface StoreContext {
   readonly pairsMax?: number
   /** @internal */
   readonly reader?: LateReader
+  /** @internal The client that waits for a write. An operation without one is internal, and is proposed first. */
+  readonly caller?: Caller
   /**
    * Called when the operation has been decided, and then either applied or rejected because of the state. The result
    * contains views into the store's memory, so copy or encode them before you return.

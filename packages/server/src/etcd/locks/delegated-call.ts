@@ -51,6 +51,7 @@ export class DelegatedCall {
     const refused = this.check(request)
     if (refused !== undefined) return this.refuse(refused)
     this.etcd.access.submitFor(this.call, request, {
+      caller: this.call,
       applied: (result) => {
         if (result.type !== 'error') return applied(result)
         this.refuse(result)

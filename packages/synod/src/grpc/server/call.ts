@@ -76,6 +76,10 @@ export class Call extends Stream implements Unary {
     return this.head.timeoutMs
   }
 
+  get timeLeft(): number | undefined {
+    return this.expiresAt === undefined ? undefined : this.expiresAt - performance.now()
+  }
+
   get cancelled(): boolean {
     return (this.isOver && !this.isAnswered) || this.isExpired
   }

@@ -13,6 +13,8 @@ export interface Unary {
   metadata(name: string): string | undefined
   /** The client's timeout (`grpc-timeout`) in milliseconds from the call's arrival, if it set one. */
   readonly deadline: number | undefined
+  /** The milliseconds until that timeout, which are negative once it has passed. */
+  readonly timeLeft?: number | undefined
   /** Whether the client has canceled the call or disconnected, or the deadline has passed. */
   readonly cancelled: boolean
   /**

@@ -10,6 +10,8 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'timers'
  * the sync returns, because its vote requests wait for that sync.
  */
 export class SyncWatch {
+  /** How long recent syncs took. It follows an increase at once. */
+  recentTime: Milliseconds = 0
   private readonly core: Core
   private readonly leadership: Pick<Leadership, 'transfer' | 'resignAfter'>
   private began: Milliseconds | undefined
@@ -22,7 +24,7 @@ export class SyncWatch {
   }
 
   begin(): void {
-    if (this.core.hooks.synced !== undefined) this.began ??= this.core.ports.clock.now()
+    this.began ??= this.core.ports.clock.now()
     this.core.timers.ensure('sync', this.core.options.electionTimeout)
   }
 
@@ -32,6 +34,7 @@ export class SyncWatch {
     if (this.began === undefined) return
     const time = this.core.ports.clock.now() - this.began
     this.began = undefined
+    this.recentTime = Math.max(time, (3 * this.recentTime + time) / 4)
     this.core.hooks.synced?.(time)
   }
 

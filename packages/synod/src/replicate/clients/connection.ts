@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net'
-import { isError, Malformed, Rejected, Unknown, type Failure } from '../../core/index.ts'
+import { isError, Malformed, Rejected, Unknown, type Caller, type Failure } from '../../core/index.ts'
 import { Channel } from './channel.ts'
 import { isFailure, writeFailure } from './failures.ts'
 import { protocolVersion, readClientMessage, readValue, streamWindow, valueLengthMax, writeValue } from './messages.ts'
-import type { MemberMessage, Request } from './messages.ts'
+import type { CommandRequest, MemberMessage, Request } from './messages.ts'
 import type { Service } from './service.ts'
 
 /** The calls in flight on all of a member's connections, and the length of their inputs. */
@@ -27,6 +27,20 @@ interface Stream {
   wake: (() => void) | undefined
 }
 
+/** The client's side of a command in flight. */
+class RemoteCaller implements Caller {
+  cancelled = false
+  private readonly deadline: number | undefined
+
+  constructor(timeLeft: number | undefined) {
+    this.deadline = timeLeft === undefined ? undefined : performance.now() + timeLeft
+  }
+
+  get timeLeft(): number | undefined {
+    return this.deadline === undefined ? undefined : this.deadline - performance.now()
+  }
+}
+
 export const tickMs = 100
 const callsMax = 2048
 const streamsMax = 256
@@ -43,6 +57,7 @@ export class Connection {
   private readonly socket: Socket
   private readonly parts: ConnectionParts
   private readonly streams = new Map<number, Stream>()
+  private readonly commands = new Map<number, RemoteCaller>()
   /** The client's ID, once it has sent its hello. */
   private client: string | undefined
   private calls = 0
@@ -56,7 +71,19 @@ export class Connection {
       message: (head, value) => this.receive(head, value),
       malformed: ({ message }) => this.refuse(message),
     })
-    socket.on('close', () => this.streams.forEach(cancel))
+    socket.on('close', () => {
+      for (const id of [...this.streams.keys(), ...this.commands.keys()]) this.cancel(id)
+    })
+  }
+
+  /** Ends a stream, or keeps a command from being proposed if it is still queued. */
+  private cancel(id: number): void {
+    const stream = this.streams.get(id)
+    stream?.controller.abort()
+    stream?.wake?.()
+
+    const caller = this.commands.get(id)
+    if (caller !== undefined) caller.cancelled = true
   }
 
   private refuse(reason: string): void {
@@ -99,7 +126,7 @@ export class Connection {
     if (message.type === 'hello') return this.welcome(message.version, message.client)
     if (client === undefined) throw new Malformed('the first message must be a hello')
     if (message.type === 'ping') return
-    if (message.type === 'cancel') return cancel(this.streams.get(message.id))
+    if (message.type === 'cancel') return this.cancel(message.id)
     if (message.type === 'consumed') return consumed(this.streams.get(message.id), message.length)
     if (message.id <= this.lastId) throw new Malformed('the IDs of calls must increase')
     this.lastId = message.id
@@ -153,6 +180,7 @@ export class Connection {
       const isShort = text.length <= valueLengthMax
       this.respond('error', request.id, isShort ? text : writeFailure(failureOf(request, new TooLong())))
     } finally {
+      this.commands.delete(request.id)
       this.calls--
       load.calls--
       load.length -= length
@@ -163,7 +191,7 @@ export class Connection {
     const { service } = this.parts
     switch (request.type) {
       case 'command':
-        return service.command(request, client, input)
+        return this.command(request, client, input)
       case 'query':
         return service.query(request.name, input, request.local)
       case 'position':
@@ -173,6 +201,12 @@ export class Connection {
       case 'admin':
         return this.stream(request.id, (signal) => service.admin(request.name, input, signal))
     }
+  }
+
+  private command(request: CommandRequest & { id: number }, client: string, input: unknown): Promise<unknown> {
+    const caller = new RemoteCaller(request.timeLeft)
+    this.commands.set(request.id, caller)
+    return this.parts.service.command(request, client, input, caller)
   }
 
   /** Sends the items if `run` returns an async iterable. Otherwise it returns the result. */
@@ -202,11 +236,6 @@ export class Connection {
     if (this.channel.unsent > unsentMax) this.drop('the client does not read its responses')
     else this.channel.send({ type, id }, value)
   }
-}
-
-function cancel(stream: Stream | undefined): void {
-  stream?.controller.abort()
-  stream?.wake?.()
 }
 
 function consumed(stream: Stream | undefined, length: number): void {

@@ -181,7 +181,9 @@ export class Dispatcher {
     // With a later count, members that have forgotten this client would apply the command a second time.
     if (!call.isInDoubt) call.since = link.commands
     const { sequence, since } = call
-    return { type: 'command', name: intent.name, key: intent.key, sequence, lowest: this.sequences.lowest, since }
+    const { lowest } = this.sequences
+    const timeLeft = Math.min(Math.max(0, Math.ceil(call.until - performance.now())), Number.MAX_SAFE_INTEGER)
+    return { type: 'command', name: intent.name, key: intent.key, sequence, lowest, since, timeLeft }
   }
 
   private attemptFailed(call: Call, failure: Failure): void {

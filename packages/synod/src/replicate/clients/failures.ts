@@ -11,6 +11,8 @@ const transientCodes = new Set(['no-leader', 'overloaded', 'repairing', 'stoppin
 
 /** Whether the same call may succeed later, or on another member. */
 export function isTransient({ detail }: Failure): boolean {
+  // Another attempt would have even less time, and would take the place of a call that can still succeed.
+  if (detail.code === 'overloaded' && detail.limit === 'deadline') return false
   return transientCodes.has(detail.code)
 }
 

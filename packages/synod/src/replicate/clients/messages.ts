@@ -35,6 +35,8 @@ export interface CommandRequest {
   readonly sequence: number
   readonly lowest: number
   readonly since: number
+  /** For how many more milliseconds the client waits. Earlier releases neither send nor read it. */
+  readonly timeLeft?: number
 }
 
 /** Begins a call. The member responds with any number of items, and then a result or an error. */
@@ -94,7 +96,8 @@ function isClientMessage(head: Head): boolean {
   const { type, id, name } = head
   switch (type) {
     case 'command': {
-      const { key, sequence, lowest, since } = head
+      const { key, sequence, lowest, since, timeLeft } = head
+      if (timeLeft !== undefined && !isCount(timeLeft)) return false
       if (!isCount(sequence) || !isCount(lowest) || sequence < lowest) return false
       return sequence - lowest < sequenceWindow && isCount(id) && isText(name) && isOptionalText(key) && isCount(since)
     }

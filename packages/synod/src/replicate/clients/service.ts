@@ -1,4 +1,4 @@
-import { membersOf, Rejected, type Membership } from '../../core/index.ts'
+import { membersOf, Rejected, type Caller, type Membership } from '../../core/index.ts'
 import { NotPlain } from '../../machine/plain-value.ts'
 import { readContact } from '../../member/index.ts'
 import type { Calls } from '../calls.ts'
@@ -25,7 +25,7 @@ export interface Service {
   readonly commands: number
   /** Returns the same object until something changes. */
   status(): MemberStatus
-  command(request: CommandRequest, client: string, input: unknown): Promise<unknown>
+  command(request: CommandRequest, client: string, input: unknown, caller: Caller): Promise<unknown>
   query(name: string, input: unknown, isLocal: boolean): Promise<unknown>
   position(): Promise<string>
   subscribe(after: string, signal: AbortSignal): AsyncIterable<unknown>
@@ -40,8 +40,8 @@ export function createService({ cluster, replica, calls, admin }: ServiceParts):
       return replica.machine.state.commands
     },
     status: statusReader(replica),
-    command: ({ name, key, sequence, lowest, since }, id, input) => {
-      const options = { key, client: { id, sequence, lowest, since } } satisfies ProposalOptions
+    command: ({ name, key, sequence, lowest, since }, id, input, remote) => {
+      const options = { key, client: { id, sequence, lowest, since }, remote } satisfies ProposalOptions
       return calls.command(name, input, options, 'client').catch(rejectUnencodable)
     },
     query: (name, input, isLocal) =>

@@ -1,0 +1,266 @@
+import { hasGivenUp, Rejected, Slab, type Milliseconds } from '../core/index.ts'
+import type { MemberCore } from './member-core.ts'
+import { lengthBytes, OperationQueue, writeOperationAt, type Judge, type Run } from './operation-queue.ts'
+import { Shedding, type Served } from './shedding.ts'
+
+type Core<Context> = Pick<MemberCore<Context>, 'options' | 'status' | 'hooks' | 'counters' | 'fail'>
+
+/** The content of one command: a preface, internal operations and client operations, any of which may be missing. */
+export interface Draft<Context> extends Run<Context> {
+  readonly internalStart: Position
+  readonly clientStart: Position
+}
+
+/** A place between two operations of a command. */
+interface Position {
+  readonly index: number
+  readonly offset: number
+}
+
+/** Why an operation leaves the queue without being proposed. */
+type DropReason = 'cancelled' | 'expired' | 'stale' | 'late' | 'stopping'
+
+/** Internal operations up to this size share a command with client operations. It then still fits in a frame. */
+const sharedInternalBytes = 256 * 1024
+/** Checking a deadline reads the clock, which is not worth it for an operation that has waited less than this. */
+const freshFor: Milliseconds = 50
+
+/**
+ * Holds the operations that are not proposed yet or are known to be lost, and chooses those of the next command.
+ *
+ * Internal operations, such as those that renew or expire leases, go first. Client operations keep their order, and are
+ * dropped if nobody would receive the response. A dropped operation is in no log, so it is `Rejected`.
+ */
+export class ProposalQueue<Context> {
+  readonly shedding: Shedding = new Shedding()
+  private readonly core: Core<Context>
+  private readonly internal: OperationQueue<Context>
+  private readonly clients: OperationQueue<Context>
+  private readonly slab = new Slab()
+  /** They are rejected once the queue is consistent again, because a response may submit the next operation. */
+  private dropped: { readonly context: Context; readonly reason: DropReason; readonly arrival: Milliseconds }[] = []
+  private decidedAt: Milliseconds = -Infinity
+
+  /** `isTooLarge` may limit a batch of client operations further, given the number of batches. */
+  constructor(core: Core<Context>, isTooLarge: (bytes: number, batches: number) => boolean) {
+    const { commandBytes } = core.options.proposals
+    this.core = core
+    this.internal = new OperationQueue((bytes) => bytes > commandBytes)
+    this.clients = new OperationQueue((bytes) => bytes > commandBytes || isTooLarge(bytes, this.clients.batchCount))
+  }
+
+  get count(): number {
+    return this.internal.count + this.clients.count
+  }
+
+  /** The size of the operations, without their lengths. */
+  get bytes(): number {
+    return this.internal.bytes + this.clients.bytes - lengthBytes * this.count
+  }
+
+  /** The size of the next command, if nothing is dropped and nothing limits it. */
+  get nextBytes(): number {
+    return this.internal.firstBatchBytes + this.clients.firstBatchBytes
+  }
+
+  /** Whether the operations do not fit in one command of this size. */
+  exceeds(commandBytes: number): boolean {
+    return this.internal.batchCount > 1 || this.clients.batchCount > 1 || this.nextBytes > commandBytes
+  }
+
+  includes(context: Context): boolean {
+    return this.clients.includes(context)
+  }
+
+  /**
+   * Queues a copy of the operation, unless memory is short. `inFlight` counts against the limits of client operations
+   * only, so that these cannot lock out the internal ones.
+   */
+  push(
+    operation: Uint8Array,
+    context: Context,
+    now: Milliseconds,
+    inFlight: { readonly count: number; readonly bytes: number },
+  ): boolean {
+    const { hooks, options } = this.core
+    const isInternal = hooks.callerOf !== undefined && hooks.callerOf(context) === undefined
+
+    const count = isInternal ? this.internal.count : this.count + inFlight.count
+    const bytes = isInternal ? this.internal.bytes : this.bytes + inFlight.bytes
+    if (count >= options.proposals.operations || bytes + operation.length > options.proposals.bytes) return false
+
+    const queue = isInternal ? this.internal : this.clients
+    queue.push(operation, context, now)
+    return true
+  }
+
+  /** Takes the operations of the next command. Client operations exceed `bytesMax` only if there is just one. */
+  take(now: Milliseconds, bytesMax: number): Draft<Context> {
+    const { commandBytes } = this.core.options.proposals
+    const internal = this.takeFrom(this.internal, commandBytes, now)
+    const isShared = sizeOf(internal).offset <= sharedInternalBytes
+    const clients = isShared ? this.takeFrom(this.clients, bytesMax, now) : []
+    const preface = internal.length + clients.length > 0 ? this.preface(now) : []
+
+    const runs = [...preface, ...internal, ...clients]
+    const bytes = this.slab.join(runs.map((run) => run.bytes))
+    const only = runs.length === 1 ? runs[0] : undefined
+    return {
+      bytes,
+      contexts: only?.contexts ?? concatenate(runs.map((run) => run.contexts)),
+      arrivals: only?.arrivals ?? concatenate(runs.map((run) => run.arrivals)),
+      internalStart: sizeOf(preface),
+      clientStart: sizeOf([...preface, ...internal]),
+    }
+  }
+
+  private takeFrom(queue: OperationQueue<Context>, bytesMax: number, now: Milliseconds): Run<Context>[] {
+    // Giving up on a write whose caller still waits helps only if others can fill the command in its place.
+    const isShedding = this.shedding.isActive(now)
+    const judge: Judge<Context, DropReason | undefined> = (context, arrival, bytesBehind) =>
+      this.reasonToDrop(context, now - arrival, isShedding && bytesBehind >= bytesMax)
+
+    const runs: Run<Context>[] = []
+    let room = bytesMax
+
+    while (queue.count > 0) {
+      this.drop(queue, judge)
+      if (queue.count === 0 || (runs.length > 0 && queue.firstOperationBytes > room)) break
+
+      const wasCut = queue.isFirstBatchCut
+      const run = queue.take(room, judge)
+      runs.push(run)
+      room -= run.bytes.length
+
+      // A whole batch has the size that suits the links. The rest of one is filled up from the next.
+      if (!wasCut && !queue.isFirstBatchCut) break
+    }
+    return runs
+  }
+
+  private preface(now: Milliseconds): Run<Context>[] {
+    const preface = this.core.hooks.preface?.()
+    if (preface === undefined) return []
+
+    const bytes = new Uint8Array(lengthBytes + preface.operation.length)
+    writeOperationAt(bytes, 0, preface.operation)
+    return [{ bytes, contexts: [preface.context], arrivals: [now] }]
+  }
+
+  /** Queues the operations of a command that will never be decided. Their next command gets a new preface. */
+  putBack({ bytes, contexts, arrivals, internalStart, clientStart }: Draft<Context>): void {
+    // A proposed command's bytes are shared and may still be waiting for the disk, so they must not be modified.
+    const part = (from: Position, to?: Position): Run<Context> => ({
+      bytes: bytes.slice(from.offset, to?.offset),
+      contexts: contexts.slice(from.index, to?.index),
+      arrivals: arrivals.slice(from.index, to?.index),
+    })
+    this.internal.putBack(part(internalStart, clientStart))
+    this.clients.putBack(part(clientStart))
+  }
+
+  private reasonToDrop(context: Context, waited: Milliseconds, isReplaceable: boolean): DropReason | undefined {
+    const { hooks, options } = this.core
+    if (waited >= options.proposals.patience) return 'stale'
+
+    const caller = hooks.callerOf?.(context)
+    if (caller === undefined) return undefined
+    if (waited >= freshFor && (caller.timeLeft ?? Infinity) <= 0) return 'expired'
+    if (caller.cancelled) return 'cancelled'
+    return isReplaceable && this.shedding.isLate(caller, waited) ? 'late' : undefined
+  }
+
+  private drop(queue: OperationQueue<Context>, judge: Judge<Context, DropReason | undefined>): void {
+    queue.dropWhile((context, arrival, bytesBehind) => {
+      const reason = judge(context, arrival, bytesBehind)
+      if (reason === undefined) return false
+
+      this.dropped.push({ context, reason, arrival })
+      return true
+    })
+  }
+
+  /** Drops the oldest operations if they have timed out. It is needed while no command can be proposed. */
+  dropOverdue(now: Milliseconds): void {
+    for (const queue of [this.internal, this.clients])
+      this.drop(queue, (context, arrival) => this.reasonToDrop(context, now - arrival, false))
+  }
+
+  dropAll(): void {
+    this.drop(this.internal, () => 'stopping')
+    this.drop(this.clients, () => 'stopping')
+  }
+
+  /** Responds to the operations that were dropped. */
+  rejectDropped(now: Milliseconds): void {
+    if (this.dropped.length === 0) return
+    const { counters, status } = this.core
+    const { dropped } = this
+    this.dropped = []
+
+    // An error is expensive to create, so the operations share them.
+    const errors = new Map<Cause, Rejected>()
+    for (const { context, reason, arrival } of dropped) {
+      // If commands were decided for most of its wait, the operation waited for other writes and not for a leader.
+      const isMoving = status.leader !== undefined && this.decidedAt > (arrival + now) / 2
+      const isTimeout = reason === 'stale' || reason === 'expired'
+      const cause = isTimeout && !isMoving ? 'leaderless' : reason
+
+      if (cause === 'late') this.shedding.prolong(now)
+      if (cause === 'late' || cause === 'stale') counters.proposalsShed++
+      if (reason === 'cancelled' || reason === 'expired') counters.proposalsAbandoned++
+      counters.proposalsFailed++
+
+      const error = errors.get(cause) ?? rejections[cause]()
+      errors.set(cause, error)
+      this.core.fail(context, error)
+    }
+  }
+
+  /** Called when a command that was taken from this queue is decided, before its callers get their responses. */
+  decided({ contexts, arrivals, clientStart }: Draft<Context>, proposedAt: Milliseconds, now: Milliseconds): void {
+    const { hooks } = this.core
+    this.decidedAt = now
+    if (now - (arrivals[clientStart.index] ?? now) < freshFor) return
+
+    const lost: Served[] = []
+    for (let i = clientStart.index; i < contexts.length; i++) {
+      const caller = hooks.callerOf?.(contexts[i] as Context)
+      if (caller !== undefined && hasGivenUp(caller)) lost.push({ caller, waited: proposedAt - (arrivals[i] ?? 0) })
+    }
+    this.shedding.decided(proposedAt, contexts.length - clientStart.index, lost, now)
+  }
+}
+
+type Cause = DropReason | 'leaderless'
+
+const rejections: Readonly<Record<Cause, () => Rejected>> = {
+  cancelled: () => new Rejected('the caller gave up before the operation was proposed', { code: 'aborted' }),
+  expired: () => overloaded('the operation timed out behind earlier ones', 'deadline'),
+  late: () => overloaded('the operation would not have completed in time', 'deadline'),
+  stale: () => overloaded('the operation waited too long behind earlier ones', 'queue'),
+  leaderless: () => new Rejected('no leader accepted the operation in time: it was not applied', { code: 'no-leader' }),
+  stopping: () => new Rejected('the member is stopping', { code: 'stopping' }),
+}
+
+function overloaded(what: string, limit: 'deadline' | 'queue'): Rejected {
+  return new Rejected(`the cluster is overloaded, and ${what}: it was not applied`, { code: 'overloaded', limit })
+}
+
+/** Returns the position after these operations. */
+function sizeOf(runs: readonly Run<unknown>[]): Position {
+  let index = 0
+  let offset = 0
+  for (const { contexts, bytes } of runs) {
+    index += contexts.length
+    offset += bytes.length
+  }
+  return { index, offset }
+}
+
+/** `Array.flat` is many times slower. */
+function concatenate<Item>(lists: readonly Item[][]): Item[] {
+  const all: Item[] = []
+  for (const list of lists) for (const item of list) all.push(item)
+  return all
+}
