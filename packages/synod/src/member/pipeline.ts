@@ -1,7 +1,7 @@
 import { longestRoundTrip, type Index, type Milliseconds, type NodeId } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'links' | 'faultModel'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'links' | 'faultModel' | 'effects'>
 
 /** Commands and read index requests are at least this far apart while others are in flight, so they are still batched. */
 export const spacingMin: Milliseconds = 2
@@ -19,6 +19,12 @@ const small = { bytes: 64 * 1024, queued: 16 }
  * bytes. A long queue on a link would delay other members' commands, for which the leader would be replaced.
  */
 const byzantine = { commands: 16, extraBytes: 64 * 1024 }
+
+/**
+ * A load within these limits gains nothing from batching. Its commands wait at most `wait` for earlier ones, even if no
+ * round trip explains their delay: the links take up to seconds to notice a longer route.
+ */
+const light = { operations: 32, bytes: 1024 * 1024, wait: 10 }
 
 /**
  * Returns how much may be in flight: twice what the path delivers in its round trip. The result doubles with each
@@ -47,11 +53,14 @@ export interface Departure {
  */
 export class Pipeline {
   private readonly core: Core
+  private readonly outstanding: () => number
   private spacing = spacingMin
   private windowBytes = 0
 
-  constructor(core: Core) {
+  /** `outstanding` returns the number of operations that are queued or in flight. */
+  constructor(core: Core, outstanding: () => number) {
     this.core = core
+    this.outstanding = outstanding
   }
 
   /**
@@ -76,14 +85,26 @@ export class Pipeline {
   ): Milliseconds {
     const { options, ports, faultModel, status } = this.core
     const roundTrips = this.roundTrips(leader)
+    if (roundTrips === 0) return this.nextDepartureNearby(oldest, newest, bytesInFlight)
+
     // A command is passed on only once it has arrived whole, so each of two hops holds one more.
     const extraBytes = faultModel.isByzantine ? byzantine.extraBytes : 2 * options.proposals.commandBytes
-    if (roundTrips === 0 || bytesInFlight >= this.windowBytes + extraBytes) return Infinity
+    if (bytesInFlight >= this.windowBytes + extraBytes) return Infinity
     // Something other than distance delays the oldest command, such as a slow disk. Larger batches help then.
     if (!isFull && ports.clock.now() - oldest.at > 4 * roundTrips) return Infinity
     if (!faultModel.isByzantine) return newest.at + this.spacing
     // Every voter verifies signatures for every command, so they share the highest rate.
     return newest.at + Math.max(spacingMin * status.membership.voters.length, roundTrips / byzantine.commands)
+  }
+
+  private nextDepartureNearby(oldest: Departure, newest: Departure, bytesInFlight: number): Milliseconds {
+    const { faultModel, effects } = this.core
+    const isLight = this.outstanding() <= light.operations && bytesInFlight < light.bytes
+    // While this member's own disk is busy, the delay needs no other explanation.
+    const isSyncing = effects.durable < effects.appended
+    if (faultModel.isByzantine || !isLight || isSyncing) return Infinity
+
+    return Math.max(oldest.at + light.wait, newest.at + spacingMin)
   }
 
   /** A Byzantine engine needs up to four message delays, among the leader and the nearest quorum. */

@@ -32,6 +32,7 @@ type Core<Context> = Pick<
   | 'sequences'
   | 'counters'
   | 'links'
+  | 'effects'
   | 'transmit'
   | 'hooks'
   | 'applyTime'
@@ -122,7 +123,7 @@ export class Proposals<Context> implements RequestTracker {
     this.core = core
     this.syncTime = syncTime
     this.limits = core.options.proposals
-    this.pipeline = new Pipeline(core)
+    this.pipeline = new Pipeline(core, () => this.outstanding)
     this.admission = new Admission(core)
     this.queue = new ProposalQueue(core, (bytes, batches) => this.pipeline.isTooLarge(bytes, batches))
   }

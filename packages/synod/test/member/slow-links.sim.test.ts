@@ -343,3 +343,28 @@ test('a snapshot transfer keeps many requests in flight', () => {
   expect(chunks.length).toBeGreaterThan(400)
   expect((Math.max(...chunks) - Math.min(...chunks)) / 60).toBeLessThan(10)
 })
+
+describe.each<EngineName>(['raft', 'multi-paxos'])('%s, before the links have noticed a longer route', (engine) => {
+  function withStaleRoundTrips(): ReturnType<typeof started> {
+    const world = started(engine, () => regions)
+    vi.spyOn(world.cluster.present('a').core.links, 'roundTrip').mockReturnValue(0)
+    return world
+  }
+
+  test.each([100, 100_000])('a light load of %i bytes does not wait for earlier decisions', (bytes) => {
+    const { load } = withStaleRoundTrips()
+
+    const latencies = load(['a'], bytes, 30, 12)
+
+    expect(Math.max(...latencies)).toBeLessThan(1.25 * 62)
+  })
+
+  test('a heavy load is still batched', () => {
+    const { cluster, load } = withStaleRoundTrips()
+    const before = cluster.present('a').status.lastIndex
+
+    load(['a'], 100, 1000, 0.25)
+
+    expect(cluster.present('a').status.lastIndex - before).toBeLessThan(20)
+  })
+})
