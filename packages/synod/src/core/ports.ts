@@ -126,9 +126,10 @@ export type Channel = 'urgent' | 'bulk' | 'snapshot'
 export interface Links extends LinkDelays {
   /**
    * Sends one frame, given in parts. Returns false if it was dropped because there is no connection or the queue is
-   * full. The caller may reuse `parts` after the call returns.
+   * full. The caller may reuse `parts` after the call returns. With `isPayloadConstant`, it reuses only the first part, so
+   * the others need not be copied.
    */
-  send(to: NodeId, channel: Channel, parts: readonly Uint8Array[]): boolean
+  send(to: NodeId, channel: Channel, parts: readonly Uint8Array[], isPayloadConstant?: boolean): boolean
   /**
    * The format version in which `send` expects the next frame, as agreed in the handshake. Links that leave it out
    * carry this release's highest version, so they cannot connect releases whose versions differ.

@@ -56,7 +56,8 @@ export class PeerLinks<Message> {
       message.type === 'protocol' ? this.codec.urgency(message.message) : messageTypes[message.type].channel
     beginFrame(this.out, ports.links.version?.(to, channel))
     writePeerMessage(message, this.codec, this.out)
-    return ports.links.send(to, channel, sealFrame(this.out, ports.checksum))
+    // The payload consists of commands, which are never modified.
+    return ports.links.send(to, channel, sealFrame(this.out, ports.checksum), true)
   }
 
   /** Returns undefined if the frame is unreadable. It then counts as lost, which protocols must handle anyway. */

@@ -114,7 +114,7 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
     disk: metered,
     log,
     links: {
-      send: (to, channel, parts) => transport.send(to, channel, parts),
+      send: (to, channel, parts, isPayloadConstant) => transport.send(to, channel, parts, isPayloadConstant),
       version: (to, channel) => transport.version(to, channel),
       roundTrip: (to) => transport.roundTrip(to),
       backlog: (to) => transport.backlog(to),

@@ -88,3 +88,24 @@ test('a batch never changes bytes that it has handed out', () => {
   expect([...given]).toEqual([2, 0, 0, 0, 1, 2])
   expect([...batch.gathered()]).toEqual([3, 0, 0, 0, 9, 9, 9])
 })
+
+test('a batch shares large constant parts, and copies the others', () => {
+  const head = new Uint8Array(40_000).fill(1)
+  const large = new Uint8Array(40_000).fill(2)
+  const parts = [head, large, large, Uint8Array.of(3), large]
+  const whole = Buffer.concat(parts)
+  const batch = new FrameBatch()
+  batch.add(parts, whole.length, true)
+  batch.add([Uint8Array.of(4), head], 1 + head.length)
+  const expected = stream([whole, Buffer.concat([Uint8Array.of(4), head])])
+  expect(batch.length).toBe(expected.length)
+
+  // Neither the caller's reuse of a part nor the next frame may change the pieces.
+  head.fill(9)
+  const pieces = batch.takePieces()
+  batch.add([Uint8Array.of(9, 9, 9)], 3)
+
+  expect(pieces.filter((piece) => piece === large)).toHaveLength(3)
+  expect(Buffer.concat(pieces).equals(expected)).toBe(true)
+  expect([...batch.gathered()]).toEqual([3, 0, 0, 0, 9, 9, 9])
+})

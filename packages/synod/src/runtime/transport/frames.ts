@@ -72,53 +72,105 @@ function lengthAt(bytes: Uint8Array, at: number): number {
   )
 }
 
-/** Collects the frames of one tick in one buffer, so that they cost one write. */
+/** A smaller part costs less to copy than to write as a separate piece. */
+const sharedMin = 32 * 1024
+
+/** A part that is sent from its own memory. It follows the first `at` copied bytes. */
+interface SharedPart {
+  readonly at: number
+  readonly part: Uint8Array
+}
+
+/** Collects the frames of one tick, so that they cost one write. All but large constant parts go into one buffer. */
 export class FrameBatch {
   private bytes: Uint8Array
+  /** How much of `bytes` is in use. */
+  private copied = 0
+  private shared: SharedPart[] = []
+  /** The size of all frames, including the shared parts. */
   length = 0
 
   constructor(capacity: number = 16 * 1024) {
     this.bytes = new Uint8Array(capacity)
   }
 
-  /** Copies the parts: the caller may reuse them at once, while a socket may keep its bytes for long. */
-  add(parts: readonly Uint8Array[], size: number): void {
-    this.reserve(frameHead + size)
-    const { bytes, length: at } = this
+  get hasSharedParts(): boolean {
+    return this.shared.length > 0
+  }
+
+  /**
+   * Copies the parts: the caller may reuse them at once, while a socket may keep its bytes for long. With
+   * `isPayloadConstant`, large parts after the first are shared instead.
+   */
+  add(parts: readonly Uint8Array[], size: number, isPayloadConstant = false): void {
+    this.length += frameHead + size
+    this.reserve(frameHead)
+    const { bytes, copied: at } = this
     bytes[at] = size
     bytes[at + 1] = size >>> 8
     bytes[at + 2] = size >>> 16
     bytes[at + 3] = size >>> 24
-    let end = at + frameHead
+    this.copied += frameHead
+
     for (const part of parts) {
-      bytes.set(part, end)
-      end += part.length
+      const isShared = isPayloadConstant && part.length >= sharedMin && part !== parts[0]
+      if (isShared) this.shared.push({ at: this.copied, part })
+      else this.copy(part)
     }
-    this.length = end
   }
 
-  /** The gathered bytes. They do not change until `clear` or `replace`. */
+  private copy(part: Uint8Array): void {
+    this.reserve(part.length)
+    this.bytes.set(part, this.copied)
+    this.copied += part.length
+  }
+
+  /** The bytes of a batch without shared parts. They do not change until `clear` or `replace`. */
   gathered(): Uint8Array {
-    return this.bytes.subarray(0, this.length)
+    return this.bytes.subarray(0, this.copied)
+  }
+
+  /** Empties the batch, and returns its bytes in pieces that never change. */
+  takePieces(): Uint8Array[] {
+    const copy = this.bytes.slice(0, this.copied)
+    const pieces: Uint8Array[] = []
+    let from = 0
+    for (const { at, part } of this.shared) {
+      if (at > from) pieces.push(copy.subarray(from, at))
+      pieces.push(part)
+      from = at
+    }
+    if (from < copy.length) pieces.push(copy.subarray(from))
+
+    this.clear()
+    return pieces
   }
 
   /** The bytes are sent. Their memory is used again, unless there is so much of it that it should be released. */
   clear(): void {
-    this.length = 0
+    this.forget()
     if (this.bytes.length > 1024 * 1024) this.bytes = new Uint8Array(16 * 1024)
   }
 
   /** The socket still needs the bytes: later frames go into new memory. */
   replace(): void {
-    this.length = 0
+    this.forget()
     this.bytes = new Uint8Array(Math.min(this.bytes.length, 256 * 1024))
   }
 
+  private forget(): void {
+    this.length = 0
+    this.copied = 0
+    if (this.hasSharedParts) this.shared = []
+  }
+
   private reserve(more: number): void {
-    const needed = this.length + more
+    const needed = this.copied + more
     if (needed <= this.bytes.length) return
-    const larger = new Uint8Array(Math.max(this.bytes.length * 2, needed))
-    larger.set(this.bytes.subarray(0, this.length))
+
+    // The margin takes the probe that follows a large frame.
+    const larger = new Uint8Array(Math.max(this.bytes.length * 2, needed + frameHead))
+    larger.set(this.bytes.subarray(0, this.copied))
     this.bytes = larger
   }
 }

@@ -94,7 +94,7 @@ export class OutgoingConnection {
   /**
    * Returns false if the frame was dropped because there is no connection or the queue is full. One frame always fits.
    */
-  send(parts: readonly Uint8Array[]): boolean {
+  send(parts: readonly Uint8Array[], isPayloadConstant: boolean): boolean {
     let size = 0
     for (const part of parts) size += part.length
     assert(size > 0 && size <= frameMax, `a frame has 1 to ${frameMax} bytes, not ${size}`)
@@ -103,7 +103,7 @@ export class OutgoingConnection {
       return false
     }
     if (this.batch.length === 0) this.flushSoon(this)
-    this.batch.add(parts, size)
+    this.batch.add(parts, size, isPayloadConstant)
     return true
   }
 
@@ -119,6 +119,8 @@ export class OutgoingConnection {
     if (this.channel === 'bulk') this.measureBacklog()
     this.sent += this.batch.length
     this.traffic.sentBytes += this.batch.length
+    if (this.batch.hasSharedParts) return this.writePieces(this.socket)
+
     const bytes = this.batch.gathered()
     const keptBefore = this.socketKeeps
     // A TLS socket keeps its input until it is encrypted. So it gets copies of exactly the bytes that there are.
@@ -127,6 +129,14 @@ export class OutgoingConnection {
     this.socketKeeps = this.socket.writableLength > 0
     if (this.socketKeeps && !keptBefore) this.batch.replace()
     else this.batch.clear()
+  }
+
+  /** The socket may keep these pieces for as long as it needs them. */
+  private writePieces(socket: Socket): void {
+    socket.cork()
+    for (const piece of this.batch.takePieces()) socket.write(piece)
+    socket.uncork()
+    this.socketKeeps = socket.writableLength > 0
   }
 
   /** Ends the batch with a probe, if it may take long to arrive. Receipts alone come only once per tick. */

@@ -155,8 +155,8 @@ export class Transport implements Links {
     return server
   }
 
-  send(to: NodeId, channel: Channel, parts: readonly Uint8Array[]): boolean {
-    return this.outgoing.get(to)?.[channel].send(parts) ?? false
+  send(to: NodeId, channel: Channel, parts: readonly Uint8Array[], isPayloadConstant = false): boolean {
+    return this.outgoing.get(to)?.[channel].send(parts, isPayloadConstant) ?? false
   }
 
   version(to: NodeId, channel: Channel): number | undefined {
