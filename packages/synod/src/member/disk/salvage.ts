@@ -6,6 +6,7 @@ import {
   type Codec,
   type Disk,
   type Index,
+  type Membership,
   type SalvagedLog,
   type SnapshotSink,
 } from '../../core/index.ts'
@@ -53,7 +54,8 @@ export class NothingToSalvage extends Malformed {
 
 /** One way to rebuild the state. */
 interface Source {
-  readonly snapshot: Position
+  /** Only the journal has the membership. */
+  readonly snapshot: Position & { readonly membership?: Membership }
   readonly log: SalvagedLog
 }
 
@@ -78,15 +80,17 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
   const files = new SnapshotFiles()
   files.add(names)
   const stored = member.stored?.index ?? 0
-  const alone = [...(stored === 0 ? [] : [{ index: stored, term: 0 }]), ...files.positions].map((snapshot) => ({
-    snapshot,
-    log: { commands: [], decided: snapshot.index, omitted: 0 },
-  }))
+  const alone: Source[] = [...(stored === 0 ? [] : [{ index: stored, term: 0 }]), ...files.positions].map(
+    (snapshot) => ({
+      snapshot,
+      log: { commands: [], decided: snapshot.index, omitted: 0 },
+    }),
+  )
   for (const source of [...fromJournal, ...alone].toSorted((a, b) => reachOf(b) - reachOf(a))) {
     const { snapshot, log } = source
     const salvaged = { ...log, snapshotIndex: snapshot.index, damage }
     if (snapshot.index <= stored) return salvaged
-    const parts = files.of(snapshot) ?? [snapshotName(snapshot)]
+    const parts = { names: files.of(snapshot) ?? [snapshotName(snapshot)], membership: snapshot.membership }
     const outcome = yield* outcomeOf((done) => loadFiles(disk, checksum, parts, member.install(snapshot.index), done))
     if (!isError(outcome)) return salvaged
     if (outcome instanceof DiskError && outcome.code !== 'not-found' && outcome.code !== 'unreadable') return outcome

@@ -32,7 +32,7 @@ function load(file: Uint8Array, portions: readonly number[], steps = 0) {
     prepare: () => result.turns.push(turn) <= steps,
     finish: () => void (result.finished = true),
   }
-  loadFiles(disk as unknown as Disk, crc32, ['snapshot-7-1'], sink, (outcome) => (result.outcome = outcome))
+  loadFiles(disk as unknown as Disk, crc32, { names: ['snapshot-7-1'] }, sink, (outcome) => (result.outcome = outcome))
   for (; due.length > 0; turn++) due.shift()?.()
   return result
 }

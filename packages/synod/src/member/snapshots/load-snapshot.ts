@@ -4,9 +4,11 @@ import {
   type Checksum,
   type Disk,
   type DiskError,
+  type Membership,
   type SnapshotId,
   type SnapshotSink,
 } from '../../core/index.ts'
+import { isForeignSnapshot } from './foreign-snapshot.ts'
 import { readSnapshot } from './snapshot-file.ts'
 import { leadsTo } from './snapshot-files.ts'
 
@@ -18,11 +20,18 @@ export interface Loaded {
   readonly files: number
 }
 
+/** The files of one snapshot, in order. */
+export interface SnapshotParts {
+  readonly names: readonly string[]
+  /** The snapshot's membership, if the journal has it. Files of another cluster are then refused. */
+  readonly membership?: Membership | undefined
+}
+
 /** Passes the contents of a snapshot's files to the sink, one after the other. */
 export function loadFiles(
   disk: Disk,
   checksum: Checksum,
-  names: readonly string[],
+  { names, membership }: SnapshotParts,
   sink: SnapshotSink,
   done: (outcome: Loaded | Malformed | DiskError) => void,
 ): void {
@@ -38,7 +47,12 @@ export function loadFiles(
       if (snapshot instanceof Malformed) return done(new Malformed(`${name}: ${snapshot.message}`, { cause: snapshot }))
       if (isError(snapshot)) return done(snapshot)
       if (!leadsTo(name, snapshot)) malformed ??= new Malformed(`${name}: its contents do not match its name`)
-      if (malformed === undefined && at + 1 < names.length) return read(at + 1)
+
+      const isLast = at === names.length - 1
+      if (membership !== undefined && isForeignSnapshot(snapshot.membership, membership, isLast))
+        return done(new Malformed(`${name} belongs to another cluster: put this member’s own file back`))
+
+      if (malformed === undefined && !isLast) return read(at + 1)
       finish(snapshot)
     })
   }

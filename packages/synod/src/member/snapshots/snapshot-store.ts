@@ -72,7 +72,8 @@ export class SnapshotStore {
     const { ports, machine } = this.core
     if (this.storedIndex >= snapshot.index) return this.adoptStored(snapshot, done)
     const names = this.files.of(snapshot) ?? [snapshotName(snapshot)]
-    loadFiles(ports.disk, ports.checksum, names, machine.install(snapshot.index), (outcome) => {
+    const parts = { names, membership: snapshot.membership }
+    loadFiles(ports.disk, ports.checksum, parts, machine.install(snapshot.index), (outcome) => {
       if (isError(outcome)) return done(outcome)
       const { snapshot: position, bytes, files } = outcome
       this.saved.save({ position, version: this.saved.increments?.version ?? 0, bytes, files })
