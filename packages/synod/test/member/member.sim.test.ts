@@ -311,11 +311,13 @@ describe('disk faults', () => {
     expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
     expect(typeof cluster.put(other, 31)).toBe('number')
     // The hole is still in its journal, but is known to be repaired.
+    cluster.logs.length = 0
     cluster.kill(victim)
     cluster.start(victim)
     cluster.run(2_000)
     expect(cluster.present(victim).status.repairing).toBe(false)
-    expect(cluster.logs).toContain(`${victim} info the corrupt part of the journal is not needed`)
+    expect(cluster.logs).toContain(`${victim} info the journal has a gap, but the log is complete without it`)
+    expect(cluster.logs).not.toContain(`${victim} error corrupt journal`)
   })
 
   it('a member with a damaged snapshot is repaired by its peers', () => {

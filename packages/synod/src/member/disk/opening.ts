@@ -222,11 +222,17 @@ function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unk
   if (found.lostEnd !== undefined) ports.log.error(`the end of the journal is lost: ${found.lostEnd}`)
   for (const item of found.items) {
     yield
-    if (item.type === 'hole') ports.log.error('corrupt journal', { from: item.from, to: item.to })
     restoreItem(engine, item)
   }
-  if (found.items.some(({ type }) => type === 'hole') && !engine.status.repairing)
-    ports.log.info('the corrupt part of the journal is not needed')
+
+  // A gap stays in the journal after its repair, until its segment is compacted.
+  for (const item of found.items) {
+    if (item.type !== 'hole') continue
+    const range = { from: item.from, to: item.to }
+    if (engine.status.repairing) ports.log.error('corrupt journal', range)
+    else ports.log.info('the journal has a gap, but the log is complete without it', range)
+  }
+
   if (found.torn > 0) ports.log.info('discarded a torn write at the end of the journal', { bytes: found.torn })
 }
 
