@@ -58,6 +58,10 @@ resources:
   requests: { cpu: 500m }
   limits: { memory: 6Gi }
 
+# Set this after restoring all volumes from snapshots. If the members cannot repair each other, they continue from the
+# best log that is left, and lose any later writes (docs/operate/kubernetes.md#restore-volume-snapshots).
+acceptRevertedMajority: false
+
 # More flags of `synod start`, such as --election-timeout=2000.
 extraArgs: []
 env: []

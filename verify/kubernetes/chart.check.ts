@@ -35,6 +35,7 @@ const everything = {
   tls: { extraHosts: ['synod.example'], issuerRef: { kind: 'Issuer', name: 'synod' } },
   storage: { className: 'fast' },
   backups: { intervalHours: 6, command: 'upload "$BACKUP_FILE" $(date)' },
+  acceptRevertedMajority: true,
   extraArgs: ['--election-timeout=2000'],
   env: [{ name: 'TZ', value: 'UTC' }],
   envFrom: [{ secretRef: { name: 'upload' } }],

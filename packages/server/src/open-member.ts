@@ -81,7 +81,9 @@ export async function openMember(
   const budget = faultModels[config.engine].isByzantine ? new Budget() : undefined
   const machine = new ReplicatedStore(nativeChecksum, undefined, budget)
   const applyMeters = new ApplyMeters()
-  const hooks = observingHooks(applyMeters, new SlowLog(config, log))
+  const recovered = (): void =>
+    log.warn(`the revision was raised to ${machine.store.revision}, and all earlier revisions were compacted`)
+  const hooks = { ...observingHooks(applyMeters, new SlowLog(config, log)), recovered }
   const peers = new PeerWatch(config.heartbeatInterval, () => performance.now())
   const needResponsiveness = new Set<object>()
   const self = withResolvers<NodeId>()
@@ -206,6 +208,7 @@ async function assemble(
     settings: {
       ...parts.settings,
       leaderPriority: config.leaderPriority,
+      acceptRevertedMajority: config.acceptRevertedMajority,
       segmentBytes: config.journalSegmentBytes,
       changes: { learners: config.maxLearners },
       // A snapshot piece holds about 800 revisions, which take about as long as one tick's puts.

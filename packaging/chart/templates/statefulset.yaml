@@ -107,6 +107,9 @@ spec:
             - {{ print "--backup-command=" (replace "$" "$$" .) | quote }}
             {{- end }}
             {{- end }}
+            {{- if .Values.acceptRevertedMajority }}
+            - --accept-reverted-majority
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}

@@ -1,3 +1,4 @@
+import { generationOf } from 'synod/internal/core'
 import type { ResponseHeader, ProtoReader } from 'synod/internal/wire'
 import { ClusterReplaced } from '../errors.ts'
 
@@ -10,6 +11,8 @@ export class Timeline {
   clusterId = 0n
   /** The highest revision that a member has reported. */
   revision = 0
+  /** The generation of the first response. It rises when a cluster recovers from reverted volumes, and keeps its ID. */
+  generation: number | undefined
   /** Why the timeline has ended, if it has. */
   end: ClusterReplaced | undefined
   /** Called when the timeline ends. */
@@ -19,6 +22,7 @@ export class Timeline {
   record(header: ResponseHeader): void {
     if (header.clusterId === 0n || isFromOtherCluster(header, this.clusterId)) return
     this.clusterId = header.clusterId
+    this.generation ??= generationIn(header)
     this.revision = Math.max(this.revision, header.revision)
   }
 }
@@ -51,6 +55,8 @@ export class Timelines {
         this.replace(timeline, header, `its ID changed from ${hex(timeline.clusterId)} to ${hex(header.clusterId)}`)
       else if (header.clusterId !== 0n && header.revision < revision)
         this.replace(timeline, header, `its revision went back from ${revision} to ${header.revision}`)
+      else if (isFromLaterGeneration(header, timeline.generation))
+        this.replace(timeline, header, 'it has continued from reverted volumes')
       else timeline.record(header)
       return answer
     }
@@ -70,6 +76,15 @@ export class Timelines {
 /** An ID of 0 is unknown: a proxy may leave it out. */
 export function isFromOtherCluster(header: ResponseHeader, clusterId: bigint): boolean {
   return header.clusterId !== clusterId && header.clusterId !== 0n && clusterId !== 0n
+}
+
+/** A term of 0 is unknown: a proxy may leave it out, and a new member has none yet. */
+export function generationIn({ raftTerm }: ResponseHeader): number | undefined {
+  return raftTerm === 0 ? undefined : generationOf(raftTerm)
+}
+
+export function isFromLaterGeneration(header: ResponseHeader, generation: number | undefined): boolean {
+  return generation !== undefined && generationOf(header.raftTerm) > generation
 }
 
 function hex(id: bigint): string {

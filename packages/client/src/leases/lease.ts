@@ -2,6 +2,7 @@ import { inspect } from 'node:util'
 import { Code, startTimeout, withResolvers } from 'synod/internal/grpc'
 import { readLeaseAnswer, writeLeaseGrant, writeLeaseId } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
+import { generationIn } from '../cluster/timeline.ts'
 import { isLeaseGone, LeaseLost, Rejected } from '../errors.ts'
 import { unlessAborted } from '../cluster/unless-aborted.ts'
 import { LeaseClock } from './lease-clock.ts'
@@ -55,6 +56,7 @@ export class Leases {
       seconds: ttl,
       clock,
       clusterId: header.clusterId,
+      generation: generationIn(header),
       ended: (why) => lease.lose(why),
     })
     lease.watchClock()

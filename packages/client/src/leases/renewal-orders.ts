@@ -6,6 +6,7 @@ export type RenewalOrder =
       readonly id: bigint
       readonly seconds: number
       readonly clusterId: bigint
+      readonly generation: number | undefined
       readonly memory: SharedArrayBuffer
     }
   | { readonly type: 'drop'; readonly id: bigint }

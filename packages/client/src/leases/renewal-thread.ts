@@ -87,9 +87,9 @@ export class RenewalThread {
     kept?.ended(why)
   }
 
-  private sendLease(id: bigint, { seconds, clusterId, clock }: Kept): void {
+  private sendLease(id: bigint, { seconds, clusterId, generation, clock }: Kept): void {
     this.sendTime()
-    this.order({ type: 'keep', id, seconds, clusterId, memory: clock.memory })
+    this.order({ type: 'keep', id, seconds, clusterId, generation, memory: clock.memory })
   }
 
   private sendTime(): void {

@@ -20,9 +20,9 @@ parentPort?.on('message', (order: RenewalOrder) => {
   if (order.type === 'time') return holderTime.observe(order.now)
   if (order.type === 'drop') return renewals.drop(order.id)
 
-  const { id, seconds, clusterId, memory } = order
+  const { id, seconds, clusterId, generation, memory } = order
   const clock = new LeaseClock(memory, () => holderTime.now())
   const ended = (why: string): void => report({ type: 'ended', id, why })
-  renewals.keep(id, { seconds, clusterId, clock, ended })
+  renewals.keep(id, { seconds, clusterId, generation, clock, ended })
 })
 report({ type: 'ready' })

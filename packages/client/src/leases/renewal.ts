@@ -3,7 +3,7 @@ import { readLeaseAnswer, writeLeaseId } from 'synod/internal/wire'
 import type { LeaseAnswer, ProtoReader } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { keepAlivePath } from '../cluster/first-response.ts'
-import { isFromOtherCluster } from '../cluster/timeline.ts'
+import { isFromLaterGeneration, isFromOtherCluster } from '../cluster/timeline.ts'
 import { Rejected } from '../errors.ts'
 import type { LeaseClock } from './lease-clock.ts'
 
@@ -28,6 +28,8 @@ export interface Kept {
   readonly clock: LeaseClock
   /** The cluster that granted the lease. */
   readonly clusterId: bigint
+  /** The cluster's generation at the grant, if it is known. */
+  readonly generation?: number | undefined
   /** Called when the lease or its cluster no longer exists. */
   readonly ended: (why: string) => void
 }
@@ -62,15 +64,17 @@ class Renewal {
   private readonly id: bigint
   private readonly clock: LeaseClock
   private readonly clusterId: bigint
+  private readonly generation: number | undefined
   private readonly ended: Kept['ended']
   private timer: NodeJS.Timeout
   private readonly stopped = new AbortController()
 
-  constructor(cluster: Cluster, id: bigint, { seconds, clock, clusterId, ended }: Kept) {
+  constructor(cluster: Cluster, id: bigint, { seconds, clock, clusterId, generation, ended }: Kept) {
     this.cluster = cluster
     this.id = id
     this.clock = clock
     this.clusterId = clusterId
+    this.generation = generation
     this.ended = ended
     this.timer = this.after(this.interval(seconds))
   }
@@ -105,9 +109,18 @@ class Renewal {
       throw new GrpcError(Code.unavailable, 'the member belongs to another cluster', true)
     }
     try {
-      const { ttl } = await this.cluster.ask(keepAlivePath, (out) => writeLeaseId(out, this.id), read, left, signal)
+      const { ttl, header } = await this.cluster.ask(
+        keepAlivePath,
+        (out) => writeLeaseId(out, this.id),
+        read,
+        left,
+        signal,
+      )
       if (signal.aborted) return
       if (ttl <= 0) return this.end('the cluster reports that it expired or was revoked')
+      // The recovered cluster may have the lease, but not all of its keys.
+      if (isFromLaterGeneration(header, this.generation))
+        return this.end('the cluster was recovered from reverted volumes')
       this.clock.renewed(sentAt, ttl)
       pause = this.interval(ttl)
     } catch (error) {

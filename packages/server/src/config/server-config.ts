@@ -58,6 +58,8 @@ export interface ServerConfig {
   readonly forceNewCluster: boolean
   /** With `forceNewCluster`, the amount to add to the revision. */
   readonly bumpRevision: number | undefined
+  /** If true, a cluster whose majority has lost records continues from the best log that is left. */
+  readonly acceptRevertedMajority: boolean
   readonly engine: EngineName
   /** Signing keys. Set only for PBFT. */
   readonly signing: SigningSettings | undefined
@@ -259,11 +261,20 @@ function checkDirectoryAndName({ dataDir, name, forceNewCluster, bumpRevision }:
 function electionSettings(
   options: StartOptions,
   checks: SettingChecks,
-): Pick<ServerConfig, 'heartbeatInterval' | 'electionTimeout' | 'leaderPriority'> {
+): Pick<ServerConfig, 'heartbeatInterval' | 'electionTimeout' | 'leaderPriority' | 'acceptRevertedMajority'> {
   const { heartbeatInterval, electionTimeout, leaderPriority = 0 } = options
   checks.run(() => checkTimes(options))
   checks.run(() => checkLeaderPriority(options))
-  return { heartbeatInterval, electionTimeout, leaderPriority }
+  checks.run(() => checkRevertedMajority(options))
+  const acceptRevertedMajority = isYes(options.acceptRevertedMajority)
+  return { heartbeatInterval, electionTimeout, leaderPriority, acceptRevertedMajority }
+}
+
+function checkRevertedMajority({ acceptRevertedMajority, engine }: StartOptions): void {
+  if (!isYes(acceptRevertedMajority) || !faultModels[engine].isByzantine) return
+  throw new UsageError(
+    `--accept-reverted-majority cannot be used with --engine ${engine}, which cannot trust a member's claim to the best log: remove the setting, and see docs/operate/disaster-recovery.md`,
+  )
 }
 
 function checkLeaderPriority({ leaderPriority = 0, engine }: StartOptions): void {

@@ -141,6 +141,11 @@ export const startSettingGroups: Readonly<Record<string, readonly Setting[]>> = 
         'With --force-new-cluster: increase the revision by this amount, and mark older revisions as compacted. Choose more than the number of writes that this member may have missed',
     },
     {
+      flag: '--accept-reverted-majority',
+      description:
+        'Set this on every voter after their volumes were restored from snapshots. If they cannot repair each other, the cluster continues from the best log that is left, and loses any later writes',
+    },
+    {
       flag: '--max-learners',
       argument: 'count',
       fallback: 1,
@@ -371,6 +376,7 @@ export interface StartOptions
   readonly initialClusterToken: string
   readonly forceNewCluster?: boolean | string
   readonly bumpRevision?: number
+  readonly acceptRevertedMajority?: boolean | string
   readonly initialClusterState: 'new' | 'existing'
   readonly engine: EngineName
   readonly maxLearners?: number

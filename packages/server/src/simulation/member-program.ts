@@ -123,6 +123,11 @@ export class MemberProgram implements Program {
     this.member = undefined
   }
 
+  /** The next process starts with `--accept-reverted-majority`. */
+  acceptRevertedMajority(): void {
+    this.config = { ...this.config, acceptRevertedMajority: true }
+  }
+
   async main(process: Process): Promise<void> {
     try {
       const { backup } = this

@@ -136,6 +136,11 @@ export class SimulatedWorld implements World {
     return this.faults.begin(fault, duration, 'fault', this.site.draws.for(`scripted fault at ${this.site.loop.now}`))
   }
 
+  /** Gives every member `--accept-reverted-majority` from its next start on. */
+  acceptRevertedMajority(): void {
+    for (const program of this.programs.values()) program.acceptRevertedMajority()
+  }
+
   machine(name: string): Machine {
     const { machines } = this.site
     const machine = machines.get(name)

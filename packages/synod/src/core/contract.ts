@@ -203,6 +203,11 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    */
   setEligible?(isEligible: boolean): void
   /**
+   * Sets this member's part in a recovery from a reverted majority. With `undefined`, the default, it refuses one. An
+   * engine that cannot recover in this way does not have this method.
+   */
+  setRecovery?(stage: RecoveryStage | undefined): void
+  /**
    * Appends a membership change and returns its index, or returns why it was refused. An appended change is committed
    * or lost like any other entry, and `decide` reports it without a command.
    */
@@ -214,6 +219,16 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
   /** The faults that the engine tolerates. With `byzantineFaults`, it must implement `ByzantineEngine`. */
   readonly faultModel: FaultModel
 }
+
+/**
+ * A member's part in a recovery election, which needs every voter, including those under repair. It votes in such an
+ * election in each of these stages.
+ *
+ * - `allowed`: it starts ordinary elections.
+ * - `waiting`: it starts no election, because it does not know yet which kind is needed.
+ * - `due`: it starts only recovery elections.
+ */
+export type RecoveryStage = 'allowed' | 'waiting' | 'due'
 
 /**
  * An engine that tolerates Byzantine faults. It accepts `propose` and `read` on every voter, retries them itself until

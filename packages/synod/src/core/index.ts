@@ -35,6 +35,7 @@ export type {
   NodeId,
   Protocol,
   ReadId,
+  RecoveryStage,
   Reorganizes,
   SalvagedLog,
   SnapshotId,
@@ -117,3 +118,4 @@ export {
   rememberCommit,
   significantRoundTrip,
 } from './link-delays.ts'
+export { generationOf, isRecoveryTerm, recoveryTermAfter, unanimousResult } from './recovery.ts'

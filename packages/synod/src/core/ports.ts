@@ -189,6 +189,11 @@ export interface StateMachine<Context> {
    * apply those entries. Engines whose members agree on their snapshots ignore it.
    */
   readonly obsoleteThrough?: Index
+  /**
+   * Called before the entry at `index` if the cluster continued there from reverted disks, so that clients may have
+   * seen states that are lost. Every member calls it at the same index, and again if it replays that entry.
+   */
+  recovered?(index: Index): void
   /** Set this if the machine supports incremental snapshots. */
   readonly increments?: Increments | undefined
   /** Set this if the machine keeps its state in files of its own. Not supported with a Byzantine engine. */

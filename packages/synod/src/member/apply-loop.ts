@@ -1,4 +1,4 @@
-import { assert } from '../core/index.ts'
+import { assert, generationOf } from '../core/index.ts'
 import type { ApplyControl, Blocker, Index, Milliseconds, SnapshotId, Term } from '../core/index.ts'
 import type { Output } from './effects.ts'
 import type { Leadership } from './leadership.ts'
@@ -12,7 +12,17 @@ import type { ApplyStage } from './states.ts'
 
 type Core<Context> = Pick<
   MemberCore<Context>,
-  'state' | 'status' | 'machine' | 'effects' | 'applyTime' | 'timers' | 'ports' | 'options' | 'scheduleFlush' | 'hooks'
+  | 'state'
+  | 'status'
+  | 'machine'
+  | 'effects'
+  | 'applyTime'
+  | 'timers'
+  | 'ports'
+  | 'options'
+  | 'scheduleFlush'
+  | 'hooks'
+  | 'faultModel'
 >
 
 /** The parts that the engine's outputs concern. */
@@ -131,6 +141,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     const { proposals } = this.parts
     if (index !== state.applied + 1) assert(false, `decisions are applied in order: ${index} after ${state.applied}`)
     if (term > this.lastTerm) {
+      if (this.isRecovery(term)) this.recovered(index)
       this.lastTerm = term
       proposals.termDecided(term)
     }
@@ -144,6 +155,22 @@ export class ApplyLoop<Context> implements ApplyControl {
     const isUnfinished = machine.applyInSteps?.(index, command.bytes, contexts, this)
     if (isUnfinished === undefined) machine.apply(index, command.bytes, contexts)
     this.stepEnded(index, term, isUnfinished === true)
+  }
+
+  /** A Byzantine engine has no recovery elections, and a faulty member could choose the term. */
+  private isRecovery(term: Term): boolean {
+    return generationOf(term) > generationOf(this.lastTerm) && !this.core.faultModel.isByzantine
+  }
+
+  /** The entry at `index` is the first one since a recovery election. */
+  private recovered(index: Index): void {
+    const { ports, machine, hooks } = this.core
+    ports.log.warn(
+      `the cluster has recovered from a reverted majority, and continues after log index ${index - 1}: ` +
+        'any later writes from before the revert are lost, even if they were acknowledged',
+    )
+    machine.recovered?.(index)
+    hooks.recovered?.()
   }
 
   private stepEnded(index: Index, term: Term, isUnfinished: boolean): void {

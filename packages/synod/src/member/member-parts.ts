@@ -41,6 +41,8 @@ export interface MemberHooks<Context> {
   started?(): void
   /** Called as soon as the engine decides a command, even while the state machine is blocked on an earlier one. */
   decided?(index: Index, command: Command): void
+  /** Called after `StateMachine.recovered`. */
+  recovered?(): void
   /** Returns an operation with which a new command begins, for data that its other operations share. */
   preface?(): { readonly operation: Uint8Array; readonly context: Context } | undefined
   /**

@@ -13,6 +13,7 @@ import { Watermarks } from './disk/watermarks.ts'
 import { Failover } from './failover.ts'
 import { Health } from './health/health.ts'
 import { Leadership } from './leadership.ts'
+import { LearnerCheck } from './learner-check.ts'
 import { MemberCore } from './member-core.ts'
 import type { MemberCounters } from './member-counters.ts'
 import type { MemberParts } from './member-parts.ts'
@@ -23,6 +24,7 @@ import type { MemberOptions } from './options.ts'
 import { needsTrust, type PeerMessage } from './peer-messages.ts'
 import { Proposals } from './proposals.ts'
 import { Reads } from './reads.ts'
+import { Recovery } from './recovery.ts'
 import { RepairProgress } from './repair-progress.ts'
 import type { Replica } from './replica.ts'
 import { Requests } from './requests.ts'
@@ -67,6 +69,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   private readonly durableCommits: DurableCommits
   private readonly failover: Failover
   private readonly repairProgress: RepairProgress
+  private readonly recovery: Recovery | undefined
+  private readonly learnerCheck: LearnerCheck
   private readonly startup: StartupSlices
   readonly replay: Replay = new Replay()
   /** @internal Created from the directory's contents, if `MemberOptions.watermarks` is set. */
@@ -125,7 +129,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const waiting = { requests, proposals, reads, changes }
     this.applyLoop = new ApplyLoop(core, { ...waiting, journal, snapshots, compaction, leadership })
     this.failover = new Failover(core)
-    this.repairProgress = new RepairProgress(core, { proposals, requests })
+    this.repairProgress = new RepairProgress(core, { proposals, requests, health })
+    this.recovery = core.options.acceptRevertedMajority === true ? new Recovery(core) : undefined
+    this.learnerCheck = new LearnerCheck(core)
     this.startup = new StartupSlices(ports.clock, core.timers)
   }
 
@@ -219,6 +225,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     assert(this.journal.durable > 0, 'the engine starts only after everything that it restored is durable')
     this.state.enter({ type: 'running' })
     this.engine.start()
+    this.learnerCheck.started()
+    if (this.state.isHalted) return
+    this.recovery?.begin()
     this.core.hooks.started?.()
     this.health.begin()
     this.leadership.update()
@@ -455,6 +464,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
         return
       case 'watermark':
         return this.watermarks?.received(from, message.watermark)
+      case 'logReport':
+        this.learnerCheck.handleReport(from, message)
+        return this.recovery?.handleReport(from, message)
       case 'healthQuery':
         return this.health.handleQuery(from, message.survey)
       case 'healthReport':
@@ -466,8 +478,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   admit(from: NodeId, message: Message): void {
     if (this.codec.urgency(message) === 'bulk' && !this.disk.admitsEntries(from)) return
     const snapshot = this.codec.attachment(message)
+    const { term, decided } = this.status
     if (snapshot === undefined) this.engine.receive(message, from)
     else this.snapshots.handleOffer(from, message, snapshot)
+    if (this.status.term !== term) this.learnerCheck.check(term, decided)
   }
 
   alarm(): void {
@@ -548,6 +562,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.leadership.flush()
     this.membership.changes.flush()
     this.repairProgress.flush()
+    this.recovery?.flush()
     this.proposals.flush()
     this.reads.flush()
     this.drainEngine()

@@ -97,6 +97,11 @@ export interface MemberOptions {
    */
   readonly leaderPriority?: number
   /**
+   * If true on every voter, a cluster whose majority has lost records continues from the best log that is left, which
+   * may lack acknowledged writes. It needs `watermarks`, and is not allowed with a Byzantine engine. Default: false.
+   */
+  readonly acceptRevertedMajority?: boolean
+  /**
    * If true, an election starts as soon as the leader's connections close, or a starting cluster has connected.
    * `defaultMemberOptions` sets it.
    */

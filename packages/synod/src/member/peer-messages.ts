@@ -10,6 +10,7 @@ import {
   type Command,
   type Index,
   type MembershipChange,
+  type NodeId,
   type ReadId,
   type Reader,
   type Term,
@@ -77,6 +78,19 @@ export type PeerMessage<Message> =
   | { readonly type: 'confirmingRead'; readonly term: Term; readonly id: ReadId }
   /** The leader has proposed a forwarded command. */
   | { readonly type: 'taken'; readonly term: Term; readonly sequence: number }
+  /** The sender knows no leader, and accepts a recovery from a reverted majority. */
+  | LogReport
+
+/** What a member has left of the log. */
+export type LogReport = {
+  readonly type: 'logReport'
+  readonly isRepairing: boolean
+  readonly lastIndex: Index
+  readonly decided: Index
+  /** The term of the entry at `decided`. */
+  readonly decidedTerm: Term
+  readonly voters: readonly NodeId[]
+}
 
 type LeaseQuery = Readonly<{ lease: bigint; renews: boolean; followsRead: boolean }>
 
@@ -102,6 +116,8 @@ interface MessageType<Fields> {
 }
 
 const u53: Field<number> = { write: (value, out) => out.u53(value), read: (input) => input.u53() }
+const flag: Field<boolean> = { write: (value, out) => out.flag(value), read: (input) => input.flag() }
+const nodes: Field<readonly NodeId[]> = { write: (value, out) => out.nodes(value), read: (input) => input.nodes() }
 const text: Field<string> = { write: (value, out) => out.text(value), read: (input) => input.text() }
 const bytes: Field<Uint8Array> = { write: (value, out) => out.bytes(value), read: (input) => input.bytes() }
 const command: Field<Command> = { write: (value, out) => out.command(value), read: (input) => input.command() }
@@ -166,6 +182,12 @@ export const messageTypes: { readonly [Type in OwnMessage['type']]: MessageType<
   healthReport: { code: 17, channel: 'urgent', needsTrust: false, fields: { report } },
   confirmingRead: { code: 18, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53 } },
   taken: { code: 19, channel: 'urgent', needsTrust: true, fields: { term: u53, sequence: u53 } },
+  logReport: {
+    code: 24,
+    channel: 'urgent',
+    needsTrust: true,
+    fields: { isRepairing: flag, lastIndex: u53, decided: u53, decidedTerm: u53, voters: nodes },
+  },
 }
 
 const layouts = new Map(

@@ -1,13 +1,15 @@
 import type { Milliseconds } from '../core/index.ts'
+import type { Health } from './health/health.ts'
 import type { MemberCore } from './member-core.ts'
 import type { Proposals } from './proposals.ts'
 import type { Requests } from './requests.ts'
 
-type Core = Pick<MemberCore, 'status' | 'ports' | 'options'>
+type Core = Pick<MemberCore, 'status' | 'ports' | 'options' | 'engine'>
 
 interface Parts {
   readonly proposals: Pick<Proposals<never>, 'proposeNothing'>
   readonly requests: Pick<Requests, 'scheduleRepeat'>
+  readonly health: Pick<Health, 'conditionOf' | 'spare'>
 }
 
 /** A repair that waits for the same thing for this many election timeouts says so in the log. */
@@ -43,7 +45,7 @@ export class RepairProgress {
 
   private logLongWait(): void {
     const { status, ports, options } = this.core
-    const cause = status.repairWaitsFor
+    const cause = this.stalemate() ?? status.repairWaitsFor
     const now = ports.clock.now()
     if (this.wait === undefined || this.wait.cause !== cause) this.wait = { cause, since: now, isLogged: false }
 
@@ -52,5 +54,22 @@ export class RepairProgress {
 
     this.wait.isLogged = true
     ports.log.warn(`the repair is waiting for ${cause}`)
+  }
+
+  /** Returns what only the operator can provide, if so many voters are under repair that none can be repaired. */
+  private stalemate(): string | undefined {
+    const { status, options, engine } = this.core
+    const { health } = this.parts
+    if (status.leader !== undefined || options.acceptRevertedMajority === true) return undefined
+    if (health.spare(status.membership, (id) => health.conditionOf(id) !== 'repairing') >= 0) return undefined
+
+    const cause = 'the operator, because too many voters have lost records to repair each other'
+    const disasterRecovery = 'docs/operate/disaster-recovery.md'
+    if (engine.setRecovery === undefined) return `${cause}: recover from one of them (${disasterRecovery})`
+    return (
+      `${cause}. If their volumes were restored, start every voter with --accept-reverted-majority ` +
+      '(acceptRevertedMajority in replicate()). The cluster then continues from the best log that is left, and ' +
+      `loses any later writes, even acknowledged ones (${disasterRecovery})`
+    )
   }
 }

@@ -64,6 +64,12 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    */
   readonly leaderPriority?: number
   /**
+   * Set this on every voter after their volumes were restored from snapshots. If too many have lost records to repair
+   * each other, the cluster then continues from the best log that is left, and loses any later commands, even
+   * acknowledged ones. Not allowed with `pbft`. Default: false.
+   */
+  readonly acceptRevertedMajority?: boolean
+  /**
    * Keeps an upgrade of Synod reversible until `finalizeUpgrade` is called. Features that build d088bcb2 lacks are
    * unavailable until then. Default: false, which finalizes the upgrade once all members run this release.
    */
@@ -77,6 +83,7 @@ export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, er
 type Checked = AddressOptions &
   Pick<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>, 'engine' | 'machine' | 'signing' | 'join'> & {
     readonly perform?: unknown
+    readonly acceptRevertedMajority?: boolean
     readonly holdUpgrade?: boolean
     readonly keyRetention?: number
     readonly leaderPriority?: number
@@ -90,7 +97,8 @@ function checkKinds(options: Readonly<Record<string, unknown>>): void {
       throw new TypeError(`${name} must be a non-empty string`)
   for (const name of ['members', 'machine'])
     if (!isObject(options[name])) throw new TypeError(`${name} must be an object`)
-  if (typeof (options['holdUpgrade'] ?? false) !== 'boolean') throw new TypeError('holdUpgrade must be true or false')
+  for (const name of ['holdUpgrade', 'acceptRevertedMajority'])
+    if (typeof (options[name] ?? false) !== 'boolean') throw new TypeError(`${name} must be true or false`)
   const machine = options['machine'] as Readonly<Record<string, unknown>>
   checkMachine(machine)
   const log = (options['log'] === undefined ? silent : options['log']) as Readonly<Record<string, unknown>> | null
@@ -129,10 +137,14 @@ function checkMachine(machine: Readonly<Record<string, unknown>>): void {
 /** Throws a `TypeError` that says what to change. */
 export function checkOptions({ engine = defaultEngine, machine, ...options }: Checked): Addresses {
   checkKinds({ ...options, machine })
-  checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention'])
+  checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority'])
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
   for (const name of Object.keys(options.members)) checkName(name)
   checkPriority(engine, options.leaderPriority)
+  if (options.acceptRevertedMajority === true && faultModels[engine].isByzantine)
+    throw new TypeError(
+      `acceptRevertedMajority: ${engine} cannot trust a member’s claim to the best log: remove the option, and restore a backup instead`,
+    )
   if (faultModels[engine].isByzantine) checkByzantine(engine, options)
   else if (options.signing !== undefined) throw new TypeError('signing: only the pbft engine uses signing keys')
   return checkAddresses(options)

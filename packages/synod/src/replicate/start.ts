@@ -155,6 +155,7 @@ async function launch<State, Command, Result, Piece, Effect>(
         settings: {
           ...parts.settings,
           leaderPriority: options.leaderPriority ?? 0,
+          acceptRevertedMajority: options.acceptRevertedMajority ?? false,
           changes: { patience: timeout, learners: 16 },
           snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
         },

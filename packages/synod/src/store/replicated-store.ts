@@ -47,6 +47,9 @@ export interface StoreContext {
 /** How many log pages are reclaimed after each command, so that a compaction frees its memory gradually. */
 const pagesPerCommand = 2
 
+/** Far more revisions than a cluster creates between a volume snapshot and its restore. */
+const revisionsSkippedInRecovery = 1_000_000_000
+
 /** A command that is paused, either in the middle of a long operation or until the store has reclaimed memory. */
 interface Unfinished {
   /** The remaining operations. */
@@ -68,6 +71,12 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
    * Until then, a restarted member may have stale state, or none.
    */
   hasCaughtUp = false
+  /**
+   * The index of the latest recovery. An earlier release would replay the log across it without skipping revisions.
+   *
+   * @internal
+   */
+  obsoleteThrough: Index = 0
 
   private readonly keysPerStep: number
   private readonly budget: Budget | undefined
@@ -183,6 +192,12 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     return this.budget?.refuse(store, operation) ?? store.beginFor(operation, keysLeft, pairsMax, context?.reader)
   }
 
+  /** @internal */
+  recovered(index: Index): void {
+    this.obsoleteThrough = index
+    this.current.skipRevisions(revisionsSkippedInRecovery)
+  }
+
   read(context: StoreContext): void {
     this.hasCaughtUp = true
     context.readable()
@@ -277,6 +292,9 @@ function notifyAll(observers: readonly StoreObserver[]): StoreObserver {
     },
     usersChanged() {
       for (const one of observers) one.usersChanged?.()
+    },
+    skipped() {
+      for (const one of observers) one.skipped?.()
     },
     restored(store) {
       for (const one of observers) one.restored?.(store)

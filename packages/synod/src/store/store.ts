@@ -74,6 +74,12 @@ export interface StoreObserver extends ChangeObserver {
   checked?(operation: HashRequestOperation | HashReportOperation): void
   /** Users, roles or permissions have changed, or authentication was enabled or disabled. */
   usersChanged?(): void
+  /**
+   * The store has skipped revisions after a recovery.
+   *
+   * @internal
+   */
+  skipped?(): void
   /** A snapshot has replaced the whole state. */
   restored?(store: Store): void
 }
@@ -435,6 +441,18 @@ export class Store {
     this.dropDeletionsIfFull()
     this.startReclaiming()
     return { type: 'compact', revision: this.revision }
+  }
+
+  /**
+   * Moves past the revisions that clients may have seen before a recovery, and compacts everything earlier. No revision
+   * is then used twice, and every watcher has to read its keys again.
+   *
+   * @internal
+   */
+  skipRevisions(count: number): void {
+    this.revision += count
+    this.compact(this.revision)
+    this.observer?.skipped?.()
   }
 
   /** Whether this member has all changes of the compacted revision, so that a watch can start there. */

@@ -35,7 +35,9 @@ export const lostQuorumAdvice: string =
 
 export const stalledRepairAdvice: string =
   'a repair needs a quorum of the other voters, so start any that are down. If all are running and this persists, too ' +
-  'many are damaged: recover from the one with the newest data (docs/operate/disaster-recovery.md)'
+  'many have lost records. After a restore of their volumes, start every voter with --accept-reverted-majority (not ' +
+  'with PBFT), which loses the writes since the newest copy. Otherwise recover from the one with the newest data ' +
+  '(docs/operate/disaster-recovery.md)'
 
 export const waitingAdvice: string =
   'keep it running, and start the other members: it reports its status once it has caught up with a quorum. If all are ' +

@@ -20,6 +20,8 @@ export const guarantees = [
   'a revoked permission gives no further access',
   'no call is served under permissions older than an acknowledged change',
   'a member that restarts alone serves serializable reads',
+  'a cluster continues from restored volumes',
+  'clients notice that volumes were restored',
   'a link without faults carries a value once',
   'every member catches up and serves reads',
   'nothing is left open after close',

@@ -28,6 +28,8 @@ export interface Plan {
   readonly largeValueBytes?: number | undefined
   /** The members' leader priorities, in the order of their names. Default: 0 for each. */
   readonly leaderPriorities?: readonly number[] | undefined
+  /** Whether the run ends with a restore of the members' volumes. */
+  readonly restoresVolumes?: boolean
 }
 
 /** The two faults that are hardest to detect appear twice. */
@@ -81,6 +83,7 @@ export function planOf(seed: number): Plan {
     largeValueBytes: chance(links, isDistant ? 0.6 : 0.2) ? pick(links, [20_000, 100_000, 1_000_000]) : undefined,
     engine: pick(random, simulatedEngines),
     hasUsers: chance(random, 0.5),
+    restoresVolumes: chance(draws.for('campaign: volumes'), 0.4),
     randomFaultsMs: 40_000,
     outage: {
       type: pick(random, outageTypes),

@@ -13,6 +13,7 @@ import { enableAuthentication, logInRepeatedly, Permissions } from './permission
 import type { Outage, Plan } from './plan.ts'
 import { Registers, writeBulk, writeBurst } from './registers.ts'
 import { checkRenewals } from './renewals.ts'
+import { checkRestoredVolumes } from './restored-volumes.ts'
 import { isFailure, Trial, violation } from './trial.ts'
 import { checkManyStreams, Follower, watchAt } from './watches.ts'
 
@@ -47,7 +48,7 @@ async function prepare(trial: Trial, { largeValueBytes, leaderPriorities }: Plan
   if (largeValueBytes !== undefined) await checkCopies(trial, largeValueBytes, leaderPriorities)
 }
 
-async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes }: Plan): Promise<void> {
+async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes, restoresVolumes }: Plan): Promise<void> {
   const { world } = trial
   const [registers, follower] = [new Registers(trial), new Follower(trial)]
   const workloads = workloadsOf(trial, registers, follower)
@@ -78,6 +79,7 @@ async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes }: P
   await checkCatchUp(trial)
   await checkRenewals(trial)
   await checkAcknowledgedChange(trial)
+  if (restoresVolumes === true) await checkRestoredVolumes(trial)
   await stopMembers(trial)
 }
 

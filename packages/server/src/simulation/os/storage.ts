@@ -74,6 +74,14 @@ export class Storage {
     schedule.at(this.busyUntil, () => process.enter(done))
   }
 
+  /** Copies all directories, as a volume snapshot does. Call the result while no process runs, to put them back. */
+  copy(): () => void {
+    const copies = [...this.disks.values()].map((disk) => ({ disk, files: disk.copy() }))
+    return () => {
+      for (const { disk, files } of copies) disk.revert(files)
+    }
+  }
+
   /** Loses or tears the writes that were not synced. */
   losePower(): void {
     for (const disk of this.disks.values()) disk.loseData()

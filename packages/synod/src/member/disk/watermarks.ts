@@ -147,8 +147,21 @@ export class Watermarks {
     this.settledEpoch = Math.min(epoch, this.run.epoch + skippedEpochsMax)
     const message =
       `the data directory is an older copy, as after a virtual machine or a volume was reverted: ${evidence}. ` +
-      'Start the member again, and its peers will repair it'
+      this.revertAdvice()
     this.save(() => this.core.halt({ code: 'reverted', message }))
+  }
+
+  private revertAdvice(): string {
+    const { engine, options } = this.core
+    const restart = 'Start the member again'
+    if (options.acceptRevertedMajority === true) return `${restart}, and keep all voters running`
+
+    const repair = `${restart}. Its peers can repair it only if a quorum of them is intact`
+    if (engine.setRecovery === undefined) return repair
+    return (
+      `${repair}. If most volumes were restored, start every voter with --accept-reverted-majority ` +
+      '(acceptRevertedMajority in replicate()), which loses the writes since the newest copy'
+    )
   }
 
   // The peers' watermarks

@@ -1,4 +1,4 @@
-import { assert, type NodeId } from '../../core/index.ts'
+import { assert, generationOf, type NodeId } from '../../core/index.ts'
 import { isLower, isSame } from './ballot.ts'
 import { hardState } from './durable.ts'
 import { recognizeLeader } from './following.ts'
@@ -24,7 +24,10 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
     state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
     return env.send(from, { type: 'refused', promised: state.promised })
   }
+  const missedRecovery = generationOf(ballot.round) > generationOf(state.promised.round)
   recognizeLeader(paxos, ballot, from)
+  // A learner may have decided values that the recovery has discarded. Its host checks that before the next message.
+  if (missedRecovery) return
   const accepted = newIn(paxos, message)
   if (accepted.length > 0) record(paxos, { type: 'accepted', ...hardState(state), accepted })
   // Decide before responding, so that the response reports it. During a membership change, persist it too.

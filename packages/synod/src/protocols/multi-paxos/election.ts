@@ -2,6 +2,7 @@ import {
   assert,
   earlyRetries,
   firstElectionDelay,
+  isRecoveryTerm,
   longestRoundTrip,
   type Index,
   type NodeId,
@@ -15,7 +16,8 @@ import type { Ballot, Canvass, HandOver, Prepare, Promise, Support } from './mes
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { adopt, promiseOf, promisers, sendPromise } from './promises.ts'
 import { becomeLeader, proceed } from './proposing.ts'
-import { isRepairing } from './repair.ts'
+import { electionResult, mayPromiseIn, mustNotCampaign, nextRound } from './recovery.ts'
+import { endRepairAsWinner, isRepairing } from './repair.ts'
 
 /**
  * On a leader, checks that a quorum is still reachable. On any other member, restarts the election from its first step,
@@ -47,7 +49,7 @@ export function suspectLeader({ state, env, options }: MultiPaxosContext): void 
 export function mayCampaign(paxos: MultiPaxosContext): boolean {
   const { state, env, options } = paxos
   if (state.ineligible === true) return false
-  return !isRepairing(paxos) && electorsOf(openElectorates(state, options.alpha)).includes(env.self)
+  return !mustNotCampaign(state) && electorsOf(openElectorates(state, options.alpha)).includes(env.self)
 }
 
 /** Asks which members would promise the next round. The responses are not binding. */
@@ -62,14 +64,10 @@ function canvass(paxos: MultiPaxosContext): void {
   }
 }
 
-function nextRound({ state }: MultiPaxosContext): Term {
-  return Math.max(state.promised.round, state.highestRoundSeen) + 1
-}
-
 /** Grants support if this member has no live leader and the candidate can catch up without a snapshot. */
 export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass, from: NodeId): void {
   const { state, env } = paxos
-  if (isRepairing(paxos)) return
+  if (!mayPromiseIn(state, round)) return
 
   // A leader that asks for a later round has stepped down.
   if (from === state.leader && round > state.promised.round) becomeFollower(paxos, undefined)
@@ -80,7 +78,8 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
   const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
 
   // A repair relies on a quorum knowing roughly the highest round in use, even if the candidate is never heard again.
-  if (granted && round > state.promised.round + roundStepMax) {
+  // A recovery round is exempt, because no forgotten promise can hide a value from a candidate that hears every voter.
+  if (granted && round > state.promised.round + roundStepMax && !isRecoveryTerm(round)) {
     becomeFollower(paxos, undefined)
     promise(paxos, startOfRound(round - 1))
   }
@@ -110,13 +109,13 @@ function hasLiveLeader({ state }: MultiPaxosContext): boolean {
 
 /** Begins phase 1 once every quorum that may be needed has given its support. */
 export function onSupport(paxos: MultiPaxosContext, message: Support, from: NodeId): void {
-  const { state, options } = paxos
+  const { state } = paxos
   state.highestRoundSeen = Math.max(state.highestRoundSeen, message.promised.round)
   if (state.role !== 'canvasser') return
   if (!message.granted && message.decided > state.decided) learnFrom(paxos, from)
   if (message.round <= state.promised.round || isTooFarBeyond(paxos, message.round)) return
   state.votes[from] ??= message.granted
-  const result = voteResultOfAll(openElectorates(state, options.alpha), state.votes)
+  const result = electionResult(paxos, nextRound(paxos), state.votes)
   if (result === 'lost') becomeFollower(paxos, undefined)
   else if (result === 'won') campaign(paxos, false)
 }
@@ -132,7 +131,10 @@ export function onHandOver(paxos: MultiPaxosContext, { ballot }: HandOver, from:
 export function campaign(paxos: MultiPaxosContext, transfer: boolean): void {
   const { state, env, options } = paxos
   assert(state.role !== 'leader', 'a leader does not campaign')
-  assert(!isRepairing(paxos), 'a member that has forgotten what it accepted does not campaign')
+  assert(
+    !isRepairing(paxos) || state.recovery === 'due',
+    'a member that has forgotten what it accepted does not campaign',
+  )
   becomeFollower(paxos, undefined)
   const ballot = { round: nextRound(paxos), id: env.self }
   promise(paxos, ballot)
@@ -153,7 +155,7 @@ export function onPrepare(paxos: MultiPaxosContext, { ballot, from: first, trans
   const { state, env } = paxos
   assert(ballot.id === from, 'only its own member prepares a ballot')
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
-  if (isRepairing(paxos)) return
+  if (!mayPromiseIn(state, ballot.round)) return
 
   if (isSame(ballot, state.promised)) {
     // A repair may have adopted this ballot in place of a forgotten promise to another candidate in the same round.
@@ -211,9 +213,12 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
  * that those members know to be chosen.
  */
 export function lead(paxos: MultiPaxosContext): void {
-  const { state, options } = paxos
+  const { state } = paxos
   if (state.role !== 'candidate' || state.decided < state.mustLearnThrough) return
-  if (voteResultOfAll(openElectorates(state, options.alpha), promisers(paxos)) === 'won') becomeLeader(paxos)
+  if (electionResult(paxos, state.promised.round, promisers(paxos)) !== 'won') return
+
+  endRepairAsWinner(paxos)
+  becomeLeader(paxos)
 }
 
 /** Abandons the current ballot if another member has promised a higher one. */

@@ -12,6 +12,7 @@ import {
   type MembershipChange,
   type NodeId,
   type ReadId,
+  type RecoveryStage,
   type SalvagedLog,
   type SnapshotId,
   type TimerName,
@@ -199,6 +200,12 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
   setEligible(isEligible: boolean): void {
     this.state.ineligible = !isEligible
+  }
+
+  setRecovery(stage: RecoveryStage | undefined): void {
+    this.state.recovery = stage
+    // A canvass is only good for the kind of election that it has asked for.
+    if (this.state.role === 'canvasser') becomeFollower(this, undefined)
   }
 
   change(changes: readonly MembershipChange[]): { index: Index } | ChangeRefused {

@@ -3,8 +3,9 @@ import { highest, skippedRounds, startOfRound } from './ballot.ts'
 import { electorsOf, openElectorates, voteResultOfAll } from './configuration.ts'
 import { digestOf, hardState } from './durable.ts'
 import { lastIndex } from './log.ts'
-import type { PlacedMembers, PlacedMembership, Repair, TellPromise } from './messages.ts'
+import type { Ballot, PlacedMembers, PlacedMembership, Repair, TellPromise } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
+import { promisedRecoveryRound } from './recovery.ts'
 import type { MultiPaxosState } from './state.ts'
 
 // A member that has lost records has two ways to make sure that what it has forgotten cannot matter. "Repair" in the
@@ -25,9 +26,12 @@ export function isRepairing({ state }: MultiPaxosContext): boolean {
   return state.repair !== undefined
 }
 
-/** Returns false while the member does not know its latest promise, which accepting a value might break. */
+/**
+ * Returns false while the member does not know its latest promise, which accepting a value might break. A promise in a
+ * recovery election is beyond every forgotten one.
+ */
 export function mayAccept({ state }: MultiPaxosContext): boolean {
-  return state.repair?.known !== false
+  return state.repair?.known !== false || promisedRecoveryRound(state) !== undefined
 }
 
 /** Whether the member has no peer to ask: it knows none, or it is the only member. */
@@ -190,18 +194,30 @@ function demandLaterRound({ env }: MultiPaxosContext, { round, told }: Repair): 
  * - All peers have reported, and this member has decided every slot in which it or any of them had accepted a value.
  * - A value that was first proposed after `repair.round` is decided. That round's leader had promises from a quorum
  *   without this member. They reported every value that this member had helped to choose, and refuse earlier ballots.
+ *   A leader that was elected in or after a recovery round has likewise learned everything that is left.
  */
 export function endRepair(paxos: MultiPaxosContext): void {
-  const { state, env } = paxos
+  const { state } = paxos
   const { repair } = state
   if (repair === undefined) return
 
   const hasAllSlots = repair.known && state.decided >= repair.through
   const hasLaterLeader = state.decidedTerm > (repair.round ?? Infinity)
-  if (!hasAllSlots && !hasLaterLeader) return
+  const hasRecovered = state.decidedTerm >= (promisedRecoveryRound(state) ?? Infinity)
+  if (!hasAllSlots && !hasLaterLeader && !hasRecovered) return
 
   // A snapshot does not raise the promise, which must cover the forgotten ones.
   const promised = repair.known ? state.promised : highest(state.promised, startOfRound(state.decidedTerm))
+  recordRepaired(paxos, promised)
+}
+
+/** A member under repair can only win a recovery election, in which every voter has reported all that it has left. */
+export function endRepairAsWinner(paxos: MultiPaxosContext): void {
+  if (isRepairing(paxos)) recordRepaired(paxos, paxos.state.promised)
+}
+
+function recordRepaired(paxos: MultiPaxosContext, promised: Ballot): void {
+  const { state, env } = paxos
   record(paxos, { type: 'repaired', ...hardState(state), promised, digest: digestOf(state) })
   env.clearTimer('repair')
 }

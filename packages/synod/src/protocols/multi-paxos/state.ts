@@ -1,4 +1,4 @@
-import type { Index, NodeId, ReadId, SnapshotId, Term } from '../../core/index.ts'
+import type { Index, NodeId, ReadId, RecoveryStage, SnapshotId, Term } from '../../core/index.ts'
 import { noBallot } from './ballot.ts'
 import type { Accepted, Ballot, PlacedMembership, Repair, TellPromise } from './messages.ts'
 
@@ -90,6 +90,8 @@ export interface MultiPaxosState {
   earlyRetriesLeft?: number | undefined
   /** Set while this member must not become the leader, for example because its disk is full. */
   ineligible?: boolean
+  /** Set if the operator accepts a recovery from a reverted majority. */
+  recovery?: RecoveryStage | undefined
   /** The highest round in any message so far. */
   highestRoundSeen: Term
   /** All slots up to this one are chosen and have been reported as decided. */

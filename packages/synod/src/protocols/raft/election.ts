@@ -3,6 +3,7 @@ import {
   earlyRetries,
   electionDelay,
   firstElectionDelay,
+  isRecoveryTerm,
   longestRoundTrip,
   membersOf,
   type NodeId,
@@ -11,7 +12,8 @@ import {
 import { entriesFrom, lastIndex, lastPosition, mayCampaign, membershipOf, openMemberships, quorumVotes } from './log.ts'
 import type { PlacedMembership, RequestVote, Vote } from './messages.ts'
 import { dropReads } from './reads.ts'
-import { isRepairing } from './repair.ts'
+import { electionResult, mayVoteIn, mustNotCampaign, nextTerm } from './recovery.ts'
+import { endRepairAsWinner, isRepairing } from './repair.ts'
 import { appendAsLeader, beginHeartbeatRound, trackMembers } from './replication.ts'
 import { record, type RaftContext } from './raft-context.ts'
 
@@ -87,8 +89,8 @@ export function onElectionTimeout(raft: RaftContext): void {
   state.earlyRetriesLeft &&= state.earlyRetriesLeft - 1
   awaitElection(raft)
   if (state.ineligible === true) return becomeFollower(raft, state.currentTerm, undefined)
-  if (isRepairing(raft) || !mayCampaign(state, env.self)) return becomeFollower(raft, state.currentTerm, undefined)
-  if (options.preVote) startPreVote(raft)
+  if (mustNotCampaign(state) || !mayCampaign(state, env.self)) return becomeFollower(raft, state.currentTerm, undefined)
+  if (options.preVote || state.recovery === 'due') startPreVote(raft)
   else campaign(raft, false)
 }
 
@@ -99,7 +101,7 @@ function startPreVote(raft: RaftContext): void {
   state.leader = undefined
   state.heardFromLeader = false
   state.votes = {}
-  requestVotes(raft, { term: state.currentTerm + 1, preVote: true, transfer: false })
+  requestVotes(raft, { term: nextTerm(state), preVote: true, transfer: false })
 }
 
 /**
@@ -109,8 +111,8 @@ function startPreVote(raft: RaftContext): void {
 export function campaign(raft: RaftContext, transfer: boolean): void {
   const { state, env } = raft
   assert(state.role !== 'leader', 'a leader does not campaign (§5.2)')
-  assert(!isRepairing(raft), 'a member with a gap in its log must not start an election')
-  record(raft, { type: 'hardState', currentTerm: state.currentTerm + 1, votedFor: env.self })
+  assert(!isRepairing(raft) || state.recovery === 'due', 'a member with a gap in its log must not start an election')
+  record(raft, { type: 'hardState', currentTerm: nextTerm(state), votedFor: env.self })
   state.role = 'candidate'
   state.leader = undefined
   state.heardFromLeader = false
@@ -134,7 +136,7 @@ function requestVotes(raft: RaftContext, ask: Pick<RequestVote, 'term' | 'preVot
 export function onRequestVote(raft: RaftContext, message: RequestVote, from: NodeId): void {
   const { state, env } = raft
   if (message.term > state.currentTerm && !message.transfer && hasLiveLeader(raft)) return
-  const electable = isUpToDate(raft, message) && !isRepairing(raft) && !isRemoved(raft, message, from)
+  const electable = isUpToDate(raft, message) && mayVoteIn(state, message.term) && !isRemoved(raft, message, from)
   if (message.preVote) {
     const granted = message.term > state.currentTerm && electable
     // A refusal carries our term. Otherwise a lagging pre-candidate would request an old term forever (etcd#8243).
@@ -151,6 +153,7 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
     if (state.votedFor === undefined) {
       record(raft, { type: 'hardState', currentTerm: state.currentTerm, votedFor: from })
     }
+    if (isRepairing(raft)) state.votedInRecovery = true
     awaitElection(raft)
   }
   env.send(from, { type: 'vote', term: state.currentTerm, granted, preVote: false })
@@ -190,10 +193,10 @@ export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {
   const { state } = raft
   const isPreVote = message.preVote && state.role === 'preCandidate'
   if (message.preVote) {
-    if (!isPreVote || (message.granted && message.term !== state.currentTerm + 1)) return
+    if (!isPreVote || (message.granted && message.term !== nextTerm(state))) return
   } else if (message.term < state.currentTerm || state.role !== 'candidate') return
   state.votes[from] ??= message.granted
-  const result = quorumVotes(state, state.votes)
+  const result = electionResult(state, isPreVote ? nextTerm(state) : state.currentTerm)
   if (result === 'lost') becomeFollower(raft, state.currentTerm, undefined)
   else if (result === 'won' && isPreVote) campaign(raft, false)
   else if (result === 'won') becomeLeader(raft)
@@ -203,6 +206,7 @@ export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {
 function becomeLeader(raft: RaftContext): void {
   const { state, env, options } = raft
   assert(state.votedFor === env.self, 'election safety: a leader has voted for itself (§5.2)')
+  if (isRecoveryTerm(state.currentTerm)) endRepairAsWinner(raft)
   assert(!isRepairing(raft), 'a member with a gap in its log must not become the leader')
   state.role = 'leader'
   state.leader = env.self

@@ -12,6 +12,7 @@ import {
   type MembershipChange,
   type NodeId,
   type ReadId,
+  type RecoveryStage,
   type SalvagedLog,
   type SnapshotId,
   type TimerName,
@@ -189,6 +190,13 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
 
   setEligible(isEligible: boolean): void {
     this.state.ineligible = !isEligible
+  }
+
+  setRecovery(stage: RecoveryStage | undefined): void {
+    const { state } = this
+    state.recovery = stage
+    // A pre-vote is only good for the kind of election that it has asked for.
+    if (state.role === 'preCandidate') becomeFollower(this, state.currentTerm, undefined)
   }
 
   change(changes: readonly MembershipChange[]): { index: Index } | ChangeRefused {

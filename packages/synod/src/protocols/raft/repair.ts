@@ -20,10 +20,10 @@ export function isRepairing(raft: RaftContext): boolean {
 
 /**
  * Returns false while the member does not know its latest term and vote, because an acknowledgement might break a
- * promise to a later leader.
+ * promise to a later leader. The term of a recovery election is beyond every forgotten one.
  */
-export function mayAcknowledge(raft: RaftContext): boolean {
-  return raft.state.repair?.hardState !== false
+export function mayAcknowledge({ state }: RaftContext): boolean {
+  return state.repair?.hardState !== false || state.votedInRecovery === true
 }
 
 /** Whether the first two steps are done. */
@@ -173,18 +173,28 @@ function recordLoss(raft: RaftContext, repair: Repair, reportedIndex: number): v
  *
  * - It reaches as far as the lost log did.
  * - It contains an entry from a leader that was elected without this member's vote, after everything that this member
- *   may have acknowledged.
+ *   may have acknowledged. A leader that was elected in or after a recovery election has everything that is left.
  */
 export function endRepair(raft: RaftContext): void {
   const { state } = raft
   const { repair } = state
-  if (repair === undefined || !repair.hardState || state.leader === undefined) return
+  if (repair === undefined || !mayAcknowledge(raft) || state.leader === undefined) return
 
-  const reachesEnd = repair.bounded && state.verified >= repair.through
-  const hasLaterLeader =
-    state.currentTerm > (repair.term ?? Infinity) && termAt(state, state.verified) === state.currentTerm
+  const reachesEnd = repair.hardState && repair.bounded && state.verified >= repair.through
+  const isLaterTerm = state.votedInRecovery === true || state.currentTerm > (repair.term ?? Infinity)
+  const hasLaterLeader = isLaterTerm && termAt(state, state.verified) === state.currentTerm
   if (!reachesEnd && !hasLaterLeader) return
 
+  recordRepaired(raft)
+}
+
+/** The winner of a recovery election has the best log that is left, so no peer could repair it any further. */
+export function endRepairAsWinner(raft: RaftContext): void {
+  if (isRepairing(raft)) recordRepaired(raft)
+}
+
+function recordRepaired(raft: RaftContext): void {
+  const { state } = raft
   // This term already has a leader. If we voted for another candidate, that one lost, and must not be elected now.
   const votedFor = state.votedFor ?? state.leader
   const { currentTerm, snapshot } = state

@@ -1,4 +1,4 @@
-import type { Index, NodeId, ReadId, SnapshotId, Term } from '../../core/index.ts'
+import type { Index, NodeId, ReadId, RecoveryStage, SnapshotId, Term } from '../../core/index.ts'
 import type { Entry, PlacedMembership, Position, Repair, TellTerm } from './messages.ts'
 
 /** The state of a server (Figure 4). A pre-candidate asks for pre-votes without raising the term (Ongaro §9.6). */
@@ -99,12 +99,16 @@ export interface RaftState {
   earlyRetriesLeft?: number | undefined
   /** Set while this member must not become the leader, for example because its disk is full. */
   ineligible?: boolean
+  /** Set if the operator accepts a recovery from a reverted majority. */
+  recovery?: RecoveryStage | undefined
   /** The index of the last entry known to be committed. */
   commitIndex: Index
   /** On a follower, the index up to which its log is known to match the current leader's. */
   verified: Index
   /** The peers' responses since this member started with lost records. */
   reports?: Record<NodeId, TellTerm>
+  /** Set once this process has voted for another member in a recovery election, while it was under repair. */
+  votedInRecovery?: true
 
   // Volatile state on candidates.
 

@@ -29,7 +29,7 @@ interface LinkOptions {
   readonly silenceMs: number
   welcomed(link: Link): void
   /** The member's status has changed, or the link accepts more output. */
-  changed?(): void
+  changed?(link: Link): void
   ended(link: Link, end: LinkEnd): void
 }
 
@@ -80,7 +80,7 @@ export class Link {
     })
     this.socket.on('error', (error) => this.failed(error))
     this.socket.on('end', () => this.close(`it closed the connection${this.isWelcomed ? '' : `: ${addressAdvice}`}`))
-    this.socket.on('drain', () => options.changed?.())
+    this.socket.on('drain', () => options.changed?.(this))
     this.timer = setInterval(() => this.tick(), tickMs)
   }
 
@@ -154,7 +154,7 @@ export class Link {
         return this.options.welcomed(this)
       case 'status':
         this.status = message
-        return this.options.changed?.()
+        return this.options.changed?.(this)
       case 'alive':
         this.commands = message.commands
     }

@@ -23,6 +23,8 @@ export interface MemberStatus {
   readonly leader?: string | undefined
   /** Why the member cannot serve commands now. */
   readonly problem?: string | undefined
+  /** It rises with each recovery from a reverted majority. Earlier releases do not send it. */
+  readonly generation?: number | undefined
   /** The members' client addresses, by name. */
   readonly addresses: Readonly<Record<string, string>>
 }
@@ -136,7 +138,8 @@ function isMemberMessage(head: Head): boolean {
   }
 }
 
-function isStatus({ member, leader, problem, addresses }: Head): boolean {
+function isStatus({ member, leader, problem, generation, addresses }: Head): boolean {
+  if (generation !== undefined && !isCount(generation)) return false
   if (!isRecord(addresses) || !Object.values(addresses).every(isText)) return false
   return isText(member) && isOptionalText(leader) && isOptionalText(problem)
 }

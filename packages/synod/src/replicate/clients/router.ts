@@ -64,6 +64,8 @@ export class Router {
   private cluster: string | undefined
   /** Set for good, so that a later call cannot pick one of the clusters while the other is down. */
   private mixedClusters: Rejected | undefined
+  /** The generation of the first member that was ready. */
+  private generation: number | undefined
   private known: Link['status'] | undefined
   private neededSince: number | undefined
   private firstWelcomeAt = 0
@@ -192,11 +194,14 @@ export class Router {
       client: this.options.client,
       silenceMs: silenceMs * 2 ** Math.min(target.timeouts, 3),
       welcomed: (link) => {
+        if (this.refuseIfRecovered(link)) return
         if (this.welcomed.size === 0) this.firstWelcomeAt = performance.now()
         this.welcomed.add(link)
         this.events.changed()
       },
-      changed: () => this.events.changed(),
+      changed: (link) => {
+        if (!this.refuseIfRecovered(link)) this.events.changed()
+      },
       ended: (link, end) => {
         if (target.dialing === link) target.dialing = undefined
         if (this.link === link) this.link = undefined
@@ -208,6 +213,18 @@ export class Router {
         this.events.changed()
       },
     })
+  }
+
+  /** After a recovery, results that this client has returned may be undone, as after a restore from a backup. */
+  private refuseIfRecovered(link: Link): boolean {
+    const { problem, generation } = link.status
+    if (problem !== undefined || generation === undefined) return false
+
+    this.generation ??= generation
+    if (generation <= this.generation) return false
+
+    link.close('its cluster has recovered from reverted volumes (a restored cluster needs a new client)', 'denied')
+    return true
   }
 
   /** Stops connecting, which would keep the process alive. The next call tries every address again. */

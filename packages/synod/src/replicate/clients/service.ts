@@ -1,4 +1,4 @@
-import { membersOf, Rejected, type Caller, type Membership } from '../../core/index.ts'
+import { generationOf, membersOf, Rejected, type Caller, type Membership } from '../../core/index.ts'
 import { NotPlain } from '../../machine/plain-value.ts'
 import { readContact } from '../../member/index.ts'
 import type { Calls } from '../calls.ts'
@@ -64,11 +64,13 @@ function statusReader({ local, events }: Replica): () => MemberStatus {
   let status: MemberStatus = { member: nameIn(local.self), addresses: {} }
   let membership: Membership | undefined
   return () => {
-    const { committedMembership, leader: id } = local.status
+    const { committedMembership, leader: id, term } = local.status
     const leader = id === undefined ? undefined : nameIn(id)
     const { problem } = events
-    if (leader !== status.leader || problem !== status.problem || committedMembership !== membership)
-      status = { member: status.member, leader, problem, addresses: addressesIn(committedMembership) }
+    const generation = generationOf(term)
+    const isSame = leader === status.leader && problem === status.problem && generation === status.generation
+    if (!isSame || committedMembership !== membership)
+      status = { member: status.member, leader, problem, generation, addresses: addressesIn(committedMembership) }
     membership = committedMembership
     return status
   }

@@ -168,6 +168,15 @@ export class Watches implements StoreObserver {
     this.reread(seen)
   }
 
+  /**
+   * Ends the watches as compacted, even those that were up to date. Their readers may have seen changes that are lost.
+   *
+   * @internal
+   */
+  skipped(): void {
+    this.restored(this.store)
+  }
+
   /** Makes live watches catch up from the history. They have seen the changes up to revision `seen`. */
   private reread(seen: number): void {
     for (const watch of this.all) {

@@ -14,6 +14,7 @@ type Later =
   | 'autoTls'
   | 'forceNewCluster'
   | 'bumpRevision'
+  | 'acceptRevertedMajority'
   | 'signing'
   | 'leaderPriority'
   | 'storeHeapBytes'
@@ -67,6 +68,7 @@ function withDefaults(given: GivenConfig): FullConfig {
     autoTls: given.autoTls ?? { clients: undefined, peers: undefined },
     forceNewCluster: given.forceNewCluster ?? false,
     bumpRevision: given.bumpRevision,
+    acceptRevertedMajority: given.acceptRevertedMajority ?? false,
     signing: given.signing,
     leaderPriority: given.leaderPriority ?? 0,
     storeHeapBytes: given.storeHeapBytes ?? storeHeapMax(memoryHere()),

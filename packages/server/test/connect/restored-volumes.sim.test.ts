@@ -1,0 +1,52 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect, replicate } from 'synod'
+import { expect, test } from 'vitest'
+import type { SimulatedWorld } from '../../src/simulation/simulated-world.ts'
+import type { World } from '../../src/simulation/world.ts'
+import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
+
+// Goal: members of `replicate()` continue from restored volumes, and their clients notice. Method: simulated machines.
+
+const members = { a: 'a:7000', b: 'b:7000', c: 'c:7000' }
+const names = Object.keys(members)
+
+/** Starts the member again whenever it stops by itself. */
+async function supervise(node: string): Promise<void> {
+  const clients = { listen: '0.0.0.0:8000', insecure: true }
+  const options = { node, members, machine, data: 'data', insecure: true, clients, acceptRevertedMajority: true }
+  for (;;) {
+    const member = await replicate(options)
+    await member.closed
+  }
+}
+
+test('after a recovery, a running client is denied, and a new one sees the newest copy', async () => {
+  const scenario = async (world: World): Promise<void> => {
+    for (const name of names) void world.process(name, async () => supervise(name))
+    const running = connect<typeof machine>(addresses, { timeout: 60_000 })
+    const restoreCopies: (() => void)[] = []
+    for (const name of names) {
+      await running.commands.add(`before the copy of ${name}`)
+      await sleep(6000)
+      restoreCopies.push((world as SimulatedWorld).machine(name).storage.copy())
+    }
+    await running.commands.add('lost')
+
+    const restarts = names.map((name) => world.inject('crash', name))
+    for (const restore of restoreCopies) restore()
+    for (const restart of restarts) restart()
+    await sleep(1000)
+
+    await expect(running.commands.add('denied')).rejects.toMatchObject(rejected('denied'))
+    const entries = await connect<typeof machine>(addresses).queries.all()
+    expect(entries).toEqual(names.map((name) => `before the copy of ${name}`))
+  }
+
+  await withLedger('', scenario)
+})
+
+test('PBFT refuses the option', async () => {
+  const options = { node: 'a', members, machine, data: 'data', engine: 'pbft', acceptRevertedMajority: true } as const
+
+  await expect(replicate(options)).rejects.toThrow('acceptRevertedMajority: pbft cannot')
+})

@@ -1,0 +1,91 @@
+import { cpSync, readdirSync, renameSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import type { StartOptions } from '../src/config/start-settings.ts'
+import { runHere } from './fixtures/processes.ts'
+import { RealCluster } from './fixtures/real-cluster.ts'
+import type { RealMember } from './fixtures/real-cluster.ts'
+
+// Goal: an operator who restores the wrong or older files is told what to do. Method: real members, whose files are
+// copied and put back.
+
+async function started(members: number, flags: Partial<StartOptions> = {}): Promise<RealCluster> {
+  const cluster = new RealCluster({ journalSegmentBytes: 256 * 1024, ...flags })
+  onTestFinished(async () => cluster.stop())
+  return cluster.start(members)
+}
+
+async function put(cluster: RealCluster, name: string): Promise<void> {
+  await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: btoa(name) })))
+}
+
+/** Starts the member until it stays up, as a supervisor does. It halts once, when it learns that it was reverted. */
+async function supervise(member: RealMember): Promise<void> {
+  if (member.halted === undefined) return
+  member.halted = undefined
+  await member.start()
+}
+
+test('restored volumes need the flag, which doctor names, and then continue at a higher revision', async () => {
+  const cluster = await started(3)
+  const { members } = cluster
+  await put(cluster, 'kept')
+  for (const member of members) {
+    await member.stop(2000)
+    cpSync(member.directory, `${member.directory}.copy`, { recursive: true })
+    await member.start()
+    await put(cluster, 'later')
+    await cluster.until(async () => members.every((one) => one.running) && (await hasAllKeys(cluster)))
+  }
+  await Promise.all(members.map(async (member) => member.stop()))
+  for (const member of members) {
+    member.wipe()
+    renameSync(`${member.directory}.copy`, member.directory)
+  }
+
+  for (const member of members) await member.start()
+  await cluster.until(async () => {
+    for (const member of members) await supervise(member)
+    const { stdout } = await runHere(['doctor', '--endpoints', members.map(({ url }) => url).join()])
+    return stdout.includes('--accept-reverted-majority')
+  })
+
+  for (const member of members) {
+    await member.stop()
+    await member.start({ ...member.flags, acceptRevertedMajority: true })
+  }
+  await put(cluster, 'new')
+
+  const { count, header } = await cluster.ask(1, 'KV/Range', { key: btoa('kept') })
+  expect(count).toBe('1')
+  expect(Number(Object(header).revision)).toBeGreaterThan(1_000_000_000)
+})
+
+/** Whether every member serves a linearizable read, and so has met its peers. */
+async function hasAllKeys(cluster: RealCluster): Promise<boolean> {
+  const responses = await Promise.all([1, 2, 3].map(async (at) => cluster.ask(at, 'KV/Range', { key: btoa('later') })))
+  return responses.every((response) => 'header' in response)
+}
+
+test('a member refuses the snapshot file of another cluster', async () => {
+  const snapshotIn = ({ directory }: RealMember): string | undefined =>
+    readdirSync(directory).findLast((name) => /^snapshot-\d+-\d+$/.test(name))
+  const clusters = await Promise.all([started(1, { snapshotCount: 1 }), started(1, { snapshotCount: 1 })])
+  for (const cluster of clusters) {
+    await cluster.until(async () => snapshotIn(cluster.member(1)) !== undefined)
+    await cluster.member(1).stop(2000)
+  }
+  const own = clusters[0].member(1)
+  const other = clusters[1].member(1)
+
+  cpSync(join(other.directory, snapshotIn(other) ?? ''), join(own.directory, snapshotIn(own) ?? ''))
+
+  await expect(own.start()).rejects.toThrow('belongs to another cluster')
+})
+
+test('PBFT refuses the flag', async () => {
+  const { code, stderr } = await runHere(['start', '--engine', 'pbft', '--accept-reverted-majority'])
+
+  expect(code).toBe(2)
+  expect(stderr).toContain('--accept-reverted-majority cannot be used with --engine pbft')
+})

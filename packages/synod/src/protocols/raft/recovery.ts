@@ -1,0 +1,34 @@
+import { isRecoveryTerm, recoveryTermAfter, unanimousResult } from '../../core/index.ts'
+import type { Term, VoteResult } from '../../core/index.ts'
+import { lastIndex, membershipOf, quorumVotes } from './log.ts'
+import type { RaftState } from './state.ts'
+
+// The rules in which a recovery election differs from an ordinary one. "A reverted majority" in the README has the
+// argument.
+
+/** The term in which this member would campaign. */
+export function nextTerm({ currentTerm, recovery }: RaftState): Term {
+  return recovery === 'due' ? recoveryTermAfter(currentTerm) : currentTerm + 1
+}
+
+/**
+ * Whether a repair or a recovery keeps this member from campaigning. A member that knows of entries beyond its log is
+ * damaged rather than reverted. If all were, a recovery could discard far more than the operator expects.
+ */
+export function mustNotCampaign(state: RaftState): boolean {
+  const { recovery, repair } = state
+  if (recovery === 'waiting') return true
+  if (repair === undefined) return false
+  return recovery !== 'due' || repair.through > lastIndex(state)
+}
+
+/** A member under repair votes only in a recovery election, and no member does so without the operator's consent. */
+export function mayVoteIn({ recovery, repair }: RaftState, term: Term): boolean {
+  return isRecoveryTerm(term) ? recovery !== undefined : repair === undefined
+}
+
+/** The outcome of this member's election or pre-vote for `term`. */
+export function electionResult(state: RaftState, term: Term): VoteResult {
+  if (isRecoveryTerm(term)) return unanimousResult([membershipOf(state)], state.votes)
+  return quorumVotes(state, state.votes)
+}

@@ -1,0 +1,98 @@
+import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../src/assembly/names/index.ts'
+import { random, type NodeId, type RandomState } from '../../src/core/index.ts'
+import { pick } from '../../src/simulator/index.ts'
+import { VolumeCluster } from '../fixtures/member/volume-cluster.ts'
+
+// Goal: whenever and in whatever order the volumes were copied, and whoever crashes during the recovery, the cluster
+// continues with every write from before the oldest copy. Method: seeded runs of whole members. For a longer search,
+// set SEEDS to their number.
+
+const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 6) }, (_, i) => i + 1)
+
+interface Restored {
+  readonly cluster: VolumeCluster
+  readonly draws: RandomState
+  /** The writes that were acknowledged before the oldest copy was made. */
+  readonly kept: readonly number[]
+}
+
+/** Copies a majority of the volumes, or all of them, while leaders and members change. Then puts the copies back. */
+function restored(engine: EngineName, seed: number, spacings: readonly number[]): Restored {
+  const nodes = seed % 3 === 0 ? ['a', 'b', 'c', 'd', 'e'] : ['a', 'b', 'c']
+  const cluster = new VolumeCluster({ engine, seed, nodes })
+  const draws = cluster.draws.for('restore')
+  cluster.startAll()
+  cluster.operate(500)
+  const kept = [...cluster.acknowledged]
+
+  const spared = Math.floor(random(draws) * (nodes.length / 2))
+  for (const id of shuffled(draws, nodes).slice(spared)) {
+    cluster.copyVolume(id)
+    if (random(draws) < 0.3) cluster.restart(cluster.leader() ?? id)
+    if (random(draws) < 0.3) requestLearner(cluster, `never-started-${id}`)
+    cluster.operate(pick(draws, spacings))
+  }
+
+  cluster.restoreVolumes()
+  return { cluster, draws, kept }
+}
+
+function shuffled(draws: RandomState, ids: readonly NodeId[]): NodeId[] {
+  const ranked = ids.map((id) => ({ id, rank: random(draws) }))
+  return ranked.toSorted((a, b) => a.rank - b.rank).map(({ id }) => id)
+}
+
+/** Makes the copies disagree on the membership. */
+function requestLearner(cluster: VolumeCluster, id: NodeId): void {
+  cluster.present('a').change([{ type: 'addLearner', id, contact: '' }], () => undefined)
+}
+
+/** Cuts the power of a member as soon as the recovery election has begun, and of others shortly afterwards. */
+function crashDuringRecovery({ cluster, draws }: Restored): void {
+  for (let steps = 0; steps < 40 && !cluster.hasRecovered; steps++) {
+    cluster.operate(1)
+    cluster.run(100, () => cluster.hasRecovered)
+  }
+
+  for (let crashes = pick(draws, [0, 1, 2, 4]); crashes > 0; crashes--) {
+    cluster.run(random(draws) * pick(draws, [2, 10, 100]))
+    const id = pick(draws, [cluster.leader() ?? 'a', ...cluster.members])
+    cluster.powerCut(id)
+    cluster.operate(pick(draws, [0, 100, 700]))
+    cluster.start(id)
+  }
+}
+
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
+  test.each(seeds)('with the option, the cluster continues and agrees: seed %d', (seed) => {
+    const run = restored(engine, seed, [0, 60, 400, 2000, 5500])
+    const { cluster, draws, kept } = run
+    const acknowledgedBefore = cluster.acknowledged.length
+
+    for (const id of shuffled(draws, cluster.members)) {
+      cluster.startAccepting([id])
+      cluster.operate(pick(draws, [0, 50, 300]))
+    }
+    crashDuringRecovery(run)
+
+    const isIntact = (id: NodeId): boolean => cluster.isUp(id) && !cluster.present(id).status.repairing
+    cluster.operate(1000)
+    expect(cluster.operate(20_000, () => cluster.members.every(isIntact))).toBe(true)
+    expect(cluster.takesWrites(10_000)).toBe(true)
+    const expected = [...kept, ...cluster.acknowledged.slice(acknowledgedBefore)]
+    expect(cluster.agree()).toBe(true)
+    expect(cluster.missingAt('a', expected)).toEqual([])
+  })
+
+  test.each(seeds.slice(0, seeds.length / 3))('without it, no write contradicts the lost ones: seed %d', (seed) => {
+    const { cluster } = restored(engine, seed, [6500])
+    const acknowledgedBefore = [...cluster.acknowledged]
+
+    for (const id of cluster.members) cluster.start(id)
+
+    // The copies were made so far apart that all but the newest one are noticed.
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.acknowledged).toEqual(acknowledgedBefore)
+  })
+})

@@ -1,0 +1,158 @@
+import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../src/assembly/names/index.ts'
+import { present, type NodeId } from '../../src/core/index.ts'
+import { VolumeCluster } from '../fixtures/member/volume-cluster.ts'
+
+// Goal: with the operator's consent, a cluster continues after its volumes were restored, and otherwise says what it
+// needs. Method: whole members in the simulator. reverted-majority-campaign.sim.test.ts draws the other cases.
+
+const recoveredLine = 'the cluster has recovered from a reverted majority'
+
+function started(engine: EngineName, nodes?: readonly NodeId[]): VolumeCluster {
+  const cluster = new VolumeCluster({ engine, ...(nodes && { nodes }) })
+  cluster.startAll()
+  return cluster
+}
+
+function withLearner(engine: EngineName): VolumeCluster {
+  const cluster = started(engine)
+  cluster.change('a', { type: 'addLearner', id: 'd', contact: '' })
+  cluster.add('d')
+  cluster.start('d')
+  return cluster
+}
+
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
+  test('restored members name the option, and continue once every voter runs with it', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b', 'c'])
+    const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
+    cluster.operate(300)
+    cluster.restoreVolumes()
+
+    for (const id of cluster.members) cluster.start(id)
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasLogged('a warn the repair is waiting for the operator')).toBe(true)
+
+    cluster.startAccepting(['a', 'c'])
+    expect(cluster.takesWrites(5000)).toBe(false)
+    expect(cluster.hasLogged('waits until these voters run and accept it too: b')).toBe(true)
+
+    cluster.startAccepting(['b'])
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.agree()).toBe(true)
+    for (const id of cluster.members) {
+      expect(cluster.missingAt(id, newest)).toEqual([])
+      expect(cluster.hasLogged(`${id} warn ${recoveredLine}`)).toBe(true)
+    }
+  })
+
+  test('copies that are too close for the watermarks still continue from the newest', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b', 'c'], 400)
+    cluster.restoreVolumes()
+
+    cluster.startAccepting(['a', 'b'])
+    cluster.operate(1500)
+    cluster.startAccepting(['c'])
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.hasRecovered).toBe(true)
+    expect(cluster.agree()).toBe(true)
+  })
+
+  test('the option does nothing if the others can repair a member, or one is missing', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a'])
+    cluster.operate(6000)
+    cluster.restoreVolumes()
+
+    cluster.startAccepting()
+    cluster.operate(4000)
+    cluster.kill('c')
+    cluster.startAccepting(['a', 'b'])
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.hasRecovered).toBe(false)
+    cluster.run(500)
+    expect(cluster.missingAt('a', cluster.acknowledged)).toEqual([])
+  })
+
+  test('members that have committed different entries do not continue', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b'], 0)
+    cluster.operate(6000)
+    cluster.restoreVolumes()
+    // Without c, the other two cannot notice their revert.
+    cluster.start('a')
+    cluster.start('b')
+    cluster.operate(1500)
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasLogged('has committed other entries than this member')).toBe(true)
+  })
+
+  test('members that have all lost their snapshots do not continue with an empty state', () => {
+    const cluster = started(engine)
+    cluster.operate(4000)
+    for (const id of cluster.members) {
+      cluster.kill(id)
+      const { disk } = cluster.node(id)
+      const others = [...disk.copy()].filter(([name]) => !name.startsWith('snapshot-'))
+      disk.revert(new Map(others))
+    }
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasRecovered).toBe(false)
+  })
+
+  test('a learner with an older copy follows the recovered cluster', () => {
+    const cluster = withLearner(engine)
+    cluster.copyVolumes(['d', 'a', 'b', 'c'], 400)
+    cluster.restoreVolumes()
+
+    cluster.startAccepting(['a', 'b', 'c', 'd'])
+    cluster.operate(3000)
+    cluster.run(1000)
+
+    expect(cluster.hasRecovered).toBe(true)
+    expect(cluster.machines.get('d')?.operations).toEqual(cluster.machines.get('a')?.operations)
+  })
+
+  test('a learner with the newest copy halts at each start, and the voters continue', () => {
+    const cluster = withLearner(engine)
+    cluster.copyVolumes(['a', 'b', 'c', 'd'], 400)
+    cluster.restoreVolumes()
+
+    cluster.startAccepting(['a', 'b', 'c', 'd'])
+    for (let starts = 0; starts < 2; starts++) {
+      cluster.operate(2000)
+      expect(cluster.node('d').halted?.message).toContain('may have discarded writes that this learner has applied')
+      cluster.restart('d')
+    }
+
+    expect(cluster.takesWrites(1000)).toBe(true)
+  })
+
+  test('a repair does not wait for a learner that has never run', () => {
+    const cluster = started(engine)
+    cluster.change('a', { type: 'addLearner', id: 'd', contact: '' })
+    cluster.copyVolumes(['a'])
+    cluster.operate(6000)
+    cluster.restoreVolumes()
+
+    for (const id of cluster.members) cluster.start(id)
+
+    expect(cluster.operate(5000, () => cluster.hasLogged('a info repair complete'))).toBe(true)
+  })
+})
+
+test('PBFT refuses the option', () => {
+  const cluster = new VolumeCluster({ engine: 'pbft' })
+
+  expect(() => cluster.startAccepting()).toThrow('this engine cannot recover from a reverted majority')
+})
