@@ -1,10 +1,10 @@
 import { statSync, writeFileSync } from 'node:fs'
-import { setFlagsFromString } from 'node:v8'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Attack } from 'synod/internal/lab/pbft'
 import { CachedBundle } from '../../code-cache/cached-bundle.ts'
 import { isLoopback } from '../../config/addresses.ts'
 import { collectGarbage } from '../../config/garbage.ts'
+import { adaptHeapGrowth } from './heap-growth.ts'
 import { peerAddressesOf, resolveConfig } from '../../config/server-config.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
@@ -195,17 +195,13 @@ async function stopRequests(signals: readonly NodeJS.Signals[]): Promise<void> {
   })
 }
 
-/**
- * Lets V8's heap grow to three times its live size between garbage collections; V8's own choice is at most four. The
- * store and the log are outside that heap, but their growth counts toward its limit. With a heap as small as a
- * member's, V8 would run a full collection after every 24 MB, which takes nearly half of a follower's CPU time.
- */
+/** With V8's own limits, full garbage collections would take nearly half of a follower's CPU time. */
 function collectLessOften(log: ServerLogger): void {
   // A changed flag invalidates the precompiled code of every module that is loaded later, so startup goes first.
   // So does the code cache, which by now includes an election and the first requests.
   setTimeout(() => {
     void CachedBundle.running?.save(log)
-    setFlagsFromString('--heap-growing-percent=200')
+    adaptHeapGrowth()
   }, 1000).unref()
 }
 
