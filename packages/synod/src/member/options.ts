@@ -51,7 +51,10 @@ export interface SnapshotLimits {
    */
   readonly keepEntries: number
   readonly keepBytes: number
-  /** Number of chunks written per tick, which bounds how long a snapshot blocks other work. Default: 4. */
+  /**
+   * Number of chunks written per tick, which bounds how long a snapshot blocks other work. More are written only to keep
+   * up with the journal. Default: 4.
+   */
   readonly piecesPerTurn: number
   /** How long a snapshot transfer may stall before the request is resent. Default: 1,000 ms. */
   readonly retry: Milliseconds

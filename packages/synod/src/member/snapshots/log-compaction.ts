@@ -57,7 +57,7 @@ export class LogCompaction {
     const { engine, state } = this.core
     // The members must take identical snapshots, so the engine chooses when.
     if (isByzantineEngine(engine)) return this.deleteIfSuperseded()
-    if (this.taker.busy) return
+    if (this.taker.busy) return this.taker.journalGrew(this.journal.position - this.snapshotPosition)
     // The state machine's own files are ahead of the replay, so it does not hold the state at this index.
     if (this.store.storedIndex > state.applied) return
     const entries = state.applied - (engine.status.snapshot?.index ?? 0)

@@ -20,6 +20,8 @@ interface Taking {
   readonly before: { readonly bytes: number; readonly files: number }
   /** How much of the file is synced, or is being synced. */
   synced: number
+  /** By how much the journal has grown since the snapshot began. */
+  journalBytes: number
   readonly source: SnapshotSource
   readonly writer: SnapshotWriter
   readonly digest: StateDigest | undefined
@@ -96,6 +98,7 @@ export class SnapshotTaker {
       version: increments?.version ?? 0,
       before: base ?? { bytes: 0, files: 0 },
       synced: 0,
+      journalBytes: 0,
       source: (base && increments?.since(base.version)) ?? machine.snapshot(),
       writer,
       digest: digests && new StateDigest(digests),
@@ -124,19 +127,31 @@ export class SnapshotTaker {
     })
   }
 
-  /** Writes a few pieces, so that other work goes on between the steps. */
+  /** Called while a snapshot is in progress, with the journal's growth since it began. */
+  journalGrew(bytes: number): void {
+    if (this.taking !== undefined) this.taking.journalBytes = bytes
+  }
+
+  /**
+   * Writes a few pieces, so that other work goes on between the steps. It writes more, up to the next sync, if the
+   * journal grows faster than that. Otherwise each snapshot would have more to cover than the one before.
+   */
   step(): void {
     const { taking } = this
     if (taking === undefined) return
     const limits = this.core.options.snapshots
-    for (let i = 0; i < limits.piecesPerTurn; i++) {
+    const syncAt = taking.synced + syncShare * limits.bytes
+    const catchUpTo = Math.min(taking.journalBytes, syncAt)
+
+    for (let i = 0; i < limits.piecesPerTurn || taking.writer.length < catchUpTo; i++) {
       const piece = taking.source.next(true)
       if (piece !== undefined) taking.digest?.add(piece)
       const failure = piece === undefined ? taking.writer.end() : taking.writer.piece(piece)
       if (failure !== undefined) return this.abandon(failure)
       if (piece === undefined) return this.publish(taking)
     }
-    if (taking.writer.length - taking.synced < syncShare * limits.bytes) return this.scheduleStep()
+
+    if (taking.writer.length < syncAt) return this.scheduleStep()
     taking.synced = taking.writer.length
     this.core.ports.disk.sync(takingFile, (error) => {
       if (this.taking !== taking) return

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest'
+import { present } from '../../src/core/index.ts'
+import { defaultMemberOptions } from '../../src/member/index.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
+
+// Goal: a snapshot takes small steps, but does not fall behind the journal.
+// Method: the leader's state machine has an endless snapshot, whose pieces are counted. All times are virtual.
+
+const pieceBytes = 1000
+
+test('a snapshot writes as much as the journal does, and no more than its steps otherwise', () => {
+  const snapshots = { ...defaultMemberOptions.snapshots, entries: 10, piecesPerTurn: 1 }
+  const cluster = new TallyCluster({ engine: 'raft', options: { snapshots, segmentBytes: 1024 * 1024 } })
+  cluster.startAll()
+  cluster.puts(1, 1)
+  const leader = present(cluster.leader(), 'a leader')
+  const member = cluster.present(leader)
+
+  let written = 0
+  const next = (): Uint8Array => {
+    written += pieceBytes
+    return new Uint8Array(pieceBytes)
+  }
+  Object.assign(member.machine, { snapshot: () => ({ next, close: () => {} }) })
+  for (let id = 2; written === 0; id++) cluster.puts(id, id)
+
+  const beforeIdle = written
+  cluster.run(100)
+  expect(written - beforeIdle).toBeLessThanOrEqual(101 * pieceBytes)
+
+  const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
+  cluster.act(leader, () => member.submit(new Uint8Array(900_000), ignored))
+  cluster.run(100)
+  expect(written).toBeGreaterThanOrEqual(900_000)
+})
