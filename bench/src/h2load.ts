@@ -1,5 +1,6 @@
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { readFileSync, rmSync } from 'node:fs'
+import { MissingProgram } from './options.ts'
 
 /** One load: a number of requests, connections, and streams per connection. */
 export interface Load {
@@ -25,8 +26,29 @@ export interface LoadResult {
   readonly cpuUs: number
 }
 
+let knownVersion: string | undefined
+
+/** Throws `MissingProgram` if h2load is not installed. */
+export function h2loadVersion(): string {
+  if (knownVersion !== undefined) return knownVersion
+
+  const { error, stdout } = spawnSync('h2load', ['--version'], { encoding: 'utf8' })
+  if (error !== undefined) {
+    throw new MissingProgram(
+      `h2load is missing (${error.message}). It is part of nghttp2: on Debian and Ubuntu, ` +
+        'run `sudo apt-get install nghttp2-client`, and on Fedora, `sudo dnf install nghttp2`',
+    )
+  }
+
+  knownVersion = stdout.split('\n')[0] ?? ''
+  return knownVersion
+}
+
 /** Runs h2load. Throws if a request got no HTTP response. h2load cannot detect gRPC errors. */
 export async function h2load(load: Load): Promise<LoadResult> {
+  // Without h2load, the shell below would only report a failed command.
+  h2loadVersion()
+
   const { requests, connections, streams, rate: asked, bodyFile, logFile, url } = load
   const pace = asked === undefined ? {} : { '--rps': asked / connections }
   const numbers = { '-n': requests, '-c': connections, '-m': streams, ...pace }

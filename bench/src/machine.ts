@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { closeSync, fdatasyncSync, fsyncSync, openSync, readFileSync, rmSync, statSync, writeSync } from 'node:fs'
 import { cpus, release, totalmem } from 'node:os'
 import { join } from 'node:path'
+import { h2loadVersion } from './h2load.ts'
 
 /** The kernel counts CPU time in hundredths of a second, so only runs of some seconds give useful figures. */
 const tickUs = 10_000
@@ -75,7 +76,7 @@ export function conditions(directory: string, syncUs: number = syncP50Us(directo
     `${cpus().length} cores (${cpu?.model ?? 'unknown'}), ${gib} GiB, Linux ${release()}`,
     `fdatasync p50 ${Math.round(syncUs)} µs`,
     `Node ${process.versions.node}`,
-    firstLine('h2load', ['--version']),
+    h2loadVersion(),
   ].join('; ')
 }
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 
 /** `npm run bench -- …`, without npm. */
 function bench(...args: readonly string[]): { status: number | null; stdout: string; stderr: string } {
@@ -16,6 +16,16 @@ test('a benchmark is selected by name, and an unknown name prints the list', () 
   expect(bench('--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('etcd') })
   expect(bench('explorer', '--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('no options') })
   expect(bench('explorer', '--fast')).toMatchObject({ status: 2, stderr: expect.stringContaining('has no options') })
+})
+
+test('a missing h2load is reported with the package that has it', () => {
+  vi.stubEnv('PATH', '')
+  onTestFinished(() => void vi.unstubAllEnvs())
+
+  const ended = bench('etcd', '--etcd', process.execPath)
+
+  const message = /^bench etcd: h2load is missing .*apt-get install nghttp2-client.*\n$/
+  expect(ended).toMatchObject({ status: 1, stderr: expect.stringMatching(message) })
 })
 
 const wrong: [string[], string][] = [

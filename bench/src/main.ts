@@ -1,3 +1,5 @@
+import { MissingProgram } from './options.ts'
+
 /** A benchmark's one-line description, and a function that takes its arguments and returns the exit code. */
 interface Bench {
   readonly about: string
@@ -112,7 +114,14 @@ async function main([name = '', ...options]: readonly string[]): Promise<number>
   }
   const bench = Object.hasOwn(benches, name) ? benches[name] : undefined
   if (bench === undefined) return usageError(name === '' ? 'missing benchmark name' : `unknown benchmark ${name}`)
-  return bench.run(options)
+
+  try {
+    return await bench.run(options)
+  } catch (error) {
+    if (!(error instanceof MissingProgram)) throw error
+    process.stderr.write(`bench ${name}: ${error.message}\n`)
+    return 1
+  }
 }
 
 process.exitCode = await main(process.argv.slice(2))

@@ -5,6 +5,11 @@ export class WrongOption extends Error {
   override readonly name = 'WrongOption'
 }
 
+/** A benchmark needs a program that is not installed. The message says how to get it. */
+export class MissingProgram extends Error {
+  override readonly name = 'MissingProgram'
+}
+
 /** A program with options. */
 export interface Program<Chosen> {
   /** The prefix of error messages. */
