@@ -396,6 +396,11 @@ export interface AnswersReads {
  */
 export interface ChangesMembership {
   reconfigured(membership: Membership, index: Index): void
+  /**
+   * Whether a leader may now promote this learner of `Membership.joining`, which has caught up. If not, it asks again at
+   * a later heartbeat. If the method is missing, it may.
+   */
+  mayPromote?(learner: NodeId): boolean
 }
 /**
  * Lets a protocol replace the state machine with a snapshot that is already on disk. Decisions resume after its index.

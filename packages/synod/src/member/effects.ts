@@ -52,6 +52,7 @@ export interface EffectsDependencies<Message, Durable> {
   clearTimer(timer: string): void
   random(): number
   readonly links?: LinkDelays
+  mayPromote?(learner: NodeId): boolean
   /** Called inside the handler, before the decision is queued. */
   decided?(index: Index, command: Command): void
 }
@@ -105,6 +106,10 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
 
   backlog(to: NodeId): Milliseconds {
     return this.dependencies.links?.backlog?.(to) ?? 0
+  }
+
+  mayPromote(learner: NodeId): boolean {
+    return this.dependencies.mayPromote?.(learner) ?? true
   }
 
   choose(alternatives: number): number {

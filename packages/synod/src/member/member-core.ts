@@ -31,6 +31,7 @@ interface Owner<Durable> {
   /** Appends a record to the journal, and returns the number of records so far. */
   append(record: Durable): number
   decided(index: Index, command: Command): void
+  mayPromote(learner: NodeId): boolean
   readonly reserveEpoch: (epoch: number, done: () => void) => void
   readonly afterEngineCall: () => void
   readonly scheduleFlush: () => void
@@ -106,6 +107,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       clearTimer: (timer) => timers.clear(timers.engine.name(timer)),
       random: () => ports.random(),
       links: this.links,
+      mayPromote: (learner) => owner.mayPromote(learner),
       decided: (index, command) => owner.decided(index, command),
     })
     this.engine = parts.engine(this.effects)

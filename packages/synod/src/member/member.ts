@@ -87,6 +87,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
         this.watermarks?.decided(index, command)
         if (this.state.runsEngine) this.core.hooks.decided?.(index, command)
       },
+      mayPromote: (learner) => this.membership.promotion.allows(learner),
       reserveEpoch: (epoch, done) => this.disk.reserveEpoch(epoch, done),
       afterEngineCall: () => this.afterEngineCall(),
       scheduleFlush: () => this.scheduleFlush(),

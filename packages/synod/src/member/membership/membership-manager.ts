@@ -2,6 +2,7 @@ import { membersOf, type MembershipChange, type NodeId, type Refusal } from '../
 import type { Directory } from '../disk/directory.ts'
 import type { Health } from '../health/health.ts'
 import type { MemberCore } from '../member-core.ts'
+import { AutomaticPromotion } from './automatic-promotion.ts'
 import { Consents } from './consents.ts'
 import { KnownDisks } from './known-disks.ts'
 import { MembershipChanges, type ChangeAnswer } from './membership-changes.ts'
@@ -32,6 +33,7 @@ export class MembershipManager {
   readonly consents: Consents | undefined
   readonly knownDisks: KnownDisks
   readonly peerSet: PeerSet
+  readonly promotion: AutomaticPromotion
   readonly removal: Removal
   readonly selfDescription: SelfDescription
   private readonly core: MemberCore
@@ -67,6 +69,7 @@ export class MembershipManager {
     this.changes = new MembershipChanges(core, parts.health, (id) =>
       id === self ? core.state.diskId : this.knownDisks.diskOf(id),
     )
+    this.promotion = new AutomaticPromotion(core, parts.health)
     this.removal = new Removal(core, directory, () => parts.removed())
     this.selfDescription = new SelfDescription(core, (changes, answer) => parts.change(changes, answer))
     this.consents = core.faultModel.isByzantine ? new Consents(core, this.changes) : undefined

@@ -99,7 +99,7 @@ export function proceedWithMembership(paxos: MultiPaxosContext): void {
   const { membership } = state.activeMembership
   if (!membership.voters.includes(env.self)) return stepDown(paxos)
   if (state.transfer !== undefined) return
-  const id = membership.joining.find((joining) => isCaughtUp(paxos, joining))
+  const id = membership.joining.find((joining) => isCaughtUp(paxos, joining) && env.mayPromote?.(joining) !== false)
   if (id === undefined) return
   const next = applyMembershipSteps(membership, [{ id, become: 'voter' }])
   if (lossOfQuorum(paxos, membership, next) === undefined && canPropose(paxos, { term: 0, membership: next }))

@@ -119,7 +119,7 @@ export function proceedWithMembership(raft: RaftContext): void {
 
 /** Promotes one learner at a time, by a simple change. */
 function promoteNext(raft: RaftContext, membership: Membership): void {
-  const id = membership.joining.find((joining) => isCaughtUp(raft, joining))
+  const id = membership.joining.find((joining) => isCaughtUp(raft, joining) && raft.env.mayPromote?.(joining) !== false)
   if (id === undefined) return
   const next = simpleChange(membership, [{ id, become: 'voter' }])
   assert(!isImpossible(next), 'one learner can become a voter (Ongaro §4.1)')

@@ -1,0 +1,46 @@
+import { describe, expect, test, vi } from 'vitest'
+import type { NodeId } from '../../src/core/index.ts'
+import { HealthCluster, timeout } from '../fixtures/health-cluster.ts'
+
+// Goal: a learner becomes a voter by itself only if it is healthy, and the new voters can commit. Method: whole members
+// on virtual disks and links.
+
+function votersOf(cluster: HealthCluster): readonly NodeId[] {
+  return cluster.present(cluster.leading).status.membership.voters
+}
+
+/** Adds `d` as a voter. It is a learner until the leader promotes it. */
+function addVoter(cluster: HealthCluster): void {
+  expect(cluster.change(cluster.leading, { type: 'addVoter', id: 'd', contact: '{"v":1}' })).toHaveProperty('index')
+  cluster.add('d')
+  cluster.start('d')
+}
+
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
+  test('a learner that stores entries but cannot apply them is promoted only once it can', () => {
+    const cluster = new HealthCluster(engine)
+    addVoter(cluster)
+    const condition = vi.spyOn(cluster.present('d').health.own, 'condition', 'get').mockReturnValue('blocked')
+
+    cluster.run(10 * timeout)
+    expect(votersOf(cluster)).not.toContain('d')
+
+    condition.mockRestore()
+    cluster.run(2 * timeout)
+    expect(votersOf(cluster)).toContain('d')
+  })
+
+  test.each([
+    { condition: 'disk-full', isPromoted: false },
+    { condition: 'lagging', isPromoted: true },
+  ] as const)('if all followers are $condition, a healthy learner is promoted: $isPromoted', (given) => {
+    const cluster = new HealthCluster(engine)
+    for (const id of cluster.followers())
+      vi.spyOn(cluster.present(id).health.own, 'condition', 'get').mockReturnValue(given.condition)
+
+    addVoter(cluster)
+    cluster.run(10 * timeout)
+
+    expect(votersOf(cluster).includes('d')).toBe(given.isPromoted)
+  })
+})
