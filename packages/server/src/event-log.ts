@@ -9,6 +9,7 @@ import type { LocalMember } from './etcd/local-member.ts'
 import type { Needs } from './etcd/parts.ts'
 import { LeaderLog } from './leader-log.ts'
 import type { Connections } from './leader-log.ts'
+import type { PeerWatch } from './peer-watch.ts'
 import { SideJob } from './side-job.ts'
 
 /** Polling keeps this work off the write path. */
@@ -28,6 +29,7 @@ export class EventLog {
   private job: SideJob | undefined
   private timer: NodeJS.Timeout | undefined
   private readonly leaders: LeaderLog
+  private readonly peers: PeerWatch | undefined
   private alarms: readonly Alarm[]
   private compacted: number
   private membership: Membership
@@ -39,6 +41,7 @@ export class EventLog {
   constructor(etcd: Needs<'config' | 'member' | 'leader' | 'peers'>, connections: Connections) {
     const { member, config } = etcd
     this.member = member
+    this.peers = etcd.peers
     this.initialNames = new Map(config.cluster.members.map(({ node, name }) => [node, name]))
     this.membership = member.replica.status.committedMembership
     this.auth = authStateOf(member)
@@ -68,7 +71,10 @@ export class EventLog {
   private logChanges(log: Logger, now: number): void {
     const { committedMembership } = this.member.replica.status
     this.leaders.check(log, now)
-    if (committedMembership !== this.membership) this.logMembership(log, this.membership, committedMembership)
+    if (committedMembership !== this.membership) {
+      this.logMembership(log, this.membership, committedMembership)
+      this.forgetFormerMembers()
+    }
     this.membership = committedMembership
     this.logConditions(log, now)
     this.logAlarms(log)
@@ -78,6 +84,14 @@ export class EventLog {
     const before = this.auth
     this.auth = authStateOf(this.member)
     for (const change of authChanges(before, this.auth)) log.info(change, { authRevision: revision })
+  }
+
+  private forgetFormerMembers(): void {
+    const { membership } = this.member.replica.status
+    this.peers?.keepOnly(membership)
+
+    const members = membersOf(membership)
+    for (const id of this.loggedConditions.keys()) if (!members.includes(id)) this.loggedConditions.delete(id)
   }
 
   /** A member with a full or hung disk may be unable to write its own log. */

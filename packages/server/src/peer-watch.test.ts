@@ -59,3 +59,13 @@ test('an outage is forgotten soon', () => {
   move(5000)
   expect(phi('b')).toBeGreaterThan(8)
 })
+
+test('a removed member is forgotten', () => {
+  const { move, watch } = watching()
+  move(1000)
+  for (const id of ['b', 'c']) watch.heard(id)
+
+  watch.keepOnly(simpleMembership(['a', 'b']))
+
+  expect([watch.silence('b'), watch.silence('c')]).toEqual([0, 1000])
+})

@@ -6,7 +6,7 @@ import {
   type ArrivalOptions,
   type Arrivals,
 } from 'synod/internal/protocols/failure-detectors'
-import { membersOf, type EngineStatus, type NodeId } from 'synod/internal/core'
+import { membersOf, type EngineStatus, type Membership, type NodeId } from 'synod/internal/core'
 
 interface PeerArrivals {
   arrivals: Arrivals
@@ -50,6 +50,12 @@ export class PeerWatch {
     const since = later(heard.arrivals, now - Math.min(interval, outageHeartbeats * expected) - heard.arrivals.last)
     heard.arrivals = arrived(since, now, false, this.options)
     heard.sampled = now
+  }
+
+  /** Forgets the peers that are not in this membership. */
+  keepOnly(membership: Membership): void {
+    const members = membersOf(membership)
+    for (const id of this.peers.keys()) if (!members.includes(id)) this.peers.delete(id)
   }
 
   /** Milliseconds since the peer's last frame. */

@@ -4,7 +4,7 @@ import { callMetrics } from './call-metrics.ts'
 import { bindMetrics, counter, gauge, histogram, histograms, labelled } from './metric.ts'
 import type { BoundMetric, MetricGroups } from './metric.ts'
 import { openFiles } from './open-files.ts'
-import { sum } from './sources.ts'
+import { peerTraffic, sum } from './sources.ts'
 import type { Sources } from './sources.ts'
 
 /**
@@ -226,33 +226,33 @@ export const etcdMetricGroups: MetricGroups = {
       'gauge',
       'etcd_network_active_peers',
       '1 if the peer is connected, otherwise 0. Label: Remote.',
-      ({ meters }) => [...meters.peers].map(([Remote, { connected }]) => [{ Remote }, Number(connected)]),
+      (sources) => peerTraffic(sources).map(([Remote, { connected }]) => [{ Remote }, Number(connected)]),
     ),
     labelled(
       'counter',
       'etcd_network_disconnected_peers_total',
       'Lost connections. A member has three connections to each peer. Label: Remote.',
-      ({ meters }) => [...meters.peers].map(([Remote, { disconnections }]) => [{ Remote }, disconnections]),
+      (sources) => peerTraffic(sources).map(([Remote, { disconnections }]) => [{ Remote }, disconnections]),
     ),
     labelled(
       'counter',
       'etcd_network_peer_received_bytes_total',
       'Bytes received from each peer. Label: From.',
-      ({ meters }) => [...meters.peers].map(([From, { receivedBytes }]) => [{ From }, receivedBytes]),
+      (sources) => peerTraffic(sources).map(([From, { receivedBytes }]) => [{ From }, receivedBytes]),
     ),
-    labelled('counter', 'etcd_network_peer_sent_bytes_total', 'Bytes sent to each peer. Label: To.', ({ meters }) =>
-      [...meters.peers].map(([To, { sentBytes }]) => [{ To }, sentBytes]),
+    labelled('counter', 'etcd_network_peer_sent_bytes_total', 'Bytes sent to each peer. Label: To.', (sources) =>
+      peerTraffic(sources).map(([To, { sentBytes }]) => [{ To }, sentBytes]),
     ),
     labelled(
       'counter',
       'etcd_network_peer_sent_failures_total',
       'Messages dropped because the peer was disconnected or its queue was full. The protocols resend them. Label: To.',
-      ({ meters }) => [...meters.peers].map(([To, { sendFailures }]) => [{ To }, sendFailures]),
+      (sources) => peerTraffic(sources).map(([To, { sendFailures }]) => [{ To }, sendFailures]),
     ),
     histograms(
       'etcd_network_peer_round_trip_time_seconds',
       "Round-trip time to the peer's process, measured twice a second. Label: To.",
-      ({ meters }) => [...meters.peers].map(([To, { roundTrip }]) => [{ To }, roundTrip]),
+      (sources) => peerTraffic(sources).map(([To, { roundTrip }]) => [{ To }, roundTrip]),
     ),
   ],
   Clients: [

@@ -1,4 +1,6 @@
+import { membersOf, type NodeId } from 'synod/internal/core'
 import type { ConnectionQuota, ServerCounters } from 'synod/internal/grpc'
+import type { PeerTraffic } from 'synod/internal/runtime'
 import type { Needs } from '../etcd/parts.ts'
 import type { Web } from '../http/web.ts'
 import type { MemberMeters } from '../open-member.ts'
@@ -16,6 +18,12 @@ export interface Sources {
   readonly grpc: () => readonly ServerCounters[]
   /** The connection quota that all client listeners share. */
   readonly quota: ConnectionQuota
+}
+
+/** The traffic with the current members. A removed one keeps its link for a while, but must not raise alerts. */
+export function peerTraffic({ etcd, meters }: Sources): [NodeId, PeerTraffic][] {
+  const members = membersOf(etcd.member.replica.status.membership)
+  return [...meters.peers].filter(([id]) => members.includes(id))
 }
 
 /** Sums a counter over all listeners. */

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
+import { askHttp } from '../fixtures/ask-http.ts'
 import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 import type { SimulatedCluster, SimulatedMember } from '../fixtures/simulated-cluster.ts'
 import type { Json } from '../conformance/transcript.ts'
@@ -51,6 +52,20 @@ async function isVoter(cluster: SimulatedCluster, member: SimulatedMember, at = 
   const members = await membersOf(cluster, at)
   return members.some(({ ID, isLearner }) => ID === String(member.id) && isLearner !== true)
 }
+
+test("a removed member's series end with its removal", () =>
+  simulateMembers(3, {}, async (cluster) => {
+    const dead = cluster.member(3)
+    const { id } = dead
+    const port = Number(new URL(cluster.member(1).url).port)
+    const metrics = async (): Promise<string> => (await askHttp(port, 'GET', '/metrics')).text
+    await dead.stop()
+    await cluster.until(async () => (await metrics()).includes(`active_peers{Remote="${id.toString(16)}"} 0`))
+
+    await cluster.ask(1, 'Cluster/MemberRemove', { ID: String(id) })
+
+    expect(await metrics()).not.toContain(id.toString(16))
+  }))
 
 describe('scenario 8: adding a member cannot cost the quorum', () => {
   test('one member: a voter is added at an unused address, and removed again', () =>

@@ -47,6 +47,7 @@ export async function launchMember<Assembled extends WithMember>(
   const made = withResolvers<Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>>()
   const running = await startMember({
     ...options,
+    forgetsFormerPeers: true,
     open: async (ports, enter) => {
       const identity = await options.identify(ports)
       const keys = options.keys(identity)

@@ -57,7 +57,7 @@ export interface RunningMember {
   /** Where its peers reach it. */
   readonly port: number
   readonly disk: DiskCounters
-  /** All peers since the start. */
+  /** The traffic with each peer. See `forgetsFormerPeers`. */
   readonly peers: ReadonlyMap<NodeId, PeerTraffic>
   /**
    * Calls into the member from outside its ports, such as with a client's request. An error that the call throws halts
