@@ -17,7 +17,7 @@ import { guardedLogger } from '../runtime/guarded-logger.ts'
 import type { Addresses } from '../runtime/member-addresses.ts'
 import { adminHandlers } from './admin/handlers.ts'
 import { wrapPlatform } from './ambient/platform-wrappers.ts'
-import { writeBackup } from './backup/backup-file.ts'
+import { queuedBackups } from './backup/queued-backups.ts'
 import { ClientListener } from './clients/listener.ts'
 import { checkClients } from './clients/options.ts'
 import { createService } from './clients/service.ts'
@@ -63,7 +63,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     }
   }
   const replicated = new Replicated<State, Command, Result>(replica, {
-    writeBackup,
+    writeBackup: queuedBackups(options.data),
     scheme: tls === undefined ? 'http' : 'https',
     withKey:
       keys && ((...given) => joiningMemberWithKey(...given, replica.member.status.membership.contacts, initialKeys)),

@@ -2,7 +2,7 @@
 export { dataDirectories, type DataDirectory } from './disk/data-directory.ts'
 export { type DirectoryLock, lockDirectory, lockOwner } from './disk/directory-lock.ts'
 export { hasExclusiveFlock } from './disk/file-locks.ts'
-export { findForeignData, type ForeignData } from './disk/foreign-data.ts'
+export { findForeignData, type ForeignData, hasMember } from './disk/foreign-data.ts'
 export { GuardedHost } from './guarded-host.ts'
 export { guardedLogger } from './guarded-logger.ts'
 export { type LaunchedMember, launchMember, type ProcessParts, type SigningKeys } from './launch-member.ts'
@@ -12,6 +12,7 @@ export { ReadOnlyDisk } from './disk/read-only-disk.ts'
 export type { MemberTls } from './member-addresses.ts'
 export { type DiskCounters, durationBounds } from './disk/metered-disk.ts'
 export { nativeChecksum } from './node-ports.ts'
+export { OneAtATime } from './one-at-a-time.ts'
 export {
   type MachineEnvironment,
   runParticipant,

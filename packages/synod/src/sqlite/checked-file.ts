@@ -1,4 +1,4 @@
-import { statSync, writeSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import type { StorageFailure } from '../machine/index.ts'
 import { lastWriterOf } from './bookmark.ts'
@@ -170,15 +170,17 @@ export class CheckedFile {
   }
 }
 
-/** Stores the checksum in a file that SQLite does not have open. */
-export function stampHeader(file: number, sum: number): void {
-  const write = (offset: number, value: number): void => {
-    const field = Buffer.alloc(4)
-    field.writeInt32BE(value)
-    writeSync(file, field, 0, field.length, offset)
+/** The fields that store the checksum in a file that SQLite does not have open. */
+export function headerStamp(sum: number): { readonly offset: number; readonly bytes: Uint8Array }[] {
+  const field = (value: number): Uint8Array => {
+    const bytes = Buffer.alloc(4)
+    bytes.writeInt32BE(value)
+    return bytes
   }
-  write(userVersionOffset, sum)
-  write(applicationIdOffset, current)
+  return [
+    { offset: userVersionOffset, bytes: field(sum) },
+    { offset: applicationIdOffset, bytes: field(current) },
+  ]
 }
 
 function headerWith(state: number, sum: number): string {

@@ -1,16 +1,16 @@
-import { closeSync, openSync, readSync, writeFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import type { SnapshotSource } from '../core/index.ts'
-import { stampHeader } from './checked-file.ts'
+import { headerStamp } from './checked-file.ts'
 import { chunkBytes } from './medium.ts'
-import { release } from './open-files.ts'
 import { PageSum } from './page-sum.ts'
+import { nothingYet, ScratchFile } from './scratch-file.ts'
 
 const pageBytes = 4096
 /** These two bytes of the header are 1 for a rollback journal, and 2 for a WAL. */
 const journalOffset = 18
-const nothingYet = new Uint8Array(0)
+/** The caller pauses while a scratch file is read or written, so each operation takes several chunks. */
+const batchBytes = 8 * chunkBytes
 
 /**
  * Unlike VACUUM, VACUUM INTO keeps the rowids. The records hold the results of recent commands, and a restore replaces
@@ -35,24 +35,44 @@ const program = `
 export function compactedSnapshot(pages: SnapshotSource, scratch: string): SnapshotSource {
   function* chunks(): Generator<Uint8Array, undefined> {
     const path = join(scratch, 'copy.sqlite')
-    const file = openSync(path, 'wx', 0o600)
+    const file = new ScratchFile(path)
     try {
-      for (let chunk = pages.next(true); chunk !== undefined; chunk = pages.next(true)) {
-        writeFileSync(file, chunk)
+      let length = 0
+      for (let batch = nextBatch(pages); batch !== undefined; batch = nextBatch(pages)) {
+        yield* file.write(batch, length)
+        length += batch.length
         yield nothingYet
       }
+
       // A WAL needs shared memory, which the file system of the backups may lack.
-      writeSync(file, Uint8Array.of(1, 1), 0, 2, journalOffset)
+      yield* file.write(Uint8Array.of(1, 1), journalOffset)
+      yield* file.close()
     } finally {
-      closeSync(file)
+      file.discard()
     }
+
     pages.close()
     yield* compacted(path)
   }
   return sourceOf(chunks(), pages)
 }
 
-/** The same for a file in a scratch directory, which it deletes. */
+/** Returns undefined at the end. An empty chunk ends a batch early, because the source asks for a pause. */
+function nextBatch(pages: SnapshotSource): Uint8Array | undefined {
+  const chunks: Uint8Array[] = []
+
+  for (let length = 0; length < batchBytes;) {
+    const chunk = pages.next()
+    if (chunk === undefined) break
+    chunks.push(chunk)
+    if (chunk.length === 0) break
+    length += chunk.length
+  }
+
+  return chunks.length === 0 ? undefined : Buffer.concat(chunks)
+}
+
+/** Like `compactedSnapshot`, for a file in a scratch directory, which it deletes. */
 export function compactedFile(path: string): SnapshotSource {
   return sourceOf(compacted(path))
 }
@@ -60,9 +80,7 @@ export function compactedFile(path: string): SnapshotSource {
 function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSource): SnapshotSource {
   return {
     next(isBorrowed = false) {
-      let chunk = chunks.next().value
-      // The caller pauses after an empty chunk, so each call does several steps.
-      for (let steps = 1; chunk === nothingYet && steps < 8; steps++) chunk = chunks.next().value
+      const chunk = chunks.next().value
       return isBorrowed ? chunk : chunk?.slice()
     },
     close() {
@@ -74,19 +92,22 @@ function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSour
 
 function* compacted(from: string): Generator<Uint8Array, undefined> {
   const to = `${from}-compacted`
-  const file = openSync(to, 'wx+', 0o600)
+  const file = new ScratchFile(to)
   try {
+    yield* file.created()
     yield* vacuum(from, to)
-    writeSync(file, Uint8Array.of(2, 2), 0, 2, journalOffset)
+    yield* file.write(Uint8Array.of(2, 2), journalOffset)
+
     const pages = new PageSum(pageBytes)
     for (const chunk of chunksOf(file)) {
-      pages.append(chunk)
-      yield nothingYet
+      if (chunk === nothingYet) yield nothingYet
+      else pages.append(chunk)
     }
-    stampHeader(file, pages.sum)
+    for (const { offset, bytes } of headerStamp(pages.sum)) yield* file.write(bytes, offset)
+
     yield* chunksOf(file)
   } finally {
-    release(file)
+    file.discard()
   }
 }
 
@@ -106,8 +127,15 @@ function* vacuum(from: string, to: string): Generator<Uint8Array> {
     })
 }
 
-function* chunksOf(file: number): Generator<Uint8Array> {
-  const buffer = new Uint8Array(chunkBytes)
-  for (let at = 0, length; (length = readSync(file, buffer, 0, chunkBytes, at)) > 0; at += length)
-    yield buffer.subarray(0, length)
+/** The file's contents, with empty chunks while it is being read. */
+function* chunksOf(file: ScratchFile): Generator<Uint8Array> {
+  const buffer = new Uint8Array(batchBytes)
+
+  for (let position = 0; ;) {
+    const batch = yield* file.read(buffer, position)
+    if (batch.length === 0) return
+
+    position += batch.length
+    for (let at = 0; at < batch.length; at += chunkBytes) yield batch.subarray(at, at + chunkBytes)
+  }
 }

@@ -32,7 +32,7 @@ const longestPiece = 16 * 1024 * 1024
 
 /** Writes a snapshot's file piece by piece. */
 export class SnapshotWriter {
-  readonly disk: Disk
+  readonly disk: Pick<Disk, 'write'>
   readonly name: string
   readonly checksum: Checksum
   /** The size of the file so far. */
@@ -41,7 +41,7 @@ export class SnapshotWriter {
   /** Reused for all pieces. A new buffer for each would trigger frequent full garbage collections. */
   private readonly out = new Writer()
 
-  constructor(disk: Disk, name: string, checksum: Checksum) {
+  constructor(disk: Pick<Disk, 'write'>, name: string, checksum: Checksum) {
     this.disk = disk
     this.name = name
     this.checksum = checksum

@@ -1,13 +1,13 @@
-import { createReadStream, existsSync, lstatSync } from 'node:fs'
-import { mkdtemp, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { createReadStream, lstatSync } from 'node:fs'
+import { mkdtemp, open as openFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { setImmediate as nextTick, setTimeout as sleep } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { isError, Malformed, simpleMembership } from '../../core/index.ts'
 import type { Digest, SnapshotId, SnapshotSink, SnapshotSource } from '../../core/index.ts'
 import { deferringErrors } from '../../machine/index.ts'
 import { readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
-import { nativeChecksum, nativeDigest, NodeDisk, ReadOnlyDisk, syncDirectory } from '../../runtime/index.ts'
+import { nativeChecksum, nativeDigest, ReadOnlyDisk, syncDirectoryAsync } from '../../runtime/index.ts'
 
 /** A backup is a snapshot file that belongs to no log. No member's own snapshot has the index 0. */
 const noPosition: SnapshotId = { index: 0, term: 0, membership: simpleMembership([]) }
@@ -20,6 +20,7 @@ const memberFile =
 /**
  * Writes a backup in a new directory beside `file`, and replaces `file` only once it is complete and durable. `open` may
  * keep its own files in that directory, which is removed in any case. If `approve` throws, the backup is discarded.
+ * The main thread never waits for that directory, whose mount may hang.
  */
 export async function writeBackup(
   file: string,
@@ -52,7 +53,7 @@ export async function saveBackup(file: string, bytes: AsyncIterable<Uint8Array>,
 }
 
 async function replaceFile(file: string, write: (scratch: string) => Promise<void>): Promise<void> {
-  if (memberFile.test(basename(file)) && existsSync(join(dirname(file), 'identity')))
+  if (memberFile.test(basename(file)) && (await exists(join(dirname(file), 'identity'))))
     throw new Error(`cannot write the backup ${file}: it would replace a member's own file. Choose another path`)
   const scratch = await mkdtemp(`${file}.partial-`).catch((error: NodeJS.ErrnoException) => {
     const why = error.code === 'ENOENT' ? `the directory ${dirname(file)} does not exist` : error.message
@@ -64,32 +65,43 @@ async function replaceFile(file: string, write: (scratch: string) => Promise<voi
   } finally {
     await rm(scratch, { recursive: true, force: true })
   }
-  syncDirectory(dirname(file))
+  await syncDirectoryAsync(dirname(file))
+}
+
+/** A path that cannot be examined counts as missing. Writing beside it then reports the error. */
+async function exists(path: string): Promise<boolean> {
+  const [{ status }] = await Promise.allSettled([stat(path)])
+  return status === 'fulfilled'
 }
 
 async function writeSource(source: SnapshotSource, directory: string, signal: AbortSignal | undefined): Promise<void> {
-  const disk = new NodeDisk(
-    directory,
-    (call) => call(),
-    () => false,
-  )
-  const sync = async (): Promise<void> => check(await new Promise((done) => disk.sync(partialName, done)))
+  // The writer reuses its buffer, so each frame must be in the file before the next one is made.
+  const frames: Uint8Array[] = []
+  const collect = (_name: string, _offset: number, frame: Uint8Array): undefined => void frames.push(frame)
+  const writer = new SnapshotWriter({ write: collect }, partialName, nativeChecksum)
+
+  const file = await openFile(join(directory, partialName), 'w', 0o600)
   try {
-    const writer = new SnapshotWriter(disk, partialName, nativeChecksum)
-    check(writer.head(noPosition))
+    writer.head(noPosition)
+    await writeFile(file, frames.splice(0))
+
     let synced = 0
     for (let chunk = source.next(true); chunk !== undefined; chunk = source.next(true)) {
-      check(writer.piece(chunk))
+      writer.piece(chunk)
+      await (chunk.length === 0 ? sleep(1) : writeFile(file, frames.splice(0)))
+
       if (writer.length - synced >= bytesPerSync) {
         synced = writer.length
-        await sync()
-      } else await (chunk.length === 0 ? sleep(1) : nextTick())
+        await file.datasync()
+      }
       signal?.throwIfAborted()
     }
-    check(writer.end())
-    await sync()
+
+    writer.end()
+    await writeFile(file, frames.splice(0))
+    await file.datasync()
   } finally {
-    await disk.close()
+    await file.close()
   }
 }
 

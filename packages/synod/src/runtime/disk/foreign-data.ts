@@ -53,8 +53,11 @@ export function strayEntries(directory: string): string[] {
   return entriesOf(directory).flatMap(({ name }) => (expected.test(name) ? [] : name))
 }
 
-/** After an interrupted `--force-new-cluster`, the identity file is still in a subdirectory. */
-function hasMember(directory: string): boolean {
+/**
+ * Whether a member has run in this directory. After an interrupted `--force-new-cluster`, the identity file is still in
+ * a subdirectory.
+ */
+export function hasMember(directory: string): boolean {
   return ['identity', 'new-cluster/identity'].some((name) => existsSync(join(directory, name)))
 }
 

@@ -1,0 +1,31 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import type { SnapshotSource } from '../../core/index.ts'
+import { queuedBackups } from './queued-backups.ts'
+
+const empty: SnapshotSource = { next: () => undefined, close: () => undefined }
+
+test('a backup waits for one that hangs, unless it is aborted or goes to the data directory', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'synod-queued-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const data = join(root, 'data')
+  mkdirSync(data)
+  const write = queuedBackups(data)
+
+  const hanging = Promise.withResolvers<SnapshotSource>()
+  const first = write(join(root, 'first'), async () => hanging.promise)
+  const openSecond = vi.fn<() => Promise<SnapshotSource>>().mockResolvedValue(empty)
+  const second = write(join(root, 'second'), openSecond)
+  const aborting = new AbortController()
+  const third = write(join(root, 'third'), async () => empty, aborting.signal)
+
+  await write(join(data, 'outgoing'), async () => empty)
+  aborting.abort(new Error('no longer wanted'))
+  await expect(third).rejects.toThrow('no longer wanted')
+  expect(openSecond).not.toHaveBeenCalled()
+
+  hanging.resolve(empty)
+  await Promise.all([first, second])
+})
