@@ -104,7 +104,7 @@ export const serverModules: Readonly<Record<string, readonly string[]>> = {
   http: ['config', 'proto', 'etcd'],
   console: ['config', 'proto', 'etcd', 'http', 'backups'],
   'request-log': ['config', 'output', 'proto', 'etcd'],
-  backups: ['config', 'snapshots', 'etcd'],
+  backups: ['config', 'output', 'snapshots', 'etcd'],
   metrics: ['config', 'output', 'proto', 'etcd', 'http', 'tls'],
   cli: ['config', 'code-cache', 'output', 'proto', 'snapshots', 'certificates', 'tls'],
   admin: ['config', 'proto', 'snapshots', 'certificates', 'tls', 'cli'],

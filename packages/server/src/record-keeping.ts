@@ -14,7 +14,10 @@ import { withMonitors } from './request-log/monitors.ts'
 import { requestWarnings, warnOfLargeDeletions } from './request-log/request-warnings.ts'
 import { UserRateLimit } from './request-log/user-rate-limit.ts'
 
-/** Throws a `CommandError` if backups or the audit log cannot be written. */
+/**
+ * Throws a `CommandError` if backups or the audit log cannot be written, which reveals a wrong path. It blocks if a path
+ * hangs. Call it only for a new member: the quorum may depend on one with data, and all members may share the mount.
+ */
 export function checkRecordPaths({ backups, auditLog }: ServerConfig): void {
   if (backups !== undefined) checkBackupDirectory(backups.directory)
   if (auditLog !== undefined) checkAuditFile(auditLog.file)

@@ -2,7 +2,7 @@ import type { Halt, Logger } from 'synod/internal/core'
 import type { StoreObserver } from 'synod/internal/store'
 import { serve } from 'synod/internal/grpc'
 import type { GrpcServer, MethodCounters } from 'synod/internal/grpc'
-import { guardedLogger, withResolvers } from 'synod/internal/runtime'
+import { guardedLogger, hasMember, withResolvers } from 'synod/internal/runtime'
 import { clientLimits, clientMemoryBudget } from './client-limits.ts'
 import { peerUrlsOf } from './config/identity.ts'
 import type { ServerConfig } from './config/server-config.ts'
@@ -45,9 +45,10 @@ export interface RunningServer {
   readonly halted: Promise<Halt>
   /**
    * Reloads the TLS certificates and keys from their files. If the new files cannot be used, the member logs an error
-   * and keeps the old ones. Does nothing without TLS.
+   * and keeps the old ones. Does nothing without TLS. With `inBackground`, it returns before the files are read, so a
+   * file system that hangs does not block the member.
    */
-  reloadCertificates(): void
+  reloadCertificates(options?: { readonly inBackground?: boolean }): void
   /**
    * Stops the member. It hands over leadership and lets requests in flight finish for at most `graceMs` milliseconds,
    * then closes its connections and releases its ports and data directory.
@@ -65,9 +66,10 @@ export async function startServer(
   observe?: (member: LocalMember) => StoreObserver,
 ): Promise<RunningServer> {
   const log = guardedLogger(logger)
-  checkRecordPaths(config)
+  const isRestart = hasMember(config.directory)
+  if (!isRestart) checkRecordPaths(config)
   const halted = withResolvers<Halt>()
-  const credentials = openCredentials(config, log)
+  const credentials = openCredentials(config, log, isRestart)
   const opened = await openMember(config, credentials.peers, log, halted.resolve).catch((error: unknown) => {
     credentials.close()
     throw error
@@ -119,7 +121,7 @@ export async function startServer(
       identity: opened.identity,
       ready: readiness.ready,
       halted: halted.promise,
-      reloadCertificates: () => credentials.reload(),
+      reloadCertificates: (how) => (how?.inBackground === true ? credentials.reloadSoon() : credentials.reload()),
       stop,
     }
   } catch (error) {

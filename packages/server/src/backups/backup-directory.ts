@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { syncDirectoryAsync } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../config/exit.ts'
 
-/** Creates the directory, so that a member whose backups could never succeed does not start. */
+/** Creates the directory. Throws a `CommandError` if it cannot be written. */
 export function checkBackupDirectory(directory: string): void {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 })

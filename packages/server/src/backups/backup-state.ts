@@ -10,5 +10,5 @@ export function backupState(
 ): 'off' | 'ok' | 'failing' | 'overdue' {
   if (backups === undefined) return 'off'
   if (backups.lastError !== undefined) return 'failing'
-  return now - (backups.dueAt ?? now) > overdueMs ? 'overdue' : 'ok'
+  return now - backups.dueAt > overdueMs ? 'overdue' : 'ok'
 }

@@ -13,8 +13,9 @@ import { startedNode } from '../../test/fixtures/started-node.ts'
 import { readSnapshot } from '../snapshots/read-snapshot.ts'
 import { StoreDatabase } from '../snapshots/store-database.ts'
 import { runBackupCommand } from './backup-command.ts'
-import { checkBackupDirectory } from './backup-directory.ts'
+import { BackupDirectory, checkBackupDirectory } from './backup-directory.ts'
 import { saveBackup, verifyBackup } from './backup-file.ts'
+import { BackupMount } from './backup-mount.ts'
 import { BackupSpace } from './backup-space.ts'
 import { ScheduledBackups } from './scheduled-backups.ts'
 
@@ -111,6 +112,24 @@ test('a backup succeeds if its directory cannot be synced, and fails on an I/O e
   failDirectorySyncs('EIO')
   expect(await scene.at(hour)).toEqual(['0000'])
   expect(scene.errors).toEqual([expect.stringContaining('EIO: fsync')])
+})
+
+test('no backup is written to the disk below a missing mount, unless the operator agrees', async () => {
+  const scene = new Scene(await startedNode())
+  using device = vi.spyOn(BackupMount.prototype, 'deviceOf')
+  device.mockImplementation(async (path) => (path.startsWith(scene.directory) ? 2 : 1))
+  await scene.at(0)
+
+  device.mockResolvedValue(1)
+  for (const name of readdirSync(scene.directory)) rmSync(join(scene.directory, name), { recursive: true })
+  scene.restart()
+  await scene.at(hour)
+
+  expect(readdirSync(scene.directory)).toEqual([])
+  expect(scene.errors).toEqual([expect.stringContaining(`${scene.directory} is not mounted`)])
+
+  rmSync(join(scene.data, 'backup-mount'))
+  expect(await scene.at(2 * hour)).toEqual(['0200'])
 })
 
 test('a cluster that has lost its data never deletes its earlier backups', async () => {
@@ -291,4 +310,37 @@ test('a real member saves a backup by itself, and reports its time', async () =>
   await expect.poll(lastSuccess, patiently).toBeGreaterThan(0)
   await node.halt()
   expect(readdirSync(backupDir)).toContainEqual(expect.stringMatching(/^m1-.*\.db$/))
+})
+
+test('a member with data starts although its backup directory cannot be created', async () => {
+  const mount = folder()
+  const node = await new RealNode({ backupDir: join(mount, 'backups') }).start()
+  onTestFinished(async () => node.stop())
+  await node.halt()
+  rmSync(mount, { recursive: true })
+  writeFileSync(mount, '')
+
+  await node.restart()
+
+  await expect.poll(() => node.complaints.join(), patiently).toContain('the backup failed')
+})
+
+test('a directory that hangs is reported, gets one operation at a time, and does not hold up a stop', async () => {
+  const scene = new Scene(await startedNode())
+  using device = vi.spyOn(BackupMount.prototype, 'deviceOf').mockReturnValue(new Promise(() => {}))
+  using listing = vi.spyOn(BackupDirectory.prototype, 'staged')
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+
+  void scene.backups.check()
+  await expect.poll(() => device.mock.calls, patiently).toHaveLength(1)
+  const ended: unknown[] = []
+  void scene.backups.files().then(() => ended.push('files'))
+  await vi.advanceTimersByTimeAsync(minute)
+  void scene.backups.stop().then(() => ended.push('stop'))
+  await vi.advanceTimersByTimeAsync(minute)
+
+  expect(scene.errors).toEqual([expect.stringContaining('does not respond')])
+  expect(listing).not.toHaveBeenCalled()
+  expect(ended).toEqual(['files', 'stop'])
 })

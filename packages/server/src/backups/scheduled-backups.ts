@@ -1,18 +1,26 @@
 import { rm } from 'node:fs/promises'
 import type { Logger } from 'synod/internal/core'
-import { startInterval } from 'synod/internal/runtime'
+import { OneAtATime, startInterval } from 'synod/internal/runtime'
 import type { BackupSettings } from '../config/backup-settings.ts'
 import { messageOf } from '../config/exit.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
+import { finishesWithin } from '../output/finishes-within.ts'
 import { StoreDatabase } from '../snapshots/store-database.ts'
 import { runBackupCommand } from './backup-command.ts'
 import { BackupDirectory, type Backup } from './backup-directory.ts'
-import { saveBackup, verifyBackup } from './backup-file.ts'
+import { saveBackup, verifyBackup, type SavedFile } from './backup-file.ts'
+import { BackupMount } from './backup-mount.ts'
 import { BackupSpace } from './backup-space.ts'
 
 const checkMs = 250
 const minute = 60_000
+/** A directory that takes this long to be examined is reported as failing. */
+const stalledMs = 10_000
+/** How long a member that stops waits for the interrupted backup. */
+const closingMs = 2000
+/** How long a caller waits for a fresh list of the files. */
+const listingMs = 1000
 
 type ListedBackup = Backup & { readonly isPending?: true }
 
@@ -29,16 +37,20 @@ export class ScheduledBackups {
   private readonly member: LocalMember
   private readonly settings: BackupSettings
   private readonly directory: BackupDirectory
+  private readonly mount: BackupMount
   private readonly space: BackupSpace
   private readonly log: Logger
   private readonly now: () => number
   private readonly createdAt: number
   private readonly stopping = new AbortController()
   private timer: NodeJS.Timeout | undefined
-  // Each task runs only once at a time, so that a mount that hangs cannot occupy the thread pool that the journal needs.
+  /** All work on the directory goes through here, so a mount that hangs occupies only one thread. */
+  private readonly fileWork = new OneAtATime()
+  private stopped: Promise<void> | undefined
   private running: Promise<void> | undefined
   private releasing: Promise<void> | undefined
-  private listing: Promise<ListedBackup[]> | undefined
+  private listing: Promise<void> | undefined
+  private listed: ListedBackup[] = []
   private isReleaseFailing = false
   private retryMs = minute
   /** The next backup is due `waitMs` after `since`. Undefined until the directory has been read. */
@@ -54,6 +66,7 @@ export class ScheduledBackups {
     this.member = member
     this.settings = settings
     this.directory = new BackupDirectory(settings.directory, name, member.identity.cluster, now)
+    this.mount = new BackupMount(settings.directory, directory)
     this.space = new BackupSpace(this.directory, { directory, store: () => member.store }, log)
     this.log = log
     this.now = now
@@ -61,46 +74,63 @@ export class ScheduledBackups {
   }
 
   start(): void {
-    this.timer = startInterval(() => void this.check(), checkMs)
+    this.timer = startInterval(() => this.beginTasks(), checkMs)
     void this.check()
   }
 
-  /** Interrupts a backup in progress. */
+  /** Interrupts a backup in progress. Does not wait long for a directory that hangs. */
   async stop(): Promise<void> {
     clearInterval(this.timer)
     this.stopping.abort()
-    await Promise.all([this.running, this.releasing])
+    await (this.stopped ??= this.awaitTasks())
   }
 
-  /** When the next attempt is due, or when the one in progress was. Undefined until the directory has been read. */
-  get dueAt(): number | undefined {
-    return this.next && Math.max(this.next.since + this.next.waitMs, this.createdAt)
+  private async awaitTasks(): Promise<void> {
+    const hasEnded = await finishesWithin(closingMs, Promise.all([this.running, this.releasing]))
+    if (!hasEnded) this.log.warn(`stopping without waiting for --backup-dir ${this.directory.path}`)
   }
 
-  /** The files that can be restored, newest first. A pending one has not been uploaded. */
+  /** When the next attempt is due, or when the one in progress was. */
+  get dueAt(): number {
+    const scheduled = this.next === undefined ? 0 : this.next.since + this.next.waitMs
+    return Math.max(scheduled, this.createdAt)
+  }
+
+  /**
+   * The files that can be restored, newest first. A pending one has not been uploaded. While the directory is busy or
+   * hangs, this is the last list that could be read.
+   */
   async files(): Promise<ListedBackup[]> {
-    return (this.listing ??= this.list().finally(() => (this.listing = undefined)))
+    this.listing ??= this.fileWork.run(async () => this.list()).finally(() => (this.listing = undefined))
+    await finishesWithin(listingMs, this.listing)
+    return this.listed
   }
 
-  private async list(): Promise<ListedBackup[]> {
+  private async list(): Promise<void> {
     const staged = await this.directory.staged()
-    return [
-      ...staged.map((file) => Object.assign(file, { isPending: true } as const)),
-      ...(await this.directory.saved()),
-    ]
+    const saved = await this.directory.saved()
+    this.listed = [...staged.map((file) => Object.assign(file, { isPending: true } as const)), ...saved]
   }
 
   /** Frees disk space if the member needs it, and saves a backup if one is due. Never rejects. */
   async check(): Promise<void> {
-    await (this.releasing ??= this.releaseSpace().finally(() => (this.releasing = undefined)))
+    this.beginTasks()
+    await Promise.all([this.releasing, this.running])
+  }
+
+  private beginTasks(): void {
     if (this.stopping.signal.aborted) return
+
+    this.releasing ??= this.releaseSpace().finally(() => (this.releasing = undefined))
     this.running ??= this.backUpIfDue().finally(() => (this.running = undefined))
-    await this.running
   }
 
   private async releaseSpace(): Promise<void> {
+    // The directory may not exist before the first attempt.
+    if (this.next === undefined) return
+
     try {
-      await this.space.release()
+      await this.fileWork.run(async () => this.space.release())
       this.isReleaseFailing = false
     } catch (error) {
       if (!this.isReleaseFailing) this.log.error(`cannot limit the disk space of backups: ${messageOf(error)}`)
@@ -113,7 +143,9 @@ export class ScheduledBackups {
     const began = this.now()
     try {
       if (this.next === undefined) {
-        this.lastSuccess = (await this.directory.newestTime(began)) ?? 0
+        await this.prepareDirectory()
+        this.lastSuccess = (await this.fileWork.run(async () => this.directory.newestTime(began))) ?? 0
+        this.lastError = undefined
         this.next = { since: this.lastSuccess, waitMs: this.lastSuccess === 0 ? 0 : intervalMs }
       }
       // If the clock has been set back, the wait ends early rather than late.
@@ -135,35 +167,63 @@ export class ScheduledBackups {
     }
   }
 
+  /** Creates the directory, unless its mount is missing. A mount that hangs is reported, and awaited. */
+  private async prepareDirectory(): Promise<void> {
+    const prepared = this.fileWork.run(async () => {
+      await this.mount.check()
+      await this.directory.prepare()
+    })
+    if (await finishesWithin(stalledMs, prepared)) return
+
+    this.failures++
+    this.lastError = `--backup-dir ${this.directory.path} does not respond: check its mount`
+    this.log.error(`the backup is waiting, because ${this.lastError}`)
+    await prepared
+  }
+
   private async backUp(began: number): Promise<void> {
-    const { directory } = this
+    const { directory, fileWork } = this
     const { command, intervalMs, keep } = this.settings
+
+    await this.prepareDirectory()
+    const { saved, name, staged } = await fileWork.run(async () => this.writeAndStage(began))
+
+    const timeoutMs = Math.max(intervalMs, minute)
+    if (command !== undefined) await runBackupCommand(command, staged, timeoutMs, this.stopping.signal)
+
+    const path = await fileWork.run(async () => directory.commit(name))
+    this.lastSuccess = began
+    this.log.info(`saved backup ${path}`, { revision: saved.revision, bytes: saved.bytes, ms: this.now() - began })
+
+    try {
+      await fileWork.run(async () => directory.prune(name, keep))
+    } catch (error) {
+      // Another attempt would only add a file, so this does not fail the backup.
+      this.log.error(`cannot delete old backups: ${messageOf(error)}`)
+    }
+  }
+
+  /** Writes and verifies a new file. `staged` is its path among the pending ones. */
+  private async writeAndStage(began: number): Promise<{ saved: SavedFile; name: string; staged: string }> {
+    const { directory } = this
     const { signal } = this.stopping
-    await directory.prepare()
-    let name: string
+
     try {
       const reserve = async (bytes: number): Promise<void> => this.space.reserve(bytes)
       const saved = await saveBackup(async () => this.readState(), directory.partial, reserve, signal)
       await verifyBackup(directory.partial, saved, signal)
+
       const earlier = await directory.setAsideIfAhead(saved.revision)
       if (earlier !== undefined)
         this.log.error(
           `the cluster may have lost data: its older backups have a higher revision, and are now in ${earlier}`,
         )
-      name = directory.nameOf(began, saved.revision)
-      const staged = await directory.stage(name)
-      const timeoutMs = Math.max(intervalMs, minute)
-      if (command !== undefined) await runBackupCommand(command, staged, timeoutMs, signal)
-      const path = await directory.commit(name)
-      this.lastSuccess = began
-      this.log.info(`saved backup ${path}`, { revision: saved.revision, bytes: saved.bytes, ms: this.now() - began })
+
+      const name = directory.nameOf(began, saved.revision)
+      return { saved, name, staged: await directory.stage(name) }
     } finally {
       await rm(directory.partial, { force: true })
     }
-    // Another attempt would only add a file, so this does not fail the backup.
-    await directory.prune(name, keep).catch((error: unknown) => {
-      this.log.error(`cannot delete old backups: ${messageOf(error)}`)
-    })
   }
 
   /** A linearizable read. A member that is cut off would otherwise replace good backups with copies of an old state. */

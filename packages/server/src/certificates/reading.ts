@@ -1,9 +1,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { CommandError, messageOf } from '../config/exit.ts'
-import { readBytes } from '../config/input.ts'
+import { readStartupFile, type InputLimit } from '../config/input.ts'
 import { purposeIds, type Purpose } from './certificate.ts'
 
 const dayMs = 86_400_000
+
+export const tlsFileLimit: InputLimit = { bytes: 100_000_000 }
 
 /**
  * Whether a certificate is in its last 30 days. A short-lived one is presumably renewed automatically, so it causes a
@@ -16,12 +17,7 @@ export function expiresSoon(certificate: X509Certificate, now: number): boolean 
 
 /** Reads certificates, a key or revocation lists. Throws a `CommandError` that starts with `name`. */
 export function readTlsFile(file: string, name: string): Buffer {
-  try {
-    return readBytes(file, name, { bytes: 100_000_000 })
-  } catch (error) {
-    // The file may be mounted later. After a `UsageError`, a service manager would not try again.
-    throw new CommandError(messageOf(error))
-  }
+  return readStartupFile(file, name, tlsFileLimit)
 }
 
 /**

@@ -1,5 +1,31 @@
-/** Signals for a graceful stop. `SIGHUP` means that the terminal was closed, unless it reloads certificates. */
+import { isatty } from 'node:tty'
+
+/** Signals for a graceful stop. `SIGHUP` means that the terminal was closed. */
 export const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
+interface ServerProcess {
+  /** Whether the server reloads at SIGHUP even if it has a terminal. */
+  readonly reloading?: boolean
+  readonly hasTerminal?: boolean
+}
+
+/** `nohup` makes a process ignore SIGHUP, but Node.js undoes that. So only the missing terminal shows it. */
+function isOnTerminal(): boolean {
+  // On macOS, `nohup` leaves standard input at the terminal.
+  const descriptors = process.platform === 'darwin' ? [1, 2] : [0, 1, 2]
+  return descriptors.some((descriptor) => isatty(descriptor))
+}
+
+/** Returns the signals that stop a server. If SIGHUP is not among them, this also keeps it from ending the process. */
+export function serverStopSignals({
+  reloading = false,
+  hasTerminal = isOnTerminal(),
+}: ServerProcess = {}): readonly NodeJS.Signals[] {
+  if (hasTerminal && !reloading) return stopSignals
+
+  process.on('SIGHUP', () => undefined)
+  return stopSignals.filter((signal) => signal !== 'SIGHUP')
+}
 
 /**
  * A terminal sends Ctrl-C to both npm and its children, and npm forwards it. Two signals within this time count as one.

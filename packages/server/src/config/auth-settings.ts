@@ -1,5 +1,6 @@
 import type { KeyObject } from 'node:crypto'
 import { messageOf, UsageError } from './exit.ts'
+import { UnavailableFile } from './input.ts'
 import { readJwtKeys } from './jwt-keys.ts'
 import { isYes, parseTime, whole } from './options.ts'
 import type { Setting } from './options.ts'
@@ -57,7 +58,7 @@ interface AuthOptions {
   readonly clientCertAuth?: boolean | string
 }
 
-/** Also reads the JWT key files. Throws a `UsageError` that names the flag. */
+/** Also reads the JWT key files. Throws a `UsageError` or `UnavailableFile` that names the flag. */
 export function authSettingsOf(options: AuthOptions): AuthSettings {
   return {
     jwt: jwtSettings(options.authToken ?? 'simple'),
@@ -93,7 +94,8 @@ function jwtSettings(text: string): JwtSettings | undefined {
       ttlMs: ttl(options.get('ttl')),
     }
   } catch (error) {
-    throw new UsageError(`--auth-token: ${messageOf(error)}`)
+    const message = `--auth-token: ${messageOf(error)}`
+    throw error instanceof UnavailableFile ? new UnavailableFile(message) : new UsageError(message)
   }
 }
 

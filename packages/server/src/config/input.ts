@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { messageOf, UsageError } from './exit.ts'
+import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
+import { CommandError, messageOf, UsageError } from './exit.ts'
 
 /** The default limit for a file or standard input: devices and pipes may be endless, and a string holds 512 MB at most. */
 const inputBytesMax = 256_000_000
@@ -8,6 +8,12 @@ const chunkBytes = 1 << 20
 
 /** The input is too large, or is not text. */
 export class NotText extends UsageError {}
+
+/**
+ * A file that a member needs at startup cannot be read. It may be mounted later, so this is not a `UsageError`, after
+ * which a service manager would not try again.
+ */
+export class UnavailableFile extends CommandError {}
 
 /** A size limit, and what to do with larger input. */
 export interface InputLimit {
@@ -43,14 +49,31 @@ export function readBytes(file: string, name: string = file, limit: InputLimit =
   }
 }
 
+/** Like `readBytes`, for a file that a member needs at startup. Throws `UnavailableFile`. */
+export function readStartupFile(file: string, name: string, limit: InputLimit = {}): Buffer {
+  try {
+    return readBytes(file, name, limit)
+  } catch (error) {
+    throw new UnavailableFile(messageOf(error))
+  }
+}
+
 export async function readStandardInput(): Promise<string> {
   return decodeText(await readStandardBytes(), 'standard input')
 }
 
 export async function readStandardBytes(limit: InputLimit = {}): Promise<Buffer> {
-  const input = new Input('standard input', limit)
+  return readStream(process.stdin, new Input('standard input', limit))
+}
+
+/** Like `readBytes`, without blocking the main thread. */
+export async function readBytesAsync(file: string, name: string, limit: InputLimit): Promise<Buffer> {
+  return readStream(createReadStream(file), new Input(name, limit))
+}
+
+async function readStream(stream: AsyncIterable<Buffer>, input: Input): Promise<Buffer> {
   try {
-    for await (const chunk of process.stdin as AsyncIterable<Buffer>) input.add(chunk)
+    for await (const chunk of stream) input.add(chunk)
   } catch (error) {
     throw input.unreadable(error)
   }

@@ -7,6 +7,7 @@ import { runHere, temporaryFolder } from '../../test/fixtures/processes.ts'
 import { Jwt } from '../users/jwt.ts'
 import { authSettingsOf } from './auth-settings.ts'
 import { UsageError } from './exit.ts'
+import { UnavailableFile } from './input.ts'
 
 // Goal: a member starts only with JWT keys that work and that others cannot guess. Method: key files of each kind.
 
@@ -69,7 +70,7 @@ test.each([
   ['RS256,ttl', 'expected an option as name=value'],
 ])('%s is refused: %s', (options, message) => {
   const read = (): unknown => authSettingsOf({ authToken: flag(options) })
-  expect(read).toThrow(UsageError)
+  expect(read).toThrow(message === 'cannot be read' ? UnavailableFile : UsageError)
   expect(read).toThrow(message)
 })
 

@@ -1,7 +1,7 @@
 import { createPrivateKey, createPublicKey, createSecretKey, X509Certificate } from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
 import { UsageError } from './exit.ts'
-import { readBytes } from './input.ts'
+import { readStartupFile } from './input.ts'
 
 interface JwtKeys {
   readonly verifyKey: KeyObject
@@ -113,5 +113,5 @@ function describe(key: KeyObject): string {
 }
 
 function read(option: string, file: string): Buffer {
-  return readBytes(file, `${option} ${file}`, { bytes: 1_000_000 })
+  return readStartupFile(file, `${option} ${file}`, { bytes: 1_000_000 })
 }

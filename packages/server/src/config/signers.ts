@@ -2,7 +2,7 @@ import { createPublicKey, type KeyObject } from 'node:crypto'
 import type { NodeId } from 'synod/internal/core'
 import { messageOf, UsageError } from './exit.ts'
 import type { ClusterIdentity } from './identity.ts'
-import { readText } from './input.ts'
+import { decodeText, readStartupFile } from './input.ts'
 import type { Setting } from './options.ts'
 
 // With `--engine pbft`, members sign their messages. Each has its own private key, and all have the same list of public
@@ -40,9 +40,9 @@ export interface SigningSettings {
  */
 export function signersIn(file: string): ReadonlyMap<string, string> {
   const signers = new Map<string, string>()
-  for (const [i, line] of readText(file, `--signers-file ${file}`)
-    .split(/\r\n?|\n/)
-    .entries()) {
+  const setting = `--signers-file ${file}`
+  const lines = decodeText(readStartupFile(file, setting), setting).split(/\r\n?|\n/)
+  for (const [i, line] of lines.entries()) {
     const at = `--signers-file ${file}: line ${i + 1}`
     const [name, key, ...more] = line.replace(/#.*/, '').trim().split(/\s+/)
     if (name === undefined || name === '') continue

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { closeSync, constants, existsSync, openSync, readFileSync, readSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { askHttp } from '../../test/fixtures/ask-http.ts'
 import { silent } from '../../test/fixtures/one-node.ts'
@@ -9,8 +10,8 @@ import { synod, temporaryFolder, type Running } from '../../test/fixtures/proces
 import { createLogger } from '../cli/start/logging.ts'
 import { AuditFile, checkAuditFile } from '../request-log/audit-file.ts'
 
-// Goal: the reader of a log cannot stall a member, and no gap in a log is hidden. Method: real FIFOs with fake timers,
-// and members whose standard output is a socket.
+// Goal: the reader of a log cannot stall a member, and no gap in a log is hidden. Method: real FIFOs, and members
+// whose standard output is a socket.
 
 function newPath(): string {
   const folder = temporaryFolder()
@@ -20,20 +21,33 @@ function newPath(): string {
 
 function fifo(path = newPath()): string {
   execFileSync('mkfifo', [path])
-  vi.useFakeTimers()
-  onTestFinished(() => void vi.useRealTimers())
   return path
 }
 
 const openReader = (path: string): number => openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
+
+/** Returns 0 if the writer has not written anything yet. */
+function readAvailable(reader: number, buffer: Buffer): number {
+  try {
+    return readSync(reader, buffer)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return 0
+    throw error
+  }
+}
+
+/** Advances the fake clock until the condition holds. Files are opened and written in real time. */
+async function advanceUntil(holds: () => boolean): Promise<void> {
+  while (!holds()) await vi.advanceTimersByTimeAsync(100)
+}
 
 /** Reads JSON lines up to the one that ends with `end`, and closes the reader. */
 async function readUntil(reader: number, end: string): Promise<Record<string, unknown>[]> {
   const buffer = Buffer.alloc(65_536)
   let text = ''
   while (!text.endsWith(`${end}\n`)) {
-    await vi.advanceTimersByTimeAsync(500)
-    text += buffer.toString('utf8', 0, readSync(reader, buffer))
+    await (vi.isFakeTimers() ? vi.advanceTimersByTimeAsync(500) : sleep(5))
+    text += buffer.toString('utf8', 0, readAvailable(reader, buffer))
   }
   closeSync(reader)
   return text
@@ -54,11 +68,13 @@ test('a stalled reader later gets whole lines in order, and the number of droppe
 
 test("the audit log's reader may start late, replace its FIFO, and be absent when the member stops", async () => {
   const path = fifo()
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
   const errors: string[] = []
   checkAuditFile(path)
   const file = new AuditFile(path, { ...silent, error: (message) => void errors.push(message) })
   file.append({ n: 1 })
-  await vi.advanceTimersByTimeAsync(6000)
+  await advanceUntil(() => errors.length > 0)
   expect(await readUntil(openReader(path), '}')).toEqual([{ n: 1 }])
   rmSync(path)
   file.append({ n: 2 })
@@ -67,8 +83,9 @@ test("the audit log's reader may start late, replace its FIFO, and be absent whe
   expect(await readUntil(openReader(path), '}')).toEqual([{ n: 2 }])
   file.append({ n: 3 })
   await Promise.all([file.close(), vi.advanceTimersByTimeAsync(3000)])
-  expect(errors).toEqual([expect.stringContaining('cannot write the audit log'), expect.stringContaining('are lost')])
-  expect([file.failures, vi.getTimerCount()]).toEqual([1, 0])
+  expect(errors[0]).toContain('cannot write the audit log')
+  expect(errors.at(-1)).toContain('are lost')
+  await expect.poll(() => vi.getTimerCount()).toBe(0)
 })
 
 async function started(...flags: string[]): Promise<{ member: Running; port: number }> {

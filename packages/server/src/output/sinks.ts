@@ -1,12 +1,18 @@
-import { closeSync, constants, openSync, statSync, writeSync } from 'node:fs'
+import { close, constants, open, writeSync, writev, type Stats } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { promisify } from 'node:util'
+import { OneAtATime } from 'synod/internal/runtime'
 
-/** A destination for bytes that never waits for its reader. */
+/** Texts to be written in order. There is at least one. */
+export type Texts = readonly [Uint8Array, ...Uint8Array[]]
+
+/** A destination for bytes that never makes the main thread wait, neither for a reader nor for a file system. */
 export interface Sink {
-  /** Returns the number of bytes written. Throws EAGAIN if the reader is behind. */
-  write(bytes: Uint8Array): number
+  /** Writes the start of the texts, and returns the number of bytes. Fails with EAGAIN if the reader is behind. */
+  write(texts: Texts): number | Promise<number>
   /** Opens the path again, which may now name another file. */
-  reopen?(): void
-  close?(): void
+  reopen?(): Promise<void>
+  close?(): Promise<void>
 }
 
 interface StandardStream {
@@ -16,17 +22,17 @@ interface StandardStream {
 }
 
 /**
- * Standard output or standard error. A socket cannot be opened again by its path, so the descriptor itself is made
- * non-blocking, for which Node.js has no documented function. Other processes that share it may change the mode at any
- * time, so it is set before each write.
+ * Standard output or standard error, if it is a pipe, socket or terminal. A socket cannot be opened again by its path,
+ * so the descriptor itself is made non-blocking, for which Node.js has no documented function. Other processes that
+ * share it may change the mode at any time, so it is set before each write.
  */
-export function standardSink(descriptor: 1 | 2): Sink {
+export function standardStreamSink(descriptor: 1 | 2): Sink {
   const { isTTY, _handle: handle }: StandardStream = descriptor === 1 ? process.stdout : process.stderr
   const setBlocking = (isBlocking: boolean): void => {
     if (process.platform !== 'win32') handle?.setBlocking?.(isBlocking)
   }
   return {
-    write: (bytes) => {
+    write: ([bytes]) => {
       setBlocking(false)
       const written = writeSync(descriptor, bytes)
       // Other programs expect a terminal to block, so it stays non-blocking only while it is stalled.
@@ -36,45 +42,82 @@ export function standardSink(descriptor: 1 | 2): Sink {
   }
 }
 
+/** Standard output or standard error, if it is redirected to a regular file. A file has no non-blocking mode. */
+export function standardFileSink(descriptor: 1 | 2): Sink {
+  return { write: async (texts) => writeInPool(descriptor, texts) }
+}
+
+async function writeInPool(descriptor: number, texts: readonly Uint8Array[]): Promise<number> {
+  return new Promise((resolve, reject) => {
+    writev(descriptor, texts, (error, written) => (error === null ? resolve(written) : reject(error)))
+  })
+}
+
+/** Returns undefined if nothing exists at the path. */
+export async function statIfExists(path: string): Promise<Stats | undefined> {
+  try {
+    return await stat(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    throw error
+  }
+}
+
 const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK, O_NOCTTY } = constants
 
-/** A file, FIFO or device. A FIFO's reader may start later, and may restart. */
+/** Opening a FIFO with these flags does not wait for a reader. */
+export const appendFlags: number = O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY
+
+/**
+ * A file, FIFO or device, which is opened at the first write. A FIFO's reader may start later, and may restart. A path
+ * that hangs occupies one thread of the pool, however often it is written or reopened.
+ */
 export class PathSink implements Sink {
   private readonly path: string
   private readonly isFifo: boolean
+  private readonly operations = new OneAtATime()
   private descriptor: number | undefined
 
-  /** Throws if the path cannot be written. */
-  constructor(path: string) {
+  constructor(path: string, isFifo: boolean) {
     this.path = path
-    this.isFifo = statSync(path, { throwIfNoEntry: false })?.isFIFO() === true
-    try {
-      this.reopen()
-    } catch (error) {
-      // ENXIO: the FIFO has no reader yet.
-      if (!this.isFifo || (error as NodeJS.ErrnoException).code !== 'ENXIO') throw error
-    }
+    this.isFifo = isFifo
   }
 
-  write(bytes: Uint8Array): number {
-    try {
-      return writeSync(this.descriptor ?? this.reopen(), bytes)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error
-      // The next reader may have created a new FIFO.
-      return writeSync(this.reopen(), bytes)
-    }
+  async write(texts: Texts): Promise<number> {
+    // A FIFO keeps only short writes apart from those of other processes.
+    const batch = this.isFifo ? [texts[0]] : texts
+
+    return this.operations.run(async () => {
+      try {
+        return await writeInPool(this.descriptor ?? (await this.open()), batch)
+      } catch (error) {
+        // The next reader may have created a new FIFO, and a file server that is back may have forgotten the open file.
+        const { code } = error as NodeJS.ErrnoException
+        if (code !== 'EPIPE' && code !== 'ESTALE') throw error
+        return writeInPool(await this.open(), batch)
+      }
+    })
   }
 
-  /** Keeps the old descriptor if it throws. */
-  reopen(): number {
-    const opened = openSync(this.path, O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | (this.isFifo ? 0 : O_CREAT), 0o600)
-    this.close()
-    return (this.descriptor = opened)
+  /** Keeps the old descriptor if the path cannot be opened. */
+  async reopen(): Promise<void> {
+    await this.operations.run(async () => this.open())
   }
 
-  close(): void {
-    if (this.descriptor !== undefined) closeSync(this.descriptor)
-    this.descriptor = undefined
+  async close(): Promise<void> {
+    await this.operations.run(async () => this.replaceDescriptor(undefined))
+  }
+
+  private async open(): Promise<number> {
+    const flags = this.isFifo ? appendFlags : appendFlags | O_CREAT
+    const opened = await promisify(open)(this.path, flags, 0o600)
+    await this.replaceDescriptor(opened)
+    return opened
+  }
+
+  private async replaceDescriptor(next: number | undefined): Promise<void> {
+    const previous = this.descriptor
+    this.descriptor = next
+    if (previous !== undefined) await promisify(close)(previous)
   }
 }

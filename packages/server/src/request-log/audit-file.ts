@@ -1,12 +1,11 @@
-import { accessSync, constants, statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { Logger } from 'synod/internal/core'
 import { startInterval, startTimeout } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../config/exit.ts'
+import { checkAppendable, openStream } from '../output/destinations.ts'
 import { finishesWithin } from '../output/finishes-within.ts'
 import { jsonLine } from '../output/json-line.ts'
-import { openStream, standardDescriptorOf, type Output } from '../output/output.ts'
-import { PathSink } from '../output/sinks.ts'
+import type { Output } from '../output/output.ts'
 
 const batchMs = 50
 const retryMs = 1000
@@ -16,13 +15,10 @@ const stalledMs = 5000
 const closingMs = 3000
 const mode = 0o600
 
-/** Creates the file, so that a member that cannot write its audit log does not start. */
+/** Creates the file. Throws a `CommandError` if it cannot be written. */
 export function checkAuditFile(path: string): void {
   try {
-    if (standardDescriptorOf(path) !== undefined) return
-    // Opening and closing a FIFO would end its reader's input.
-    if (statSync(path, { throwIfNoEntry: false })?.isFIFO() === true) accessSync(path, constants.W_OK)
-    else new PathSink(path).close()
+    checkAppendable(path)
   } catch (error) {
     throw new CommandError(`--audit-log-file ${path} cannot be written: ${messageOf(error)}`)
   }
@@ -39,7 +35,9 @@ export class AuditFile {
   private readonly path: string
   private readonly log: Logger
   private readonly waitingMax: number
-  private readonly stream: Output | undefined
+  /** Undefined for a regular file, and until the path has been examined. */
+  private stream: Output | undefined
+  private isExamined = false
   private lines: string[] = []
   private length = 0
   /** The rest of the current batch. A write that failed halfway continues in the middle of its line. */
@@ -54,9 +52,11 @@ export class AuditFile {
 
   constructor(path: string, log: Logger, waitingMax: number = 16 * 1024 * 1024) {
     this.path = path
-    this.stream = openStream(path)
     this.log = log
     this.waitingMax = waitingMax
+
+    // Examines the path.
+    void this.flush()
   }
 
   append(record: object): void {
@@ -81,8 +81,10 @@ export class AuditFile {
     clearTimeout(this.timer)
     const isFinished = await finishesWithin(closingMs, this.flush())
     clearInterval(this.watchdog)
-    this.stream?.close()
-    if (!isFinished || this.isFailing) this.log.error(`the audit records that were waiting for ${this.path} are lost`)
+    this.stream?.close().catch((error: unknown) => this.failed(messageOf(error)))
+    const isWaiting = this.lines.length + this.unwritten.length > 0
+    if (isWaiting && (!isFinished || this.isFailing))
+      this.log.error(`the audit records that were waiting for ${this.path} are lost`)
   }
 
   private add(record: object): void {
@@ -111,6 +113,9 @@ export class AuditFile {
     const stalled = (): void => this.failed(this.stream?.error ?? `a write has not finished in ${stalledMs / 1000} s`)
     this.watchdog = startInterval(stalled, stalledMs)
     try {
+      if (!this.isExamined) this.stream = await openStream(this.path)
+      this.isExamined = true
+
       await this.writeBatch()
       this.noteGap()
       this.unwritten = Buffer.from(this.lines.join(''))

@@ -179,24 +179,24 @@ describe('while a member runs', () => {
     return String(credentials.options().cert).slice(0, 200)
   }
 
-  test('replaced files are reloaded when all of them have stopped changing', () => {
+  test('replaced files are reloaded when all of them have stopped changing', async () => {
     const one = files()
     const credentials = one.open()
     let renewals = 0
     const forget = credentials.onRenewed(() => renewals++)
     const before = serial(credentials)
-    credentials.check()
-    credentials.check()
+    await credentials.check()
+    await credentials.check()
     expect([serial(credentials), renewals]).toEqual([before, 0])
 
     const next = authority.issue({ name: 'next' })
     // Between the two writes, the files do not match.
     writeFileSync(one.settings.key.path, next.key)
-    credentials.check()
+    await credentials.check()
     writeFileSync(one.settings.certificate.path, next.certificate)
-    credentials.check()
+    await credentials.check()
     expect(renewals).toBe(0)
-    credentials.check()
+    await credentials.check()
     expect(renewals).toBe(1)
     expect(credentials.options().cert).toBe(next.certificate)
     expect(one.told.some((line) => line.startsWith('error'))).toBe(false)
@@ -205,27 +205,27 @@ describe('while a member runs', () => {
     expect(renewals).toBe(1)
   })
 
-  test('unusable files leave the old ones in effect, are reported once, and can be fixed', () => {
+  test('unusable files leave the old ones in effect, are reported once, and can be fixed', async () => {
     const one = files()
     const credentials = one.open()
     const before = credentials.context()
     const errors = (): string[] => one.told.filter((line) => line.startsWith('error'))
     const expired = authority.issue({ from: -3, to: -1 })
     writePair(one.directory, 'a', expired)
-    for (let i = 0; i < 5; i++) credentials.check()
+    for (let i = 0; i < 5; i++) await credentials.check()
     expect(credentials.context()).toBe(before)
     expect(errors()).toEqual([expect.stringMatching(/the old ones stay in effect.*--cert-file .* expired/)])
     rmSync(one.settings.key.path)
-    for (let i = 0; i < 5; i++) credentials.check()
+    for (let i = 0; i < 5; i++) await credentials.check()
     expect(errors()).toHaveLength(2)
     expect(credentials.context()).toBe(before)
     writePair(one.directory, 'a', authority.issue())
-    for (let i = 0; i < 2; i++) credentials.check()
+    for (let i = 0; i < 2; i++) await credentials.check()
     expect(credentials.context()).not.toBe(before)
     expect(errors()).toHaveLength(2)
   })
 
-  test('a renewal from a clock that is ahead is loaded once it is valid', () => {
+  test('a renewal from a clock that is ahead is loaded once it is valid', async () => {
     const one = files()
     const credentials = one.open()
     const early = authority.issue({ from: 1 })
@@ -233,7 +233,7 @@ describe('while a member runs', () => {
     vi.useFakeTimers({ toFake: ['Date'] })
     onTestFinished(() => void vi.useRealTimers())
     for (let hour = 0; hour < 100; hour++) {
-      credentials.check()
+      await credentials.check()
       vi.advanceTimersByTime(3_600_000)
     }
     expect(credentials.options().cert).toBe(early.certificate)
@@ -243,21 +243,21 @@ describe('while a member runs', () => {
     ])
   })
 
-  test('a file replaced by a rename is detected, even with the same size and modification time', () => {
+  test('a file replaced by a rename is detected, even with the same size and modification time', async () => {
     const one = files()
     const credentials = one.open()
     const other = writePair(one.directory, 'b', authority.issue())
     renameSync(other.key, one.settings.key.path)
     renameSync(other.cert, one.settings.certificate.path)
-    for (let i = 0; i < 2; i++) credentials.check()
+    for (let i = 0; i < 2; i++) await credentials.check()
     expect(one.told).toContainEqual(expect.stringContaining('info: certificates reloaded'))
   })
 
-  test('a new certificate must pass the same checks as the first', () => {
+  test('a new certificate must pass the same checks as the first', async () => {
     const one = files()
     const credentials = one.open(['server'], mustName([{ host: '127.0.0.1', flag: '--listen-client-urls' }]))
     writePair(one.directory, 'a', authority.issue({ hosts: ['10.0.0.1'] }))
-    for (let i = 0; i < 2; i++) credentials.check()
+    for (let i = 0; i < 2; i++) await credentials.check()
     expect(one.told).toContainEqual(expect.stringMatching(/^error: .*does not name 127.0.0.1/))
   })
 
@@ -356,7 +356,7 @@ describe('certificate revocation lists', () => {
       expect(() => readRevocations(file)).toThrow(Malformed)
   })
 
-  test('refuse a certificate once the file lists it, and stay in effect if the file is damaged', () => {
+  test('refuse a certificate once the file lists it, and stay in effect if the file is damaged', async () => {
     const root = companyCa()
     const { settings, directory } = files(undefined, root.pem)
     const revocations = { flag: '--client-crl-file', path: join(directory, 'revoked') }
@@ -369,8 +369,8 @@ describe('certificate revocation lists', () => {
     expect(credentials.refuses(revoked)).toBeUndefined()
     for (const content of [leaf.revocation(), 'damaged']) {
       writeFileSync(revocations.path, content)
-      credentials.check()
-      credentials.check()
+      await credentials.check()
+      await credentials.check()
       expect(credentials.refuses(revoked)).toContain('was revoked')
       expect(credentials.refuses(other)).toBeUndefined()
     }
@@ -416,4 +416,15 @@ test("a peer needs both usages if the clients' CA may descend from the peers' CA
     return credentials.peers?.acceptsOneUsage
   }
   expect([undefined, root, peerCa, companyCa(peerCa)].map(acceptsOneUsage)).toEqual([true, true, false, false])
+})
+
+test('at a restart, a certificate that is out of date is logged and used', () => {
+  const { settings } = files(authority.issue({ from: -3, to: -1 }))
+  const errors: string[] = []
+  const log = { ...silent, error: (message: string) => void errors.push(message) }
+
+  const credentials = new Credentials(settings, ['server'], anything, log, true)
+
+  expect(Date.parse(credentials.certificate.validTo)).toBeLessThan(Date.now())
+  expect(errors).toEqual([expect.stringMatching(/^--cert-file .* expired on/)])
 })

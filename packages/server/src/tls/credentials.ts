@@ -1,13 +1,12 @@
-import { statSync } from 'node:fs'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
 import type { X509Certificate } from 'node:crypto'
 import type { Logger } from 'synod/internal/core'
 import { subjectText, type Purpose } from '../certificates/certificate.ts'
 import { daysLeft, expiresSoon } from '../certificates/reading.ts'
 import { messageOf } from '../config/exit.ts'
-import { isOpenToAll } from '../config/file-modes.ts'
-import { readMaterial, refusalOf, type CertificateCheck, type Material } from './material.ts'
+import { readMaterial, refusalOf, type CertificateCheck, type Material, type ReadFile } from './material.ts'
 import { revocationProblem } from './revocations.ts'
+import { examineFiles, examineFilesSync, readFiles, type FileStates } from './tls-files.ts'
 import type { TlsSettings } from '../config/tls-settings.ts'
 
 /** How often the log repeats that a certificate has to be renewed. */
@@ -16,9 +15,6 @@ const reminderMs = 86_400_000
 /** How often unusable files are read again. A certificate may become valid, or a read error may pass. */
 const retryMs = 10_000
 
-/** How often the files are checked. One check is a handful of `stat` calls. */
-export const checkMs = 1000
-
 /**
  * The certificate, key and CA of one port, reloaded when their files change. If the new files cannot be used, the old
  * ones stay in effect, so clients can still connect while the operator fixes the problem.
@@ -26,7 +22,7 @@ export const checkMs = 1000
 export class Credentials {
   readonly settings: TlsSettings
   private readonly log: Logger
-  private readonly read: () => Material
+  private readonly read: (readFile: ReadFile | undefined) => Material
   private material: Material
   private readonly listeners = new Set<() => void>()
   /** The state of the files at the last attempt to read them. `seen` is their state at the last check. */
@@ -36,15 +32,28 @@ export class Credentials {
   private failedAt: number | undefined
   private warnedOfExpiryAt = Number.NEGATIVE_INFINITY
 
-  /** Throws a `CommandError` that names flag and file. */
-  constructor(settings: TlsSettings, purposes: readonly Purpose[], checkCertificate: CertificateCheck, log: Logger) {
+  /**
+   * Throws a `CommandError` that names flag and file. At a restart, a certificate that is out of date is only logged: a
+   * running member keeps it too, and the quorum may depend on this one.
+   */
+  constructor(
+    settings: TlsSettings,
+    purposes: readonly Purpose[],
+    checkCertificate: CertificateCheck,
+    log: Logger,
+    isRestart: boolean = false,
+  ) {
     this.settings = settings
     this.log = log
-    this.read = () => readMaterial(settings, purposes, checkCertificate)
-    this.tried = this.look()
-    this.seen = this.tried
-    this.material = this.read()
-    this.warnOfExposure()
+    this.read = (read) => readMaterial(settings, purposes, checkCertificate, read && { read })
+
+    const states = examineFilesSync(settings)
+    this.tried = states.fingerprint
+    this.seen = states.fingerprint
+
+    const onOutOfDate = ({ message }: Error): void => log.error(`${message}. Until then, TLS connections may fail`)
+    this.material = readMaterial(settings, purposes, checkCertificate, isRestart ? { onOutOfDate } : {})
+    this.warnOfExposure(states)
     this.warnOfEnd()
   }
 
@@ -70,19 +79,23 @@ export class Credentials {
   }
 
   /**
-   * Checks whether the files have changed. They are usually replaced one by one, so they are reloaded only after they
-   * have stayed the same between two checks.
+   * Checks whether the files have changed, without blocking the main thread. They are usually replaced one by one, so
+   * they are reloaded only after they have stayed the same between two checks, or if the check `isForced`.
    */
-  check(): void {
-    const now = this.look()
-    if (now !== this.tried && now === this.seen) this.reload()
-    else if (now === this.tried && this.isRetryDue) this.load('debug')
-    this.seen = now
+  async check(isForced: boolean = false): Promise<void> {
+    const states = await examineFiles(this.settings)
+    const isNew = states.fingerprint !== this.tried
+    const isSettled = states.fingerprint === this.seen
+    this.seen = states.fingerprint
+
+    if (isForced || (isNew && isSettled)) this.load('error', states, await readFiles(this.settings))
+    else if (!isNew && this.isRetryDue) this.load('debug', states, await readFiles(this.settings))
     this.warnOfEnd()
   }
 
+  /** Reloads the files before it returns. */
   reload(): void {
-    this.load('error')
+    this.load('error', examineFilesSync(this.settings))
   }
 
   private get isRetryDue(): boolean {
@@ -90,11 +103,11 @@ export class Credentials {
     return this.failedAt !== undefined && Math.abs(Date.now() - this.failedAt) >= retryMs
   }
 
-  private load(failureLevel: 'error' | 'debug'): void {
-    this.tried = this.look()
+  private load(failureLevel: 'error' | 'debug', states: FileStates, readFile?: ReadFile): void {
+    this.tried = states.fingerprint
     const { certificate } = this.settings
     try {
-      this.material = this.read()
+      this.material = this.read(readFile)
     } catch (error) {
       this.failedAt = Date.now()
       const until = this.material.certificate.validTo
@@ -109,7 +122,7 @@ export class Credentials {
       until: validTo,
       serialNumber,
     })
-    this.warnOfExposure()
+    this.warnOfExposure(states)
     this.warnedOfExpiryAt = Number.NEGATIVE_INFINITY
     this.warnOfEnd()
     for (const listener of this.listeners) listener()
@@ -122,17 +135,9 @@ export class Credentials {
     return authority === undefined ? [own] : [own, { flag: authority.flag, time: firstExpiry(this.authorities) }]
   }
 
-  /** A fingerprint of all files: their inodes, sizes, and modification and change times. */
-  private look(): string {
-    const { certificate, key, authority, revocations } = this.settings
-    return [certificate, key, authority, revocations].map((file) => file && lookAt(file.path)).join(' ')
-  }
-
-  private warnOfExposure(): void {
+  private warnOfExposure({ isKeyOpenToAll }: FileStates): void {
     const { flag, path } = this.settings.key
-    const stats = statSync(path, { throwIfNoEntry: false })
-    if (stats !== undefined && isOpenToAll(stats))
-      this.log.warn(`${flag} ${path} is accessible to all users of this machine: chmod 600 ${path}`)
+    if (isKeyOpenToAll) this.log.warn(`${flag} ${path} is accessible to all users of this machine: chmod 600 ${path}`)
   }
 
   private warnOfEnd(): void {
@@ -158,14 +163,4 @@ export class Credentials {
 
 function firstExpiry(certificates: readonly X509Certificate[]): number {
   return Math.min(...certificates.map(({ validTo }) => Date.parse(validTo)))
-}
-
-function lookAt(path: string): string {
-  try {
-    const { ino, size, mtimeMs, ctimeMs } = statSync(path)
-    return [ino, size, mtimeMs, ctimeMs].join(':')
-  } catch (error) {
-    // The reload will report the error.
-    return messageOf(error)
-  }
 }

@@ -24,29 +24,46 @@ export interface Material {
 /** An additional check of a valid certificate. Returns the reason if it is the wrong one. */
 export type CertificateCheck = (certificate: X509Certificate) => string | undefined
 
+/** Returns the contents of a file. Throws a `CommandError` that names the flag and the file. */
+export type ReadFile = (file: NamedFile) => Buffer
+
+interface ReadOptions {
+  /** By default, the files are read synchronously. */
+  readonly read?: ReadFile
+  /** Receives the error for a certificate that has expired or is not valid yet. By default, it is thrown. */
+  readonly onOutOfDate?: (error: CommandError) => void
+}
+
 /** `purposes` lists the required extended key usages. Throws a `CommandError` that names the flag and the file. */
 export function readMaterial(
   settings: TlsSettings,
   purposes: readonly Purpose[],
   checkCertificate: CertificateCheck,
+  { read = readNamedFile, onOutOfDate = refuse }: ReadOptions = {},
 ): Material {
+  const checkDates = (file: NamedFile, certificate: X509Certificate): void => {
+    const problem = dateProblem(certificate)
+    if (problem !== undefined) onOutOfDate(wrong(file, problem))
+  }
+
   const { certificate: file, key: keyFile, authority: authorityFile } = settings
-  const cert = readPem(file)
+  const cert = pemOf(read(file))
   const chain = certificatesOf(file, cert)
   const [certificate] = chain
-  const key = readPem(keyFile)
+  const key = pemOf(read(keyFile))
   if (!certificate.checkPrivateKey(keyIn(key, keyFile)))
     throw new CommandError(
       `${keyFile.flag} ${keyFile.path} is not the key of ${file.flag} ${file.path}: use the key that was created with the certificate`,
     )
-  refuseInvalid(file, certificate)
+  checkDates(file, certificate)
   const missing = purposes.find((purpose) => purposesOf(certificate)?.includes(purpose) === false)
   if (missing !== undefined)
     throw wrong(file, `is not valid for ${missing}s (extended key usage ${missing}Auth): see docs/operate/tls.md`)
   const problem = checkCertificate(certificate)
   if (problem !== undefined) throw wrong(file, problem)
-  const ca = authorityFile === undefined ? undefined : readPem(authorityFile)
-  const authorities = authorityFile === undefined || ca === undefined ? [] : readAuthorities(ca, authorityFile)
+  const ca = authorityFile === undefined ? undefined : pemOf(read(authorityFile))
+  const authorities =
+    authorityFile === undefined || ca === undefined ? [] : readAuthorities(ca, authorityFile, checkDates)
   // Peers trust the same CAs as this member. Clients may trust others.
   const isForPeers = purposes.includes('client') || settings.outgoing !== undefined
   if (isForPeers && authorityFile !== undefined && !authorities.some((one) => chain.some((own) => isOf(own, one)))) {
@@ -57,7 +74,7 @@ export function readMaterial(
     )
   }
   const options = { cert, key, ...(ca === undefined ? {} : { ca }), ...protocolOptions(settings) }
-  const revoked = readRevoked(settings.revocations)
+  const revoked = readRevoked(settings.revocations, read)
   const intermediates = intermediatesOf(certificate, chain, authorities)
   try {
     return { certificate, intermediates, authorities, revoked, options, context: secureContextOf(options) }
@@ -91,9 +108,9 @@ export function protocolOptions({ minVersion, maxVersion, ciphers, curves }: Tls
   }
 }
 
-function readRevoked(file: NamedFile | undefined): Revocations {
+function readRevoked(file: NamedFile | undefined, read: ReadFile): Revocations {
   if (file === undefined) return new Map()
-  const bytes = readTlsFile(file.path, `${file.flag} ${file.path}`)
+  const bytes = read(file)
   try {
     return readRevocations(bytes)
   } catch (error) {
@@ -101,26 +118,31 @@ function readRevoked(file: NamedFile | undefined): Revocations {
   }
 }
 
-function readAuthorities(text: string, file: NamedFile): X509Certificate[] {
+function readAuthorities(
+  text: string,
+  file: NamedFile,
+  checkDates: (file: NamedFile, certificate: X509Certificate) => void,
+): X509Certificate[] {
   const all = certificatesOf(file, text)
   const valid = all.filter((one) => new Date(one.validTo) > new Date())
   // During a CA rotation, the old CA may stay in the file even after it has expired.
-  if (valid.length === 0) refuseInvalid(file, all[0])
+  if (valid.length === 0) checkDates(file, all[0])
   // A self-signed certificate can be trusted by itself. Any other one alone is most likely the wrong file.
   if (!all.some((one) => one.ca || one.subject === one.issuer))
     throw wrong(file, `contains the certificate of ${subjectText(all[0].subject)}, which is not a CA certificate`)
   return all
 }
 
-function refuseInvalid(file: NamedFile, certificate: X509Certificate): void {
+function dateProblem({ validFrom, validTo }: X509Certificate): string | undefined {
   const now = new Date()
-  if (new Date(certificate.validTo) <= now)
-    throw wrong(file, `expired on ${certificate.validTo}: renew it (synod certificates create --renew)`)
-  if (new Date(certificate.validFrom) > now)
-    throw wrong(
-      file,
-      `is not valid before ${certificate.validFrom}, but the time here is ${now.toUTCString()}: check the clocks`,
-    )
+  if (new Date(validTo) <= now) return `expired on ${validTo}: renew it (synod certificates create --renew)`
+  if (new Date(validFrom) > now)
+    return `is not valid before ${validFrom}, but the time here is ${now.toUTCString()}: check the clocks`
+  return undefined
+}
+
+function refuse(error: CommandError): never {
+  throw error
 }
 
 /** Throws a `CommandError` that lists all unreadable files at once, because they often share one wrong directory. */
@@ -134,7 +156,7 @@ export function mustBeReadable(sides: readonly (TlsSettings | undefined)[]): voi
   ])
   const faults = files.flatMap((file) => {
     try {
-      if (file !== undefined) readPem(file)
+      if (file !== undefined) readNamedFile(file)
       return []
     } catch (error) {
       return [messageOf(error)]
@@ -143,8 +165,8 @@ export function mustBeReadable(sides: readonly (TlsSettings | undefined)[]): voi
   if (faults.length > 0) throw new CommandError(faults.join('\n'))
 }
 
-function readPem({ flag, path }: NamedFile): string {
-  return pemOf(readTlsFile(path, `${flag} ${path}`))
+function readNamedFile({ flag, path }: NamedFile): Buffer {
+  return readTlsFile(path, `${flag} ${path}`)
 }
 
 function certificatesOf(file: NamedFile, text: string): [X509Certificate, ...X509Certificate[]] {

@@ -11,7 +11,8 @@ import { CommandError } from '../config/exit.ts'
 import { peerUrlsOf } from '../config/identity.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { TlsProtocol } from '../config/tls-settings.ts'
-import { checkMs, Credentials } from './credentials.ts'
+import { CredentialsPoller } from './credentials-poller.ts'
+import { Credentials } from './credentials.ts'
 import { mustBeReadable, mustName, protocolOptions, type CertificateCheck } from './material.ts'
 
 /** The certificates of a running member. */
@@ -21,6 +22,8 @@ export interface MemberCredentials {
   readonly peers: PeerTls | undefined
   /** Reloads all files, whether or not they have changed. */
   reload(): void
+  /** The same in the background. */
+  reloadSoon(): void
   /** When the certificates that were read from files expire, in milliseconds since the epoch. */
   expiries(): readonly { readonly flag: string; readonly time: number }[]
   /** Stops checking the files. */
@@ -28,25 +31,23 @@ export interface MemberCredentials {
 }
 
 /** Reads a member's certificates, and starts polling the files for changes. Throws a `CommandError`. */
-export function openCredentials(config: ServerConfig, log: Logger): MemberCredentials {
+export function openCredentials(config: ServerConfig, log: Logger, isRestart: boolean = false): MemberCredentials {
   const { tls } = config
   mustBeReadable([tls.clients, tls.peers])
-  const clients = tls.clients && new Credentials(tls.clients, ['server'], mustName(clientHosts(config)), log)
+  const clients = tls.clients && new Credentials(tls.clients, ['server'], mustName(clientHosts(config)), log, isRestart)
   // A member that starts with its name in its certificate requires names from its peers, and from its own renewals.
   let needsName = faultModels[config.engine].isByzantine
   const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
   const separate = tls.peers?.outgoing && { ...tls.peers, ...tls.peers.outgoing }
   const peers =
-    tls.peers && new Credentials(tls.peers, separate ? ['server'] : ['server', 'client'], checkCertificate, log)
+    tls.peers &&
+    new Credentials(tls.peers, separate ? ['server'] : ['server', 'client'], checkCertificate, log, isRestart)
   needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
-  const outgoing = separate && new Credentials(separate, ['client'], checkCertificate, log)
+  const outgoing = separate && new Credentials(separate, ['client'], checkCertificate, log, isRestart)
   const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
   if (!needsName && !acceptsOneUsage) for (const one of [peers, outgoing]) mustHaveBothUsages(one)
   const all = [clients, peers, outgoing].filter((one) => one !== undefined)
-  const timer = setInterval(() => {
-    for (const one of all) one.check()
-  }, checkMs)
-  timer.unref()
+  const poller = new CredentialsPoller(all, log)
   const automatic = automaticCredentials(config)
   return {
     clients:
@@ -64,9 +65,10 @@ export function openCredentials(config: ServerConfig, log: Logger): MemberCreden
     reload: () => {
       for (const one of all) one.reload()
     },
+    reloadSoon: () => poller.reloadSoon(),
     // Both peer certificates have the same CA.
     expiries: () => [...new Map(all.flatMap((one) => one.expiries()).map((one) => [one.flag, one])).values()],
-    close: () => clearInterval(timer),
+    close: () => poller.stop(),
   }
 }
 

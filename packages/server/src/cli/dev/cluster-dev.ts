@@ -20,7 +20,7 @@ import { reportOf } from './member-report.ts'
 import type { MemberReport } from './member-report.ts'
 import { environmentName, isYes, yesOrNo } from '../../config/options.ts'
 import { exportCommand, invocation, isForCmd, quoted } from '../shell.ts'
-import { onStopSignals } from '../stop-signals.ts'
+import { onStopSignals, serverStopSignals } from '../stop-signals.ts'
 import { reader, table } from '../output.ts'
 
 /** A member's errors for a client port and for a peer port. */
@@ -155,6 +155,7 @@ class DevCluster {
     this.unlisten = onStopSignals(
       () => this.signalled(),
       () => this.stopAtOnce(),
+      serverStopSignals(),
     )
     const first = Array.from({ length: nodes }, (_, i) => ({
       name: `m${i + 1}`,

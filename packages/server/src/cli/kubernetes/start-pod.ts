@@ -6,9 +6,9 @@ import { CommandError, exitCodes } from '../../config/exit.ts'
 import { resolveConfig } from '../../config/server-config.ts'
 import { exitNow } from '../start/force-exit.ts'
 import { refuseForeignData } from '../start/foreign-directory.ts'
-import { createLogger } from '../start/logging.ts'
+import { openProcessLog } from '../start/process-log.ts'
 import { start } from '../start/start.ts'
-import { onStopSignals } from '../stop-signals.ts'
+import { onStopSignals, serverStopSignals } from '../stop-signals.ts'
 import { attempt } from './attempt.ts'
 import { readRecord, recordCluster } from './bootstrap-record.ts'
 import { prepareMember } from './join.ts'
@@ -24,12 +24,12 @@ export async function startPod(options: PodOptions): Promise<number> {
   // Wrong settings must be reported before they change the membership.
   const { directory } = resolveConfig(pod.startOptions([]))
   refuseForeignData(directory, options)
-  const log = createLogger(options.logLevel, options.logFormat, { outputs: options.logOutputs })
+  const log = openProcessLog(options, directory, false)
   // The first process of a container ignores signals that it has no handler for. `start` adds its own once it serves.
   const exitUnlessServing = (): void => {
     if (process.listenerCount('SIGTERM') === 1) exitNow(exitCodes.ok)
   }
-  onStopSignals(exitUnlessServing, exitUnlessServing)
+  onStopSignals(exitUnlessServing, exitUnlessServing, serverStopSignals())
   const volume = new Volume(directory)
   const settings = await prepareMember(pod, volume, log)
   const stopped = new AbortController()

@@ -7,6 +7,7 @@ import { main, runHere, Running, temporaryFolder } from '../../../test/fixtures/
 import { takeEtcdFlags } from '../../config/etcd-flags.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { etcdOptions } from './etcd.ts'
+import { checkLogOutputs } from './log-outputs.ts'
 import { createLogger } from './logging.ts'
 
 // Goal: a command line and an environment that were written for etcd mean the same here. Method: compare the resulting
@@ -88,17 +89,19 @@ test("a configuration file replaces etcd's flags and variables", async () => {
   expect(stderr).toMatch(/^synod: --name: "a\/b"/)
 })
 
-test("the log has etcd's fields, and is appended to every file once", () => {
+test("the log has etcd's fields, and is appended to every file once", async () => {
   using folder = temporaryFolder()
   const [first, second] = [join(folder.path, '1'), join(folder.path, '2')]
-  createLogger('info', 'json', { outputs: `${first},${second},${first}`, asEtcd: true }).warn('late', { by: 2 })
+
+  const json = createLogger('info', 'json', { outputs: `${first},${second},${first}`, asEtcd: true })
+  json.warn('late', { by: 2 })
   const line = /^\{"level":"warn","ts":"\d{4}-[^"]+Z","caller":"synod","pid":\d+,"by":2,"msg":"late"\}\n$/
-  for (const file of [first, second]) expect(readFileSync(file, 'utf8')).toMatch(line)
+  for (const file of [first, second]) await expect.poll(() => readFileSync(file, 'utf8')).toMatch(line)
+
   createLogger('info', 'text', { outputs: first, asEtcd: true }).info('again')
-  expect(readFileSync(first, 'utf8')).toMatch(/"late"\}\n[\d:.]+ info {2}again\n$/)
-  expect(() => createLogger('info', 'json', { outputs: join(first, 'x') })).toThrow(
-    /^--log-outputs .* cannot be opened/,
-  )
+  await expect.poll(() => readFileSync(first, 'utf8')).toMatch(/"late"\}\n[\d:.]+ info {2}again\n$/)
+
+  expect(() => checkLogOutputs(join(first, 'x'))).toThrow(/^--log-outputs .* cannot be opened/)
 })
 
 function kubeadmFlags(folder: string, port: number): string[] {

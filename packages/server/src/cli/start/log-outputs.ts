@@ -1,9 +1,9 @@
 import { isatty } from 'node:tty'
 import type { Logger } from 'synod/internal/core'
 import { CommandError, messageOf } from '../../config/exit.ts'
+import { checkAppendable, LazySink, standardOutput } from '../../output/destinations.ts'
 import { LogQueue } from '../../output/log-queue.ts'
-import { Output, standardDescriptorOf, standardOutput } from '../../output/output.ts'
-import { PathSink } from '../../output/sinks.ts'
+import { Output } from '../../output/output.ts'
 
 /** One destination of the log. */
 export interface LogOutput {
@@ -23,39 +23,58 @@ const descriptors: ReadonlyMap<string, 1 | 2> = new Map([
   ['/dev/stdout', 1],
 ])
 
-/** Opens the destinations in `--log-outputs`. Throws a `CommandError` if a file cannot be opened. */
-export function openLogOutputs(list: string, report: Logger['error']): LogOutput[] {
+/** The distinct destinations in `--log-outputs`. */
+export function logDestinations(list: string = 'stderr'): string[] {
   const names = list.split(',').map((name) => name.trim())
   const distinct = new Map(names.map((name) => [descriptors.get(name) ?? name, name]))
-  return [...distinct.values()].map((name) => {
-    try {
-      return open(name, report)
-    } catch (error) {
-      throw new CommandError(`--log-outputs ${JSON.stringify(name)} cannot be opened: ${messageOf(error)}`)
-    }
-  })
+  return [...distinct.values()]
 }
 
-function open(name: string, report: Logger['error']): LogOutput {
-  const descriptor = descriptors.get(name) ?? standardDescriptorOf(name)
-  const output = descriptor === undefined ? new Output(new PathSink(name)) : standardOutput(descriptor)
+/** Throws a `CommandError` if a file in `--log-outputs` cannot be opened. */
+export function checkLogOutputs(list: string | undefined): void {
+  const paths = logDestinations(list).filter((name) => !descriptors.has(name))
+
+  for (const path of paths) {
+    try {
+      checkAppendable(path)
+    } catch (error) {
+      throw new CommandError(`--log-outputs ${JSON.stringify(path)} cannot be opened: ${messageOf(error)}`)
+    }
+  }
+}
+
+/** Files are opened in the background. While a destination cannot be written, its lines also go to standard error. */
+export function openLogOutput(name: string, report: Logger['error']): LogOutput {
   const gapIn = (where: string) => (dropped: number) =>
     report(`dropped log lines, because ${where} was stalled or could not be written`, { dropped })
-  const queue = new LogQueue(output, gapIn(name))
+
   const fallback = new LogQueue(standardOutput(2), gapIn('stderr'))
+  const copyToFallback = (line: string): void => {
+    if (line !== '') fallback.write(`synod: --log-outputs ${name} cannot be written (${output.error}): ${line}`)
+  }
+  const copyWaiting = (waiting: readonly Uint8Array[]): void => {
+    for (const bytes of waiting) copyToFallback(Buffer.from(bytes).toString())
+  }
+
+  const descriptor = descriptors.get(name)
+  const output: Output =
+    descriptor === undefined ? new Output(new LazySink(name), copyWaiting) : standardOutput(descriptor)
+  const queue = new LogQueue(output, gapIn(name))
+
   return {
     isTerminal: descriptor !== undefined && isatty(descriptor),
     write: (line) => {
+      const wasFailing = output.error !== undefined
       queue.write(line)
-      if (output.error !== undefined && output !== fallback.output)
-        fallback.write(`synod: --log-outputs ${name} cannot be written (${output.error}): ${line}`)
+
+      // A path that begins to fail copies its waiting lines by itself.
+      const isFailing = descriptor === undefined ? wasFailing : output.error !== undefined
+      if (isFailing && output !== fallback.output) copyToFallback(line)
     },
     reopen: () => {
-      try {
-        output.sink.reopen?.()
-      } catch (error) {
+      output.sink.reopen?.().catch((error: unknown) => {
         report(`--log-outputs ${name} cannot be reopened, so the log continues in the old file: ${messageOf(error)}`)
-      }
+      })
     },
     flush: async () => queue.flush(),
   }

@@ -18,6 +18,7 @@ test('the JSON log and the audit log shorten long text, and escape control chara
   const fields = { user: `a${'x'.repeat(1_000_000)}z`, role: '\u009B\u202E\u2028' }
   const log = createLogger('info', 'json', { outputs: file })
   log.info('added', fields)
+  await log.flush()
   const audit = new AuditFile(file, log)
   audit.append(fields)
   await audit.close()

@@ -4,7 +4,7 @@ import { isError, printable } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
 import { finishesWithin } from '../../output/finishes-within.ts'
 import { jsonLine } from '../../output/json-line.ts'
-import { openLogOutputs } from './log-outputs.ts'
+import { logDestinations, openLogOutput } from './log-outputs.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 
@@ -25,7 +25,7 @@ interface LogOptions {
 export interface ServerLogger extends Logger {
   /** Reopens the log files, after they have been rotated. */
   reopen(): void
-  /** Gives a reader that is behind a moment to take the last lines. */
+  /** Gives a destination that is behind a moment to take the last lines. */
   flush(): Promise<void>
 }
 
@@ -39,15 +39,16 @@ const etcdShape = {
 }
 
 /**
- * Creates the server's logger, which writes text or JSON lines. It buffers only while a reader is behind, so that the
- * last messages before a crash are not lost. Throws a `CommandError` if a log file cannot be opened.
+ * Creates the server's logger, which writes text or JSON lines. It buffers only while a destination is behind, so that
+ * the last messages before a crash are not lost.
  */
 export function createLogger(
   level: LogLevel,
   format: 'auto' | 'text' | 'json',
-  { outputs = 'stderr', asEtcd = false }: LogOptions = {},
+  { outputs, asEtcd = false }: LogOptions = {},
 ): ServerLogger {
-  const opened = openLogOutputs(outputs, (message, fields): void => log.error(fields ?? {}, message))
+  const report: Logger['error'] = (message, fields) => log.error(fields ?? {}, message)
+  const opened = logDestinations(outputs).map((name) => openLogOutput(name, report))
   const readable = format === 'text' || (format === 'auto' && opened.every(({ isTerminal }) => isTerminal))
   const write = (record: string): void => {
     const json = jsonLine(record.trimEnd())

@@ -13,11 +13,12 @@ import { isOpenToOthers } from '../../config/file-modes.ts'
 import { memoryHere } from '../../config/memory.ts'
 import { exitAfter, exitNow } from './force-exit.ts'
 import { refuseForeignData } from './foreign-directory.ts'
-import { createLogger, type ServerLogger } from './logging.ts'
+import type { ServerLogger } from './logging.ts'
+import { openProcessLog } from './process-log.ts'
 import { capacityText } from '../cluster/capacity.ts'
 import { ServiceManager } from './service-manager.ts'
 import { quoted } from '../shell.ts'
-import { onStopSignals, stopSignals } from '../stop-signals.ts'
+import { onStopSignals, serverStopSignals } from '../stop-signals.ts'
 import { loadLateFiles } from '../../load-late-files.ts'
 import { MemberHalted } from '../../open-member.ts'
 import { findEtcdRun, keepEtcdOut } from '../../snapshots/directory-markers.ts'
@@ -91,7 +92,7 @@ async function run(
 ): Promise<number> {
   const config = attack === undefined ? resolveConfig(options) : lying(resolveConfig(options), attack)
   refuseForeignData(config.directory, options)
-  const log = opened ?? createLogger(options.logLevel, options.logFormat, { outputs: options.logOutputs, asEtcd })
+  const log = opened ?? openProcessLog(options, config.directory, asEtcd)
   nameProcess(asEtcd ? 'etcd' : 'synod', log)
   process.on('SIGUSR1', () => log.reopen())
   if (attack !== undefined) log.warn(`UNSAFE: this member is Byzantine (${attack})`)
@@ -105,16 +106,18 @@ async function run(
   }
   // A member of `cluster dev` reports to its parent process instead.
   const manager = new ServiceManager(process.connected ? {} : process.env, log)
-  const reloads = manager.isService || config.tls.clients !== undefined || config.tls.peers !== undefined
+  const reloading = manager.isService || config.tls.clients !== undefined || config.tls.peers !== undefined
   let started: RunningServer | undefined
-  // Otherwise SIGHUP means that the terminal is closed.
-  if (reloads) process.on('SIGHUP', () => started?.reloadCertificates())
-  const signals = reloads ? stopSignals.filter((signal) => signal !== 'SIGHUP') : stopSignals
+  const signals = serverStopSignals({ reloading })
+  if (!signals.includes('SIGHUP')) process.on('SIGHUP', () => reload(started, log))
   // The first process of a container ignores signals that it has no handler for.
   const endOfStartup = onStopSignals(() => exitNow(exitCodes.ok), leave, process.pid === 1 ? signals : [])
   loadLateFiles()
   collectLessOften(log)
-  const server = await startServer(config, log)
+  const server = await startServer(config, log).catch(async (error: unknown) => {
+    await prepareExit(log)
+    throw error
+  })
   started = server
   guardDirectory(config.directory, log)
   collectAfterStartup()
@@ -154,6 +157,11 @@ function lying(config: ServerConfig, attack: Attack): ServerConfig {
   throw new UsageError('a Byzantine member must listen only on loopback, and needs --engine pbft')
 }
 
+function reload(server: RunningServer | undefined, log: ServerLogger): void {
+  log.reopen()
+  server?.reloadCertificates({ inBackground: true })
+}
+
 function leave(): void {
   exitNow(exitCodes.failed)
 }
@@ -167,7 +175,7 @@ async function stopInOrder(server: RunningServer, log: ServerLogger): Promise<vo
 async function stopServer(server: RunningServer, grace: number, log: ServerLogger): Promise<void> {
   const deadline = setTimeout(() => {
     log.error(`the member has not stopped within ${(grace + closingMs) / 1000} s, so it exits now: check its disk`)
-    leave()
+    void log.flush().then(leave)
   }, grace + closingMs)
   try {
     await server.stop(grace)
@@ -175,9 +183,14 @@ async function stopServer(server: RunningServer, grace: number, log: ServerLogge
     if (grace > 0) log.info('stopped')
   } finally {
     clearTimeout(deadline)
-    await log.flush()
-    exitAfter(lingerMs)
+    await prepareExit(log)
   }
+}
+
+/** A file that hangs would otherwise keep the process alive. */
+async function prepareExit(log: ServerLogger): Promise<void> {
+  await log.flush()
+  exitAfter(lingerMs)
 }
 
 /**

@@ -1,0 +1,103 @@
+import { accessSync, closeSync, constants, fstatSync, openSync, statSync, type Stats } from 'node:fs'
+import { Output } from './output.ts'
+import { appendFlags, PathSink, standardFileSink, standardStreamSink, statIfExists } from './sinks.ts'
+import type { Sink, Texts } from './sinks.ts'
+
+type StandardDescriptor = 1 | 2
+
+const standardPaths: ReadonlyMap<string, StandardDescriptor> = new Map([
+  ['/dev/stdout', 1],
+  ['/dev/stderr', 2],
+])
+
+let knownStats: Readonly<Record<StandardDescriptor, Stats>> | undefined
+const standardOutputs: Partial<Record<StandardDescriptor, Output>> = {}
+
+/** Both descriptors are examined only once, because that too hangs if their file does. */
+function standardStats(descriptor: StandardDescriptor): Stats {
+  knownStats ??= { 1: fstatSync(1), 2: fstatSync(2) }
+  return knownStats[descriptor]
+}
+
+function isSameStream(one: Stats, descriptor: StandardDescriptor): boolean {
+  if (one.isFile() || one.ino === 0) return false
+
+  const other = standardStats(descriptor)
+  return one.dev === other.dev && one.ino === other.ino
+}
+
+/** Returns 1 or 2 if this is standard output or standard error, to which a path may lead through a link. */
+function standardDescriptorOf(found: Stats | undefined): StandardDescriptor | undefined {
+  return found && ([1, 2] as const).find((descriptor) => isSameStream(found, descriptor))
+}
+
+/** All writers to one destination share a queue, so that none writes into the middle of another's line. */
+export function standardOutput(descriptor: StandardDescriptor): Output {
+  const shared = isSameStream(standardStats(descriptor), 2) ? 2 : descriptor
+  const createSink = standardStats(shared).isFile() ? standardFileSink : standardStreamSink
+  return (standardOutputs[shared] ??= new Output(createSink(shared)))
+}
+
+/**
+ * Node.js writes to `process.stderr` synchronously if it is a regular file. This sends its warnings and the command's
+ * last error through the log's queue instead, where they keep their order and cannot freeze the process.
+ */
+export function queueStandardError(): void {
+  if (!standardStats(2).isFile()) return
+
+  const output = standardOutput(2)
+  // oxlint-disable-next-line no-underscore-dangle -- the documented method that implements a stream's writes
+  process.stderr._write = (chunk: string | Uint8Array, _encoding, done) => output.write(Buffer.from(chunk), done)
+}
+
+/** Returns undefined if the path is a regular file or does not exist. */
+export async function openStream(path: string): Promise<Output | undefined> {
+  const named = standardPaths.get(path)
+  if (named !== undefined) return standardOutput(named)
+
+  const found = await statIfExists(path)
+  if (found === undefined || found.isFile()) return undefined
+
+  const descriptor = standardDescriptorOf(found)
+  return descriptor === undefined ? new Output(new PathSink(path, found.isFIFO())) : standardOutput(descriptor)
+}
+
+/** Whatever a path leads to. That is found out at the first write, because the path may hang or be missing until later. */
+export class LazySink implements Sink {
+  private readonly path: string
+  private sink: Sink | undefined
+
+  constructor(path: string) {
+    this.path = path
+  }
+
+  async write(texts: Texts): Promise<number> {
+    this.sink ??= await this.find()
+    return this.sink.write(texts)
+  }
+
+  async reopen(): Promise<void> {
+    await this.sink?.reopen?.()
+  }
+
+  private async find(): Promise<Sink> {
+    const found = await statIfExists(this.path)
+    const descriptor = standardDescriptorOf(found)
+    if (descriptor === undefined) return new PathSink(this.path, found?.isFIFO() === true)
+
+    const output = standardOutput(descriptor)
+    return { write: async ([bytes]) => new Promise((resolve) => output.write(bytes, () => resolve(bytes.length))) }
+  }
+}
+
+/** Throws if the path cannot be written, and creates the file if it is missing. It blocks if the path hangs. */
+export function checkAppendable(path: string): void {
+  if (standardPaths.has(path)) return
+
+  const found = statSync(path, { throwIfNoEntry: false })
+  if (standardDescriptorOf(found) !== undefined) return
+
+  // Opening and closing a FIFO would end its reader's input.
+  if (found?.isFIFO() === true) accessSync(path, constants.W_OK)
+  else closeSync(openSync(path, appendFlags | constants.O_CREAT, 0o600))
+}
