@@ -179,8 +179,9 @@ export class ApplyLoop<Context> implements ApplyControl {
     if (!state.runsEngine) return
     if (isUnfinished) return state.stage.type === 'blocked' ? undefined : timers.set('apply', 1)
     state.enterStage(idle)
-    this.parts.proposals.applied(this.commandBytes)
-    this.core.hooks.applied?.(applyTime.total - this.timeBefore, this.isOwn ? this.parts.proposals.timings : undefined)
+    const duration = applyTime.total - this.timeBefore
+    this.parts.proposals.applied(this.commandBytes, duration)
+    this.core.hooks.applied?.(duration, this.isOwn ? this.parts.proposals.timings : undefined)
     this.entryApplied(index, term, false)
   }
 

@@ -10,34 +10,55 @@ export interface Flight {
   readonly applyTime: Milliseconds
 }
 
-/** The window closes once commands are delayed by `tolerated`, and then keeps their delay near `target`. */
-const delays = { tolerated: 500, target: 100 }
+/** Commands may be delayed by `tolerated`. Beyond that the path is congested, and their delay is kept near `target`. */
+const delays = { tolerated: 500, target: 250 }
+/** Without evidence of congestion, a path is assumed to carry this much: 10 Mbit/s, as the narrowest supported link. */
+const assumedBytesPerMs = 1250
+/** A congestion is over once the window has not limited anything for this long. */
+const congestionMemory: Milliseconds = 10_000
 /** If the cluster applies no more than this while a command is in flight, that command has met no queue on a link. */
 const quietBytes = 64 * 1024
-/** A window that has not limited anything for this long is removed. */
-const lifetime: Milliseconds = 10_000
 /** How much of a window depends on the whole cluster's throughput, so that the members converge on equal shares. */
 const sharedPart = 0.25
 
 /**
- * Limits the bytes that a member has in flight, if they would otherwise queue up on a link, at the leader or before
- * the state machine. A proposed write can be neither dropped nor overtaken, so writes should wait in the member's own
- * queue instead.
+ * Limits the bytes that a member has in flight, so that they do not queue up on a link, at the leader or before the
+ * state machine. A proposed write can be neither dropped nor overtaken, so writes should wait in the member's own queue
+ * instead.
  *
  * Only a delay that grows with the load counts. Distance and slow syncs delay a small command as much as a large one,
- * and smaller commands would then only lower the throughput.
+ * and smaller commands would then only lower the throughput. The methods get the latency that the round trips and this
+ * member's own disk explain as `unavoidable`.
  */
 export class FlightWindow {
-  private bytes = Infinity
-  private neededAt: Milliseconds = 0
+  private bytes = 0
+  private congestedUntil: Milliseconds = -Infinity
   private appliedBytes = 0
   /** The latency of a command that meets no queue. */
   private baseLatency: Milliseconds = 0
   private lastQuiet = { latency: 0, at: -Infinity }
+  /** The cost of this member's recent operations. Both sums decay with each command. */
+  private readonly recent = { applyTime: 0, operations: 0 }
 
-  /** How many bytes may be in flight. */
-  size(now: Milliseconds): number {
-    return now - this.neededAt > lifetime ? Infinity : this.bytes
+  isCongested(now: Milliseconds): boolean {
+    return now < this.congestedUntil
+  }
+
+  /** Returns how many bytes of operations with this mean size may be in flight. */
+  size(now: Milliseconds, unavoidable: Milliseconds, operationBytes: number): number {
+    if (this.isCongested(now)) return this.bytes
+
+    // A burst must not overshoot by much before its first commands reveal a congestion.
+    const tolerated = this.usualLatency(unavoidable) + delays.tolerated
+    const transferable = Math.max(this.bytes, assumedBytesPerMs * tolerated)
+    const { applyTime, operations } = this.recent
+    if (applyTime === 0) return transferable
+    return Math.min(transferable, (operationBytes * operations * tolerated) / applyTime)
+  }
+
+  /** A command may find a sync in progress, and then waits for two. */
+  private usualLatency(unavoidable: Milliseconds): Milliseconds {
+    return 2 * Math.max(this.baseLatency, unavoidable)
   }
 
   depart(now: Milliseconds, bytes: number, applyTime: Milliseconds): Flight {
@@ -49,16 +70,20 @@ export class FlightWindow {
     this.appliedBytes += bytes
   }
 
-  /**
-   * Called after `applied` for this member's own commands. `unavoidable` is the latency that the round trips and this
-   * member's own disk explain. With `isStrict`, no delay beyond the target is tolerated.
-   */
+  /** Called with the time that the state machine took for one of this member's commands. */
+  measureCost(operations: number, applyTime: Milliseconds): void {
+    const { recent } = this
+    recent.operations = recent.operations / 2 + operations
+    recent.applyTime = recent.applyTime / 2 + applyTime
+  }
+
+  /** Called after `applied` for this member's own commands. While it sheds writes, the path counts as congested. */
   landed(
     flight: Flight,
     now: Milliseconds,
     applyTime: Milliseconds,
     unavoidable: Milliseconds,
-    isStrict: boolean,
+    isShedding: boolean,
   ): void {
     const clusterBytes = this.appliedBytes - flight.appliedBytes
     const applying = applyTime - flight.applyTime
@@ -68,17 +93,20 @@ export class FlightWindow {
     if (isQuiet) this.measureBase(flight, waiting, now)
     this.baseLatency = Math.min(this.baseLatency, waiting)
 
-    // A command may find a sync in progress, and then waits for two.
-    const usual = 2 * Math.max(this.baseLatency, unavoidable)
-    const took = applying + (isQuiet ? Math.min(waiting, usual) : waiting)
-    const current = this.size(now)
-    if (current === Infinity && !isStrict && took < usual + delays.tolerated) return
+    // A sync seems slow if the state machine keeps the member from noticing its end.
+    const usual = this.usualLatency(unavoidable - applying)
+    const took = applying + waiting
+    // Whatever else delayed a small command, smaller ones would not help.
+    const tookForLoad = isQuiet ? applying : took
+    const isCongested = this.isCongested(now) || isShedding || tookForLoad > usual + delays.tolerated
+    const allowed = usual + (isCongested ? delays.target : delays.tolerated)
+    const isTooSlow = tookForLoad > allowed
+    if (isCongested && (isTooSlow || flight.bytes >= this.bytes / 2)) this.congestedUntil = now + congestionMemory
 
-    const ratio = (usual + delays.target) / Math.max(took, 1)
-    const fitting = ratio * ((1 - sharedPart) * flight.bytes + sharedPart * clusterBytes)
+    const share = (1 - sharedPart) * flight.bytes + sharedPart * clusterBytes
+    const fitting = (share * allowed) / Math.max(took, 1)
     // A fast command shows that its load is fine, but not that more would be too much.
-    this.bytes = ratio < 1 ? fitting : Math.max(current, fitting)
-    if (ratio < 1 || flight.bytes >= current / 2) this.neededAt = now
+    this.bytes = isTooSlow ? fitting : Math.max(this.bytes, fitting)
   }
 
   /** One stall delays all commands in flight, so a higher latency counts only if a later command confirms it. */
@@ -87,8 +115,8 @@ export class FlightWindow {
 
     const confirmed = Math.min(latency, this.lastQuiet.latency)
     this.lastQuiet = { latency, at: now }
-    // The load was not the cause of the delay, so the window was closed in vain.
-    if (confirmed > 2 * this.baseLatency + delays.tolerated) this.bytes = Infinity
+    // The load was not the cause of the delay, so there was no congestion.
+    if (confirmed > 2 * this.baseLatency + delays.tolerated) this.congestedUntil = -Infinity
     this.baseLatency = confirmed
   }
 }

@@ -58,6 +58,11 @@ export class ProposalQueue<Context> {
     return this.internal.bytes + this.clients.bytes - lengthBytes * this.count
   }
 
+  /** The mean size of the operations in a command, including their lengths. */
+  get meanOperationBytes(): number {
+    return (this.internal.bytes + this.clients.bytes) / Math.max(1, this.count)
+  }
+
   /** The size of the next command, if nothing is dropped and nothing limits it. */
   get nextBytes(): number {
     return this.internal.firstBatchBytes + this.clients.firstBatchBytes

@@ -50,6 +50,9 @@ const confirmedBytes = 32 * 1024
 /** A Byzantine engine decides a command in this many steps, each with a message delay and a sync. */
 const byzantinePhases = 3
 
+/** On a congested path, a member has this many times as many commands in flight. */
+const congestedSplit = 3
+
 interface Pending<Context> {
   /** The operations, until they have timed out. */
   draft: Draft<Context> | undefined
@@ -168,15 +171,15 @@ export class Proposals<Context> implements RequestTracker {
     const forwards = !faultModel.isByzantine
     const { leading, term } = status
     const leader = forwards ? status.leader : options.self
+    if (leader === undefined) return false
+
     const inFlight = this.inFlight(term)
     const now = ports.clock.now()
-    const windowBytes = this.window.size(now)
-    // Two commands share the window, so that one is on its way while the other is stored or applied.
-    const commandBytes = Math.min(this.limits.commandBytes, windowBytes / 2)
+    const windowBytes = this.window.size(now, this.unavoidableLatency(leader), this.queue.meanOperationBytes)
+    const commandBytes = Math.min(this.limits.commandBytes, windowBytes / this.commandsPerWindow(now))
 
-    if (leader === undefined) return false
     if (inFlight.commands >= this.limits.undecided && inFlight.bytes >= windowBytes) return false
-    if (!this.mayFollow(inFlight, commandBytes)) return false
+    if (!this.mayFollow(inFlight, commandBytes, now)) return false
     if (now < this.pausedUntil) {
       this.core.timers.ensureWithin('repeat', this.pausedUntil - now)
       return false
@@ -207,6 +210,21 @@ export class Proposals<Context> implements RequestTracker {
     return this.queue.count > 0
   }
 
+  /**
+   * A command occupies one link or disk at a time. A tight window keeps all of them busy only if it is split into more
+   * commands. A Byzantine engine takes large commands one by one.
+   */
+  private commandsPerWindow(now: Milliseconds): number {
+    if (this.core.faultModel.isByzantine) return 1
+    return this.window.isCongested(now) ? congestedSplit * this.limits.undecided : this.limits.undecided
+  }
+
+  /** The latency that the round trips and this member's own disk explain. */
+  private unavoidableLatency(leader: NodeId): Milliseconds {
+    const phases = this.core.faultModel.isByzantine ? byzantinePhases : 1
+    return phases * (this.syncTime() + roundTripsVia(this.core, leader))
+  }
+
   private inFlight(term: Term): InFlight<Context> {
     const all: InFlight<Context> = { commands: 0, bytes: 0, oldest: undefined, newest: undefined }
     for (const pending of this.pending.values()) {
@@ -224,7 +242,11 @@ export class Proposals<Context> implements RequestTracker {
    * messages, so a batch that can still grow waits until it is as large as the command before it. Between distant
    * members, the pipeline lets it leave sooner.
    */
-  private mayFollow({ commands, bytes, oldest, newest }: InFlight<Context>, commandBytes: number): boolean {
+  private mayFollow(
+    { commands, bytes, oldest, newest }: InFlight<Context>,
+    commandBytes: number,
+    now: Milliseconds,
+  ): boolean {
     const { engine, faultModel, status, links } = this.core
     if (isByzantineEngine(engine)) {
       if (engine.canPipeline?.(this.queue.nextBytes) !== true) return commands === 0
@@ -233,10 +255,11 @@ export class Proposals<Context> implements RequestTracker {
     if (oldest === undefined || newest === undefined) return true
     const isFull = this.queue.exceeds(commandBytes)
     const isGrowing = !isFull && this.queue.count < submittedIn(newest)
-    if (!faultModel.isByzantine && commands < this.limits.undecided && !isGrowing) return true
+    const commandsMax = isFull ? this.commandsPerWindow(now) : this.limits.undecided
+    if (!faultModel.isByzantine && commands < commandsMax && !isGrowing) return true
     const at = this.pipeline.nextDeparture(newest.leader, oldest.departure, newest.departure, bytes, isFull)
     if (at === Infinity) return false
-    const wait = at - this.core.ports.clock.now()
+    const wait = at - now
     if (wait > 0) this.core.timers.ensureWithin('departure', wait)
     return wait <= 0
   }
@@ -348,10 +371,10 @@ export class Proposals<Context> implements RequestTracker {
 
     const now = this.core.ports.clock.now()
     const draft = this.release(pending)
-    this.applying = pending
     this.pipeline.decided(pending.leader, pending.departure, now)
     if (draft === undefined || draft.contexts.length === 0) return undefined
 
+    this.applying = pending
     this.recordTimings(draft, pending.departure, now)
     this.queue.decided(draft, pending.departure.at, now)
     return draft.contexts
@@ -367,9 +390,9 @@ export class Proposals<Context> implements RequestTracker {
     timings.bytes = operationBytesOf(draft)
   }
 
-  /** Called when the state machine has applied a command of any member. */
-  applied(commandBytes: number): void {
-    const { ports, status, faultModel, applyTime } = this.core
+  /** Called when the state machine has applied a command of any member, which took it `duration`. */
+  applied(commandBytes: number, duration: Milliseconds): void {
+    const { ports, status, applyTime } = this.core
     const own = this.applying
     this.applying = undefined
     this.window.applied(commandBytes)
@@ -378,8 +401,8 @@ export class Proposals<Context> implements RequestTracker {
 
     const now = ports.clock.now()
     const { shedding } = this.queue
-    const phases = faultModel.isByzantine ? byzantinePhases : 1
-    const unavoidable = phases * (this.syncTime() + roundTripsVia(this.core, own.leader))
+    const unavoidable = this.unavoidableLatency(own.leader)
+    this.window.measureCost(this.timings.operations, duration)
     shedding.measured(now - own.departure.at)
     this.window.landed(own.flight, now, applyTime.total, unavoidable, shedding.isActive(now))
   }

@@ -8,7 +8,7 @@ import type { SubscribeOptions } from './subscriptions.ts'
 
 /** Options for a call that can be cancelled. */
 export interface CallOptions {
-  /** Stops the call from waiting. A command that was already sent may still be applied. */
+  /** Stops the call from waiting. A command that is still queued is dropped, but one in flight may still be applied. */
   readonly signal?: AbortSignal
 }
 

@@ -23,6 +23,7 @@ export const guarantees = [
   'a cluster continues from restored volumes',
   'clients notice that volumes were restored',
   'a link without faults carries a value once',
+  'an overloaded cluster spends its capacity on writes that succeed',
   'every member catches up and serves reads',
   'nothing is left open after close',
   'a member stops within its grace period',

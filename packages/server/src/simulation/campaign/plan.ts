@@ -4,6 +4,7 @@ import { chance, drawBottlenecks, Draws, pick } from 'synod/internal/simulator'
 import type { Bottleneck } from 'synod/internal/simulator'
 import type { FaultType } from '../faults.ts'
 import { memberNames, simulatedEngines } from '../member-program.ts'
+import type { Overload } from './overload.ts'
 
 /** A fault at one member that lasts until the end of the run. */
 export interface Outage {
@@ -30,6 +31,8 @@ export interface Plan {
   readonly leaderPriorities?: readonly number[] | undefined
   /** Whether the run ends with a restore of the members' volumes. */
   readonly restoresVolumes?: boolean
+  /** If set, the run ends with this overload. */
+  readonly overload?: Overload | undefined
 }
 
 /** The two faults that are hardest to detect appear twice. */
@@ -65,6 +68,30 @@ function distantLinks(random: RandomState, names: readonly string[]): Bottleneck
   )
 }
 
+/** Links between nearby members that carry 25 values of 50 KB per second. */
+function narrowLinks(random: RandomState, names: readonly string[]): Bottleneck[] {
+  return names.flatMap((name, i) =>
+    names.slice(0, i).map((peer) => ({
+      type: 'link',
+      between: [peer, name],
+      roundTrip: pick(random, [1, 10, 60]),
+      megabits: 10,
+    })),
+  )
+}
+
+/** An overload of `narrowLinks`. */
+function drawOverload(random: RandomState): Overload {
+  return {
+    capacity: 25,
+    valueBytes: 50_000,
+    burstSeconds: pick(random, [0, 2, 6]),
+    through: pick(random, ['leader', 'follower', 'all']),
+    timeoutMs: pick(random, [2000, 3000]),
+    hasDeadline: chance(random, 0.7),
+  }
+}
+
 export function planOf(seed: number): Plan {
   const draws = new Draws(seed)
   const random = draws.for('campaign')
@@ -75,11 +102,21 @@ export function planOf(seed: number): Plan {
   const isDistant = chance(links, 0.25)
   const priorities = draws.for('campaign: priorities')
   const extras = draws.for('campaign: extra faults')
+
+  const load = draws.for('campaign: overload')
+  const overload = !isDistant && chance(load, 0.15) ? drawOverload(load) : undefined
+  let bottlenecks = drawn
+  if (isDistant) bottlenecks = [...drawn.filter(({ type }) => type !== 'link'), ...distantLinks(links, names)]
+  // The capacity is known only if the links are the bottleneck, and not the disks.
+  if (overload !== undefined)
+    bottlenecks = [...drawn.filter(({ type }) => type === 'apply'), ...narrowLinks(load, names)]
+
   return {
     members,
+    overload,
     extraFaults: (['clock-jump', 'compaction', 'replace-member'] as const).filter(() => chance(extras, 0.4)),
     leaderPriorities: chance(priorities, 1 / 3) ? names.map(() => pick(priorities, [0, 1, 2])) : undefined,
-    bottlenecks: isDistant ? [...drawn.filter(({ type }) => type !== 'link'), ...distantLinks(links, names)] : drawn,
+    bottlenecks,
     largeValueBytes: chance(links, isDistant ? 0.6 : 0.2) ? pick(links, [20_000, 100_000, 1_000_000]) : undefined,
     engine: pick(random, simulatedEngines),
     hasUsers: chance(random, 0.5),

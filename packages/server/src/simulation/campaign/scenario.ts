@@ -9,6 +9,7 @@ import { checkAcknowledgedChange } from './acknowledged-change.ts'
 import { settleMs } from './health.ts'
 import { holdLease, Locks } from './leases.ts'
 import { checkCatchUp, checkCopies, checkEveryMember, writeLargeValues } from './links.ts'
+import { checkOverload } from './overload.ts'
 import { enableAuthentication, logInRepeatedly, Permissions } from './permissions.ts'
 import type { Outage, Plan } from './plan.ts'
 import { Registers, writeBulk, writeBurst } from './registers.ts'
@@ -48,7 +49,8 @@ async function prepare(trial: Trial, { largeValueBytes, leaderPriorities }: Plan
   if (largeValueBytes !== undefined) await checkCopies(trial, largeValueBytes, leaderPriorities)
 }
 
-async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes, restoresVolumes }: Plan): Promise<void> {
+async function play(trial: Trial, plan: Plan): Promise<void> {
+  const { randomFaultsMs, outage, largeValueBytes, restoresVolumes, overload } = plan
   const { world } = trial
   const [registers, follower] = [new Registers(trial), new Follower(trial)]
   const workloads = workloadsOf(trial, registers, follower)
@@ -79,6 +81,7 @@ async function play(trial: Trial, { randomFaultsMs, outage, largeValueBytes, res
   await checkCatchUp(trial)
   await checkRenewals(trial)
   await checkAcknowledgedChange(trial)
+  if (overload !== undefined) await checkOverload(trial, overload)
   if (restoresVolumes === true) await checkRestoredVolumes(trial)
   await stopMembers(trial)
 }
