@@ -61,6 +61,28 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.agree()).toBe(true)
   })
 
+  test('the winner of the recovery keeps leading while its peers are replaced', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b', 'c'], 400)
+    cluster.restoreVolumes()
+    cluster.startAccepting()
+    cluster.takesWrites(5000)
+    const leader = present(cluster.leader(), 'the recovery has a winner')
+    const { term } = cluster.present(leader).status
+
+    for (const old of cluster.followers()) {
+      const id = `after-${old}`
+      cluster.change(leader, { type: 'addVoter', id, contact: '' })
+      cluster.add(id)
+      cluster.start(id)
+      cluster.operate(1500)
+      expect(cluster.change(leader, { type: 'remove', id: old })).toHaveProperty('membership')
+    }
+
+    expect(cluster.takesWrites(1000)).toBe(true)
+    expect(cluster.present(leader).status.term).toBe(term)
+  })
+
   test('the option does nothing if the others can repair a member, or one is missing', () => {
     const cluster = started(engine)
     cluster.copyVolumes(['a'])

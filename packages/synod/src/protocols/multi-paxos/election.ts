@@ -155,7 +155,9 @@ export function onPrepare(paxos: MultiPaxosContext, { ballot, from: first, trans
   const { state, env } = paxos
   assert(ballot.id === from, 'only its own member prepares a ballot')
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
-  if (!mayPromiseIn(state, ballot.round)) return
+  // The winner of a recovery election also needs the promises of members that are added later.
+  const isFromLeader = state.leader === from && isSame(ballot, state.promised) && !isRepairing(paxos)
+  if (!isFromLeader && !mayPromiseIn(state, ballot.round)) return
 
   if (isSame(ballot, state.promised)) {
     // A repair may have adopted this ballot in place of a forgotten promise to another candidate in the same round.

@@ -29,6 +29,7 @@ const aStep = fc.oneof(
   { weight: 2, arbitrary: fc.constant('save' as const) },
   { weight: 1, arbitrary: fc.constant('upgrade' as const) },
   { weight: 1, arbitrary: fc.constant('lead' as const) },
+  { weight: 1, arbitrary: fc.constant('recover' as const) },
   { weight: 1, arbitrary: fc.record({ renew: fc.constantFrom(1, 2) }) },
 )
 
@@ -60,6 +61,7 @@ test('a snapshot and its incremental snapshots restore every readable revision',
         const { store } = machine
         if (step === 'save') save()
         else if (step === 'upgrade') apply({ type: 'upgrade' })
+        else if (step === 'recover') machine.recovered(index + 1)
         else if (step === 'lead') apply({ type: 'leaseLead', term: index })
         else if ('renew' in step) apply(checkpointOf(store, index, BigInt(step.renew)))
         else if ('put' in step) apply(putOf(bytes(step.put), bytes(`${index}`), { lease: BigInt(step.lease) }))
