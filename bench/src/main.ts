@@ -21,8 +21,12 @@ const benches: Readonly<Record<string, Bench>> = {
     run: async (options) => (await import('./everyday/main.ts')).main(options),
   },
   large: {
-    about: 'Synod against etcd: puts and watches during large reads; CPU for 1 MB values and for a backup',
+    about: 'Synod against etcd: puts and watches during large reads; CPU for a backup',
     run: async (options) => (await import('./large/main.ts')).main(options),
+  },
+  values: {
+    about: "Synod against etcd: CPU for puts and gets of 1 MiB from etcd's Go client",
+    run: async (options) => (await import('./values/main.ts')).main(options),
   },
   regions: {
     about: 'latency, failover and use of the link between distant members: in simulated time, or against etcd',

@@ -136,8 +136,6 @@ async function backup(channel: GrpcChannel): Promise<void> {
   })
 }
 
-const megabyte = 2 ** 20
-const largePut = (): Uint8Array => putRequest('large', text(megabyte))
 /** All keys. Fields 5 and 6 of the request are its sort order and target, and 10 is its lowest mod revision. */
 const many = (): MessageWriter => new MessageWriter().bytes(1, 'many/').bytes(2, 'many0')
 /** "The mod revision of every key is greater than 0." */
@@ -190,28 +188,4 @@ export const rows: readonly Row[] = [
     ),
   },
   { name: 'watch', about: 'Worst watch delay during ten 5 MB reads', target: 1, hasOwnKeys: true, measure: watchDelay },
-  {
-    name: 'get',
-    about: 'CPU for a get of 1 MB',
-    hasOwnKeys: true,
-    target: 0.8,
-    measure: async (subject) => {
-      const { channel } = subject
-      await channel.unary(paths.put, largePut())
-      const request = rangeRequest({ key: 'large' })
-      return cpuOf(subject, 400, async (count) =>
-        repeat(count, async () => read(channel, paths.range, request, megabyte)),
-      )
-    },
-  },
-  {
-    name: 'put',
-    about: 'CPU for a put of 1 MB',
-    hasOwnKeys: true,
-    target: 0.8,
-    measure: async (subject) => {
-      const request = largePut()
-      return cpuOf(subject, 80, async (count) => repeat(count, async () => subject.channel.unary(paths.put, request)))
-    },
-  },
 ]
