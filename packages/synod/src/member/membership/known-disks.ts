@@ -55,8 +55,9 @@ export class KnownDisks {
   private peers: Peers = noPeers
   private readonly welcomedBy = new Set<NodeId>()
   private ready = false
-  private writing = false
-  /** Callbacks that wait for the file to become durable. `changed` is set if it must be written again. */
+  /** The callbacks that wait for the write in progress, or undefined if there is none. */
+  private writing: (() => void)[] | undefined
+  /** The callbacks that wait for the next write. `changed` is set if the file must be written again. */
   private waiting: (() => void)[] = []
   private changed = false
 
@@ -185,22 +186,28 @@ export class KnownDisks {
   }
 
   private onceWritten(then: () => void): void {
-    if (!this.changed && !this.writing) return then()
-    this.waiting.push(then)
-    this.write()
+    if (this.changed) {
+      this.waiting.push(then)
+      return this.write()
+    }
+
+    // On a slow disk, a handshake times out and is repeated. If each attempt needed a new write, none would succeed.
+    if (this.writing === undefined) then()
+    else this.writing.push(then)
   }
 
   private write(): void {
-    if (this.writing) return
-    this.writing = true
-    this.changed = false
+    if (this.writing !== undefined) return
     const served = this.waiting
+    this.writing = served
     this.waiting = []
+    this.changed = false
+
     this.directory.writePeers(this.peers, (error) => {
-      this.writing = false
+      this.writing = undefined
       if (error !== undefined) return this.dependencies.failed(error)
       for (const then of served) then()
-      if (this.changed || this.waiting.length > 0) this.write()
+      if (this.changed) this.write()
     })
   }
 }
