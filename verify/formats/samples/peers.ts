@@ -90,6 +90,8 @@ const messages = codecSamples<PeerMessage<string>>(
     watermark: [{ watermark }],
     confirmingRead: [{ term: 3, id: 2 ** 40 }],
     taken: [{ term: 3, sequence: 2 ** 40 }],
+    syncTime: [{ current: 300, usual: 2500 }],
+    signOfLife: [{ term: 3, round: 2 ** 40 }],
     logReport: [{ isRepairing: true, lastIndex: 9, decided: 7, decidedTerm: 3, voters: ['a', 'b'] }],
     healthQuery: [{ survey: 2 ** 40 }],
     healthReport: [

@@ -182,7 +182,7 @@ export const startSettingGroups: Readonly<Record<string, readonly Setting[]>> = 
       fallback: 1000,
       parse: whole(10, 50_000),
       description:
-        'How long a follower waits without hearing from the leader before it starts an election. Must be at least 5 heartbeat intervals. Raise it if the leader changes although no member has failed (slow disks, CPU starvation, long distances). Lower it for faster failover if disks and network are consistently fast',
+        'How long a follower waits without hearing from the leader before it starts an election. Must be at least 5 heartbeat intervals. Raise it if the leader changes although no member has failed (CPU starvation, stalling disks, long distances). Lower it for faster failover if disks and network are consistently fast',
     },
     {
       flag: '--leader-priority',

@@ -197,6 +197,8 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    * message that the peer sends in this term then confirms the leadership, as a read does.
    */
   isConfirmedBy?(peer: NodeId): boolean
+  /** Handles a follower's `SlowSyncs.sendSignOfLife`. It acknowledges no entry. */
+  receiveSignOfLife?(from: NodeId, term: Term, round: number): void
   /**
    * While a member is not eligible, it starts no elections and ignores leadership transfers, but still votes. An engine
    * with rotating leadership does not have this method.
@@ -332,7 +334,7 @@ export interface EngineStatus {
  * The effects that every protocol can request. The environment never calls the protocol before the current handler has
  * returned.
  */
-export interface Environment<Message, Durable> extends LinkDelays {
+export interface Environment<Message, Durable> extends LinkDelays, SlowSyncs {
   readonly self: NodeId
   /** Appends a record to this node's journal. Do not modify the record afterwards. */
   persist(record: Durable): void
@@ -452,4 +454,25 @@ export interface LinkDelays {
    * messages, so a response to a later heartbeat does not prove that these are lost.
    */
   backlog?(to: NodeId): Milliseconds
+}
+
+/**
+ * Lets a protocol tell slow disks from failed nodes. Use it to decide how long to wait, but never for safety. If a method
+ * is missing, assume that all disks are fast.
+ */
+export interface SlowSyncs {
+  /** Whether `send` is waiting for a sync that takes a noticeable part of the election timeout. */
+  isSyncSlow?(): boolean
+  /** How long the disks of a quorum need for one sync. It is 0 if that is too short to matter. */
+  quorumSyncTime?(): Milliseconds
+  /**
+   * Postpones a running timer by `syncs` times the `quorumSyncTime`, as measured when it is due. This has an effect only
+   * once, until the timer is set again.
+   */
+  allowForSyncs?(timer: TimerName, syncs: number): void
+  /**
+   * Tells the leader of `term` that this node has received its heartbeat `round`, and has not entered a later term. That
+   * promises nothing about the future, so it does not wait for the disk.
+   */
+  sendSignOfLife?(leader: NodeId, term: Term, round: number): void
 }

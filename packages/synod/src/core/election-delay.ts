@@ -47,3 +47,12 @@ export function checkElectionTimeouts(protocol: string, timeouts: ElectionTimeou
   if (!(Number.isFinite(max) && max > min))
     throw new RangeError(`${protocol}: electionTimeoutMax (${max} ms) must exceed electionTimeoutMin (${min} ms)`)
 }
+
+/**
+ * The syncs in a row that an election may take: the candidate's, the voters', and one to spare. With slow disks, an
+ * election timeout alone would end every election before its votes arrive.
+ */
+export const electionSyncs = 3
+
+/** The syncs in a row that a leadership transfer may take: two for the last entries, and the successor's election. */
+export const transferSyncs = 4

@@ -37,6 +37,7 @@ export type {
   ReadId,
   RecoveryStage,
   Reorganizes,
+  SlowSyncs,
   SalvagedLog,
   SnapshotId,
   EngineStatus,
@@ -99,7 +100,14 @@ export type { RandomState } from './random.ts'
 export type { Signature, Signs } from './signatures.ts'
 export { digestFrom, readWords, sha256, sha256Compress, sha256Start, sha256Words } from './sha256.ts'
 export type { Digest, Digests } from './sha256.ts'
-export { checkElectionTimeouts, earlyRetries, electionDelay, firstElectionDelay } from './election-delay.ts'
+export {
+  checkElectionTimeouts,
+  earlyRetries,
+  electionDelay,
+  electionSyncs,
+  transferSyncs,
+  firstElectionDelay,
+} from './election-delay.ts'
 export { notPromise, violationOf } from './user-code.ts'
 export { checkOptions, checkReleasedOptions, checkSpelling, checkValue } from './options.ts'
 export { aBoolean, aFunction, anArray, anObject, anyValue, aString, oneOf } from './options.ts'

@@ -1,7 +1,7 @@
 import { assert, generationOf } from '../core/index.ts'
 import type { ApplyControl, Blocker, Index, Milliseconds, SnapshotId, Term } from '../core/index.ts'
 import type { Output } from './effects.ts'
-import type { Leadership } from './leadership.ts'
+import type { Leadership } from './leadership/leadership.ts'
 import type { MemberCore } from './member-core.ts'
 import type { MembershipChanges } from './membership/membership-changes.ts'
 import type { Proposals } from './proposals.ts'

@@ -13,6 +13,7 @@ import type {
   Milliseconds,
   NodeId,
   ReadId,
+  SlowSyncs,
   SnapshotId,
   TakesSnapshots,
   Term,
@@ -53,6 +54,7 @@ export interface EffectsDependencies<Message, Durable> {
   random(): number
   readonly links?: LinkDelays
   mayPromote?(learner: NodeId): boolean
+  readonly syncs?: Required<SlowSyncs>
   /** Called inside the handler, before the decision is queued. */
   decided?(index: Index, command: Command): void
 }
@@ -110,6 +112,22 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
 
   mayPromote(learner: NodeId): boolean {
     return this.dependencies.mayPromote?.(learner) ?? true
+  }
+
+  isSyncSlow(): boolean {
+    return this.dependencies.syncs?.isSyncSlow() ?? false
+  }
+
+  quorumSyncTime(): Milliseconds {
+    return this.dependencies.syncs?.quorumSyncTime() ?? 0
+  }
+
+  allowForSyncs(timer: string, syncs: number): void {
+    this.dependencies.syncs?.allowForSyncs(timer, syncs)
+  }
+
+  sendSignOfLife(leader: NodeId, term: Term, round: number): void {
+    this.dependencies.syncs?.sendSignOfLife(leader, term, round)
   }
 
   choose(alternatives: number): number {

@@ -16,6 +16,8 @@ import type {
 import { ApplyTime } from './apply-time.ts'
 import { DeferredMessages } from './deferred-messages.ts'
 import { diskHalt } from './disk/directory.ts'
+import { SyncAllowances } from './disk/sync-allowances.ts'
+import { expectedSyncTime, SyncTimes } from './disk/sync-times.ts'
 import { Effects } from './effects.ts'
 import { MemberCounters } from './member-counters.ts'
 import type { MemberHooks, MemberParts } from './member-parts.ts'
@@ -53,6 +55,8 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
   readonly applyTime: ApplyTime
   readonly sequences: Sequences
   readonly links: PeerLinks<Message>
+  readonly syncTimes: SyncTimes
+  readonly syncAllowances: SyncAllowances
   readonly deferredMessages: DeferredMessages<Message>
   readonly effects: Effects<Message, Durable>
   readonly engine: LogEngine<unknown, Message, Durable>
@@ -78,6 +82,8 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
     this.applyTime = new ApplyTime(ports.clock)
     this.sequences = new Sequences(owner.reserveEpoch)
     this.links = new PeerLinks(ports, codec)
+    this.syncTimes = new SyncTimes(this)
+    this.syncAllowances = new SyncAllowances(this.syncTimes, options.electionTimeout)
     this.deferredMessages = new DeferredMessages({
       delay: options.newsDelay,
       now: () => ports.clock.now(),
@@ -103,11 +109,20 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
         )
         this.deferredMessages.send(to, message, deferrable)
       },
-      setTimer: (timer, delay) => timers.set(timers.engine.name(timer), delay),
+      setTimer: (timer, delay) => {
+        this.syncAllowances.reset(timer)
+        timers.set(timers.engine.name(timer), delay)
+      },
       clearTimer: (timer) => timers.clear(timers.engine.name(timer)),
       random: () => ports.random(),
       links: this.links,
       mayPromote: (learner) => owner.mayPromote(learner),
+      syncs: {
+        isSyncSlow: () => this.effects.durable < this.effects.appended && expectedSyncTime(this.syncTimes.own) > 0,
+        quorumSyncTime: () => this.syncTimes.ofQuorum,
+        allowForSyncs: (timer, syncs) => this.syncAllowances.allow(timer, syncs),
+        sendSignOfLife: (leader, term, round) => void this.transmit(leader, { type: 'signOfLife', term, round }),
+      },
       decided: (index, command) => owner.decided(index, command),
     })
     this.engine = parts.engine(this.effects)

@@ -1,6 +1,7 @@
 import { assert } from '../core/index.ts'
 import type { Codec, EngineStatus, Halt, Hello, Host, Index, Introduction, LogEngine } from '../core/index.ts'
 import type { MembershipChange, NodeId, Ports, Refusal, Rejected, StateMachine, Watermark } from '../core/index.ts'
+import type { TimerName } from '../core/index.ts'
 import type { Journal } from '../journal/index.ts'
 import { ApplyLoop } from './apply-loop.ts'
 import { DiskManager } from './disk/disk-manager.ts'
@@ -12,7 +13,7 @@ import { SyncWatch } from './disk/sync-watch.ts'
 import { Watermarks } from './disk/watermarks.ts'
 import { Failover } from './failover.ts'
 import { Health } from './health/health.ts'
-import { Leadership } from './leadership.ts'
+import { Leadership } from './leadership/leadership.ts'
 import { LearnerCheck } from './learner-check.ts'
 import { MemberCore } from './member-core.ts'
 import type { MemberCounters } from './member-counters.ts'
@@ -110,7 +111,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const candidacy = (): Leadership['candidacy'] => this.leadership.candidacy
     const health = (this.health = new Health(core, { reads, space, syncingAfter, candidacy }))
     const leadership = (this.leadership = new Leadership(core, health))
-    const syncWatch = new SyncWatch(core, leadership)
+    const syncWatch = new SyncWatch(core, () => this.syncTimeChanged())
     this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable: (count) => this.durable(count) })
     const journal = (this.journal = this.disk.journal)
     const snapshots = (this.snapshots = new Snapshots(core, journal, leadership))
@@ -189,6 +190,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const begin = (): void => {
       core.effects.onceSynced(1, () => this.beginJoining(opened, done))
       journal.begin(epoch)
+      // The first election needs to know whether the disk is slow.
+      this.disk.syncWatch.begin()
     }
     if (this.options.watermarks !== true) {
       core.sequences.begin(epoch, 0)
@@ -472,6 +475,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
         return this.health.handleQuery(from, message.survey)
       case 'healthReport':
         return this.health.handleReport(from, message.report)
+      case 'syncTime':
+        return this.core.syncTimes.reported(from, message)
+      case 'signOfLife':
+        return this.engine.receiveSignOfLife?.(from, message.term, message.round)
     }
   }
 
@@ -493,12 +500,25 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     for (let name = timers.due(now); name !== undefined; name = timers.due(now)) {
       const engineTimer = timers.engine.timer(name)
       if (engineTimer === undefined) timers.fire(name, now)
-      else if (state.runsEngine) this.engine.timeout(engineTimer)
+      else if (state.runsEngine) this.engineTimerDue(engineTimer)
       this.drainEngine()
       if (this.state.isHalted) return
     }
     timers.rearm()
     this.scheduleFlush()
+  }
+
+  private engineTimerDue(timer: TimerName): void {
+    const delay = this.core.syncAllowances.postpone(timer)
+    if (delay > 0) this.timers.set(this.timers.engine.name(timer), delay)
+    else this.engine.timeout(timer)
+  }
+
+  private syncTimeChanged(): void {
+    // A restored PBFT primary counts as leading before its engine has started.
+    if (!this.state.runsEngine) return
+    this.health.reportSyncTime()
+    this.leadership.review()
   }
 
   /** The first `count` journal records are durable, so the messages that waited for them can be sent. */

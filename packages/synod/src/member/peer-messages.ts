@@ -10,6 +10,7 @@ import {
   type Command,
   type Index,
   type MembershipChange,
+  type Milliseconds,
   type NodeId,
   type ReadId,
   type Reader,
@@ -78,6 +79,10 @@ export type PeerMessage<Message> =
   | { readonly type: 'confirmingRead'; readonly term: Term; readonly id: ReadId }
   /** The leader has proposed a forwarded command. */
   | { readonly type: 'taken'; readonly term: Term; readonly sequence: number }
+  /** The sender's `SyncTime`, in whole milliseconds. It is sent when it changes, and with each health report. */
+  | { readonly type: 'syncTime'; readonly current: Milliseconds; readonly usual: Milliseconds }
+  /** A follower's response to this heartbeat is waiting for its disk. See `SlowSyncs.sendSignOfLife`. */
+  | { readonly type: 'signOfLife'; readonly term: Term; readonly round: number }
   /** The sender knows no leader, and accepts a recovery from a reverted majority. */
   | LogReport
 
@@ -182,8 +187,10 @@ export const messageTypes: { readonly [Type in OwnMessage['type']]: MessageType<
   healthReport: { code: 17, channel: 'urgent', needsTrust: false, fields: { report } },
   confirmingRead: { code: 18, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53 } },
   taken: { code: 19, channel: 'urgent', needsTrust: true, fields: { term: u53, sequence: u53 } },
+  syncTime: { code: 20, channel: 'urgent', needsTrust: false, fields: { current: u53, usual: u53 } },
+  signOfLife: { code: 21, channel: 'urgent', needsTrust: true, fields: { term: u53, round: u53 } },
   logReport: {
-    code: 24,
+    code: 22,
     channel: 'urgent',
     needsTrust: true,
     fields: { isRepairing: flag, lastIndex: u53, decided: u53, decidedTerm: u53, voters: nodes },

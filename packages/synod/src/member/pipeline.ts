@@ -1,7 +1,10 @@
 import { longestRoundTrip, type Index, type Milliseconds, type NodeId } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'links' | 'faultModel' | 'effects'>
+type Core = Pick<
+  MemberCore,
+  'ports' | 'options' | 'engine' | 'status' | 'links' | 'faultModel' | 'effects' | 'syncTimes'
+>
 
 /** Commands and read index requests are at least this far apart while others are in flight, so they are still batched. */
 export const spacingMin: Milliseconds = 2
@@ -10,6 +13,8 @@ export const spacingMin: Milliseconds = 2
 const utilization = 0.95
 /** The commands of several members reach the leader unevenly, so each counts this many times. */
 const margin = 1.25
+
+const commandsPerSlowSync = 8
 
 /** A command may always grow to this many bytes, and to its full size if this many commands are queued. */
 const small = { bytes: 64 * 1024, queued: 16 }
@@ -105,6 +110,20 @@ export class Pipeline {
     if (faultModel.isByzantine || !isLight || isSyncing) return Infinity
 
     return Math.max(oldest.at + light.wait, newest.at + spacingMin)
+  }
+
+  /**
+   * Like `nextDeparture`, for a quorum with slow disks. A command that waited for a decision would just miss the next
+   * sync, so that a write would take three syncs instead of one or two.
+   */
+  nextDepartureForSlowDisks(oldest: Departure, newest: Departure, bytesInFlight: number): Milliseconds {
+    const { options, ports, faultModel, syncTimes } = this.core
+    const syncTime = syncTimes.usualOfQuorum
+    if (syncTime === 0 || faultModel.isByzantine) return Infinity
+
+    const isStuck = ports.clock.now() - oldest.at > 4 * syncTime
+    const isFull = bytesInFlight >= options.proposals.undecided * options.proposals.commandBytes
+    return isStuck || isFull ? Infinity : newest.at + syncTime / commandsPerSlowSync
   }
 
   /** A Byzantine engine needs up to four message delays, among the leader and the nearest quorum. */

@@ -3,7 +3,7 @@ import type { MemberCore } from './member-core.ts'
 import { lengthBytes, OperationQueue, writeOperationAt, type Judge, type Run } from './operation-queue.ts'
 import { Shedding, type Served } from './shedding.ts'
 
-type Core<Context> = Pick<MemberCore<Context>, 'options' | 'status' | 'hooks' | 'counters' | 'fail'>
+type Core<Context> = Pick<MemberCore<Context>, 'options' | 'status' | 'hooks' | 'counters' | 'fail' | 'syncTimes'>
 
 /** The content of one command: a preface, internal operations and client operations, any of which may be missing. */
 export interface Draft<Context> extends Run<Context> {
@@ -165,8 +165,9 @@ export class ProposalQueue<Context> {
   }
 
   private reasonToDrop(context: Context, waited: Milliseconds, isReplaceable: boolean): DropReason | undefined {
-    const { hooks, options } = this.core
-    if (waited >= options.proposals.patience) return 'stale'
+    const { hooks, options, syncTimes } = this.core
+    const overdue = waited - options.proposals.patience
+    if (overdue >= 0 && overdue >= syncTimes.extraPatience) return 'stale'
 
     const caller = hooks.callerOf?.(context)
     if (caller === undefined) return undefined

@@ -33,6 +33,7 @@ type Core<Context> = Pick<
   | 'counters'
   | 'links'
   | 'effects'
+  | 'syncTimes'
   | 'transmit'
   | 'hooks'
   | 'applyTime'
@@ -257,7 +258,9 @@ export class Proposals<Context> implements RequestTracker {
     const isGrowing = !isFull && this.queue.count < submittedIn(newest)
     const commandsMax = isFull ? this.commandsPerWindow(now) : this.limits.undecided
     if (!faultModel.isByzantine && commands < commandsMax && !isGrowing) return true
-    const at = this.pipeline.nextDeparture(newest.leader, oldest.departure, newest.departure, bytes, isFull)
+    const atForLinks = this.pipeline.nextDeparture(newest.leader, oldest.departure, newest.departure, bytes, isFull)
+    const atForDisks = this.pipeline.nextDepartureForSlowDisks(oldest.departure, newest.departure, bytes)
+    const at = Math.min(atForLinks, atForDisks)
     if (at === Infinity) return false
     const wait = at - now
     if (wait > 0) this.core.timers.ensureWithin('departure', wait)
@@ -445,10 +448,10 @@ export class Proposals<Context> implements RequestTracker {
    * Called periodically. Resends commands that the links may have dropped, and fails operations that have timed out.
    * Returns true if any are left.
    */
-  repeat(now: Milliseconds): boolean {
+  repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const { term, leading } = this.core.status
     for (const pending of this.pending.values()) {
-      if (pending.departure.at + this.limits.patience <= now && pending.draft !== undefined) {
+      if (pending.departure.at + this.limits.patience <= expired && pending.draft !== undefined) {
         this.fail(
           pending,
           new Unknown('timed out: the operation may have been applied, or may still be', { code: 'timeout' }),

@@ -252,7 +252,7 @@ export class Reads<Context> implements RequestTracker {
   }
 
   /** Called periodically. Retries requests and fails reads that have timed out. Returns true if any are left. */
-  repeat(now: Milliseconds): boolean {
+  repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const { self } = this.core.options
     const forwards = !this.core.faultModel.isByzantine
     for (const [id, round] of this.rounds) {
@@ -266,15 +266,15 @@ export class Reads<Context> implements RequestTracker {
       // A new decision shows the engine where the log ends. A health probe alone must not write.
       if (!forwards && this.count > 0) this.proposals.proposeNothing()
     }
-    this.waiting = this.expire(this.waiting, now)
-    this.confirmed = this.confirmed.map((one) => ({ ...one, waiting: this.expire(one.waiting, now) }))
+    this.waiting = this.expire(this.waiting, expired)
+    this.confirmed = this.confirmed.map((one) => ({ ...one, waiting: this.expire(one.waiting, expired) }))
     for (const [id, { asked }] of this.overdue) if (asked + this.patience <= now) this.overdue.delete(id)
     return this.count > 0 || (forwards && this.rounds.size > 0)
   }
 
-  private expire(reads: readonly Waiting<Context>[], now: Milliseconds): Waiting<Context>[] {
+  private expire(reads: readonly Waiting<Context>[], expired: Milliseconds): Waiting<Context>[] {
     return reads.filter(({ context, deadline }) => {
-      if (deadline > now) return true
+      if (deadline > expired) return true
       this.count--
       this.fail(context, new Unknown('the read timed out', { code: 'timeout' }))
       return false

@@ -1,14 +1,17 @@
 import { assert, Rejected, type Milliseconds } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 
-type Core = Pick<MemberCore, 'state' | 'status' | 'timers' | 'options' | 'counters'>
+type Core = Pick<MemberCore, 'state' | 'status' | 'timers' | 'options' | 'counters' | 'syncTimes'>
 
 /** A part that tracks one kind of request from its arrival to its response. */
 export interface RequestTracker {
   /** Number of requests that wait for a response. */
   readonly outstanding: number
-  /** Resends what the links may have dropped, and fails what has timed out. Returns true to be called again. */
-  repeat(now: Milliseconds): boolean
+  /**
+   * Resends what the links may have dropped, and fails the requests whose deadline is `expired` or earlier. Returns true
+   * to be called again.
+   */
+  repeat(now: Milliseconds, expired: Milliseconds): boolean
   leaderChanged?(): void
   /** Fails all requests, because none can complete any more. */
   stop(): void
@@ -25,7 +28,8 @@ export class Requests {
     // Every alarm ends in a flush, which sends the requests that were waiting for this time.
     core.timers.on('departure', () => undefined)
     core.timers.on('repeat', (now) => {
-      if (this.trackers.map((tracker) => tracker.repeat(now)).includes(true)) this.scheduleRepeat()
+      const expired = now - core.syncTimes.extraPatience
+      if (this.trackers.map((tracker) => tracker.repeat(now, expired)).includes(true)) this.scheduleRepeat()
     })
   }
 

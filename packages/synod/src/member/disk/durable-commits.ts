@@ -51,9 +51,9 @@ export class DurableCommits implements RequestTracker {
     }
   }
 
-  repeat(now: Milliseconds): boolean {
+  repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     for (const request of this.waiting) {
-      if (request.deadline > now) continue
+      if (request.deadline > expired) continue
       const message = 'the operation was applied, but this member could not record that on its disk in time'
       this.finish(request, new Unknown(message, { code: 'timeout' }))
     }

@@ -1,36 +1,52 @@
-import { isJoint, type Milliseconds } from '../../core/index.ts'
-import type { Leadership } from '../leadership.ts'
+import type { Milliseconds } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
+import { syncTimeMax } from './sync-times.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'timers' | 'hooks'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'timers' | 'hooks' | 'syncTimes'>
+
+/** A disk's usual time is that of the slowest of this many syncs, so that one quick sync does not make it look fast. */
+const syncsRemembered = 8
 
 /**
- * Watches for slow syncs. A leader that cannot sync serves no clients, although it still sends heartbeats (the "faux
- * leader" of LeaseGuard, SIGMOD'26). It therefore transfers leadership or steps down. It cannot be re-elected before
- * the sync returns, because its vote requests wait for that sync.
+ * Measures this member's journal syncs for `SyncTimes`. It counts steps of a tenth of the election timeout, so a faster
+ * sync counts as 0, and a pause of the whole process counts only once.
  */
 export class SyncWatch {
-  /** How long recent syncs took. It follows an increase at once. */
+  /** How long recent syncs took, even if they were fast. It follows an increase at once. */
   recentTime: Milliseconds = 0
   private readonly core: Core
-  private readonly leadership: Pick<Leadership, 'transfer' | 'resignAfter'>
+  private readonly changed: () => void
+  private readonly step: Milliseconds
+  /** The steps that the sync in progress has taken so far. */
+  private steps = 0
+  /** The steps of the latest syncs, oldest first. It is empty while none of them was slow. */
+  private history: readonly number[] = []
   private began: Milliseconds | undefined
 
-  constructor(core: Core, leadership: Pick<Leadership, 'transfer' | 'resignAfter'>) {
+  /** `changed` is called when the times have changed, and so at each step of a slow sync. */
+  constructor(core: Core, changed: () => void) {
     this.core = core
-    this.leadership = leadership
+    this.changed = changed
+    this.step = core.options.electionTimeout / 10
     core.timers.on('sync', () => this.handleTimeout())
-    core.timers.on('resign', () => core.engine.resign())
+    core.timers.on('forget-syncs', () => this.forget())
   }
 
   begin(): void {
     this.began ??= this.core.ports.clock.now()
-    this.core.timers.ensure('sync', this.core.options.electionTimeout)
+    this.core.timers.ensure('sync', this.step)
+  }
+
+  handleTimeout(): void {
+    this.steps++
+    this.core.timers.set('sync', this.step)
+    this.publish()
   }
 
   done(): void {
     this.core.timers.clear('sync')
-    this.core.timers.clear('resign')
+    if (this.steps > 0 || this.history.length > 0) this.remember()
+
     if (this.began === undefined) return
     const time = this.core.ports.clock.now() - this.began
     this.began = undefined
@@ -38,14 +54,28 @@ export class SyncWatch {
     this.core.hooks.synced?.(time)
   }
 
-  handleTimeout(): void {
-    // A restored PBFT primary counts as leading before its engine has started.
-    if (!this.core.state.runsEngine) return
-    const { leading, membership } = this.core.engine.status
-    // Without other voters there is no better leader.
-    if (!leading || (membership.voters.length === 1 && !isJoint(membership))) return
-    this.core.ports.log.warn('a disk sync is taking longer than the election timeout: transferring leadership')
-    if (this.leadership.transfer()) this.core.timers.set('resign', this.leadership.resignAfter)
-    else this.core.engine.resign()
+  private remember(): void {
+    const { timers, options } = this.core
+    const latest = [...this.history, this.steps].slice(-syncsRemembered)
+    this.history = latest.some((steps) => steps > 0) ? latest : []
+    this.steps = 0
+
+    // An idle member has no syncs that could show that its disk has recovered.
+    timers.set('forget-syncs', 3 * syncTimeMax(options))
+    this.publish()
+  }
+
+  private forget(): void {
+    this.history = []
+    this.publish()
+  }
+
+  private publish(): void {
+    const { syncTimes, options } = this.core
+    const current = this.steps * this.step
+    const slowest = Math.max(0, ...this.history) * this.step
+    const usual = Math.min(slowest, syncTimeMax(options))
+
+    if (syncTimes.measured({ current, usual })) this.changed()
   }
 }

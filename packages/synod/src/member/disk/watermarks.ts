@@ -8,7 +8,17 @@ import { isBeyond, type Run, type StoredWatermarks } from './watermark-file.ts'
 
 type Core = Pick<
   MemberCore,
-  'ports' | 'options' | 'state' | 'status' | 'engine' | 'timers' | 'sequences' | 'transmit' | 'diskFailed' | 'halt'
+  | 'ports'
+  | 'options'
+  | 'state'
+  | 'status'
+  | 'engine'
+  | 'timers'
+  | 'sequences'
+  | 'transmit'
+  | 'diskFailed'
+  | 'halt'
+  | 'syncTimes'
 >
 
 interface Parts {
@@ -20,6 +30,8 @@ interface Parts {
 
 const reportInterval: Milliseconds = 250
 const saveInterval: Milliseconds = 5000
+/** A save takes two syncs. On a slow disk, it must not take a large share of the time from the journal. */
+const syncsBetweenSaves = 40
 /** Epochs are limited, and a Byzantine peer must not use them up. A larger gap takes several starts. */
 const skippedEpochsMax = 1024
 
@@ -191,7 +203,8 @@ export class Watermarks {
   // The file
 
   private saveLater(delay: Milliseconds = saveInterval): void {
-    this.core.timers.ensureWithin('save-watermarks', delay)
+    const { timers, syncTimes } = this.core
+    timers.ensureWithin('save-watermarks', Math.max(delay, syncsBetweenSaves * syncTimes.own.usual))
   }
 
   /** Calls `done` once the file is durable, or could not be written for lack of space or file descriptors. */

@@ -21,6 +21,7 @@ type Core = Pick<
   | 'scheduleFlush'
   | 'hooks'
   | 'sequences'
+  | 'syncTimes'
 >
 
 type Parts = OwnFacts & { candidacy(): Candidacy }
@@ -156,7 +157,26 @@ export class Health {
     // Peers respond to a leader's heartbeats, and they campaign if there is no leader.
     this.peers.check(this.others, !engine.faultModel.isByzantine && (status.leading || status.leader === undefined))
     this.candidates.check(this.others, (id) => this.conditionOf(id) === 'healthy')
+    this.noteAbsent()
     for (const id of this.others) this.ask(id)
+  }
+
+  /** A voter whose disk hangs is not absent: it is the slowest of a quorum that needs it. */
+  private noteAbsent(): void {
+    this.core.syncTimes.absent = this.others.filter((id) => {
+      const condition = this.conditionOf(id)
+      return !conditions[condition].votes && condition !== 'disk-stalled'
+    })
+  }
+
+  /** Called when this member's sync time has changed. */
+  reportSyncTime(): void {
+    for (const id of this.others) this.sendSyncTime(id)
+  }
+
+  private sendSyncTime(to: NodeId): void {
+    const { current, usual } = this.core.syncTimes.own
+    this.core.transmit(to, { type: 'syncTime', current: Math.round(current), usual: Math.round(usual) })
   }
 
   /** Called at the end of each tick. */
@@ -207,6 +227,7 @@ export class Health {
     // After a revert, a late report for the forgotten run may have a higher number than the surveys of this one.
     if (survey !== routine && !this.core.sequences.isForeign(survey)) this.surveyed.set(from, survey)
     this.peers.reported(from, report, this.committedAtCheck)
+    this.noteAbsent()
     // A Byzantine member could claim any priority.
     if (this.core.engine.faultModel.isByzantine) return
     const candidate = this.candidates.of(from)
@@ -218,6 +239,8 @@ export class Health {
   disconnected(id: NodeId): void {
     this.peers.disconnected(id)
     this.surveyed.delete(id)
+    this.core.syncTimes.disconnected(id)
+    this.noteAbsent()
     this.candidates.of(id).restartProbation()
     if (this.isShared) this.core.scheduleFlush()
   }
@@ -228,8 +251,11 @@ export class Health {
     const sizeBytes = this.core.hooks.sizeBytes?.()
     const candidacy = this.parts.candidacy()
     const report = { survey, condition: this.own.condition, applied: state.applied, sizeBytes, silent, candidacy }
-    if (to === options.self) this.handleReport(to, report)
-    else this.core.transmit(to, { type: 'healthReport', report })
+    if (to === options.self) return this.handleReport(to, report)
+
+    // The link may have dropped the last change, but a disk that has never been slow has nothing to correct.
+    if (this.core.syncTimes.hasBeenSlow) this.sendSyncTime(to)
+    this.core.transmit(to, { type: 'healthReport', report })
   }
 
   private get others(): readonly NodeId[] {

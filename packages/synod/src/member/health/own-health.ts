@@ -3,7 +3,7 @@ import type { MemberCore } from '../member-core.ts'
 import type { Reads } from '../reads.ts'
 import { checksMax, type ReportedCondition } from './condition.ts'
 
-type Core = Pick<MemberCore, 'state' | 'status' | 'hooks'>
+type Core = Pick<MemberCore, 'state' | 'status' | 'hooks' | 'options' | 'syncTimes'>
 
 /** What a member's other parts know about its health. */
 export interface OwnFacts {
@@ -25,19 +25,24 @@ const problems = {
 /** A member may be this many checks behind, or more if it has been catching up all along. */
 const checksBehindMax = 6
 
+/** A record, and a read index that depends on it, may have to wait for a sync in progress and for the next. */
+const waitSyncsMax = 2
+
 /** Counts the consecutive checks at which a member waited for something that did not advance. */
 class Wait {
   private position: number | undefined
   private checks = 0
+  private limit = checksMax
 
-  /** `position` is undefined if the member is not waiting. */
-  check(position: number | undefined): void {
+  /** `position` is undefined if the member is not waiting. Slow disks explain `extraChecks` of the wait. */
+  check(position: number | undefined, extraChecks: number): void {
     this.checks = position !== undefined && position === this.position ? this.checks + 1 : 0
     this.position = position
+    this.limit = checksMax + extraChecks
   }
 
   isStuckAt(position: number | undefined): boolean {
-    return this.checks >= checksMax && position === this.position
+    return this.checks >= this.limit && position === this.position
   }
 }
 
@@ -98,11 +103,15 @@ export class OwnHealth {
   /** Called once per election timeout. */
   check(): void {
     const { facts } = this
-    this.disk.check(facts.syncingAfter())
-    this.quorum.check(facts.reads.confirmations.count)
+    const { syncTimes, options } = this.core
+    // A member that is as slow as a quorum serves as well as any. Its clients would gain nothing by moving.
+    const extraChecks = Math.floor((waitSyncsMax * syncTimes.usualOfQuorum) / options.electionTimeout)
+
+    this.disk.check(facts.syncingAfter(), extraChecks)
+    this.quorum.check(facts.reads.confirmations.count, extraChecks)
     // An election does not restart this count: only a response shows that this member's messages arrive.
-    if (this.core.status.leader !== undefined) this.leader.check(this.waitsAfterResponse)
-    this.entries.check(this.waitsAfterEntry)
+    if (this.core.status.leader !== undefined) this.leader.check(this.waitsAfterResponse, extraChecks)
+    this.entries.check(this.waitsAfterEntry, extraChecks)
     this.checkLag(this.core.state.applied, this.committed)
   }
 

@@ -10,7 +10,7 @@ import { readContact } from '../membership/contact.ts'
 import { conditions, isHealthy } from './condition.ts'
 import type { Health } from './health.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'engine' | 'timers' | 'sequences'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'engine' | 'timers' | 'sequences' | 'syncTimes'>
 
 /**
  * Checks that one membership change leaves a healthy quorum. A member may have died, or its disk may have begun to hang,
@@ -40,7 +40,10 @@ export class QuorumCheck {
     const now = ports.clock.now()
     const responseTime = options.retry + 2 * this.health.longestRoundTrip
     const timeout = Math.min(2 * options.electionTimeout + responseTime, options.changes.patience / 2)
+    // A voter may have to finish a sync before it begins the survey's.
+    const timeForDisks = 2 * this.core.syncTimes.ofQuorum
     const survey = (this.survey ??= { id: sequences.take(), deadline: now + timeout, askAt: now })
+    const deadline = survey.deadline + timeForDisks
     // An earlier release cannot respond. By the deadline, its connection or the engine shows whether it has failed.
     const isUnproven = (id: NodeId): boolean => now < survey.deadline && this.health.conditionOf(id) === 'unknown'
     const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || isUnproven(id))
@@ -48,12 +51,12 @@ export class QuorumCheck {
     if (refusal === undefined) return 'passed'
     const mayReconnect = (id: NodeId): boolean =>
       this.health.conditionOf(id) === 'unreachable' && !this.health.peers.isSilent(id)
-    if ((awaited.length === 0 && !voters.some(mayReconnect)) || now >= survey.deadline) return refusal
+    if ((awaited.length === 0 && !voters.some(mayReconnect)) || now >= deadline) return refusal
     if (now >= survey.askAt) {
       survey.askAt = now + Math.min(options.retry, timeout / 4)
       for (const id of awaited) this.health.ask(id, survey.id)
     }
-    timers.ensureWithin('repeat', Math.min(survey.askAt, survey.deadline) - now)
+    timers.ensureWithin('repeat', Math.min(survey.askAt, deadline) - now)
     return 'waiting'
   }
 

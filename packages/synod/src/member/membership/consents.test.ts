@@ -11,6 +11,7 @@ test('a committed removal waits for the new voters as long as decisions are made
   let now = 0
   const core = {
     status,
+    syncTimes: { extraPatience: 0 },
     options: { self: 'a', changes: { patience } },
     state: { runsEngine: false, lifecycle: { type: 'running' } },
     ports: { clock: { now: () => now } },

@@ -4,7 +4,7 @@ import type { MemberCore } from '../member-core.ts'
 import { writeConsent } from './consent.ts'
 import { changesVoters, notInForce, type ChangeAnswer, type MembershipChanges } from './membership-changes.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status' | 'syncTimes'>
 
 interface Awaited {
   readonly change: MembershipChange
@@ -61,7 +61,8 @@ export class Consents {
     }
     this.lastDecided = index
 
-    const due = this.awaited.filter(({ change, deadline }) => isInForce(change, status) || deadline <= now)
+    const expired = now - this.core.syncTimes.extraPatience
+    const due = this.awaited.filter(({ change, deadline }) => isInForce(change, status) || deadline <= expired)
     this.awaited = this.awaited.filter((one) => !due.includes(one))
 
     for (const { change, answer } of due)

@@ -22,7 +22,10 @@ import type { MemberCore } from '../member-core.ts'
 import type { ChangeLimits } from '../options.ts'
 import type { PeerMessage } from '../peer-messages.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'timers' | 'sequences' | 'transmit'>
+type Core = Pick<
+  MemberCore,
+  'ports' | 'options' | 'engine' | 'status' | 'timers' | 'sequences' | 'syncTimes' | 'transmit'
+>
 
 /** The result of a membership change that is committed and in force. */
 export interface MembershipChanged {
@@ -321,9 +324,9 @@ export class MembershipChanges {
    * Called periodically. Resends a request that the links may have dropped, and fails changes that have timed out.
    * Returns true if any are left.
    */
-  repeat(now: Milliseconds): boolean {
+  repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const waiting = this.queue.slice()
-    for (const pending of waiting) if (pending.deadline <= now) this.giveUp(pending, pending === waiting[0])
+    for (const pending of waiting) if (pending.deadline <= expired) this.giveUp(pending, pending === waiting[0])
     const [first] = this.queue
     const { term } = this.core.status
     if (first?.state.type === 'asked' && first.state.term === term && first.state.leader !== this.core.options.self) {

@@ -6,7 +6,7 @@ import {
   type NodeId,
   type SnapshotId,
 } from '../../core/index.ts'
-import type { Leadership } from '../leadership.ts'
+import type { Leadership } from '../leadership/leadership.ts'
 import type { MemberCore } from '../member-core.ts'
 import { LogCompaction, type CompactedJournal } from './log-compaction.ts'
 import { SnapshotFetcher } from './snapshot-fetcher.ts'

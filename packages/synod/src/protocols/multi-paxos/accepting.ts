@@ -37,6 +37,7 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
   // A member under repair has its decisions only in memory, so they must not count toward ending a change.
   const said = state.repair === undefined ? state.decided : Math.min(state.decided, state.claimed)
   env.send(from, { type: 'accepted', ballot, slots, decided: said, round })
+  if (slots.length === 0 && env.isSyncSlow?.() === true) env.sendSignOfLife?.(from, ballot.round, round)
   state.stable = Math.max(state.stable, message.stable)
   catchUp(paxos, message, from)
 }

@@ -1,6 +1,7 @@
 import {
   assert,
   earlyRetries,
+  electionSyncs,
   firstElectionDelay,
   isRecoveryTerm,
   longestRoundTrip,
@@ -10,7 +11,7 @@ import {
 } from '../../core/index.ts'
 import { compare, isLower, isSame, roundStepMax, startOfRound } from './ballot.ts'
 import { electorsOf, openElectorates, voteResultOfAll } from './configuration.ts'
-import { awaitElection, becomeFollower, promise } from './following.ts'
+import { awaitElection, awaitPromises, becomeFollower, promise } from './following.ts'
 import { learnFrom } from './learning.ts'
 import type { Ballot, Canvass, HandOver, Prepare, Promise, Support } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
@@ -24,12 +25,25 @@ import { endRepairAsWinner, isRepairing } from './repair.ts'
  * because no leader was heard from.
  */
 export function onElectionTimeout(paxos: MultiPaxosContext): void {
-  const { state } = paxos
+  const { state, env } = paxos
   if (state.role === 'leader') return checkQuorum(paxos)
+  if (env.isSyncSlow?.() === true) return awaitDisk(paxos)
+
   state.earlyRetriesLeft &&= state.earlyRetriesLeft - 1
   awaitElection(paxos)
   becomeFollower(paxos, undefined)
   if (mayCampaign(paxos)) canvass(paxos)
+}
+
+/**
+ * A canvass would wait for the disk. Those of all members could then leave together, and start a duel. A candidate's
+ * prepares may not even have left yet.
+ */
+function awaitDisk(paxos: MultiPaxosContext): void {
+  if (paxos.state.role === 'candidate') return awaitPromises(paxos)
+
+  becomeFollower(paxos, undefined)
+  awaitElection(paxos)
 }
 
 /**
@@ -83,6 +97,10 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
     becomeFollower(paxos, undefined)
     promise(paxos, startOfRound(round - 1))
   }
+
+  // The candidate is silent until it has stored its ballot. The timer is not reset, or a member that can send but not
+  // receive would prevent all elections.
+  if (granted) env.allowForSyncs?.('election', electionSyncs)
   env.send(from, { type: 'support', round, granted, promised: state.promised, decided: state.decided })
 }
 
@@ -140,7 +158,7 @@ export function campaign(paxos: MultiPaxosContext, transfer: boolean): void {
   promise(paxos, ballot)
   state.role = 'candidate'
   state.adopted = {}
-  awaitElection(paxos)
+  awaitPromises(paxos)
   for (const id of electorsOf(openElectorates(state, options.alpha))) {
     if (id === env.self) env.send(id, promiseOf(paxos, state.decided + 1))
     else env.send(id, { type: 'prepare', ballot, from: state.decided + 1, transfer })
@@ -170,7 +188,7 @@ export function onPrepare(paxos: MultiPaxosContext, { ballot, from: first, trans
     state.promisedRound = ballot.round
   }
 
-  if (state.leader === undefined) awaitElection(paxos)
+  if (state.leader === undefined) awaitPromises(paxos)
   sendPromise(paxos, from, first)
 }
 
@@ -201,7 +219,7 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
   if (through !== undefined) {
     // The candidate is making progress, so reset its timeout. With many open slots it could otherwise expire before all
     // reports arrive.
-    if (state.role === 'candidate') awaitElection(paxos)
+    if (state.role === 'candidate') awaitPromises(paxos)
     const rest = { type: 'prepare', ballot: message.ballot, from: through + 1, transfer: false } as const
     if (from === env.self) env.send(from, promiseOf(paxos, through + 1))
     else env.send(from, rest)

@@ -1,4 +1,4 @@
-import { assert, electionDelay, longestRoundTrip, type NodeId } from '../../core/index.ts'
+import { assert, electionDelay, electionSyncs, longestRoundTrip, type NodeId } from '../../core/index.ts'
 import { isLower, isSame } from './ballot.ts'
 import { hardState } from './durable.ts'
 import type { Ballot } from './messages.ts'
@@ -11,6 +11,12 @@ export function awaitElection(paxos: MultiPaxosContext): void {
   const [min, max] = electionDelay(paxos.options, earlyRetriesLeft, roundTrip)
   paxos.env.setTimer('election', min, max)
   paxos.state.isSendingPromise &&= undefined
+}
+
+/** An election that is in progress also gets the time that slow disks need for the promises. */
+export function awaitPromises(paxos: MultiPaxosContext): void {
+  awaitElection(paxos)
+  paxos.env.allowForSyncs?.('election', electionSyncs)
 }
 
 /** Follows `leader`, which is undefined if unknown. A leader that steps down needs a new ballot to lead again. */

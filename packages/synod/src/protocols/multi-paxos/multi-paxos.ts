@@ -15,6 +15,7 @@ import {
   type RecoveryStage,
   type SalvagedLog,
   type SnapshotId,
+  type Term,
   type TimerName,
 } from '../../core/index.ts'
 import { onAccept } from './accepting.ts'
@@ -49,7 +50,7 @@ import type { Durable, Message } from './messages.ts'
 import type { MultiPaxosContext, MultiPaxosEnvironment } from './multi-paxos-context.ts'
 import { checkOptions, type MultiPaxosOptions } from './options.ts'
 import { canPropose, onAccepted, proceed, proposeNew, sendHeartbeats, trackMembers } from './proposing.ts'
-import { isConfirmedBy, proceedWithReads, read } from './reads.ts'
+import { isConfirmedBy, onSignOfLife, proceedWithReads, read } from './reads.ts'
 import { change, proceedWithMembership } from './reconfiguration.ts'
 import { askPromises, beginRepair, endRepair, isRepairing, onAskPromise, onTellPromise } from './repair.ts'
 import { salvage } from './salvage.ts'
@@ -192,6 +193,10 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
   isConfirmedBy(peer: NodeId): boolean {
     return isConfirmedBy(this, peer)
+  }
+
+  receiveSignOfLife(from: NodeId, term: Term, round: number): void {
+    onSignOfLife(this, from, term, round)
   }
 
   suspectLeader(): void {

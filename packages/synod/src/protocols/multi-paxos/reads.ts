@@ -1,4 +1,12 @@
-import { assert, committedIndex, longestRoundTrip, voteResult, type NodeId, type ReadId } from '../../core/index.ts'
+import {
+  assert,
+  committedIndex,
+  longestRoundTrip,
+  voteResult,
+  type NodeId,
+  type ReadId,
+  type Term,
+} from '../../core/index.ts'
 import { electorateAt, isSameElectorate } from './configuration.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { followers, sendAccept } from './proposing.ts'
@@ -41,7 +49,7 @@ export function proceedWithReads(paxos: MultiPaxosContext): void {
 function answerConfirmed(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   const electorate = electorateAt(state, state.decided + 1, options.alpha)
-  const confirmed = committedIndex(electorate, (id) => (id === env.self ? state.round : state.progress[id]?.round))
+  const confirmed = committedIndex(electorate, (id) => confirmedRound(paxos, id))
   const isConfirmed = (round: number): boolean => round > 0 && round <= confirmed
   const answered = state.reads.filter((pending) => isConfirmed(pending.round))
   if (answered.length === 0) return
@@ -53,6 +61,26 @@ function answerConfirmed(paxos: MultiPaxosContext): void {
     const hasSameVoters = isSameElectorate(electorateAt(state, index + 1, options.alpha), electorate)
     env.readable(id, hasSameVoters ? index : state.decided)
   }
+}
+
+function confirmedRound({ state, env }: MultiPaxosContext, id: NodeId): number | undefined {
+  if (id === env.self) return state.round
+  const progress = state.progress[id]
+  return progress === undefined ? undefined : Math.max(progress.round, progress.liveRound ?? 0)
+}
+
+/**
+ * A member whose response waits for a slow disk counts for the quorum check and for reads meanwhile. Both need to know
+ * only that it had promised no higher ballot when the round arrived. `term` is the round of this leader's ballot.
+ */
+export function onSignOfLife(paxos: MultiPaxosContext, from: NodeId, term: Term, round: number): void {
+  const { state } = paxos
+  const progress = state.progress[from]
+  if (state.role !== 'leader' || term !== state.promised.round || progress === undefined) return
+
+  progress.recentActive = true
+  progress.liveRound = Math.max(progress.liveRound ?? 0, round)
+  proceedWithReads(paxos)
 }
 
 /** The conditions of a read, for a round to which only `peer` responds. */

@@ -24,6 +24,8 @@ export interface Progress {
   wasActive: boolean
   /** The latest round that the member has responded to. */
   round: number
+  /** The latest round for which it has sent a sign of life. Unlike `round`, it says nothing about what it has stored. */
+  liveRound?: number
   /** The member has decided up to here. */
   decided: Index
   /** The highest decided slot that was announced to the member. */

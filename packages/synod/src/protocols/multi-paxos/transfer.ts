@@ -1,4 +1,4 @@
-import type { NodeId } from '../../core/index.ts'
+import { transferSyncs, type NodeId } from '../../core/index.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { followers, informSuccessor, isActive, progressOf } from './proposing.ts'
 
@@ -12,6 +12,7 @@ export function transfer(paxos: MultiPaxosContext, to: NodeId | undefined): bool
   state.transfer = target
   const timeout = options.electionTimeoutMin + 2 * (env.roundTrip?.(target) ?? 0) + (env.backlog?.(target) ?? 0)
   env.setTimer('transfer', timeout, timeout)
+  env.allowForSyncs?.('transfer', transferSyncs)
   informSuccessor(paxos, target)
   continueTransfer(paxos)
   return true

@@ -134,12 +134,16 @@ function watchPrimary(pbft: PbftContext): void {
   startTimer(pbft)
 }
 
-/** Skips the measurement while this replica lags or the view is ending, because the primary is not the cause. */
+/**
+ * Skips the measurement while this replica lags, the view is ending, or a quorum's disks are slow, because the primary is
+ * not the cause.
+ */
 function watchPace(pbft: PbftContext, decided: number): void {
   const { state, env } = pbft
   const isMeasured =
     state.changing === undefined && mayVote(state, env.self) && !isBehind(pbft) && !isLastExecuted(state)
-  if (!isMeasured) forgetPace(state)
+  const areDisksSlow = (env.quorumSyncTime?.() ?? 0) > 0
+  if (!isMeasured || areDisksSlow) forgetPace(state)
   else if (isPrimarySlow(pbft, decided)) askForView(pbft, state.view + 1)
 }
 

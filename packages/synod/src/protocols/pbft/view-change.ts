@@ -93,9 +93,17 @@ export function currentTimeout({ state, options }: PbftContext): Milliseconds {
   return Math.min(viewChangeTimeout * 2 ** state.failedViews, viewChangeTimeoutMax)
 }
 
+/**
+ * The syncs in a row that a request may take: the primary's pre-prepare, the backups' first vote in a range, and their
+ * prepared certificates. Each may have to wait for one in progress.
+ */
+const requestSyncs = 6
+
+/** Not in the paper: the primary is not blamed for the time that a quorum's disks need, because any primary needs it. */
 export function startTimer(pbft: PbftContext): void {
   const timeout = currentTimeout(pbft)
   pbft.env.setTimer('viewChange', timeout, timeout)
+  pbft.env.allowForSyncs?.('viewChange', requestSyncs)
 }
 
 /** The primary failed to send the new-view message, or to get a request executed, in time. */

@@ -2,6 +2,7 @@ import {
   assert,
   earlyRetries,
   electionDelay,
+  electionSyncs,
   firstElectionDelay,
   isRecoveryTerm,
   longestRoundTrip,
@@ -23,6 +24,12 @@ export function awaitElection(raft: RaftContext): void {
   const roundTrip = earlyRetriesLeft === undefined ? 0 : longestRoundTrip(raft.env, membershipOf(raft.state).voters)
   const [min, max] = electionDelay(raft.options, earlyRetriesLeft, roundTrip)
   raft.env.setTimer('election', min, max)
+}
+
+/** Not in the paper: an election that is in progress also gets the time that slow disks need for the votes. */
+function awaitVotes(raft: RaftContext): void {
+  awaitElection(raft)
+  raft.env.allowForSyncs?.('election', electionSyncs)
 }
 
 /**
@@ -86,12 +93,26 @@ export function recognizeLeader(raft: RaftContext, term: Term, leader: NodeId): 
 export function onElectionTimeout(raft: RaftContext): void {
   const { state, env, options } = raft
   if (state.role === 'leader') return checkQuorum(raft)
+  if (env.isSyncSlow?.() === true) return awaitDisk(raft)
+
   state.earlyRetriesLeft &&= state.earlyRetriesLeft - 1
   awaitElection(raft)
   if (state.ineligible === true) return becomeFollower(raft, state.currentTerm, undefined)
   if (mustNotCampaign(state) || !mayCampaign(state, env.self)) return becomeFollower(raft, state.currentTerm, undefined)
   if (options.preVote || state.recovery === 'due') startPreVote(raft)
   else campaign(raft, false)
+}
+
+/**
+ * Requests for votes would wait for the disk. Those of all members could then leave together, and split the vote. A
+ * candidate's earlier requests may not even have left yet.
+ */
+function awaitDisk(raft: RaftContext): void {
+  const { state } = raft
+  if (state.role === 'candidate') return awaitVotes(raft)
+
+  becomeFollower(raft, state.currentTerm, undefined)
+  awaitElection(raft)
 }
 
 /** Asks which members would vote for this one in the next term, without entering that term (Ongaro §9.6). */
@@ -118,7 +139,7 @@ export function campaign(raft: RaftContext, transfer: boolean): void {
   state.heardFromLeader = false
   state.votes = {}
   state.verified = state.commitIndex
-  awaitElection(raft)
+  awaitVotes(raft)
   requestVotes(raft, { term: state.currentTerm, preVote: false, transfer })
 }
 
@@ -154,7 +175,7 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
       record(raft, { type: 'hardState', currentTerm: state.currentTerm, votedFor: from })
     }
     if (isRepairing(raft)) state.votedInRecovery = true
-    awaitElection(raft)
+    awaitVotes(raft)
   }
   env.send(from, { type: 'vote', term: state.currentTerm, granted, preVote: false })
 }

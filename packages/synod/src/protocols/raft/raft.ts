@@ -15,6 +15,7 @@ import {
   type RecoveryStage,
   type SalvagedLog,
   type SnapshotId,
+  type Term,
   type TimerName,
 } from '../../core/index.ts'
 import { checkpointOf, connectLogToSnapshot, loseRecords, loseSnapshot, restore } from './durable.ts'
@@ -44,7 +45,14 @@ import {
 } from './repair.ts'
 import { change, proceedWithMembership } from './reconfiguration.ts'
 import { persistCommitIndex, recordedCommitIndex, salvage } from './recorded-commit.ts'
-import { advanceCommitIndex, appendAsLeader, sendHeartbeats, onAppendEntries, onAppended } from './replication.ts'
+import {
+  advanceCommitIndex,
+  appendAsLeader,
+  sendHeartbeats,
+  onAppendEntries,
+  onAppended,
+  onSignOfLife,
+} from './replication.ts'
 import type { RaftContext, RaftEnvironment } from './raft-context.ts'
 import { compact, onInstallSnapshot, snapshotAt } from './snapshot.ts'
 import { RaftStatus } from './status.ts'
@@ -182,6 +190,11 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
 
   isConfirmedBy(peer: NodeId): boolean {
     return isConfirmedBy(this, peer)
+  }
+
+  receiveSignOfLife(from: NodeId, term: Term, round: number): void {
+    onSignOfLife(this, from, term, round)
+    proceedWithReads(this)
   }
 
   suspectLeader(): void {

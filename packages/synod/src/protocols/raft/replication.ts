@@ -8,6 +8,7 @@ import {
   type Index,
   type Membership,
   type NodeId,
+  type Term,
 } from '../../core/index.ts'
 import {
   entriesFrom,
@@ -244,6 +245,18 @@ export function onAppendEntries(raft: RaftContext, message: AppendEntries, from:
     advanceCommitIndex(raft, Math.min(message.leaderCommit, state.verified))
   }
   env.send(from, { type: 'appended', term, matchIndex: state.verified, rejection, round })
+  if (message.entries.length === 0 && env.isSyncSlow?.() === true) env.sendSignOfLife?.(from, term, round)
+}
+
+/**
+ * Not in the paper: a follower whose response waits for a slow disk counts for CheckQuorum and for reads meanwhile. Both
+ * need to know only that it was still in this term when the round arrived.
+ */
+export function onSignOfLife({ state }: RaftContext, from: NodeId, term: Term, round: number): void {
+  const progress = state.progress[from]
+  if (state.role !== 'leader' || term !== state.currentTerm || progress === undefined) return
+  progress.recentActive = true
+  progress.round = Math.max(progress.round, round)
 }
 
 /** The consistency check (§5.3). Returns undefined if the logs match up to `prevLogIndex`, as committed entries do. */

@@ -1,4 +1,4 @@
-import { assert, type NodeId } from '../../core/index.ts'
+import { assert, transferSyncs, type NodeId } from '../../core/index.ts'
 import { lastIndex, membershipOf } from './log.ts'
 import { followers, progressOf, sendEntries } from './replication.ts'
 import type { RaftContext } from './raft-context.ts'
@@ -15,6 +15,7 @@ export function transfer(raft: RaftContext, to: NodeId | undefined): boolean {
   state.transfer = target
   const timeout = options.electionTimeoutMin + 2 * (env.roundTrip?.(target) ?? 0) + (env.backlog?.(target) ?? 0)
   env.setTimer('transfer', timeout, timeout)
+  env.allowForSyncs?.('transfer', transferSyncs)
   sendEntries(raft, target)
   continueTransfer(raft)
   return true

@@ -1,9 +1,9 @@
-import type { Index, Milliseconds, NodeId, Term } from '../core/index.ts'
-import { conditions, isHealthy } from './health/condition.ts'
-import type { Health } from './health/health.ts'
-import type { MemberCore } from './member-core.ts'
+import { transferSyncs, type Index, type Milliseconds, type NodeId, type Term } from '../../core/index.ts'
+import { conditions, isHealthy } from '../health/condition.ts'
+import type { Health } from '../health/health.ts'
+import type { MemberCore } from '../member-core.ts'
 
-type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'timers'>
+type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'timers' | 'syncTimes'>
 type HealthView = Pick<Health, 'condition' | 'view' | 'isShared' | 'longestRoundTrip' | 'candidates' | 'peers'>
 
 /** Transfers leadership to the best healthy voter, and tries the next if that one does not take over. */
@@ -35,9 +35,12 @@ export class Handover {
     return this.commits[0] ?? this.core.status.decided
   }
 
-  /** One round trip each for queued entries, the last entry, the news of its commit, and the request for votes. */
+  /**
+   * What distance and slow disks add to a transfer. It takes one round trip each for queued entries, the last entry, the
+   * news of its commit, and the request for votes.
+   */
   get transitTime(): Milliseconds {
-    return 4 * this.health.longestRoundTrip
+    return 4 * this.health.longestRoundTrip + transferSyncs * this.core.syncTimes.usualOfQuorum
   }
 
   /** How long to wait for one successor. */

@@ -1,9 +1,9 @@
-import { isJoint, type Index, type Milliseconds, type NodeId } from '../core/index.ts'
+import { isJoint, type Index, type Milliseconds, type NodeId } from '../../core/index.ts'
 import type { Handover } from './handover.ts'
-import { isHealthy } from './health/condition.ts'
-import type { Health } from './health/health.ts'
-import type { MemberCore } from './member-core.ts'
-import { readContact } from './membership/contact.ts'
+import { isHealthy } from '../health/condition.ts'
+import type { Health } from '../health/health.ts'
+import type { MemberCore } from '../member-core.ts'
+import { readContact } from '../membership/contact.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'sequences' | 'faultModel'>
 
@@ -98,7 +98,7 @@ export class Placement {
     if (predecessor !== undefined && health.candidates.of(predecessor).candidacy.wasAskedToTransfer)
       this.tenureMin = chosenTenureChecks
     if (move.type === 'surveying' && now < move.deadline) return
-    if ('since' in move && this.tenure < move.since + transferChecks) return
+    if ('since' in move && (this.tenure < move.since + transferChecks || handover.isInProgress)) return
     if (move.type === 'transferring') this.transferFailed(move.to)
     this.endMove()
     const to = this.preferred()

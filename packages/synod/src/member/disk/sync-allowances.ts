@@ -1,0 +1,49 @@
+import type { Milliseconds, TimerName } from '../../core/index.ts'
+import type { SyncTimes } from './sync-times.ts'
+
+interface Allowance {
+  readonly syncs: number
+  /** By how much the timer has been postponed so far. */
+  used: Milliseconds
+}
+
+/**
+ * Implements `SlowSyncs.allowForSyncs` for the engine's timers. The allowance is computed when the timer is due, because
+ * the disks may only have become slow since it was set.
+ */
+export class SyncAllowances {
+  private readonly syncTimes: Pick<SyncTimes, 'ofQuorum'>
+  private readonly stepMax: Milliseconds
+  private readonly allowances = new Map<TimerName, Allowance>()
+
+  /** A timer is postponed by at most `stepMax` at a time, so that it fires soon after the disks have recovered. */
+  constructor(syncTimes: Pick<SyncTimes, 'ofQuorum'>, stepMax: Milliseconds) {
+    this.syncTimes = syncTimes
+    this.stepMax = stepMax
+  }
+
+  allow(timer: TimerName, syncs: number): void {
+    if (!this.allowances.has(timer)) this.allowances.set(timer, { syncs, used: 0 })
+  }
+
+  /** Called when the engine sets the timer anew, which it does for nearly every message. */
+  reset(timer: TimerName): void {
+    if (this.allowances.size > 0) this.allowances.delete(timer)
+  }
+
+  /** Called when the timer is due. Returns how much longer it must wait, or 0 if it fires now. */
+  postpone(timer: TimerName): Milliseconds {
+    const allowance = this.allowances.get(timer)
+    if (allowance === undefined) return 0
+
+    const left = allowance.syncs * this.syncTimes.ofQuorum - allowance.used
+    if (left < 1) {
+      this.allowances.delete(timer)
+      return 0
+    }
+
+    const step = Math.min(left, this.stepMax)
+    allowance.used += step
+    return step
+  }
+}

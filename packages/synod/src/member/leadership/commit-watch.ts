@@ -1,0 +1,57 @@
+import type { Milliseconds } from '../../core/index.ts'
+import type { MemberCore } from '../member-core.ts'
+
+type Core = Pick<MemberCore, 'options' | 'status' | 'links'>
+
+/** The extra time for a commit while a link is busy. The largest default command takes 12 seconds at 10 Mbit/s. */
+const transferMax: Milliseconds = 15_000
+
+/** Measures how long a leader has waited for its next commit. It counts checks, so a pause of the process counts once. */
+export class CommitWatch {
+  private readonly core: Core
+  private readonly interval: Milliseconds
+  private progress = 0
+  /** The checks without progress. */
+  private stalled = 0
+  /** How many of those found a link in the middle of a long transfer. */
+  private transferring = 0
+
+  constructor(core: Core, interval: Milliseconds) {
+    this.core = core
+    this.interval = interval
+  }
+
+  /** The time without progress that no long transfer explains. */
+  get waited(): Milliseconds {
+    return (this.stalled - this.transferring) * this.interval
+  }
+
+  restart(): void {
+    this.stalled = 0
+    this.transferring = 0
+  }
+
+  /** Called once per interval. Progress is a commit, or a voter that gets closer to the first uncommitted entry. */
+  check(): void {
+    const { status } = this.core
+    const { decided, lastIndex, membership } = status
+    let progress = decided
+    for (const id of [...membership.voters, ...membership.outgoing])
+      progress += Math.min(status.reached?.(id) ?? 0, decided + 1)
+
+    const isStalled = decided < lastIndex && progress === this.progress
+    this.progress = progress
+    if (!isStalled) return this.restart()
+
+    this.stalled++
+    if (this.stalled > 1 && this.isWaitingForTransfer()) this.transferring++
+  }
+
+  /** A successor would have to send the same entries again. The wait is limited, because the link may be broken. */
+  private isWaitingForTransfer(): boolean {
+    const { status, links } = this.core
+    const { voters, outgoing } = status.membership
+    if (this.transferring * this.interval >= transferMax) return false
+    return [...voters, ...outgoing].some((id) => links.backlog(id) > links.roundTrip(id) + this.interval)
+  }
+}

@@ -1,0 +1,77 @@
+import type { Milliseconds, NodeId } from '../../core/index.ts'
+import { expectedSyncTime } from '../disk/sync-times.ts'
+import { conditions } from '../health/condition.ts'
+import type { Health } from '../health/health.ts'
+import type { MemberCore } from '../member-core.ts'
+
+type Core = Pick<MemberCore, 'options' | 'status' | 'sequences' | 'syncTimes'>
+
+/** Finds out whether the other voters could commit without this member. */
+export class OtherVoters {
+  private readonly core: Core
+  private readonly health: Health
+  /** The survey in which they show that their disks work. It lasts as long as this member's wait. */
+  private survey: number | undefined
+
+  constructor(core: Core, health: Health) {
+    this.core = core
+    this.health = health
+  }
+
+  /**
+   * Asks the voters to sync their disks, except those that are already known to need `limit` or longer. Their next
+   * entries would have to wait for that sync.
+   */
+  testDisks(limit: Milliseconds): void {
+    const survey = (this.survey ??= this.core.sequences.take())
+    for (const id of this.ids)
+      if (this.isFasterThan(id, limit) && this.health.awaits(id, survey)) this.health.ask(id, survey)
+  }
+
+  endTest(): void {
+    this.survey = undefined
+  }
+
+  /** With a `limit`, a voter counts only if it has just synced its disk in `testDisks`, and is faster than that. */
+  areQuorum(limit?: Milliseconds): boolean {
+    const { health } = this
+    const { membership, committedMembership } = this.core.status
+    const counts = (id: NodeId): boolean => this.isAble(id) && (limit === undefined || this.hasPassedTest(id, limit))
+    const able = new Set(this.ids.filter(counts))
+
+    // They may not know an uncommitted membership yet, so they must be a quorum of the committed one too.
+    return [membership, committedMembership].every(
+      (one) => one.voters.length === 0 || health.spare(one, (id) => able.has(id)) >= 0,
+    )
+  }
+
+  private isAble(id: NodeId): boolean {
+    const condition = this.health.conditionOf(id)
+    if (condition === 'unreachable') return !this.isDown(id)
+    return conditions[condition].votes && !this.health.peers.isFull(id)
+  }
+
+  /** A voter that this member cannot reach may still work for the others. It is down only if they all miss it too. */
+  private isDown(id: NodeId): boolean {
+    const reports = this.ids.flatMap((other) => this.health.peers.reportOf(other) ?? [])
+    return reports.length > 0 && reports.every(({ silent }) => silent.includes(id))
+  }
+
+  /** A voter that cannot respond, because it is out of reach or runs an earlier release, is assumed to pass. */
+  private hasPassedTest(id: NodeId, limit: Milliseconds): boolean {
+    if (this.health.conditionOf(id) === 'unreachable') return true
+    return this.survey !== undefined && !this.health.awaits(id, this.survey) && this.isFasterThan(id, limit)
+  }
+
+  private isFasterThan(id: NodeId, limit: Milliseconds): boolean {
+    return expectedSyncTime(this.core.syncTimes.of(id)) < limit
+  }
+
+  private get ids(): readonly NodeId[] {
+    const { status, options } = this.core
+    const all = [status.membership, status.committedMembership].flatMap(({ voters, outgoing }) =>
+      voters.concat(outgoing),
+    )
+    return [...new Set(all)].filter((id) => id !== options.self)
+  }
+}
