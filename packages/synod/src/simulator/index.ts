@@ -25,6 +25,7 @@ export {
   faultText,
   grouped,
   lastingFaultText,
+  slowdownText,
 } from './plan/plan-text.ts'
 export { lastingFaultTypes, partitionShapes } from './plan/faults.ts'
 export type { Fault, FaultName, FaultType, LastingFault } from './plan/faults.ts'

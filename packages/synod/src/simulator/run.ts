@@ -14,6 +14,7 @@ import { Clients, type ClientObserver, type OutcomeCounts } from './clients.ts'
 import { FaultInjector } from './fault-injector.ts'
 import { checkProgress } from './liveness.ts'
 import { declareOutageChecks, runOutage } from './outage.ts'
+import { declareSlowdownChecks, runSlowdown } from './slowdown.ts'
 import type { Plan } from './plan/plan.ts'
 import { EndlessInstant } from './plan/schedule.ts'
 import { frailNodesOf } from './plan/strikes.ts'
@@ -116,7 +117,8 @@ export function simulate<Simulated extends SimulatedNode, Node>(
  * Starts a run that the caller can advance in steps. It has three phases, and stops at the first violation:
  *
  * - Safety: faults are injected, and all invariants are checked after every event.
- * - Liveness: a core is healed and must make progress. In some plans, a minority then has an outage.
+ * - Liveness: a core is healed and must make progress. In some plans, a minority then has an outage, or all disks
+ *   become slow.
  * - Final checks of the clients' history.
  */
 export function beginRun<Simulated extends SimulatedNode, Node>(
@@ -193,7 +195,10 @@ export class Run<Simulated extends SimulatedNode, Node> {
       ...this.checkContext,
       beat: () => this.beat?.(),
     })
-    if (subject.outages === true) declareOutageChecks(this.checkContext)
+    if (subject.outages === true) {
+      declareOutageChecks(this.checkContext)
+      declareSlowdownChecks(this.checkContext)
+    }
     for (const { name } of this.play.invariants) declareCheck(this.checkContext, name)
     const invariants = this.play.invariants.filter(({ name }) => this.isEnabled(name))
     this.dormant = invariants
@@ -260,6 +265,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const faultsOverlapped = this.overlap()
     const progress = this.violation === undefined && plan.patience > 0 ? this.liveness() : undefined
     const minority = progress === undefined ? [] : this.outage()
+    if (progress !== undefined) this.slowdown()
     if (progress !== undefined) this.calm()
     const judged = this.violation === undefined && !this.unjudged
     if (judged) this.guarded(() => this.play.judge())
@@ -335,6 +341,25 @@ export class Run<Simulated extends SimulatedNode, Node> {
       })
     })
     return minority
+  }
+
+  private slowdown(): void {
+    const { world, play, plan, pace } = this
+    const { slowdown, patience } = plan
+    if (slowdown === undefined || this.violation !== undefined) return
+
+    this.guarded(() => {
+      for (const heal of this.heals.splice(0)) heal()
+      runSlowdown({
+        world,
+        play,
+        slowdown,
+        pace,
+        patience,
+        advance: (duration, done) => !this.isOver && this.playUntil(world.now + duration, done),
+        checks: declareSlowdownChecks(this.checkContext),
+      })
+    })
   }
 
   private calm(): void {

@@ -62,7 +62,7 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   operation(stream: RandomState): unknown
   /** Generates admin operations. Without it, the membership never changes. */
   readonly administration?: Administration
-  /** Whether some plans end with a lasting outage of a minority. If true, `SubjectRun.service` is required. */
+  /** Whether some plans end with an outage of a minority, or a slowdown of all disks. If true, `SubjectRun.service` is required. */
   readonly outages?: boolean
   /** @internal Whether some plans have strikes. If true, `SubjectRun.strikeTarget` is required. */
   readonly strikes?: boolean
@@ -111,8 +111,8 @@ export interface Service {
   /** How many of them may fail while the others still form a quorum. */
   readonly spare: number
   readonly leader: NodeId | undefined
-  /** Submits a write at this member. `done` is called once. */
-  write(id: NodeId, done: (isAcknowledged: boolean) => void): void
+  /** Submits a write at this member. `done` is called once. Unless it `isSmall`, it may be large enough to fill disks. */
+  write(id: NodeId, done: (isAcknowledged: boolean) => void, isSmall?: boolean): void
   /** The index of the last entry that this member has applied. */
   applied(id: NodeId): number
   /** Runs this member's health check. Called once per `pace`. */
@@ -120,6 +120,13 @@ export interface Service {
   /** What this member's health check reports, apart from a missing leader. */
   problem(id: NodeId): string | undefined
   hasLeader(id: NodeId): boolean
+  /** False if the plan's limits leave no time for slow disks. A slowdown is then skipped. */
+  readonly hasTimeToSpare?: boolean
+  /**
+   * Whether this member still follows `leader`, in the same term. Omit it if leadership may move without a fault, for
+   * example to a member with a higher priority.
+   */
+  readonly followsFirstLeader?: ((id: NodeId) => boolean) | undefined
 }
 
 /** One run of a `Subject`. The simulator calls it to start nodes, submit operations and check the result. */

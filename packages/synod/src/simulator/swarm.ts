@@ -16,6 +16,7 @@ import {
   type Fault,
   type FaultType,
   type LastingFault,
+  type Slowdown,
   type PartitionShape,
 } from './plan/faults.ts'
 import type { AdminOperation, ClientOperation, Plan } from './plan/plan.ts'
@@ -134,6 +135,9 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   ]
 
   const outage = subject.outages === true && without !== 'all' ? drawOutage(draws, size, without) : []
+  const mayShareSlowDisks = subject.outages === true && without !== 'all' && !without.includes('slowDisk')
+  const slowdown = mayShareSlowDisks && outage.length === 0 ? drawSlowdown(draws, subject.pace) : undefined
+  if (mayShareSlowDisks) faults.push(...drawSharedSlowDisks(draws, nodes, duration, subject.pace))
   const hasBottlenecks = runsMembers && without !== 'all' && !without.includes('bottlenecks')
   const added = addedNodes.map(({ id }) => id)
 
@@ -157,6 +161,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     duration,
     patience: subject.pace * 40,
     ...(outage.length > 0 && { outage }),
+    ...(slowdown !== undefined && { slowdown }),
   }
   const timed = subject.decidesOnce === true ? { ...plan, operations: closeToAFault(draws, plan, subject.pace) } : plan
   if (subject.aimFaults === undefined || without === 'all') return timed
@@ -236,6 +241,29 @@ function drawOutage(draws: Draws, nodes: number, without: readonly string[]): La
     role: i === 0 && hitsLeader ? 'leader' : 'follower',
   }))
   return faults.filter(({ type }) => !without.includes(Object.hasOwn(kinds, type) ? type : 'partition'))
+}
+
+/** One in eight of the other plans ends with a slowdown. Syncs take up to three election timeouts. */
+function drawSlowdown(draws: Draws, pace: Milliseconds): Slowdown | undefined {
+  const stream = draws.for('swarm: slowdown')
+  if (!chance(stream, 1 / 8)) return undefined
+  return { syncTime: Math.round(pace * between(stream, 0.5, 3)), crashesLeader: chance(stream, 0.5) }
+}
+
+/** In one plan in ten, all disks are slow for a while, so that the other faults meet elections and reads that wait for them. */
+function drawSharedSlowDisks(
+  draws: Draws,
+  nodes: readonly NodeId[],
+  duration: Milliseconds,
+  pace: Milliseconds,
+): Fault[] {
+  const stream = draws.for('swarm: shared slow disks')
+  if (!chance(stream, 0.1)) return []
+
+  const at = Math.floor(duration * between(stream, 0.1, 0.6))
+  const lasts = Math.ceil(duration * between(stream, 0.1, 0.4))
+  const syncTime = rounded(pace * between(stream, 0.15, 3))
+  return nodes.map((node) => ({ type: 'slowDisk', node, at, for: lasts, syncTime }))
 }
 
 function rounded(time: Milliseconds): Milliseconds {

@@ -19,6 +19,9 @@ export const checkMeanings: ReadonlyMap<string, string> = new Map(
     'the reported tolerance is true': 'the cluster survives as many failures as it reports',
     'health is reported truly': 'a member that cannot serve says so',
     'members recover': 'all members work again after an outage',
+    'a cluster of slow disks serves': 'writes succeed while all disks are slow, also after the leader has crashed',
+    'a cluster of slow disks keeps its leader':
+      'no member steps down or turns clients away for a problem that all share',
     'the disk tells what a member knows': "a member's journal matches its state in memory",
 
     // Raft

@@ -61,6 +61,7 @@ export function checkPlan(
     operations: list(object({ at: time, client: text, node: oneOf(all), operation })),
     deviations: list(object({ link: linkBetween(all), frame: count, fate: oneOf(['lost', 'doubled', 'damaged']) })),
     outage: v.optional(list(object({ type: oneOf(lastingFaultTypes), role: oneOf(['leader', 'follower']) }))),
+    slowdown: v.optional(object({ syncTime: number(1, dayMs), crashesLeader: v.boolean('true or false') })),
   })
   parse(where, shape, plan)
 }

@@ -7,6 +7,7 @@ import {
   faultText,
   grouped,
   lastingFaultText,
+  slowdownText,
   strikeText,
   valueText,
 } from 'synod/internal/simulator'
@@ -21,15 +22,19 @@ const listedBottlenecks = 12
 
 /** The heading of a run: its nodes, network and disk speeds, and settings. */
 export function headingText(
-  plan: Pick<Plan, 'nodes' | 'duration' | 'latency' | 'syncTime' | 'settings' | 'seed' | 'bottlenecks' | 'outage'>,
+  plan: Pick<
+    Plan,
+    'nodes' | 'duration' | 'latency' | 'syncTime' | 'settings' | 'seed' | 'bottlenecks' | 'outage' | 'slowdown'
+  >,
 ): string {
-  const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [] } = plan
+  const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [], slowdown } = plan
   return [
     `${counted(nodes.length, 'node')} ${nodes.join(', ')}, ${grouped(duration)} ms, seed ${seed}`,
     `messages take ${durationText(latency)}; syncs take ${durationText(syncTime)}`,
     ...(bottlenecks.length > listedBottlenecks ? bottleneckRanges(bottlenecks) : bottlenecks.map(bottleneckText)),
     ...(settings === null ? [] : [`settings: ${valueText(settings)}`]),
     ...outage.map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
+    ...(slowdown === undefined ? [] : [`at the end, ${slowdownText(slowdown)}`]),
   ]
     .map((line) => `  ${line}\n`)
     .join('')

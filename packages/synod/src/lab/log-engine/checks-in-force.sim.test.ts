@@ -14,6 +14,7 @@ const runsMax = 30
 
 const settingsOf = (plan: Plan): StoreSettings => plan.settings as StoreSettings
 const hasOutage = (plan: Plan): boolean => plan.outage !== undefined
+const hasSlowdown = (plan: Plan): boolean => plan.slowdown !== undefined
 const hasExtraClients = (plan: Plan): boolean => settingsOf(plan).watchesAndLocks === true
 const hasErrands = (plan: Plan): boolean => plan.errands.length > 0
 
@@ -22,6 +23,8 @@ const needs: Readonly<Record<string, (plan: Plan) => boolean>> = {
   'a healthy majority makes progress': hasOutage,
   'health is reported truly': hasOutage,
   'members recover': hasOutage,
+  'a cluster of slow disks serves': hasSlowdown,
+  'a cluster of slow disks keeps its leader': hasSlowdown,
   'only voters campaign': hasErrands,
   'a removed leader goes': hasErrands,
   'memberships change step by step': hasErrands,

@@ -550,7 +550,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const { membership, decided, lastIndex } = newest
     if (decided < lastIndex || isJoint(membership) || membership.joining.some(isHealthy)) return undefined
     const members = membership.voters.filter(isHealthy)
-    return storeService(world, members, members.length - quorum(membership.voters.length))
+    const { latency } = this.plan
+    const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.roundTripMax
+    const isLeaderStable = this.settings.leaderPriorities === undefined && this.liars.size === 0 && !hasLongDelays
+    const spare = members.length - quorum(membership.voters.length)
+    return storeService(world, members, { spare, isLeaderStable })
   }
 
   private probe(id: NodeId): void {

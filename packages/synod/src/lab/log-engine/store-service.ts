@@ -6,21 +6,43 @@ import { encodeOperation, type StoreContext } from '../../store/index.ts'
 /** This many large writes use up the journal's prepared and reusable segments. Later writes are small. */
 const largeWrites = 100
 
-/** The members of a replicated store as a service that is written to during an outage. */
+interface ServiceTraits {
+  readonly spare: number
+  /** False if leadership may move without a fault. */
+  readonly isLeaderStable: boolean
+}
+
+/** The members of a replicated store as a service that is written to during an outage or a slowdown. */
 export function storeService<Message, Durable>(
   world: World<MemberWithLeases<Message, Durable, StoreContext>>,
   members: readonly NodeId[],
-  spare: number,
+  { spare, isLeaderStable }: ServiceTraits,
 ): Service {
   const member = (id: NodeId): MemberWithLeases<Message, Durable, StoreContext> =>
     present(world.node(id).member, `${id} runs`)
   let acknowledged = 0
+  const leader = members.map((id) => member(id).status.leader).find((one) => one !== undefined)
+  const term = Math.max(...members.map((id) => member(id).status.term))
+  const followsFirstLeader = (id: NodeId): boolean => {
+    const { status } = member(id)
+    return status.leader === leader && status.term === term
+  }
+
+  // In a window that is too small for one request from each member and a checkpoint, they wait for each other's syncs.
+  const hasRoomForAll = members.every((id) => {
+    const { window, membership } = member(id).status
+    return window === undefined || window.high - window.low >= 2 * membership.voters.length
+  })
+
   return {
     members,
+    hasTimeToSpare: hasRoomForAll,
     spare,
-    leader: members.map((id) => member(id).status.leader).find((leader) => leader !== undefined),
-    write: (id, done) => {
-      const bytes = acknowledged < largeWrites ? Math.min(member(id).options.segmentBytes / 8, 64 * 1024) : 1
+    leader,
+    followsFirstLeader: isLeaderStable ? followsFirstLeader : undefined,
+    write: (id, done, isSmall = false) => {
+      const isLarge = !isSmall && acknowledged < largeWrites
+      const bytes = isLarge ? Math.min(member(id).options.segmentBytes / 8, 64 * 1024) : 1
       member(id).submit(deletionOfMissingKey(bytes), {
         applied: () => {
           acknowledged++

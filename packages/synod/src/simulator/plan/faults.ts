@@ -105,6 +105,13 @@ export interface LastingFault {
   readonly role: 'leader' | 'follower'
 }
 
+/** A problem that all nodes share: each sync takes between 80 and 100 % of `syncTime`. */
+export interface Slowdown {
+  readonly syncTime: Milliseconds
+  /** Whether the leader then crashes, while the disks are still slow. */
+  readonly crashesLeader: boolean
+}
+
 /** A name under which faults are counted: a `FaultType`, the effect of a power failure on a write, or clock skew. */
 export type FaultName = FaultType | 'tornWrite' | 'lostWrite' | 'skew'
 

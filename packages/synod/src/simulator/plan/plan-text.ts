@@ -1,6 +1,6 @@
 import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
-import type { Fault, LastingFault } from './faults.ts'
+import type { Fault, LastingFault, Slowdown } from './faults.ts'
 import type { AdminOperation, Plan } from './plan.ts'
 
 /** Describes a fault, without its time: `power cut at b, for 300 ms, after 4 disk operations`. */
@@ -72,6 +72,11 @@ const lastingFaultTexts: Readonly<Record<LastingFault['type'], string>> = {
 /** Describes a fault of an outage: `the leader has a full disk`. */
 export function lastingFaultText({ type, role }: LastingFault): string {
   return `${role === 'leader' ? 'the leader' : 'a follower'} ${lastingFaultTexts[type]}`
+}
+
+/** Describes a slowdown: `all syncs take up to 1500 ms, and the leader crashes`. */
+export function slowdownText({ syncTime, crashesLeader }: Slowdown): string {
+  return `all syncs take up to ${syncTime} ms${crashesLeader ? ', and the leader crashes' : ''}`
 }
 
 /** Describes a bottleneck: `a – b adds 80 ms to a round trip, and carries 10 Mbit/s`. */

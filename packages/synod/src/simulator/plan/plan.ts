@@ -2,7 +2,7 @@ import { isError } from '../../core/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
-import type { Fault, LastingFault } from './faults.ts'
+import type { Fault, LastingFault, Slowdown } from './faults.ts'
 import type { Strike } from './strikes.ts'
 import type { Deviation } from '../virtual/virtual-link.ts'
 
@@ -73,6 +73,8 @@ export interface Plan {
    * healed. The majority must keep making progress. Faults beyond the size of a minority are ignored.
    */
   readonly outage?: readonly LastingFault[]
+  /** Slow disks for all nodes, after the liveness check and any outage. The cluster must keep serving. */
+  readonly slowdown?: Slowdown | undefined
   /**
    * The format version of the older replay file that this plan comes from. `readArtefact` sets it, and the members then
    * behave as they did when the file was written.
@@ -86,7 +88,7 @@ export const artefactVersion = 5
 /** The contents of a replay file: the plan of a failed run, and the result that a replay should reproduce. */
 export interface Artefact {
   readonly synod: 'artefact'
-  /** Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, and version 4 has no `strikes`. */
+  /** Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, and version 4 has no `strikes` or `slowdown`. */
   readonly version: 2 | 3 | 4 | typeof artefactVersion
   readonly plan: Plan
   /** The violation that the run ended with. */

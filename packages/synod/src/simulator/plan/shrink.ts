@@ -180,6 +180,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     for (const kind of new Set(this.plan.bottlenecks?.map(({ type }) => type))) {
       this.with({ bottlenecks: (this.plan.bottlenecks ?? []).filter(({ type }) => type !== kind) })
     }
+    if (this.plan.slowdown !== undefined) this.with({ slowdown: undefined })
     for (const fault of this.plan.outage ?? []) {
       this.with({ outage: (this.plan.outage ?? []).filter((other) => other !== fault) })
     }

@@ -1,0 +1,165 @@
+import type { Milliseconds, NodeId } from '../core/index.ts'
+import { declareCheck, type Check, type CheckContext } from './check.ts'
+import { between } from './plan/draws.ts'
+import type { Slowdown } from './plan/faults.ts'
+import { slowdownText } from './plan/plan-text.ts'
+import type { SimulatedNode } from './simulated-node.ts'
+import type { Service, SubjectRun } from './subject.ts'
+import type { World } from './world.ts'
+
+type SlowdownChecks = Readonly<Record<'progress' | 'leader', Check>>
+
+export function declareSlowdownChecks(context: CheckContext): SlowdownChecks {
+  return {
+    progress: declareCheck(context, 'a cluster of slow disks serves'),
+    leader: declareCheck(context, 'a cluster of slow disks keeps its leader'),
+  }
+}
+
+export interface SlowdownContext<Simulated extends SimulatedNode> {
+  readonly world: World<Simulated>
+  readonly play: Pick<SubjectRun<Simulated, unknown>, 'service' | 'waitsFor'>
+  readonly slowdown: Slowdown
+  readonly pace: Milliseconds
+  readonly patience: Milliseconds
+  /** Runs the world. Returns whether `done` returned true. */
+  advance(duration: Milliseconds, done: () => boolean): boolean
+  readonly checks: SlowdownChecks
+}
+
+/** Each client must have this many writes acknowledged, before the leader's crash and after it. */
+const writesDemanded = 3
+
+/** The syncs that a client may have to wait for between two acknowledgements, which includes repeated elections. */
+const syncsPerWriteMax = 25
+
+/**
+ * Checks a healthy cluster in which the disks of all members become slow at once, as shared storage does. No member is
+ * better than another, so the cluster must keep its leader and go on serving. If that leader then crashes, the others
+ * must elect one although their disks are still slow.
+ */
+export function runSlowdown<Simulated extends SimulatedNode>(context: SlowdownContext<Simulated>): void {
+  const { play, patience } = context
+  // Members that were cut off or down reconnect first.
+  context.advance(patience / 4, () => false)
+
+  let service: Service | undefined
+  const isReady = (): boolean => {
+    service = play.service?.()
+    return service !== undefined && isSettled(service)
+  }
+  if (!context.advance(patience / 2, isReady) || service === undefined || service.hasTimeToSpare === false) return
+
+  new SlowCluster(context, service).run()
+}
+
+function isSettled(service: Service): boolean {
+  const { members, leader, spare } = service
+  if (leader === undefined || !members.includes(leader) || spare < 0) return false
+
+  const isHealthy = members.every((id) => service.hasLeader(id) && service.problem(id) === undefined)
+  return isHealthy && new Set(members.map((id) => service.applied(id))).size === 1
+}
+
+class SlowCluster<Simulated extends SimulatedNode> {
+  private readonly context: SlowdownContext<Simulated>
+  private readonly service: Service
+  /** The members at which clients write. */
+  private members: readonly NodeId[]
+  private acknowledged = new Map<NodeId, number>()
+  private isOver = false
+
+  constructor(context: SlowdownContext<Simulated>, service: Service) {
+    this.context = context
+    this.service = service
+    this.members = service.members
+  }
+
+  run(): void {
+    const { world, slowdown } = this.context
+    const { leader, spare } = this.service
+    this.keepDisksSlow()
+    for (const id of this.members) this.keepWriting(id)
+
+    const hasServed = this.demandWrites(() => this.demandSameLeader())
+    if (hasServed && slowdown.crashesLeader && spare > 0 && leader !== undefined) {
+      this.members = this.members.filter((id) => id !== leader)
+      world.kill(leader)
+      this.demandWrites(() => undefined)
+      world.start(leader)
+    }
+
+    this.isOver = true
+    for (const { disk } of world.nodes.values()) disk.faults.syncTime = undefined
+  }
+
+  /** The times vary, but no disk is ever twice as fast as another. Its member would then be a better leader. */
+  private keepDisksSlow(): void {
+    const { world, slowdown } = this.context
+    const stream = world.draws.for('the slowdown')
+    const vary = (): void => {
+      if (this.isOver) return
+      for (const { disk } of world.nodes.values()) disk.faults.syncTime = slowdown.syncTime * between(stream, 0.8, 1)
+      world.schedule.after(slowdown.syncTime, vary)
+    }
+    vary()
+  }
+
+  private keepWriting(id: NodeId): void {
+    const { world, pace } = this.context
+    if (this.isOver || !this.members.includes(id)) return
+
+    const done = (isAcknowledged: boolean): void => {
+      if (isAcknowledged) this.acknowledged.set(id, (this.acknowledged.get(id) ?? 0) + 1)
+      world.schedule.after(pace / 4, () => this.keepWriting(id))
+    }
+    // Large writes would measure the plan's small windows, which pass only one of them per sync.
+    const isSmall = true
+    world.act(id, () => this.service.write(id, done, isSmall))
+  }
+
+  /** Returns false if a client has waited for too long. */
+  private demandWrites(afterEvent: () => void): boolean {
+    const { slowdown, patience, checks } = this.context
+    const limit = patience / 4 + syncsPerWriteMax * slowdown.syncTime
+    checks.progress.inForce()
+    this.acknowledged = new Map()
+
+    for (let count = 1; count <= writesDemanded; count++) {
+      const isWaiting = (id: NodeId): boolean => (this.acknowledged.get(id) ?? 0) < count
+      const isServed = this.context.advance(limit, () => {
+        afterEvent()
+        return !this.members.some(isWaiting)
+      })
+      if (isServed) continue
+
+      this.fail(checks.progress, `a client had no write acknowledged for ${limit} ms`, this.members.filter(isWaiting))
+      return false
+    }
+    return true
+  }
+
+  private demandSameLeader(): void {
+    const { service, members } = this
+    const { checks } = this.context
+    if (service.followsFirstLeader === undefined) return
+
+    checks.leader.inForce()
+    // The first slow write may well look like a hang, but then the members know what to expect.
+    const isKnownToBeSlow = members.every((id) => this.acknowledged.has(id))
+    for (const id of members) {
+      if (!service.followsFirstLeader(id)) this.fail(checks.leader, `${service.leader} has lost leadership`, [id])
+      else if (isKnownToBeSlow && service.problem(id) !== undefined)
+        this.fail(checks.leader, 'a member turns its clients away', [id])
+    }
+  }
+
+  private fail(check: Check, what: string, members: readonly NodeId[]): void {
+    const { play, slowdown } = this.context
+    const states = members.map((id) => {
+      const problem = this.service.problem(id)
+      return `${id} ${play.waitsFor(id)}${problem === undefined ? '' : ` (${problem})`}`
+    })
+    check.fail(`${what} (${slowdownText(slowdown)}): ${states.join('; ')}`)
+  }
+}
