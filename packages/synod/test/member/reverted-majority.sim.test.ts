@@ -61,6 +61,20 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.agree()).toBe(true)
   })
 
+  test('a recovery election needs the vote of every voter', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b', 'c'], 400)
+    cluster.restoreVolumes()
+    // The first byte after a frame's header is 0 for an engine's message, so c's reports still arrive.
+    cluster.onFrame = (from, to, frame) => (from !== 'c' && to !== 'c') || frame[12] !== 0
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(2500)).toBe(false)
+    expect(cluster.hasLogged('electing the best log that is left')).toBe(true)
+    expect(cluster.hasRecovered).toBe(false)
+  })
+
   test('the winner of the recovery keeps leading while its peers are replaced', () => {
     const cluster = started(engine)
     cluster.copyVolumes(['a', 'b', 'c'], 400)
