@@ -61,11 +61,13 @@ export class SyncWatch {
     this.steps = 0
 
     // An idle member has no syncs that could show that its disk has recovered.
-    timers.set('forget-syncs', 3 * syncTimeMax(options))
+    timers.set('forget-syncs', 6 * syncTimeMax(options))
     this.publish()
   }
 
   private forget(): void {
+    // The disk is evidently still slow. The timer is set again when this sync ends.
+    if (this.steps > 0) return
     this.history = []
     this.publish()
   }
