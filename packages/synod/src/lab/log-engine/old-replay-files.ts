@@ -1,9 +1,7 @@
-import { overlay, type NodeId } from '../../core/index.ts'
 import type { MemberOptions } from '../../member/index.ts'
 import type { Plan } from '../../simulator/index.ts'
-import type { MemberEnvironment } from './engine-observer.ts'
 
-// This is the only place that turns off production's behavior, so that older replay files keep their events.
+// A setting that an older replay file omits has the default of its release, and not today's.
 
 const oldMemberOptions: Partial<MemberOptions> = { fastFailover: false, watermarks: false }
 
@@ -21,14 +19,4 @@ export function settingsOf({ settings, fromVersion }: Plan): unknown {
   const stated = settings as Readonly<Record<string, object>>
   const groups = Object.entries(oldSettings).map(([name, old]) => [name, { ...old, ...stated[name] }] as const)
   return { ...stated, ...Object.fromEntries(groups) }
-}
-
-/** Returns the environment with which a plan's engines run. In older files, no message is deferred or backlog measured. */
-export function environmentOf<Message, Durable>(
-  { fromVersion }: Plan,
-  env: MemberEnvironment<Message, Durable>,
-): MemberEnvironment<Message, Durable> {
-  if (fromVersion === undefined) return env
-  const unmeasured: object = { backlog: undefined }
-  return overlay(env, { ...unmeasured, sendAhead: (to: NodeId, message: Message) => env.sendAhead(to, message) })
 }

@@ -26,7 +26,7 @@ import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
 import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from './durability-invariants.ts'
 import type { HistoryJudge } from './judge-history.ts'
 import { removedStopped } from '../raft/situations.ts'
-import { environmentOf, settingsOf } from './old-replay-files.ts'
+import { settingsOf } from './old-replay-files.ts'
 import { PlacementCheck } from './placement-check.ts'
 import { QuorumAfterChange } from './quorum-after-change.ts'
 import { ReadCheckedMember } from './read-checked-member.ts'
@@ -284,7 +284,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       engine: {
         ...engine,
         create: (env) => {
-          const watched = this.readChecks.watching(environmentOf(this.plan, env))
+          const watched = this.readChecks.watching(env)
           return running.engine(...countingDurable(watched, () => member.journal))
         },
       },

@@ -77,7 +77,7 @@ export interface Plan {
   readonly slowdown?: Slowdown | undefined
   /**
    * The format version of the older replay file that this plan comes from. `readArtefact` sets it, and the members then
-   * behave as they did when the file was written.
+   * have the default settings of that release.
    */
   readonly fromVersion?: 2 | 3
 }
