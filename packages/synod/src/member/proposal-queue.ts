@@ -24,6 +24,8 @@ type DropReason = 'cancelled' | 'expired' | 'stale' | 'late' | 'stopping'
 const sharedInternalBytes = 256 * 1024
 /** Checking a deadline reads the clock, which is not worth it for an operation that has waited less than this. */
 const freshFor: Milliseconds = 50
+/** Asking this many of a command's callers is enough to tell whether it was wasted. */
+const sampledCallers = 32
 
 /**
  * Holds the operations that are not proposed yet or are known to be lost, and chooses those of the next command.
@@ -229,12 +231,15 @@ export class ProposalQueue<Context> {
     this.decidedAt = now
     if (now - (arrivals[clientStart.index] ?? now) < freshFor) return
 
+    const step = Math.ceil((contexts.length - clientStart.index) / sampledCallers)
     const lost: Served[] = []
-    for (let i = clientStart.index; i < contexts.length; i++) {
+    let sampled = 0
+    for (let i = clientStart.index; i < contexts.length; i += step) {
+      sampled++
       const caller = hooks.callerOf?.(contexts[i] as Context)
       if (caller !== undefined && hasGivenUp(caller)) lost.push({ caller, waited: proposedAt - (arrivals[i] ?? 0) })
     }
-    this.shedding.decided(proposedAt, contexts.length - clientStart.index, lost, now)
+    this.shedding.decided(proposedAt, sampled, lost, now)
   }
 }
 

@@ -51,7 +51,7 @@ export class Shedding {
     this.latency = Math.max(latency, (3 * this.latency + latency) / 4)
   }
 
-  /** Called for a decided command with `callers` client operations, of which those in `lost` have no caller left. */
+  /** Called for a decided command with a sample of `callers`, of which those in `lost` have given up. */
   decided(proposedAt: Milliseconds, callers: number, lost: readonly Served[], now: Milliseconds): void {
     if (lost.length === 0 || lost.length < wastedShare * callers) return
     // One stall, or one client that exits, wastes all commands in flight. They count as one.
