@@ -243,10 +243,10 @@ function drawOutage(draws: Draws, nodes: number, without: readonly string[]): La
   return faults.filter(({ type }) => !without.includes(Object.hasOwn(kinds, type) ? type : 'partition'))
 }
 
-/** One in eight of the other plans ends with a slowdown. Syncs take up to three election timeouts. */
+/** One in four of the other plans ends with a slowdown. Syncs take up to three election timeouts. */
 function drawSlowdown(draws: Draws, pace: Milliseconds): Slowdown | undefined {
   const stream = draws.for('swarm: slowdown')
-  if (!chance(stream, 1 / 8)) return undefined
+  if (!chance(stream, 0.25)) return undefined
   return { syncTime: Math.round(pace * between(stream, 0.5, 3)), crashesLeader: chance(stream, 0.5) }
 }
 
