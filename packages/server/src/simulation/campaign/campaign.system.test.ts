@@ -64,7 +64,8 @@ test('a value may cross a link twice if a member with a higher priority takes ov
 test('every guarantee is in force in some run', async () => {
   const seeds = Array.from({ length: 200 }, (_, seed) => seed)
   const promising = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
-  // The first run should have an overload as well.
+  // The first run should have an overload and a restore of the volumes as well.
+  promising.sort((a, b) => Number(planOf(a).restoresVolumes !== true) - Number(planOf(b).restoresVolumes !== true))
   promising.sort((a, b) => Number(planOf(a).overload === undefined) - Number(planOf(b).overload === undefined))
   const inForce = new Set<Guarantee>()
 
