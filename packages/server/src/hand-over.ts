@@ -39,5 +39,7 @@ export async function handOver(
     await sleep(stayMs)
   }
   if (member.status.leader !== undefined && !member.status.leading) log.info('transferred leadership')
+  else if (resignAfter > graceMs)
+    log.warn('stopping before a successor has taken over: the disks or the network are slow')
   else log.warn('stopping without a successor: the other members may be down or stopping too')
 }

@@ -48,6 +48,8 @@ export interface OpenedMember {
   readonly replica: Replica<StoreContext> & {
     readonly health: { view(): ClusterHealth }
     readonly leaseQueries?: LeaseQueryLink
+    readonly repairWaitsFor?: string | undefined
+    readonly slowSyncTime?: number
     /** Calls `done` once a restart without peers would replay everything that is applied now. */
     recordCommitIndex(done: CommitRecorded): void
   }

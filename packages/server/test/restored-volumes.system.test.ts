@@ -47,7 +47,7 @@ test('restored volumes need the flag, which doctor names, and then continue at a
   await cluster.until(async () => {
     for (const member of members) await supervise(member)
     const { stdout } = await runHere(['doctor', '--endpoints', members.map(({ url }) => url).join()])
-    return stdout.includes('--accept-reverted-majority')
+    return stdout.includes('waiting for the operator') && stdout.includes('--accept-reverted-majority')
   })
 
   for (const member of members) {

@@ -116,8 +116,8 @@ export class Health {
   private corruption(): Finding {
     if (this.etcd.member.alarms().includes('CORRUPT')) return 'alarm activated: CORRUPT'
 
-    const { repairing, repairWaitsFor } = this.etcd.member.replica.status
-    if (!repairing) return undefined
+    const { status, repairWaitsFor } = this.etcd.member.replica
+    if (!status.repairing) return undefined
     const wait = repairWaitsFor === undefined ? '' : `, and is waiting for ${repairWaitsFor}`
     return repairRefusal + wait
   }

@@ -291,6 +291,8 @@ export const messages = {
     roundTrips: [1008, 'synod.PeerRoundTrip[]'],
     /** Scheduled backups are `ok`, `failing` or `overdue`. Empty if this member has none. */
     backups: [1009, 'string'],
+    /** The slowest of the journal's recent syncs, or 0 if each took less than a tenth of the election timeout. */
+    slowSyncMs: [1010, 'uint64'],
   },
   DowngradeInfo: { enabled: [1, 'bool'], targetVersion: [2, 'string'] },
   DefragmentRequest: {},

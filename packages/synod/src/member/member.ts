@@ -163,6 +163,16 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return this.health.own.problem
   }
 
+  /** @internal What a repair is waiting for, which may be the operator. */
+  get repairWaitsFor(): string | undefined {
+    return this.repairProgress.waitsFor
+  }
+
+  /** @internal The slowest of the journal's recent syncs, or 0 if none was slow. */
+  get slowSyncTime(): number {
+    return this.core.syncTimes.own.usual
+  }
+
   // The life cycle. All of its transitions are made here, and states.ts lists them.
 
   /**

@@ -43,9 +43,15 @@ export class RepairProgress {
     this.logLongWait()
   }
 
+  /** What the repair is waiting for, as text for an operator. */
+  get waitsFor(): string | undefined {
+    const { status } = this.core
+    return status.repairing ? (this.stalemate() ?? status.repairWaitsFor) : undefined
+  }
+
   private logLongWait(): void {
-    const { status, ports, options } = this.core
-    const cause = this.stalemate() ?? status.repairWaitsFor
+    const { ports, options } = this.core
+    const cause = this.waitsFor
     const now = ports.clock.now()
     if (this.wait === undefined || this.wait.cause !== cause) this.wait = { cause, since: now, isLogged: false }
 

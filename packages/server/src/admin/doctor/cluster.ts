@@ -43,6 +43,9 @@ const lagProblem = 5000
  */
 const suspicion = 100
 
+/** A single shorter stall is common on a shared machine. */
+const slowSyncWarningMs = 500
+
 const unhealthyAdvice =
   'fix the unhealthy members, and keep the others running (docs/operate/monitoring.md#member-conditions-and-fault-tolerance)'
 
@@ -164,6 +167,7 @@ export function clusterFindings(answers: readonly Answer[], members: readonly Me
       members,
     ),
     ...accounts.map(quota),
+    ...accounts.flatMap(slowDisk),
     ...accounts.flatMap(backups),
     ...accounts.flatMap((account) => complaints(account, members)),
     ...accounts.flatMap((account) => silences(account, members)),
@@ -312,6 +316,14 @@ function quota({ url, said }: Account): Finding {
     'compact the history (synod compaction REVISION), delete unneeded keys, or raise --quota-backend-bytes on all members'
   if (share >= 1) return problem(check, `${found}: writes are rejected`, advice)
   return share >= 0.8 ? warning(check, found, advice) : ok(check, found)
+}
+
+function slowDisk({ name, url, said }: Account): Finding[] {
+  if (said.slowSyncMs < slowSyncWarningMs) return []
+  const found = `${name}'s recent syncs took up to ${said.slowSyncMs} ms, and each write waits for those of a quorum`
+  const advice =
+    'find out what else uses this disk, or move to a faster one (docs/concepts/failures.md#all-disks-are-slow)'
+  return [warning(`disk ${url}`, found, advice)]
 }
 
 function backups({ name, url, said }: Account): Finding[] {

@@ -317,6 +317,7 @@ describe("a cluster, based on its members' status", () => {
     downgradeInfo: undefined,
     dbSizeQuota: 10_000,
     phis: [],
+    slowSyncMs: 0,
     leaderPriority: 0,
     roundTrips: [],
     backups: '',
@@ -340,6 +341,11 @@ describe("a cluster, based on its members' status", () => {
     expect(clusterFindings(all, members).find(({ check }) => check === 'quorum')?.found).toContain(
       '1 more failure can be tolerated',
     )
+  })
+
+  test('a disk whose syncs take half a second or more is a warning', () => {
+    const answers = [0, 200, 3000].map((slowSyncMs, i) => account(BigInt(i + 1), { slowSyncMs }))
+    expect(trouble(answers)).toEqual(['warning disk http://m3:1'])
   })
 
   test('scheduled backups that fail or are overdue are a problem', () => {

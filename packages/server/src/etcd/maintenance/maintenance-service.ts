@@ -40,7 +40,8 @@ function sendStatus(etcd: Parts, call: Unary): void {
   const shortage = etcd.space.memoryShortage()
   const memory = shortage === undefined ? [] : [`memory: ${shortage}`]
   const repair = standing.repairing ? [repairingError] : []
-  if (standing.repairWaitsFor !== undefined) repair.push(repairWaitError + standing.repairWaitsFor)
+  const { repairWaitsFor, slowSyncTime = 0 } = etcd.member.replica
+  if (repairWaitsFor !== undefined) repair.push(repairWaitError + repairWaitsFor)
   const { members, tolerance } = etcd.member.replica.health.view()
   const response = etcd.responses.encode('StatusResponse', {
     version: etcdVersion,
@@ -70,6 +71,7 @@ function sendStatus(etcd: Parts, call: Unary): void {
     conditions: members.map(({ id, condition }) => ({ id: BigInt(`0x${id}`), condition })),
     tolerance,
     backups: etcd.backupState?.() ?? '',
+    slowSyncMs: Math.round(slowSyncTime),
     leaderPriority: etcd.config.leaderPriority,
     roundTrips: members.flatMap(({ id, condition }) => {
       const seconds = condition === 'unreachable' ? undefined : etcd.traffic?.get(id)?.shortestRoundTrip
