@@ -1,4 +1,4 @@
-import { membersOf, voteResult } from '../core/index.ts'
+import { generationOf, membersOf, voteResult } from '../core/index.ts'
 import type { Milliseconds, NodeId, RecoveryStage } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 import type { LogReport } from './peer-messages.ts'
@@ -33,6 +33,8 @@ export class Recovery {
   /** For how many checks in a row the finding has been of this type. */
   private streak: { readonly type: Finding['type']; checks: number } | undefined
   private waitEnds: Milliseconds = 0
+  /** The generation of this member's last committed entry, as of the last time that it mattered. */
+  private decidedGeneration = 0
 
   constructor(core: Core) {
     if (core.engine.setRecovery === undefined)
@@ -58,7 +60,19 @@ export class Recovery {
     if (this.reports.size > 0) this.reports.clear()
     this.streak = undefined
     this.waitEnds = 0
-    this.enter(undefined)
+    this.enter(this.isInUnfinishedRecovery() ? 'waiting' : undefined)
+  }
+
+  /**
+   * Whether this member has entered a recovery's term, but has committed nothing since. It may then lack entries that
+   * only the winner has, and an ordinary election without the winner would discard them.
+   */
+  private isInUnfinishedRecovery(): boolean {
+    const { engine, status } = this.core
+    const generation = generationOf(status.term)
+    if (this.decidedGeneration < generation)
+      this.decidedGeneration = generationOf(engine.snapshotAt(status.decided).term)
+    return this.decidedGeneration < generation
   }
 
   handleReport(from: NodeId, report: LogReport): void {
@@ -113,7 +127,7 @@ export class Recovery {
     }
     if (missing.length > 0) return { type: 'incomplete', missing }
 
-    const canElect = this.hasIntactQuorum(logs)
+    const canElect = this.hasIntactQuorum(logs) && this.hasQuorumInGeneration(logs)
     return canElect && !this.lacksCommittedEntry(logs) ? { type: 'intact' } : { type: 'reverted', logs }
   }
 
@@ -147,10 +161,19 @@ export class Recovery {
     return voteResult(this.core.status.membership, votes) === 'won'
   }
 
+  /** A recovery election is repeated until a quorum has its winner's log, as shown by a commit in its generation. */
+  private hasQuorumInGeneration(logs: ReadonlyMap<NodeId, LogReport>): boolean {
+    const { term, membership } = this.core.status
+    const isInGeneration = ({ decidedTerm }: LogReport): boolean => generationOf(decidedTerm) >= generationOf(term)
+    const votes = Object.fromEntries([...logs].map(([id, report]) => [id, isInGeneration(report)]))
+    return voteResult(membership, votes) === 'won'
+  }
+
   private stageFor({ type }: Finding, isConfirmed: boolean): RecoveryStage | undefined {
     switch (type) {
       case 'incomplete':
         // The missing voter may have the newest copy, which a hasty election would contradict.
+        if (this.isInUnfinishedRecovery()) return 'waiting'
         return this.core.ports.clock.now() < this.waitEnds ? 'waiting' : 'allowed'
       case 'intact':
         // A peer that has a later membership may know better.

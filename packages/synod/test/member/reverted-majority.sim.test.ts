@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { EngineName } from '../../src/assembly/names/index.ts'
-import { present, type NodeId } from '../../src/core/index.ts'
+import { generationOf, present, type NodeId } from '../../src/core/index.ts'
 import { VolumeCluster } from '../fixtures/member/volume-cluster.ts'
 
 // Goal: with the operator's consent, a cluster continues after its volumes were restored, and otherwise says what it
@@ -19,6 +19,16 @@ function withLearner(engine: EngineName): VolumeCluster {
   cluster.change('a', { type: 'addLearner', id: 'd', contact: '' })
   cluster.add('d')
   cluster.start('d')
+  return cluster
+}
+
+/** Restores copies that the watermarks cannot tell apart, of which only c's has the last writes. */
+function withNewestCopyAtC(engine: EngineName): VolumeCluster {
+  const cluster = started(engine)
+  cluster.copyVolumes(['a', 'b'], 0)
+  cluster.operate(200)
+  cluster.copyVolume('c')
+  cluster.restoreVolumes()
   return cluster
 }
 
@@ -73,6 +83,29 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.takesWrites(2500)).toBe(false)
     expect(cluster.hasLogged('electing the best log that is left')).toBe(true)
     expect(cluster.hasRecovered).toBe(false)
+  })
+
+  // In Multi-Paxos any member can win, and it has c's log before the others hear from it.
+  const moments = engine === 'raft' ? ['voted', 'heard from it'] : ['voted']
+  test.each(moments)('the others wait for the newest copy if its member crashes once they have %s', (moment) => {
+    const cluster = withNewestCopyAtC(engine)
+    cluster.startAccepting()
+    const isReached = (id: NodeId): boolean => {
+      const status = cluster.member(id)?.status
+      return generationOf(status?.term ?? 0) > 0 && (moment === 'voted' || status?.leader !== undefined)
+    }
+    for (let ms = 0; ms < 5000 && !(isReached('a') && isReached('b')); ms++) cluster.run(1)
+    const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
+    expect(cluster.followers().filter((id) => cluster.present(id).status.repairing)).toEqual([])
+    expect(cluster.missingAt('a', newest)).not.toEqual([])
+
+    cluster.kill('c')
+    expect(cluster.takesWrites(4500)).toBe(false)
+    cluster.start('c')
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.agree()).toBe(true)
+    expect(cluster.missingAt('a', newest)).toEqual([])
   })
 
   test('the winner of the recovery keeps leading while its peers are replaced', () => {
