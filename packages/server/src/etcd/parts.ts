@@ -8,6 +8,7 @@ import { LeaderLoss } from './cluster/leader-loss.ts'
 import { LeaderPresence } from './cluster/leader-presence.ts'
 import { AutoCompactor } from './kv/auto-compactor.ts'
 import { LargeDeletions } from './kv/large-deletions.ts'
+import { clockWithoutPauses } from './lease/clock-without-pauses.ts'
 import { lessorPorts } from './lease/lessor-ports.ts'
 import { MemberLoad } from './load/member-load.ts'
 import { LocalMember } from './local-member.ts'
@@ -57,7 +58,7 @@ export function createEtcdParts(
   const graceMs = 2 * electionTimeout
   const lessor = member.faultModel.isByzantine
     ? new WatchedLessor(member, lessorPorts(now), 10 * electionTimeout, graceMs)
-    : new Lessor(member, lessorPorts(now), graceMs)
+    : new Lessor(member, lessorPorts(now ?? clockWithoutPauses()), graceMs)
   const watches = new MemberWatches(member.store)
   const corruption = new CorruptionCheck(member, config)
   member.machine.observe(lessor, watches.watches, watches, corruption, observe?.(member))

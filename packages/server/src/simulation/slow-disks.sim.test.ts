@@ -27,3 +27,31 @@ test.each(['raft', 'multi-paxos'] as const)('a new %s cluster with syncs of 3 s 
     expect(await world.leader()).toBe(leader)
   })
 })
+
+// A member freezes if a sync hangs on its main thread, or while a snapshot of its virtual machine is taken.
+test('a pause of all members does not count against leases', async () => {
+  await simulateCluster({ faults: [], seed: 1, determinism: 'off' }, async (world) => {
+    const client = world.connect()
+    const leader = await world.leader()
+    const callLease = async (method: string, request: object): Promise<unknown> => {
+      const body = JSON.stringify(request)
+      const response = await fetch(`http://${leader}:2379/v3/lease/${method}`, { method: 'POST', body })
+      return response.json()
+    }
+    await callLease('grant', { ID: 1, TTL: 10 })
+    await callLease('grant', { ID: 2, TTL: 10 })
+    await client.put('abandoned', '', { lease: 2n })
+    // The countdowns begin once the new leader has taken the leases over.
+    await sleep(1000)
+
+    for (const member of ['m1', 'm2', 'm3']) world.inject('pause', member, { duration: 15_000 })
+    await sleep(17_000)
+    const renewal = await callLease('keepalive', { ID: 1 })
+
+    expect(await world.leader()).toBe(leader)
+    expect(renewal).toMatchObject({ result: { TTL: '10' } })
+
+    await sleep(10_000)
+    expect(await client.get('abandoned'), 'a lease that nobody renews still expires').toBeUndefined()
+  })
+})
