@@ -66,6 +66,7 @@ export class DirectoryAdmission implements Admission {
     this.knownDisks = new KnownDisks(this.directory, {
       ...identity,
       log: ports.log,
+      clock: ports.clock,
       membership: simpleMembership(Object.keys(contacts), contacts),
       isMember: (id) => this.isMember(id),
       admitsStranger: () => true,

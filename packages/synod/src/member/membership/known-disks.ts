@@ -1,10 +1,12 @@
 import {
   isNodeId,
   membersOf,
+  type Clock,
   type DiskError,
   type Hello,
   type Logger,
   type Membership,
+  type Milliseconds,
   type NodeId,
   type Refusal,
 } from '../../core/index.ts'
@@ -17,6 +19,7 @@ export interface KnownDisksDependencies {
   /** The engine that runs here. */
   readonly protocol: string
   readonly log: Logger
+  readonly clock: Pick<Clock, 'now'>
   /** The newest membership. */
   readonly membership: Membership
   /** Whether the node is in the latest membership, or in the committed one, which returns if the latest is lost. */
@@ -37,6 +40,9 @@ export interface KnownDisksDependencies {
  * the cluster.
  */
 const removedMax = 256
+
+/** A few such writes in a row outlast a handshake's timeout. */
+const slowWrite: Milliseconds = 500
 
 /**
  * Remembers the disk ID of each peer.
@@ -60,6 +66,7 @@ export class KnownDisks {
   /** The callbacks that wait for the next write. `changed` is set if the file must be written again. */
   private waiting: (() => void)[] = []
   private changed = false
+  private isDiskSlow = false
 
   constructor(directory: Directory, dependencies: KnownDisksDependencies) {
     this.directory = directory
@@ -186,14 +193,14 @@ export class KnownDisks {
   }
 
   private onceWritten(then: () => void): void {
-    if (this.changed) {
-      this.waiting.push(then)
-      return this.write()
-    }
+    if (!this.changed && this.writing === undefined) return then()
 
-    // On a slow disk, a handshake times out and is repeated. If each attempt needed a new write, none would succeed.
-    if (this.writing === undefined) then()
-    else this.writing.push(then)
+    // On a slow disk, a handshake times out and is repeated. If each attempt needed a new write, none would succeed. On
+    // a fast one that write is harmless, and users' replay files depend on its events.
+    if (!this.changed && this.isDiskSlow) return void this.writing?.push(then)
+
+    this.waiting.push(then)
+    this.write()
   }
 
   private write(): void {
@@ -203,11 +210,14 @@ export class KnownDisks {
     this.waiting = []
     this.changed = false
 
+    const { clock } = this.dependencies
+    const began = clock.now()
     this.directory.writePeers(this.peers, (error) => {
+      this.isDiskSlow ||= clock.now() - began >= slowWrite
       this.writing = undefined
       if (error !== undefined) return this.dependencies.failed(error)
       for (const then of served) then()
-      if (this.changed) this.write()
+      if (this.changed || this.waiting.length > 0) this.write()
     })
   }
 }

@@ -49,6 +49,7 @@ export class MembershipManager {
       cluster,
       protocol,
       log: core.ports.log,
+      clock: core.ports.clock,
       get membership() {
         return core.status.membership
       },
