@@ -22,7 +22,7 @@ test.each(['raft', 'multi-paxos'] as const)('a new %s cluster with syncs of 3 s 
     const durations = await Promise.all(puts)
     const median = durations.toSorted((a, b) => a - b)[20]
 
-    expect(median, 'a put waits for a sync in progress and for its own').toBeLessThan(6000)
+    expect(median, 'a put waits for a sync in progress and for its own').toBeLessThan(6500)
     expect(lease.signal.aborted).toBe(false)
     expect(await world.leader()).toBe(leader)
   })

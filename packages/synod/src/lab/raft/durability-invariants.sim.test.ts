@@ -7,7 +7,7 @@ import { raftSubject } from './index.ts'
 // Goal: data loss is reported exactly when no injected disk fault explains it. Method: otherwise fault-free runs of
 // three nodes, in which the test modifies a stopped node's disk directly.
 
-const quiet = drawPlan(raftSubject, 7, { nodes: 3, duration: 6000, without: 'all', load: 5 })
+const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 6000, without: 'all', load: 5 })
 const crash = { type: 'crash', at: 3000, for: 500, node: 'b' } as const
 
 function run(faults: Plan['faults'], damage: (disk: VirtualDisk) => void): Outcome {
