@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { crc32, Malformed, simpleMembership, type SnapshotSink } from '../../core/index.ts'
+import { crc32, Malformed, simpleMembership, type Disk, type SnapshotSink } from '../../core/index.ts'
 import { loadFiles } from './load-snapshot.ts'
 import { SnapshotWriter } from './snapshot-file.ts'
 
@@ -32,7 +32,7 @@ function load(file: Uint8Array, portions: readonly number[], steps = 0) {
     prepare: () => result.turns.push(turn) <= steps,
     finish: () => void (result.finished = true),
   }
-  loadFiles(disk, crc32, { names: ['snapshot-7-1'] }, sink, (outcome) => (result.outcome = outcome))
+  loadFiles(disk as unknown as Disk, crc32, { names: ['snapshot-7-1'] }, sink, (outcome) => (result.outcome = outcome))
   for (; due.length > 0; turn++) due.shift()?.()
   return result
 }
