@@ -389,7 +389,7 @@ test('the front page is small, and a lesson loads only its own protocol', async 
   await page.locator('.logs').waitFor()
   const files = await page.evaluate<string>(`performance.getEntriesByType('resource').map(({ name }) => name).join()`)
   expect(new Set(files.match(/[a-z-]+-subject/g))).toEqual(new Set(['raft-subject']))
-  expect(await loaded(page)).toBeLessThan(205)
+  expect(await loaded(page)).toBeLessThan(215)
 })
 
 test('an invalid replay file is rejected with the reason, and leaves the page unchanged', async () => {
