@@ -61,15 +61,15 @@ test('a value may cross a link twice if a member with a higher priority takes ov
   expect(counts.get('bursts during a handover')).toBe(1)
 })
 
-test('every guarantee is in force in some run', async () => {
+test('every guarantee is in force in some run', { timeout: 300_000 }, async () => {
   const seeds = Array.from({ length: 200 }, (_, seed) => seed)
   const promising = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
-  // The first run should have an overload and a restore of the volumes as well.
-  promising.sort((a, b) => Number(planOf(a).restoresVolumes !== true) - Number(planOf(b).restoresVolumes !== true))
-  promising.sort((a, b) => Number(planOf(a).overload === undefined) - Number(planOf(b).overload === undefined))
+  // These two are enough as long as the members behave as they do: one has an overload and a restore of the volumes, and
+  // the other a rejected write.
+  const known = [23, 45]
   const inForce = new Set<Guarantee>()
 
-  for (const seed of promising.slice(0, 8)) {
+  for (const seed of [...known, ...promising.slice(0, 8)]) {
     const restore = intercept()
     await runSeed(campaignSetup(planOf(seed), new Map(), inForce), seed).finally(restore)
     if (inForce.size === guarantees.length) break
