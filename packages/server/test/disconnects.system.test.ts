@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { ProtoWriter } from 'synod/internal/wire'
-import { present } from 'synod/internal/core'
+import { overlay, present } from 'synod/internal/core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { LocalMember } from '../src/etcd/local-member.ts'
 import { gatewayRoutes } from '../src/etcd/rpcs.ts'
@@ -161,9 +161,14 @@ test.for(frontEnds)('%s: a write whose client leaves during consensus is audited
   for (const ending of endings) {
     const name = `${frontEnd} ${ending}`
     const held = Promise.withResolvers<() => void>()
-    const submit = vi.spyOn(LocalMember.prototype, 'submit').mockImplementation(function (this: LocalMember, ...write) {
+    const submit = vi.spyOn(LocalMember.prototype, 'submit').mockImplementation(function (
+      this: LocalMember,
+      operation,
+      context,
+    ) {
       submit.mockRestore()
-      held.resolve(() => this.submit(...write))
+      // A write that is already in consensus is not dropped from the queue when its caller leaves.
+      held.resolve(() => this.submit(operation, overlay(context, { caller: undefined })))
     })
     const client = new Quitter(frontEnd)
     await once(client.socket, 'secureConnect')
