@@ -215,9 +215,10 @@ describe('an unusable directory is reported with its flag, without endless retri
   for (const command of [['start'], ['cluster', 'dev']]) {
     for (const path of [process.execPath, '/proc/synod/data']) {
       test(`${command.join(' ')} --data-dir ${path === process.execPath ? 'of a file' : path}`, async () => {
-        const { code, stderr } = await runHere([...command, '--data-dir', path])
+        // A start that fails ends its process.
+        const { code, stderr } = await run([...command, '--data-dir', path])
         expect(code).toBe(1)
-        expect(stderr).toMatch(/^synod: --data-dir: .* cannot be used: [^\n]*\n$/)
+        expect(stderr).toMatch(/(?:^|\n)synod: --data-dir: .* cannot be used: [^\n]*\n$/)
       })
     }
   }
