@@ -184,11 +184,11 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     let isServed = false
     cluster.isolate(cluster.leading)
     leader.read({ applied: () => {}, failed: () => {}, readable: () => (isServed = true) })
-    cluster.run(1)
+    cluster.run(timeout / 5)
     const sendSign = (term: number): void => {
       leader.engine.receiveSignOfLife?.(follower, term, 1e6)
       leader.afterEngineCall()
-      cluster.run(1)
+      cluster.run(timeout / 5)
     }
 
     sendSign(leader.status.term - 1)
