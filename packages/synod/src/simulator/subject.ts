@@ -120,7 +120,7 @@ export interface Service {
   /** What this member's health check reports, apart from a missing leader. */
   problem(id: NodeId): string | undefined
   hasLeader(id: NodeId): boolean
-  /** False if the plan's limits leave no time for slow disks. A slowdown is then skipped. */
+  /** False if the plan's limits or delays leave no time for slow disks. A slowdown is then skipped. */
   readonly hasTimeToSpare?: boolean
   /**
    * Whether this member still follows `leader`, in the same term. Omit it if leadership may move without a fault, for

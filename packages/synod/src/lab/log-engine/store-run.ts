@@ -552,9 +552,9 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const members = membership.voters.filter(isHealthy)
     const { latency } = this.plan
     const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.roundTripMax
-    const isLeaderStable = this.settings.leaderPriorities === undefined && this.liars.size === 0 && !hasLongDelays
+    const isLeaderStable = this.settings.leaderPriorities === undefined && this.liars.size === 0
     const spare = members.length - quorum(membership.voters.length)
-    return storeService(world, members, { spare, isLeaderStable })
+    return storeService(world, members, { spare, isLeaderStable, hasLongDelays })
   }
 
   private probe(id: NodeId): void {

@@ -10,13 +10,15 @@ interface ServiceTraits {
   readonly spare: number
   /** False if leadership may move without a fault. */
   readonly isLeaderStable: boolean
+  /** Whether the plan's delays keep deposing the leader. Slow disks then leave no time between two elections. */
+  readonly hasLongDelays: boolean
 }
 
 /** The members of a replicated store as a service that is written to during an outage or a slowdown. */
 export function storeService<Message, Durable>(
   world: World<MemberWithLeases<Message, Durable, StoreContext>>,
   members: readonly NodeId[],
-  { spare, isLeaderStable }: ServiceTraits,
+  { spare, isLeaderStable, hasLongDelays }: ServiceTraits,
 ): Service {
   const member = (id: NodeId): MemberWithLeases<Message, Durable, StoreContext> =>
     present(world.node(id).member, `${id} runs`)
@@ -36,7 +38,7 @@ export function storeService<Message, Durable>(
 
   return {
     members,
-    hasTimeToSpare: hasRoomForAll,
+    hasTimeToSpare: hasRoomForAll && !hasLongDelays,
     spare,
     leader,
     followsFirstLeader: isLeaderStable ? followsFirstLeader : undefined,
