@@ -168,7 +168,7 @@ test.for(frontEnds)('%s: a write whose client leaves during consensus is audited
     ) {
       submit.mockRestore()
       // A write that is already in consensus is not dropped from the queue when its caller leaves.
-      held.resolve(() => this.submit(operation, overlay(context, { caller: undefined })))
+      held.resolve(() => this.submit(operation, overlay(context, { caller: { cancelled: false } })))
     })
     const client = new Quitter(frontEnd)
     await once(client.socket, 'secureConnect')
