@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { deadLinks } from './links.ts'
+import { deadLinks, deadLinkTags } from './links.ts'
 import { filesOf } from './tidy.ts'
+
+const project = filesOf('.')
 
 const target = {
   path: 'docs/b.md',
@@ -13,7 +15,17 @@ function found(path: string, text: string): string[] {
 }
 
 test('every link in the project leads to a file or heading that exists', () => {
-  expect(deadLinks(filesOf('.'), existsSync)).toEqual([])
+  expect(deadLinks(project, existsSync)).toEqual([])
+})
+
+test('every link tag in a doc comment names something in its file', () => {
+  expect(deadLinkTags(project)).toEqual([])
+})
+
+test('a link tag is reported if only comments mention its name', () => {
+  const text = '/** Like {@link stop}, but see {@link start}. */\nfunction start() {} // stop'
+
+  expect(deadLinkTags([{ path: 'src/a.ts', text }])).toEqual(['src/a.ts: the linked name stop is not in scope'])
 })
 
 test.each([

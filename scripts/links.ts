@@ -22,12 +22,29 @@ export function deadLinks(files: readonly SourceFile[], exists: (path: string) =
   )
 }
 
+/** Finds `@link` tags whose name the file's code does not mention, so that an editor cannot resolve them. */
+export function deadLinkTags(files: readonly SourceFile[]): string[] {
+  return files.filter(isProgram).flatMap(({ path, text }) => {
+    const linked = Array.from(text.matchAll(/\{@link (\w+)/g), ([, name = '']) => name)
+    if (linked.length === 0) return []
+
+    const code = text.replaceAll(/\/\*[^]*?\*\/|\/\/.*/g, '')
+    const names = new Set(code.match(/\w+/g))
+    return linked.filter((name) => !names.has(name)).map((name) => `${path}: the linked name ${name} is not in scope`)
+  })
+}
+
+/** Tests are exempt, because they contain dead links on purpose. */
+function isProgram(file: SourceFile): boolean {
+  return isCode(file) && !file.path.endsWith('.test.ts')
+}
+
 function isPage({ path }: SourceFile): boolean {
   return path.endsWith('.md')
 }
 
 function linksOf(file: SourceFile): Link[] {
-  if (isCode(file) && !file.path.endsWith('.test.ts')) {
+  if (isProgram(file)) {
     const mentions = file.text.matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)
     return Array.from(mentions, ([, path = '', anchor]) => ({ path, anchor }))
   }

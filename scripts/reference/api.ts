@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { adapted, type Declaration, type EntryPoint, type Export, signatureOf } from '../api/surface.ts'
+import { adapted, type Declaration, type EntryPoint, type Export, readSurface, signatureOf } from '../api/surface.ts'
 import { anchorOf } from '../links.ts'
-import { blocks, fenced, fromComment, list, type Pages } from './markdown.ts'
+import { blocks, fenced, fromComment, list } from './markdown.ts'
 
 /** Where a declaration is described, and under which name. */
 interface Home extends Export {
@@ -10,26 +10,58 @@ interface Home extends Export {
 }
 type Homes = ReadonlyMap<Declaration, Home>
 
-/** An index, and one page for each entry point that has documented names. Legacy names are omitted. */
-export function apiPages(surface: readonly EntryPoint[]): Pages {
-  const entries = surface.filter((entry) => documented(entry).length > 0)
+/** The reference page of one entry point. */
+export interface ApiPage {
+  /** The entry point's source file, relative to the repository. The manual links to it, and the site to the page. */
+  readonly source: string
+  /** The page's path below `docs/reference`. */
+  readonly path: string
+  readonly text: string
+}
+
+/** The list of entry points, which is kept in the repository. */
+export function apiIndex(surface: readonly EntryPoint[]): string {
+  const items = withDocumentedNames(surface)
+    .toSorted((a, b) => Number(b.file === 'index') - Number(a.file === 'index'))
+    .map((entry) => `[${titleOf(entry)}](../../${sourceOf(entry)}): ${firstSentence(introductionOf(entry))}`)
+
+  return blocks(
+    '# API',
+    "On the manual's website, each entry point has a page that describes its names. `npm run build:site` generates these pages from the doc comments, which your editor shows too. In a clone, the links below open the entry point's source file.",
+    'Deprecated names keep working but are not listed; your editor shows their replacements. Paths that contain `/internal/` are not API, and may change in any release.',
+    'For an introduction, read [the client library](../build/client.md) or the [guide to `replicate()`](../build/replicate.md).',
+    list(items),
+  )
+}
+
+/** One page for each entry point that has documented names. Only the site has them. Legacy names are omitted. */
+export function apiPages(surface: readonly EntryPoint[]): ApiPage[] {
+  const entries = withDocumentedNames(surface)
+
+  // A declaration that several entry points export is described on the page of the first.
   const homes = new Map<Declaration, Home>()
   for (const entry of entries)
     for (const one of documented(entry))
       if (!homes.has(one.declaration)) homes.set(one.declaration, { ...one, page: pageOf(entry) })
-  const items = entries
-    .toSorted((a, b) => Number(b.file === 'index') - Number(a.file === 'index'))
-    .map((entry) => `[${titleOf(entry)}](api/${pageOf(entry)}): ${firstSentence(introductionOf(entry))}`)
-  const index = blocks(
-    '# API',
-    'Each page lists the documented names of one entry point. Deprecated names keep working but are not listed; your editor shows their replacements. Paths that contain `/internal/` are not API, and may change in any release.',
-    'For an introduction, read [the client library](../build/client.md) or the [guide to `replicate()`](../build/replicate.md).',
-    list(items),
-  )
-  return new Map([
-    ['api.md', index],
-    ...entries.map((entry) => [`api/${pageOf(entry)}`, entryPage(entry, homes)] as const),
-  ])
+
+  return entries.map((entry) => ({
+    source: sourceOf(entry),
+    path: `api/${pageOf(entry)}`,
+    text: entryPage(entry, homes),
+  }))
+}
+
+/** Reads the API of the three packages from the declarations of the last build. */
+export function publicSurface(root: string): EntryPoint[] {
+  return readSurface(['synod', 'client', 'server'].map((name) => join(root, 'packages', name)))
+}
+
+function withDocumentedNames(surface: readonly EntryPoint[]): EntryPoint[] {
+  return surface.filter((entry) => documented(entry).length > 0)
+}
+
+function sourceOf({ folder, file }: EntryPoint): string {
+  return `packages/${basename(folder)}/src/api/${file}.ts`
 }
 
 function documented({ exports }: EntryPoint): Export[] {
@@ -53,7 +85,8 @@ function titleOf({ specifier, file }: EntryPoint): string {
   return `\`${name}\`${file === 'browser' ? ' in browsers' : ''}`
 }
 
-function introductionOf({ folder, file }: EntryPoint): string {
+/** The entry point's module comment, as Markdown. */
+export function introductionOf({ folder, file }: Pick<EntryPoint, 'folder' | 'file'>): string {
   return fromComment(/^\/\*\*[^]*?\*\//.exec(readFileSync(join(folder, 'src/api', `${file}.ts`), 'utf8'))?.[0] ?? '')
 }
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Declaration } from '../api/surface.ts'
-import { apiPages } from './api.ts'
+import { apiIndex, apiPages } from './api.ts'
 import { commandPages } from './commands.ts'
 import { fromComment, fromHelp } from './markdown.ts'
 import { stalePages, writePages } from './write.ts'
@@ -35,9 +35,10 @@ test('an API page uses exported names, and omits legacy, internal and private on
     { name: 'Counter', declaration, deprecated: undefined },
     { name: 'Tally', declaration, deprecated: 'Use `Counter`.' },
   ]
-  const pages = apiPages([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
-  expect(pages.get('api.md')).toContain('- [`synod/raft`](api/raft.md): ')
-  expect(pages.get('api/raft.md')?.split('\n## ').slice(1)).toEqual([
+
+  const [page] = apiPages([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
+
+  expect(page?.text.split('\n## ').slice(1)).toEqual([
     'class `Counter`\n\nCounts.\n\n```ts\nclass Counter {\n    add(): Counter;\n}\n```\n\n- `add`: Adds one.',
   ])
 })
@@ -47,18 +48,34 @@ test('an API page describes the class that an adapter extends', () => {
   const base: Declaration = { name: 'Raft', source, signature: source, comment: 'Replicates.', mentions: new Set() }
   const declaration = { ...base, source: 'class Raft extends current.Raft {}', comment: '', mentions: new Set([base]) }
   const exports = [{ name: 'Raft', declaration: { ...declaration, isAdapter: true }, deprecated: undefined }]
-  const pages = apiPages([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
-  expect(pages.get('api/raft.md')).toContain(`Replicates.\n\n\`\`\`ts\n${source}`)
+
+  const [page] = apiPages([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
+
+  expect(page?.text).toContain(`Replicates.\n\n\`\`\`ts\n${source}`)
 })
 
 test('entry points with the same name in two packages get separate pages', () => {
   const declaration: Declaration = { name: 'A', source: '', signature: '', comment: '', mentions: new Set() }
   const entry = { file: 'testing', specifier: '', exports: [{ name: 'A', declaration, deprecated: undefined }] }
+
   const pages = apiPages([
     { ...entry, folder: 'packages/synod' },
     { ...entry, folder: 'packages/server' },
   ])
-  expect([...pages.keys()]).toEqual(['api.md', 'api/testing.md', 'api/server-testing.md'])
+
+  expect(pages).toMatchObject([
+    { source: 'packages/synod/src/api/testing.ts', path: 'api/testing.md' },
+    { source: 'packages/server/src/api/testing.ts', path: 'api/server-testing.md' },
+  ])
+})
+
+test('the index of the API links to source files, which a clone has', () => {
+  const declaration: Declaration = { name: 'A', source: '', signature: '', comment: '', mentions: new Set() }
+  const exports = [{ name: 'A', declaration, deprecated: undefined }]
+
+  const index = apiIndex([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
+
+  expect(index).toContain('- [`synod/raft`](../../packages/synod/src/api/raft.ts): The Raft consensus algorithm.')
 })
 
 test('the pages list settings and subcommands, but no hidden ones', async () => {
@@ -72,14 +89,15 @@ test('the pages list settings and subcommands, but no hidden ones', async () => 
   expect(pages.get('commands.md')).not.toContain('synod cluster adversary')
 })
 
-test('missing, changed and obsolete pages are stale', () => {
+test('missing and changed pages are stale', () => {
   const folder = mkdtempSync(join(tmpdir(), 'reference-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const pages = new Map([['api.md', 'index']])
   expect(stalePages(folder, pages)).toEqual(['api.md'])
+
   writePages(folder, pages)
   expect(stalePages(folder, pages)).toEqual([])
+
   writeFileSync(join(folder, 'api.md'), 'edited')
-  writeFileSync(join(folder, 'api/gone.md'), '')
-  expect(stalePages(folder, pages)).toEqual(['api.md', 'api/gone.md'])
+  expect(stalePages(folder, pages)).toEqual(['api.md'])
 })

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { posix } from 'node:path'
 import type { DefaultTheme } from 'vitepress'
+import type { ApiPage } from '../reference/api.ts'
 
 const { basename, dirname, extname, join, relative } = posix
 
@@ -17,35 +18,47 @@ const languages: Readonly<Record<string, string>> = { '.service': 'ini', '.jsonl
 
 /**
  * Collects the manual and every file that it links to. In the repository, a link to a source file or a folder opens it;
- * the site has a page for each. A link to a playground scenario opens that lesson. Throws if a link leads nowhere.
+ * the site has a page for each. A link to a playground scenario opens that lesson, and a link to an entry point opens
+ * its page among `apiPages`. Throws if a link leads nowhere.
  */
-export function collectPages(root: string, first = 'docs/index.md'): SiteFiles {
-  const files: SiteFiles = new Map()
-  const pending = new Set([first])
+export function collectPages(root: string, apiPages: readonly ApiPage[]): SiteFiles {
+  const files: SiteFiles = new Map(apiPages.map(({ path, text }) => [join('reference', path), text]))
+  const pending = new Set(['docs/index.md'])
   const isFolder = (path: string): boolean => statSync(join(root, path)).isDirectory()
+
+  /** Returns the link as the site needs it, and queues its target. */
   const follow = (from: string, link: string): string => {
     if (/^([a-z]+:|#)/.test(link)) return link
+
     const [path = '', anchor] = link.split('#')
     let target = join(dirname(from), path).replace(/\/$/, '')
     if (!existsSync(join(root, target))) throw new Error(`${from} links to ${link}, which does not exist`)
+
     const here = dirname(sitePath(from, false))
-    const [, name] = lesson.exec(target) ?? []
-    if (name !== undefined) return `${relative(here, 'playground/index.html')}#s=${name}`
+    const linkTo = (page: string): string => `./${relative(here, page)}${anchor === undefined ? '' : `#${anchor}`}`
+
+    const [, lessonName] = lesson.exec(target) ?? []
+    if (lessonName !== undefined) return `${relative(here, 'playground/index.html')}#s=${lessonName}`
+
+    const apiPage = apiPages.find(({ source }) => source === target)
+    if (apiPage !== undefined) return linkTo(join('reference', apiPage.path))
+
     if (existsSync(join(root, target, 'README.md'))) target = join(target, 'README.md')
     pending.add(target)
-    return `./${relative(here, sitePath(target, isFolder(target)))}${anchor === undefined ? '' : `#${anchor}`}`
+    return linkTo(sitePath(target, isFolder(target)))
   }
-  for (const path of pending) {
+
+  const contentOf = (path: string): string | Buffer => {
     const file = join(root, path)
-    if (isFolder(path)) files.set(sitePath(path, true), folderPage(path, readdirSync(file)))
-    else if (image.test(path)) files.set(sitePath(path, false), readFileSync(file))
-    else if (!path.endsWith('.md')) files.set(sitePath(path, false), codePage(path, readFileSync(file, 'utf8')))
-    else
-      files.set(
-        sitePath(path, false),
-        mapLinks(readFileSync(file, 'utf8'), (link) => follow(path, link)),
-      )
+    if (isFolder(path)) return folderPage(path, readdirSync(file))
+    if (image.test(path)) return readFileSync(file)
+
+    const text = readFileSync(file, 'utf8')
+    return path.endsWith('.md') ? mapLinks(text, (link) => follow(path, link)) : codePage(path, text)
   }
+
+  // The loop also visits the paths that `follow` adds meanwhile.
+  for (const path of pending) files.set(sitePath(path, isFolder(path)), contentOf(path))
   return files
 }
 

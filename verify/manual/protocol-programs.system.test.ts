@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { introductionOf } from '../../scripts/reference/api.ts'
 
 // Each protocol's API page opens with a program, whose last comment states what it prints. The programs are saved in a
 // project outside the repository, as a reader would save them. They run as JavaScript, and compile as TypeScript.
@@ -14,10 +15,9 @@ const protocols = readdirSync(join(repository, 'packages/synod/src/protocols'), 
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => name)
 
-/** Returns the first code block before the page's first declaration, or an empty string if there is none. */
+/** Returns the first code block of the protocol's module comment, or an empty string if there is none. */
 function programOf(protocol: string): string {
-  const page = readFileSync(join(repository, `docs/reference/api/${protocol}.md`), 'utf8')
-  const [introduction = ''] = page.split(/^## /m)
+  const introduction = introductionOf({ folder: join(repository, 'packages/synod'), file: protocol })
   return /^```ts\n(.+?)^```$/ms.exec(introduction)?.[1] ?? ''
 }
 
