@@ -110,7 +110,7 @@ const outsiders: OxlintOverride[] = [
     // library's gRPC server in the server's simulator.
     excludeFiles: [
       'packages/client/**/*.test.ts',
-      'packages/server/src/console/console.system.test.ts',
+      'packages/server/src/observe/console/console.system.test.ts',
       'packages/server/test/grpc/*.ts',
     ],
     rules: { 'no-restricted-imports': ['error', { patterns: [byName] }] },
@@ -130,7 +130,7 @@ function serverImportRules(module: string, allowed: readonly string[]): OxlintOv
     byName,
     notShipped,
     {
-      regex: `^(\\.\\./)+((${forbidden.join('|')})/|(main|program|index)\\.ts$)`,
+      regex: `^(\\.\\./)+((${forbidden.join('|')})/|main\\.ts$)`,
       message: `The server's folder '${module}' may import only: ${allowed.join(', ') || 'nothing'} (scripts/modules.ts).`,
     },
   ]
@@ -194,7 +194,7 @@ export default defineConfig({
         'bench/**',
         'examples/**',
         'packages/client/interop/**',
-        'packages/server/src/{cli,admin,lab}/**',
+        'packages/server/src/{cli,study,terminal}/**',
       ],
       rules: { 'no-console': 'off' },
     },

@@ -90,25 +90,27 @@ export const deterministicModules: readonly string[] = [
 /** Modules that may use the modules and types of Node.js. The suites of `testing` must run on every platform. */
 export const platformModules: readonly string[] = ['platform', 'runtime', 'grpc', 'replicate', 'sqlite']
 
-/** The same for the folders of the server. The files beside the folders may import any of them, and so may tests. */
+/**
+ * The same for the folders of the server, from the lowest layer to the highest. Tests may import any of them, and so
+ * may main.ts, the only file beside the folders.
+ */
 export const serverModules: Readonly<Record<string, readonly string[]>> = {
-  config: [],
+  base: [],
   proto: [],
-  output: ['config'],
-  'code-cache': ['config'],
-  certificates: ['config'],
-  tls: ['config', 'certificates'],
-  snapshots: ['config', 'proto'],
-  users: ['config'],
-  etcd: ['config', 'proto', 'snapshots', 'users'],
-  http: ['config', 'proto', 'etcd'],
-  console: ['config', 'proto', 'etcd', 'http', 'backups'],
-  'request-log': ['config', 'output', 'proto', 'etcd'],
-  backups: ['config', 'output', 'snapshots', 'etcd'],
-  metrics: ['config', 'output', 'proto', 'etcd', 'http', 'tls'],
-  cli: ['config', 'code-cache', 'output', 'proto', 'snapshots', 'certificates', 'tls'],
-  admin: ['config', 'proto', 'snapshots', 'certificates', 'tls', 'cli'],
-  simulation: ['config', 'proto', 'snapshots', 'users', 'etcd'],
-  lab: ['config', 'proto', 'http', 'cli', 'simulation'],
-  api: ['config', 'simulation'],
+  config: ['base'],
+
+  tls: ['base', 'config'],
+  users: ['base', 'config'],
+  snapshots: ['base', 'proto', 'config'],
+  etcd: ['base', 'proto', 'config', 'users', 'snapshots'],
+  http: ['base', 'proto', 'config', 'etcd'],
+  backups: ['base', 'config', 'snapshots', 'etcd'],
+  observe: ['base', 'proto', 'config', 'tls', 'etcd', 'http', 'backups'],
+  member: ['base', 'config', 'tls', 'snapshots', 'etcd', 'http', 'observe'],
+
+  simulation: ['base', 'proto', 'config', 'users', 'snapshots', 'etcd', 'member'],
+  terminal: ['base', 'config', 'snapshots'],
+  study: ['base', 'config', 'http', 'simulation', 'terminal'],
+  cli: ['base', 'proto', 'config', 'tls', 'users', 'snapshots', 'http', 'member', 'terminal', 'study'],
+  api: ['base', 'config', 'member', 'simulation'],
 }

@@ -100,6 +100,25 @@ test("the linter's table names every folder of the server", () => {
   expect(Object.keys(serverModules).toSorted()).toEqual([...folders].toSorted())
 })
 
+test('no source file of the server escapes the import rules, except its entry point', () => {
+  const paths = files.map(({ path }) => path)
+
+  const outsideFolders = paths.filter((path) => /^packages\/server\/src\/[^/]+\.ts$/.test(path))
+
+  expect(outsideFolders).toEqual(['packages/server/src/main.ts'])
+})
+
+test('a folder of the server may import only folders that the table lists before it', () => {
+  const layers = Object.keys(serverModules)
+
+  const upward = Object.entries(serverModules).flatMap(([folder, allowed]) => {
+    const below = new Set(layers.slice(0, layers.indexOf(folder)))
+    return allowed.filter((other) => !below.has(other)).map((other) => `${folder} imports ${other}`)
+  })
+
+  expect(upward).toEqual([])
+})
+
 describe('what is published', () => {
   test('says in its READMEs what can be imported', () => {
     for (const folder of published) {

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { Script } from 'node:vm'
-import { packageFilesIn } from '../../packages/server/src/config/package-files.ts'
+import { packageFilesIn } from '../../packages/server/src/base/package-files.ts'
 import { refreshCommand } from './fresh-bundle.ts'
 import { commandFolder, serverFolder, threads } from './rolldown.config.ts'
 import { runEmbedded } from './run-embedded.ts'

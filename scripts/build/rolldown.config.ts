@@ -36,7 +36,7 @@ export function bundleOptions(folder: string, input: Readonly<Record<string, str
 
 /** The programs of the command's worker threads. */
 export const threads: Readonly<Record<string, string>> = {
-  worker: 'src/lab/simulate/worker.ts',
+  worker: 'src/study/simulate/worker.ts',
   'password-worker': 'src/users/password-worker.ts',
   'renewal-worker': '../client/src/leases/renewal-worker.ts',
 }
@@ -46,7 +46,7 @@ export const commandFolder = 'dist/command'
 /** The `synod` command. `page` is the script that `synod check --html` embeds. */
 export default bundleOptions(commandFolder, {
   main: 'src/main.ts',
-  'cached-main': 'src/code-cache/cached-main.ts',
-  page: 'src/lab/picture/page.ts',
+  'cached-main': 'src/cli/code-cache/cached-main.ts',
+  page: 'src/study/picture/page.ts',
   ...threads,
 })

@@ -1,5 +1,5 @@
-import { etcdMetricGroups } from '../../packages/server/src/metrics/etcd-metrics.ts'
-import { synodMetricGroups } from '../../packages/server/src/metrics/synod-metrics.ts'
+import { etcdMetricGroups } from '../../packages/server/src/observe/metrics/etcd-metrics.ts'
+import { synodMetricGroups } from '../../packages/server/src/observe/metrics/synod-metrics.ts'
 import { replicateMetrics } from '../../packages/synod/src/replicate/monitoring/metrics.ts'
 import { blocks, fromHelp, list } from './markdown.ts'
 
@@ -15,7 +15,7 @@ export function metricsPage(): string {
   return blocks(
     '# Metrics',
     "Each member serves these metrics at `/metrics`, in Prometheus's text format. [Monitoring](../operate/monitoring.md) has the recommended alerts.",
-    'Names that begin with `synod_` exist only in Synod. The others have the same names and types as in etcd. etcd metrics that do not apply to Synod are absent, and [metrics.system.test.ts](../../packages/server/src/metrics/metrics.system.test.ts) lists the reasons.',
+    'Names that begin with `synod_` exist only in Synod. The others have the same names and types as in etcd. etcd metrics that do not apply to Synod are absent, and [metrics.system.test.ts](../../packages/server/src/observe/metrics/metrics.system.test.ts) lists the reasons.',
     sections,
     'The untyped metrics are counters. OpenMetrics would confuse each with the gauge that has the same name without `_total`.',
     '## Limits',

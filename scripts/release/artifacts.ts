@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { synodVersion } from '../../packages/server/src/config/version.ts'
+import { synodVersion } from '../../packages/server/src/base/version.ts'
 
 export const root: string = join(import.meta.dirname, '../..')
 export const version: string = synodVersion()

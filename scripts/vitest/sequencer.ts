@@ -4,7 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /** These take about twice as long as the other files of their projects, or more. */
 const longest = new Set([
-  'packages/server/src/lab/play/play.chromium.test.ts',
+  'packages/server/src/study/play/play.chromium.test.ts',
   'verify/manual/manual.system.test.ts',
   'packages/synod/src/simulator/outage.sim.test.ts',
   'packages/synod/test/repair/arguments.sim.test.ts',

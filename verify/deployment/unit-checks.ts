@@ -88,7 +88,7 @@ function compareSettings(host: SystemdHost): void {
   )
   host.run('systemctl daemon-reload; systemctl start etcd')
   const recorded = (name: string): string[] => host.run(`cat /tmp/${name}`).split('\0').slice(0, -1)
-  const read = `require('/opt/source/packages/server/src/admin/doctor/etcd/read-deployment.ts').readEtcdDeployment`
+  const read = `require('/opt/source/packages/server/src/cli/doctor/etcd/read-deployment.ts').readEtcdDeployment`
   const predicted = host.run(`node -C @synod/source -p "JSON.stringify(${read}('etcd.service'))"`)
   const { args, variables } = JSON.parse(predicted) as { args: string[]; variables: object }
   assert.deepEqual(args, recorded('args'))

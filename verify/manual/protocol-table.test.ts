@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { protocols } from '../../packages/server/src/lab/simulate/protocols.ts'
+import { protocols } from '../../packages/server/src/study/simulate/protocols.ts'
 
 // Goal: the README's table leads to every protocol.
 

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { hasProcessGroups, killProcessTree } from '../../packages/server/src/config/process-tree.ts'
+import { hasProcessGroups, killProcessTree } from '../../packages/server/src/base/process-tree.ts'
 import { eventually } from '../deployment/programs.ts'
 
 export const isWindows: boolean = process.platform === 'win32'

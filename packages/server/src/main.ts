@@ -1,6 +1,6 @@
-import { reader } from './cli/output.ts'
-import { exitCodes } from './config/exit.ts'
-import { run } from './program.ts'
+import { reader } from './terminal/output.ts'
+import { exitCodes } from './base/exit.ts'
+import { run } from './cli/program.ts'
 
 // A reader may close the pipe early, as in `synod get --prefix a | head`, which is not a failure. A full disk is one,
 // but must not be reported as "not applied" after the cluster has applied a write.

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { checkStoredData } from '../src/admin/doctor/stored-data.ts'
+import { checkStoredData } from '../src/cli/doctor/stored-data.ts'
 import type { EngineName } from 'synod/internal/assembly/names'
 import { runHere, temporaryFolder } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'

@@ -2,7 +2,7 @@ import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { askForIntroduction } from 'synod/internal/runtime'
 import { expect, test } from 'vitest'
-import { startServer } from '../src/server.ts'
+import { startServer } from '../src/member/server.ts'
 import { memberConfigs, simulatedEngines } from '../src/simulation/member-program.ts'
 import { simulateCluster } from '../src/simulation/simulate-cluster.ts'
 

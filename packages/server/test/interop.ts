@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
-import { printLine } from '../src/cli/output.ts'
+import { printLine } from '../src/terminal/output.ts'
 import { EtcdProcess, findEtcd } from './fixtures/etcd-process.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 

@@ -1,8 +1,8 @@
 import { devNull } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { startServer } from '../src/server.ts'
-import type { RunningServer } from '../src/server.ts'
+import { startServer } from '../src/member/server.ts'
+import type { RunningServer } from '../src/member/server.ts'
 import { configFor, silent } from './fixtures/one-node.ts'
 import { inSimulatedTime } from './fixtures/simulated-time.ts'
 

@@ -42,8 +42,8 @@ function isWanted({ check, message }: NonNullable<Violation>): boolean {
 // The product is imported only here, because a mutation has no effect on a module that is already loaded.
 
 async function loadProtocol(): Promise<Play> {
-  const { protocolNamed } = await import('../../../packages/server/src/lab/simulate/protocols.ts')
-  const { planOf } = await import('../../../packages/server/src/lab/simulate/scenario.ts')
+  const { protocolNamed } = await import('../../../packages/server/src/study/simulate/protocols.ts')
+  const { planOf } = await import('../../../packages/server/src/study/simulate/scenario.ts')
   const protocol = protocolNamed(job.campaign)
   const isCheckEnabled = (name: string): boolean => job.check === undefined || name === job.check
 

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { Socket } from 'node:net'
 import { startTimeout } from 'synod/internal/runtime'
-import { hasProcessGroups, killProcessTree } from '../config/process-tree.ts'
+import { hasProcessGroups, killProcessTree } from '../base/process-tree.ts'
 
 /** The end of the command's error output is kept for the log. */
 const outputMax = 1000

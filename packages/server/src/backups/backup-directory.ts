@@ -2,7 +2,7 @@ import { accessSync, constants, mkdirSync } from 'node:fs'
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncDirectoryAsync } from 'synod/internal/runtime'
-import { CommandError, messageOf } from '../config/exit.ts'
+import { CommandError, messageOf } from '../base/exit.ts'
 
 /** Creates the directory. Throws a `CommandError` if it cannot be written. */
 export function checkBackupDirectory(directory: string): void {

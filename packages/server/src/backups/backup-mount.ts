@@ -1,7 +1,7 @@
 import { readFile, realpath, rename, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { syncDirectoryAsync } from 'synod/internal/runtime'
-import { statIfExists } from '../output/sinks.ts'
+import { statIfExists } from '../base/output/sinks.ts'
 
 /** The file in the data directory that names the backup directory and its mount point, each on one line. */
 const recordFile = 'backup-mount'

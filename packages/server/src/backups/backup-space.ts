@@ -2,7 +2,7 @@ import { readdir, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'synod/internal/core'
 import type { Store } from 'synod/internal/store'
-import { size } from '../config/size.ts'
+import { size } from '../base/size.ts'
 import type { BackupDirectory } from './backup-directory.ts'
 
 /** The journal's part of the disk space that the manual asks for. On a small disk, half of the disk is reserved. */

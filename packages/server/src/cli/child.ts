@@ -1,9 +1,9 @@
 import type { ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
 import spawn from 'cross-spawn'
-import { CommandError, messageOf } from '../config/exit.ts'
-import { killProcessTree } from '../config/process-tree.ts'
-import { printError } from './output.ts'
+import { CommandError, messageOf } from '../base/exit.ts'
+import { killProcessTree } from '../base/process-tree.ts'
+import { printError } from '../terminal/output.ts'
 
 /** The exit codes that shells use for a command that is not executable, and for one that does not exist. */
 const notExecutable = 126

@@ -3,11 +3,11 @@ import type { ChangeOptions, Credentials, Endpoint } from '@synod/client/interna
 import type { ProtoReader, ProtoWriter } from 'synod/internal/wire'
 import { errors } from 'synod/internal/store'
 import { parseAddresses } from '../config/addresses.ts'
-import { CommandError, exitCodes, UsageError } from '../config/exit.ts'
+import { CommandError, exitCodes, UsageError } from '../base/exit.ts'
 import { parseTime } from '../config/options.ts'
 import { clientTlsOf } from '../tls/client-tls.ts'
 import type { ClientTlsOptions } from '../tls/client-tls.ts'
-import { reader } from './output.ts'
+import { reader } from '../terminal/output.ts'
 import { withPassword } from './auth/password-input.ts'
 import type { UserOptions } from './auth/password-input.ts'
 

@@ -1,5 +1,5 @@
 import { addressIn } from 'synod/internal/member'
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 
 /** Where a server listens or is reached: the scheme, host and port of a URL. */
 export interface Address {

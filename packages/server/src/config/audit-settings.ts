@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 import { isYes } from './options.ts'
 import type { Setting } from './options.ts'
 

@@ -1,6 +1,6 @@
 import type { KeyObject } from 'node:crypto'
-import { messageOf, UsageError } from './exit.ts'
-import { UnavailableFile } from './input.ts'
+import { messageOf, UsageError } from '../base/exit.ts'
+import { UnavailableFile } from '../base/input.ts'
 import { readJwtKeys } from './jwt-keys.ts'
 import { isYes, parseTime, whole } from './options.ts'
 import type { Setting } from './options.ts'

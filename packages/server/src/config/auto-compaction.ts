@@ -1,6 +1,6 @@
 import { parseTime } from './options.ts'
 import type { Setting } from './options.ts'
-import { messageOf, UsageError } from './exit.ts'
+import { messageOf, UsageError } from '../base/exit.ts'
 
 /** Which old revisions automatic compaction keeps. */
 export type AutoCompaction =

@@ -1,5 +1,5 @@
 import { resolve, sep } from 'node:path'
-import { messageOf, UsageError } from './exit.ts'
+import { messageOf, UsageError } from '../base/exit.ts'
 import { parseTime, whole } from './options.ts'
 import type { Setting } from './options.ts'
 

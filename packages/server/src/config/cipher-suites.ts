@@ -1,4 +1,4 @@
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
 

@@ -8,8 +8,8 @@ import { resolveConfig } from './server-config.ts'
 import { startSettings } from './start-settings.ts'
 import type { StartOptions } from './start-settings.ts'
 import { addEtcdFlags, etcdFlags, sharedEtcdFlags, takeEtcdFlags } from './etcd-flags.ts'
-import { UsageError } from './exit.ts'
-import { memoryHere, quotaMax } from './memory.ts'
+import { UsageError } from '../base/exit.ts'
+import { memoryHere, quotaMax } from '../base/memory.ts'
 import { addSettings } from './options.ts'
 
 // Goal: flags, environment variables and the file use the same names, in that order of precedence, and no setting is

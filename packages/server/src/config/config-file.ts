@@ -3,14 +3,14 @@ import { InvalidArgumentError } from 'commander'
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument } from 'yaml'
 import type { Document, Node, YAMLMap } from 'yaml'
 import { refusalOfEtcdFlag, ownFlagOf } from './etcd-flags.ts'
-import { UsageError } from './exit.ts'
-import { readText } from './input.ts'
+import { UsageError } from '../base/exit.ts'
+import { readText } from '../base/input.ts'
 import { takesValue, yesOrNo } from './options.ts'
 import { parseAddresses, parseClientAddresses } from './addresses.ts'
 import { startSettings } from './start-settings.ts'
 import { errorInFile } from './setting-lines.ts'
 import type { SettingFault, SettingLines } from './setting-lines.ts'
-import { closest } from './suggestions.ts'
+import { closest } from '../base/suggestions.ts'
 
 /** Maps the keys in the TLS sections of etcd's configuration files to flag names. */
 const sections: Readonly<Record<string, (name: string) => string>> = {

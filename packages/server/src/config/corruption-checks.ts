@@ -1,5 +1,5 @@
 import { faultModels, type EngineName } from 'synod/internal/assembly/names'
-import { messageOf, UsageError } from './exit.ts'
+import { messageOf, UsageError } from '../base/exit.ts'
 import { parseTime } from './options.ts'
 import type { Setting } from './options.ts'
 

@@ -1,4 +1,4 @@
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 import type { Setting } from './options.ts'
 
 export const corsSetting: Setting = {

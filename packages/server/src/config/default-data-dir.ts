@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 import { defaultDataDirVariable, environmentName } from './options.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>

@@ -1,9 +1,9 @@
 import { InvalidArgumentError } from 'commander'
 import type { Command, Option } from 'commander'
 import { isEtcdFlag } from './etcd-flags.ts'
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 import { defaultDataDirVariable, environmentName, isServiceLink, takesValue, yesOrNo } from './options.ts'
-import { closest } from './suggestions.ts'
+import { closest } from '../base/suggestions.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 

@@ -1,6 +1,6 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import { messageOf, UsageError } from './exit.ts'
+import { messageOf, UsageError } from '../base/exit.ts'
 import { environmentName, parseTime, yesOrNo } from './options.ts'
 
 /**

@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander'
 import { etcdFlags, isWithoutEffect, ownFlagOf } from './etcd-flags.ts'
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 import { environmentName, isServiceLink, takesValue, yesOrNo } from './options.ts'
 import { startSettings } from './start-settings.ts'
 

@@ -6,8 +6,8 @@ import { afterAll, expect, test } from 'vitest'
 import { runHere, temporaryFolder } from '../../test/fixtures/processes.ts'
 import { Jwt } from '../users/jwt.ts'
 import { authSettingsOf } from './auth-settings.ts'
-import { UsageError } from './exit.ts'
-import { UnavailableFile } from './input.ts'
+import { UsageError } from '../base/exit.ts'
+import { UnavailableFile } from '../base/input.ts'
 
 // Goal: a member starts only with JWT keys that work and that others cannot guess. Method: key files of each kind.
 

@@ -1,7 +1,7 @@
 import { createPrivateKey, createPublicKey, createSecretKey, X509Certificate } from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
-import { UsageError } from './exit.ts'
-import { readStartupFile } from './input.ts'
+import { UsageError } from '../base/exit.ts'
+import { readStartupFile } from '../base/input.ts'
 
 interface JwtKeys {
   readonly verifyKey: KeyObject

@@ -1,6 +1,6 @@
 import { isLoopback, parseAddresses } from './addresses.ts'
 import type { Address } from './addresses.ts'
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 
 const flag = '--listen-metrics-urls'
 

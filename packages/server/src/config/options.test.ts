@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 import { addSettings, checkEnvironment, writtenOut, yesOrNo } from './options.ts'
 
 // Goal: a command gets the settings of the command line and of the environment; variables of other programs are

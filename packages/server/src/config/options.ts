@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
-import { exitCodes, UsageError } from './exit.ts'
-import { closest } from './suggestions.ts'
+import { exitCodes, UsageError } from '../base/exit.ts'
+import { closest } from '../base/suggestions.ts'
 
 /** A setting that can be given as a flag or a `SYNOD_…` environment variable. The flag takes precedence. */
 export interface Setting {

@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { isLoopback, parseAddress } from './addresses.ts'
 import { resolveConfig } from './server-config.ts'
 import type { StartOptions } from './start-settings.ts'
-import { UsageError } from './exit.ts'
-import { identify } from './identity.ts'
-import { closest } from './suggestions.ts'
+import { UsageError } from '../base/exit.ts'
+import { identify } from '../base/identity.ts'
+import { closest } from '../base/suggestions.ts'
 
 const defaults: StartOptions = {
   name: 'default',

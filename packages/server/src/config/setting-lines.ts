@@ -1,4 +1,4 @@
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 
 /** An error in one line of a configuration file. */
 export interface SettingFault {

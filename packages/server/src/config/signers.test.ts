@@ -3,9 +3,9 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { identify } from './identity.ts'
-import { readSigningKey } from '../certificates/signing-keys.ts'
-import { keysOf } from '../member-keys.ts'
+import { identify } from '../base/identity.ts'
+import { readSigningKey } from '../tls/certificates/signing-keys.ts'
+import { keysOf } from '../member/member-keys.ts'
 import { resolveSigners, signersIn } from './signers.ts'
 
 // Goal: key files are read in the forms in which people save them, and mistakes are reported. Method: the keys of four

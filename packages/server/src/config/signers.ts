@@ -1,8 +1,8 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import type { NodeId } from 'synod/internal/core'
-import { messageOf, UsageError } from './exit.ts'
-import type { ClusterIdentity } from './identity.ts'
-import { decodeText, readStartupFile } from './input.ts'
+import { messageOf, UsageError } from '../base/exit.ts'
+import type { ClusterIdentity } from '../base/identity.ts'
+import { decodeText, readStartupFile } from '../base/input.ts'
 import type { Setting } from './options.ts'
 
 // With `--engine pbft`, members sign their messages. Each has its own private key, and all have the same list of public

@@ -1,5 +1,5 @@
 import { createSecureContext } from 'node:tls'
-import { UsageError } from './exit.ts'
+import { UsageError } from '../base/exit.ts'
 import { isYes, type Setting } from './options.ts'
 import type { SettingChecks } from './setting-lines.ts'
 import { cipherList } from './cipher-suites.ts'

@@ -1,7 +1,7 @@
 import type { StoreObserver } from 'synod/internal/store'
 import { Lessor, WatchedLessor } from 'synod/internal/store'
 import type { ServerConfig } from '../config/server-config.ts'
-import type { OpenedMember } from '../open-member.ts'
+import type { OpenedMember } from './opened-member.ts'
 import { Passwords } from '../users/passwords.ts'
 import { Access } from './auth/access.ts'
 import { LeaderLoss } from './cluster/leader-loss.ts'
@@ -38,7 +38,7 @@ export interface EtcdParts {
   readonly load: MemberLoad
   /** Undefined if there are no peers. */
   readonly peers: OpenedMember['peers'] | undefined
-  readonly traffic: OpenedMember['meters']['peers'] | undefined
+  readonly traffic: OpenedMember['traffic'] | undefined
   /** Set if backups are scheduled. They need the other parts, so they are created later. */
   backupState?: () => string
 }
@@ -47,7 +47,7 @@ export type Needs<Name extends keyof EtcdParts> = Pick<EtcdParts, Name>
 
 /** Builds the parts and connects them. `now` is the clock for leases. */
 export function createEtcdParts(
-  opened: Replicated & Partial<Pick<OpenedMember, 'peers' | 'meters' | 'needResponsiveness'>>,
+  opened: Replicated & Partial<Pick<OpenedMember, 'peers' | 'traffic' | 'needResponsiveness'>>,
   config: ServerConfig,
   now?: () => number,
   observe?: (member: LocalMember) => StoreObserver,
@@ -80,6 +80,6 @@ export function createEtcdParts(
     queues: new KeyQueues(),
     load: new MemberLoad(member, watches, responses.steps),
     peers: opened.peers,
-    traffic: opened.meters?.peers,
+    traffic: opened.traffic,
   }
 }

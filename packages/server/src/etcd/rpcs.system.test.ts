@@ -25,7 +25,7 @@ function rpcNamesIn(source: string): string[] {
 }
 
 test('no code that serves calls names an RPC: it reads a column of the table instead', () => {
-  const clients = /^(?:cli|admin|lab|simulation)\/|\.test\.ts$/
+  const clients = /^(?:cli|study|simulation)\/|\.test\.ts$/
   const root = join(import.meta.dirname, '..')
   const naming = globSync('**/*.ts', { cwd: root }).filter(
     (path) => !clients.test(path) && rpcNamesIn(readFileSync(join(root, path), 'utf8')).length > 0,

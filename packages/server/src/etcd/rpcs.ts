@@ -1,6 +1,6 @@
 import { present } from 'synod/internal/core'
 import { errors } from 'synod/internal/store'
-import { hexadecimal } from '../config/identity.ts'
+import { hexadecimal } from '../base/identity.ts'
 import { method } from '../proto/interface.ts'
 import type { Method } from '../proto/interface.ts'
 import type { DecodedRequest, MessageName, MethodPath, UnaryPath } from '../proto/message-types.ts'

@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import type { TxnRequest } from 'synod/internal/store'
 import { noBytes, TooMany, WireError } from 'synod/internal/wire'
-import { hexadecimal } from '../config/identity.ts'
-import { decodeTxn, type TxnSettings } from '../decoding-limits.ts'
+import { hexadecimal } from '../base/identity.ts'
+import { decodeTxn, type TxnSettings } from '../config/decoding-limits.ts'
 import { decode } from '../proto/codec.ts'
 import type { Decoded, MessageName } from '../proto/message-types.ts'
 

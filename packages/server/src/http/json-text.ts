@@ -1,7 +1,7 @@
 import { isInstance } from 'synod/internal/core'
 import { TooMany } from 'synod/internal/wire'
 import { defaultLimits } from '../config/server-config.ts'
-import { jsonLimits, type JsonLimits } from '../decoding-limits.ts'
+import { jsonLimits, type JsonLimits } from '../config/decoding-limits.ts'
 
 /** A JSON value, with its position in the text. */
 export type JsonValue = JsonObject | JsonArray | JsonString | JsonLiteral

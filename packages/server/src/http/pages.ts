@@ -1,5 +1,5 @@
 import type { Logger } from 'synod/internal/core'
-import { etcdClusterVersion, etcdVersion, synodVersion } from '../config/version.ts'
+import { etcdClusterVersion, etcdVersion, synodVersion } from '../base/version.ts'
 import { answer, answerJson, answerNotFound, answerText, onlyGet, type Exchange } from './exchange.ts'
 import { Gateway } from './gateway.ts'
 import type { Health } from './health.ts'

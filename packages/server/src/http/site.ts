@@ -1,5 +1,5 @@
 import { extname, sep } from 'node:path'
-import { packageFilesIn, packagePath, readPackageFile } from '../config/package-files.ts'
+import { packageFilesIn, packagePath, readPackageFile } from '../base/package-files.ts'
 
 /** A site's files, by URL path. */
 export type Site = ReadonlyMap<string, { readonly type: string; readonly bytes: Uint8Array }>

@@ -9,7 +9,7 @@ import type {
   ServerCounters,
   ServerTls,
 } from 'synod/internal/grpc'
-import { jsonLimits } from '../decoding-limits.ts'
+import { jsonLimits } from '../config/decoding-limits.ts'
 import type { Needs } from '../etcd/parts.ts'
 import { Gateway } from './gateway.ts'
 import { Health } from './health.ts'

@@ -1,7 +1,7 @@
 import { membersOf, present, random } from 'synod/internal/core'
 import type { MembershipChange, RandomState } from 'synod/internal/core'
 import { writeContact } from 'synod/internal/member'
-import { hexadecimal } from '../config/identity.ts'
+import { hexadecimal } from '../base/identity.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
 import { backupOf } from './backup.ts'
 import type { MemberProgram } from './member-program.ts'

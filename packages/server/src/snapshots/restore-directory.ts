@@ -15,7 +15,7 @@ import {
   StartFailed,
 } from 'synod/internal/runtime'
 import type { ReplicatedStore } from 'synod/internal/store'
-import { CommandError, exitCodes } from '../config/exit.ts'
+import { CommandError, exitCodes } from '../base/exit.ts'
 import { markRestored, markRestoring, restoringFile } from './directory-markers.ts'
 
 export interface RestoredDirectory {

@@ -8,8 +8,8 @@ import { Directory, salvageMember } from 'synod/internal/member'
 import type { Identity, Salvaged } from 'synod/internal/member'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk } from 'synod/internal/runtime'
 import { Budget, ReplicatedStore } from 'synod/internal/store'
-import { CommandError } from '../config/exit.ts'
-import { admitsRaise } from '../config/level-support.ts'
+import { CommandError } from '../base/exit.ts'
+import { admitsRaise } from '../base/level-support.ts'
 
 /** The data of a stopped member, with every entry of its log applied. */
 export interface SalvagedData {

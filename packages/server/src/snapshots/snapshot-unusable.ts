@@ -1,4 +1,4 @@
-import { CommandError } from '../config/exit.ts'
+import { CommandError } from '../base/exit.ts'
 
 /** A file that cannot be restored. The message names the file and says what to do. */
 export class SnapshotUnusable extends CommandError {

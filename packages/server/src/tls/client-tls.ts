@@ -1,7 +1,7 @@
 import { createSecureContext } from 'node:tls'
 import type { ChannelTls } from 'synod/internal/grpc'
-import { pemOf, readTlsFile } from '../certificates/reading.ts'
-import { CommandError, messageOf, UsageError } from '../config/exit.ts'
+import { pemOf, readTlsFile } from './certificates/reading.ts'
+import { CommandError, messageOf, UsageError } from '../base/exit.ts'
 import { isYes } from '../config/options.ts'
 
 export interface ClientTlsOptions {

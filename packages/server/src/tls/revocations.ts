@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { Malformed } from 'synod/internal/core'
 import { isOf } from 'synod/internal/runtime'
-import { subjectText } from '../certificates/certificate.ts'
+import { subjectText } from './certificates/certificate.ts'
 
 /** The revoked serial numbers of each issuer. */
 export type Revocations = ReadonlyMap<string, ReadonlySet<bigint>>

@@ -1,6 +1,6 @@
 import { assert } from 'synod/internal/core'
-import { tlsFileLimit } from '../certificates/reading.ts'
-import { readBytesAsync } from '../config/input.ts'
+import { tlsFileLimit } from './certificates/reading.ts'
+import { readBytesAsync } from '../base/input.ts'
 import type { NamedFile, TlsSettings } from '../config/tls-settings.ts'
 import type { ReadFile } from './material.ts'
 

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os'
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { isError } from 'synod/internal/core'
-import { threadProgram } from '../config/package-files.ts'
+import { threadProgram } from '../base/package-files.ts'
 
 /** Hashes a password, or compares it with a hash. */
 export interface PasswordTask {

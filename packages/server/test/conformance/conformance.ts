@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util'
-import { printLine } from '../../src/cli/output.ts'
+import { printLine } from '../../src/terminal/output.ts'
 import { ClusterHome } from './replay-home.ts'
 import { Replay } from './replay.ts'
 import type { Verdict } from './replay.ts'

@@ -4,8 +4,8 @@ import { putOf, type Operation, type OperationResult } from 'synod/internal/stor
 import { expect, onTestFinished, test } from 'vitest'
 import type { StartOptions } from '../../src/config/start-settings.ts'
 import type { LocalMember } from '../../src/etcd/local-member.ts'
-import { MemberHalted } from '../../src/open-member.ts'
-import * as thisRelease from '../../src/server.ts'
+import { MemberHalted } from '../../src/member/open-member.ts'
+import * as thisRelease from '../../src/member/server.ts'
 import * as thisSalvage from '../../src/snapshots/salvage-directory.ts'
 import { importNextRelease } from '../fixtures/next-release.ts'
 import { configFor, silent } from '../fixtures/one-node.ts'
@@ -17,7 +17,7 @@ import { RealCluster } from '../fixtures/real-cluster.ts'
 
 type Release = typeof thisRelease
 
-const nextRelease = await importNextRelease<Release>('server.ts')
+const nextRelease = await importNextRelease<Release>('member/server.ts')
 const nextSalvage = await importNextRelease<typeof thisSalvage>('snapshots/salvage-directory.ts')
 
 const key = encodeUtf8('key')

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test, vi } from 'vitest'
 import { simpleMembership } from 'synod/internal/core'
 import { writeContact } from 'synod/internal/member'
-import { initialMemberIdentity } from '../../src/member-identity.ts'
+import { initialMemberIdentity } from '../../src/member/member-identity.ts'
 import { configFor, ImmediateReplica, noLeader } from '../fixtures/one-node.ts'
 import { createEtcdParts } from '../../src/etcd/parts.ts'
 import type { EtcdParts } from '../../src/etcd/parts.ts'

@@ -4,7 +4,7 @@ import { writeContact } from 'synod/internal/member'
 import type { Operation } from 'synod/internal/store'
 import { askForTime } from '../../src/etcd/lease/lease-time.ts'
 import { createEtcdParts, type EtcdParts } from '../../src/etcd/parts.ts'
-import { initialMemberIdentity } from '../../src/member-identity.ts'
+import { initialMemberIdentity } from '../../src/member/member-identity.ts'
 import { configFor, ImmediateReplica } from '../fixtures/one-node.ts'
 
 // Goal: the leader responds to a lease query only if its promise holds, and a follower falls back to the log.

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { putOf, type Lessor } from 'synod/internal/store'
 import { createEtcdParts } from '../../src/etcd/parts.ts'
 import type { EtcdParts } from '../../src/etcd/parts.ts'
-import { initialMemberIdentity } from '../../src/member-identity.ts'
+import { initialMemberIdentity } from '../../src/member/member-identity.ts'
 import { configFor, ImmediateReplica, noLeader } from '../fixtures/one-node.ts'
 
 // The test controls the lessor's clock, so nothing here waits.

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { WatchedLessor, type Operation } from 'synod/internal/store'
-import { initialMemberIdentity } from '../../src/member-identity.ts'
+import { initialMemberIdentity } from '../../src/member/member-identity.ts'
 import { configFor, ImmediateReplica, noLeader } from '../fixtures/one-node.ts'
 import { createEtcdParts } from '../../src/etcd/parts.ts'
 import type { EtcdParts } from '../../src/etcd/parts.ts'

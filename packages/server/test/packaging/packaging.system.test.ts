@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { exitCodes } from '../../src/config/exit.ts'
+import { exitCodes } from '../../src/base/exit.ts'
 
 // Goal: the files in packaging/ work with this version. Method: they are read, and systemd verifies the unit if it is
 // installed. `npm run kubernetes:check` covers the Helm chart.

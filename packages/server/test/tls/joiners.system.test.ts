@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { defaultProofOfWorkOptions, ProofOfWork, proofOfWorkCodec } from 'synod/proof-of-work'
 import { runParticipant, type MemberTls, type RunningParticipant } from 'synod/runtime'
-import { createCertificates } from '../../src/certificates/create.ts'
+import { createCertificates } from '../../src/tls/certificates/create.ts'
 import { freePorts } from '../fixtures/ports.ts'
 import { temporaryFolder } from '../fixtures/processes.ts'
 

@@ -6,8 +6,8 @@ import { TestAuthority, writePair } from '../fixtures/certificates.ts'
 import { configFor, silent } from '../fixtures/one-node.ts'
 import { despiteSpawns, freePorts } from '../fixtures/ports.ts'
 import { temporaryFolder } from '../fixtures/processes.ts'
-import { startServer } from '../../src/server.ts'
-import type { RunningServer } from '../../src/server.ts'
+import { startServer } from '../../src/member/server.ts'
+import type { RunningServer } from '../../src/member/server.ts'
 import { readMetrics } from '../fixtures/read-metrics.ts'
 
 // Goal: a metrics port with https:// is as protected as the client port, and serves the same as one with http://.

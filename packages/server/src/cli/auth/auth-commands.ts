@@ -1,7 +1,7 @@
 import { printable } from 'synod/internal/core'
 import { permissionTypes, rootName } from 'synod/internal/store'
 import type { Permission } from 'synod/internal/store'
-import { exitCodes, UsageError } from '../../config/exit.ts'
+import { exitCodes, UsageError } from '../../base/exit.ts'
 import { isYes } from '../../config/options.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Rpc } from '../../proto/codec.ts'
@@ -9,7 +9,7 @@ import { noBytes } from 'synod/internal/wire'
 import { withClient } from '../client.ts'
 import type { ClientOptions } from '../client.ts'
 import { prefixEnd } from '@synod/client/internal/cluster'
-import { named, printJson, printLine } from '../output.ts'
+import { named, printJson, printLine } from '../../terminal/output.ts'
 import { readNewPassword } from './password-input.ts'
 
 /** Makes a change, and prints the same confirmation as etcdctl. */

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
-import { exitCodes, UsageError } from '../../config/exit.ts'
-import { asText } from '../kv/keys.ts'
+import { exitCodes, UsageError } from '../../base/exit.ts'
+import { asText } from '../../terminal/key-text.ts'
 
 export interface UserOptions {
   /** `name`, or `name:password`. */

@@ -4,8 +4,8 @@ import type { Member } from '../../proto/message-types.ts'
 import { isLoopback, isWildcard, parseAddress } from '../../config/addresses.ts'
 import type { Address } from '../../config/addresses.ts'
 import { asArgument, clientPortFlags, peerPortFlags, signingFlags } from '../../config/certificate-flags.ts'
-import { hexadecimal } from '../../config/identity.ts'
-import { invocation, quoted } from '../shell.ts'
+import { hexadecimal } from '../../base/identity.ts'
+import { invocation, quoted } from '../../base/shell.ts'
 
 const portMax = 65_535
 const defaultClientPort = 2379

@@ -4,9 +4,9 @@ import type { Decoded } from '../../proto/message-types.ts'
 import { enums } from '../../proto/schema.ts'
 import { withClient } from '../client.ts'
 import type { Client, ClientOptions } from '../client.ts'
-import { exitCodes } from '../../config/exit.ts'
-import { hexadecimal } from '../../config/identity.ts'
-import { printJson, printLine } from '../output.ts'
+import { exitCodes } from '../../base/exit.ts'
+import { hexadecimal } from '../../base/identity.ts'
+import { printJson, printLine } from '../../terminal/output.ts'
 
 type AlarmMember = Decoded<'AlarmMember'>
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { putOf } from 'synod/internal/store'
-import { defaultQuota } from '../../config/memory.ts'
+import { defaultQuota } from '../../base/memory.ts'
 import { OneNode } from '../../../test/fixtures/one-node.ts'
 import { capacityText } from './capacity.ts'
 

@@ -1,7 +1,7 @@
 import { keysMax, keysThatFit } from 'synod/internal/store'
-import { quotaMax, type Memory } from '../../config/memory.ts'
+import { quotaMax, type Memory } from '../../base/memory.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
-import { size } from '../../config/size.ts'
+import { size } from '../../base/size.ts'
 
 /** The size of a small key with its value. */
 const smallBytes = 128

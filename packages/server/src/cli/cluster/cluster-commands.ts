@@ -4,8 +4,8 @@ import type { FaultModel } from 'synod/internal/core'
 import { rpc } from '../../proto/codec.ts'
 import type { Decoded, Member, StatusResponse } from '../../proto/message-types.ts'
 import type { Client } from '../client.ts'
-import { exitCodes } from '../../config/exit.ts'
-import { hexadecimal } from '../../config/identity.ts'
+import { exitCodes } from '../../base/exit.ts'
+import { hexadecimal } from '../../base/identity.ts'
 import { withLocalClient } from '../local-client.ts'
 import type { LocalClient } from '../local-client.ts'
 import {
@@ -23,8 +23,8 @@ import {
   withMemberNames,
 } from './member-status.ts'
 import type { MemberStatus } from './member-status.ts'
-import { printJson, printLine, table } from '../output.ts'
-import { size } from '../../config/size.ts'
+import { printJson, printLine, table } from '../../terminal/output.ts'
+import { size } from '../../base/size.ts'
 import { askTarget, targetsOf, whyNoAddress } from './targets.ts'
 import type { Target, TargetOptions } from './targets.ts'
 

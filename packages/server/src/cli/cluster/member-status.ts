@@ -3,7 +3,7 @@ import type { Endpoint } from '@synod/client/internal/cluster'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
 import { isError, printable } from 'synod/internal/core'
 import { conditions, type Condition } from 'synod/internal/member'
-import { hexadecimal } from '../../config/identity.ts'
+import { hexadecimal } from '../../base/identity.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
 import {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { asArgument, certificateFlags, signingFlags } from '../../config/certificate-flags.ts'
-import { exportCommand, quoted } from '../shell.ts'
+import { exportCommand, quoted } from '../../base/shell.ts'
 
 /** The certificates of a `cluster dev` cluster. */
 export interface DevCertificates {
@@ -22,7 +22,7 @@ export async function devCertificates(dataDir: string, nodes: number): Promise<D
   const names = Array.from({ length: nodes }, (_, i) => `m${i + 1}`)
   const missing = names.filter((name) => !existsSync(join(directory, 'members', name)))
   if (missing.length > 0) {
-    const { createCertificates } = await import('../../certificates/create.ts')
+    const { createCertificates } = await import('../../tls/certificates/create.ts')
     const members = new Map(missing.map((name) => [name, ['127.0.0.1', 'localhost']]))
     createCertificates({ directory, members, clients: [], days: 365, authorityDays: 3650, renew: false })
   }

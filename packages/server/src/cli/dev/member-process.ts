@@ -4,8 +4,8 @@ import { closeSync, writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { printable } from 'synod/internal/core'
 import { type Resolvers, withResolvers } from 'synod/internal/runtime'
-import { messageOf } from '../../config/exit.ts'
-import { isExecutable } from '../../config/package-files.ts'
+import { messageOf } from '../../base/exit.ts'
+import { isExecutable } from '../../base/package-files.ts'
 import { parseLogLine, readableLine } from '../start/logging.ts'
 
 /** Receives events from a member's process. */

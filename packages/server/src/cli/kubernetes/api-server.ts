@@ -4,7 +4,7 @@ import { request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import * as v from 'valibot'
-import { CommandError, messageOf } from '../../config/exit.ts'
+import { CommandError, messageOf } from '../../base/exit.ts'
 
 const timeoutMs = 5000
 

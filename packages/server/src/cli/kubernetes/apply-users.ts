@@ -1,12 +1,12 @@
 import { Rejected } from '@synod/client/internal/cluster'
 import { errors, rootName } from 'synod/internal/store'
 import type { Permission } from 'synod/internal/store'
-import { exitCodes, UsageError } from '../../config/exit.ts'
+import { exitCodes, UsageError } from '../../base/exit.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Rpc } from '../../proto/codec.ts'
 import { withClient } from '../client.ts'
 import type { Client, ClientOptions } from '../client.ts'
-import { printJson, printLine } from '../output.ts'
+import { printJson, printLine } from '../../terminal/output.ts'
 import { parseUsers, rolePrefix } from './chart-users.ts'
 
 /** `synod kubernetes users`: makes the users match the description. It is safe to repeat, also after a failure. */

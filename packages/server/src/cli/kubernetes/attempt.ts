@@ -1,4 +1,4 @@
-import { CommandError } from '../../config/exit.ts'
+import { CommandError } from '../../base/exit.ts'
 
 /**
  * Resolves with the `CommandError` instead of rejecting. Even a `UsageError` may pass, such as a certificate file that

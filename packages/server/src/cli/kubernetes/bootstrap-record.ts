@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { CommandError } from '../../config/exit.ts'
+import { CommandError } from '../../base/exit.ts'
 import type { ConfigMapData } from './api-server.ts'
 import { firstOrdinals } from './pod.ts'
 import type { Pod } from './pod.ts'

@@ -3,7 +3,7 @@ import { isPlainObject } from 'synod/internal/core'
 import { permissionTypes, rootName } from 'synod/internal/store'
 import type { Permission, Users, UsersChange } from 'synod/internal/store'
 import * as v from 'valibot'
-import { CommandError, messageOf, UsageError } from '../../config/exit.ts'
+import { CommandError, messageOf, UsageError } from '../../base/exit.ts'
 
 /** The permissions of each user in the chart's values. */
 export type ChartUsers = ReadonlyMap<string, readonly Permission[]>

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'synod/internal/core'
-import { CommandError } from '../../config/exit.ts'
+import { CommandError } from '../../base/exit.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { attempt } from './attempt.ts'
 import { claimInitialMember, readRecord, recordName } from './bootstrap-record.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'synod/internal/core'
-import { CommandError } from '../../config/exit.ts'
+import { CommandError } from '../../base/exit.ts'
 import { ApiError } from './api-server.ts'
 import { attempt } from './attempt.ts'
 import { firstOrdinals } from './pod.ts'

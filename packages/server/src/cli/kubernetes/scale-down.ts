@@ -1,5 +1,5 @@
 import type { Logger } from 'synod/internal/core'
-import { CommandError } from '../../config/exit.ts'
+import { CommandError } from '../../base/exit.ts'
 import { attempt } from './attempt.ts'
 import { firstOrdinals } from './pod.ts'
 import type { Pod, PodMembership } from './pod.ts'

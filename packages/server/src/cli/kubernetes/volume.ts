@@ -4,10 +4,10 @@ import { dirname, join, resolve } from 'node:path'
 import type { Logger } from 'synod/internal/core'
 import { createDirectory, lockDirectory, nativeChecksum, ReadOnlyDisk } from 'synod/internal/runtime'
 import { storedIdentity, syncDirectory } from 'synod/internal/runtime'
-import { CommandError, messageOf } from '../../config/exit.ts'
+import { CommandError, messageOf } from '../../base/exit.ts'
 import { parseRevisionBump } from '../../config/start-settings.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
-import { forgetForcedStart } from '../../force-new-cluster.ts'
+import { forgetForcedStart } from '../../member/force-new-cluster.ts'
 
 /** Unlike a flag, a file applies to only one pod, and only once. */
 const forceRequest = 'force-new-cluster'

@@ -3,10 +3,10 @@ import { writeRange, readRangeResponse } from 'synod/internal/wire'
 import type { RangeResponse } from 'synod/internal/wire'
 import type { RangeRequest } from 'synod/internal/store'
 import { withResolvers } from 'synod/internal/runtime'
-import { CommandError, UsageError } from '../../config/exit.ts'
+import { CommandError, UsageError } from '../../base/exit.ts'
 import type { Endpoint } from '@synod/client/internal/cluster'
 import type { Client } from '../client.ts'
-import { keyValueJson } from '../output.ts'
+import { keyValueJson } from '../../terminal/output.ts'
 
 // An ordinary client of a PBFT cluster trusts the member that it talks to. This one queries all members, of which f may
 // be Byzantine, and accepts only a result that f + 1 of them return identically.

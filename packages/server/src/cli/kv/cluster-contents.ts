@@ -3,14 +3,14 @@ import { readRangeResponse, writeRange } from 'synod/internal/wire'
 import type { ResponseHeader } from 'synod/internal/wire'
 import { errors, rangeOf, rootName } from 'synod/internal/store'
 import type { KeyValue, Permission } from 'synod/internal/store'
-import { messageOf } from '../../config/exit.ts'
-import { hexadecimal } from '../../config/identity.ts'
+import { messageOf } from '../../base/exit.ts'
+import { hexadecimal } from '../../base/identity.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Rpc } from '../../proto/codec.ts'
 import type { Client } from '../client.ts'
 import { atDestination } from './destination.ts'
 import { keyPages } from './key-pages.ts'
-import { quotedBytes } from './keys.ts'
+import { quotedBytes } from '../../terminal/key-text.ts'
 
 /** Names, each with a description that is equal in two clusters exactly if the things are. */
 export type Described = ReadonlyMap<string, string>

@@ -1,14 +1,14 @@
 import { printable } from 'synod/internal/core'
 import type { KeyValue } from 'synod/internal/store'
-import { CommandError, exitCodes, UsageError } from '../../config/exit.ts'
-import { hexadecimal } from '../../config/identity.ts'
+import { CommandError, exitCodes, UsageError } from '../../base/exit.ts'
+import { hexadecimal } from '../../base/identity.ts'
 import { withClient } from '../client.ts'
-import { printJson, printLine } from '../output.ts'
+import { printJson, printLine } from '../../terminal/output.ts'
 import { ClusterContents } from './cluster-contents.ts'
 import type { Described } from './cluster-contents.ts'
 import { destinationOptions } from './destination.ts'
 import type { DestinationOptions } from './destination.ts'
-import { keyText } from './keys.ts'
+import { keyText } from '../../terminal/key-text.ts'
 
 const listedMax = 20
 

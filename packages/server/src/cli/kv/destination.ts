@@ -1,6 +1,6 @@
 import { Rejected, Unknown } from '@synod/client/internal/cluster'
 import { parseAddresses } from '../../config/addresses.ts'
-import { UsageError } from '../../config/exit.ts'
+import { UsageError } from '../../base/exit.ts'
 import { withPassword } from '../auth/password-input.ts'
 import { isRefusedEverywhere } from '../client.ts'
 import type { ClientOptions } from '../client.ts'

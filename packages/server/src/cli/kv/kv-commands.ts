@@ -15,13 +15,13 @@ import { agreedPut } from './agreed-put.ts'
 import { agreedRange } from './agreement.ts'
 import { withClient } from '../client.ts'
 import type { ClientOptions } from '../client.ts'
-import { exitCodes, UsageError } from '../../config/exit.ts'
+import { exitCodes, UsageError } from '../../base/exit.ts'
 import { parseTime } from '../../config/options.ts'
-import { readStandardBytes, readStandardInput } from '../../config/input.ts'
+import { readStandardBytes, readStandardInput } from '../../base/input.ts'
 import { delRequest, getRequest, putRequest } from './kv-requests.ts'
 import type { DelFlags, GetFlags, IntervalFlags, PutFlags } from './kv-requests.ts'
 import { withLocalClient } from '../local-client.ts'
-import { keyValueJson, printBytes, printJson, printLine } from '../output.ts'
+import { keyValueJson, printBytes, printJson, printLine } from '../../terminal/output.ts'
 
 export interface PutOptions extends ClientOptions, PutFlags {
   readonly agree?: boolean

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { addCommand } from '../add-command.ts'
-import type { Done } from '../add-command.ts'
+import { addCommand } from '../../terminal/add-command.ts'
+import type { Done } from '../../terminal/add-command.ts'
 import { clientSettings, serializable } from '../client-settings.ts'
 import { whole } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'

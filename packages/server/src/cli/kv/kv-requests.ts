@@ -1,7 +1,7 @@
 import { prefixEnd } from '@synod/client/internal/cluster'
 import { noBytes, range } from 'synod/internal/wire'
 import type { DeleteRangeRequest, PutRequest, RangeRequest } from 'synod/internal/store'
-import { UsageError } from '../../config/exit.ts'
+import { UsageError } from '../../base/exit.ts'
 import { leaseId } from '../lease/lease-id.ts'
 
 // Converts the flags of put, get and del to requests, both on the command line and in a transaction.

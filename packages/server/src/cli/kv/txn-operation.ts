@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander'
 import type { RequestOp } from 'synod/internal/store'
-import { UsageError } from '../../config/exit.ts'
+import { UsageError } from '../../base/exit.ts'
 import { addSettings, writtenOut } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import { delRequest, getRequest, putRequest } from './kv-requests.ts'

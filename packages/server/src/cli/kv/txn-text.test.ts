@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { UsageError } from '../../config/exit.ts'
+import { UsageError } from '../../base/exit.ts'
 import { prefixEnd } from '@synod/client/internal/cluster'
 import { parseTxn } from './txn-text.ts'
 

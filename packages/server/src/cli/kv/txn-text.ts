@@ -1,7 +1,7 @@
 import { isError } from 'synod/internal/core'
 import { noBytes } from 'synod/internal/wire'
 import type { Compare, CompareOperand, RequestOp, TxnRequest } from 'synod/internal/store'
-import { UsageError } from '../../config/exit.ts'
+import { UsageError } from '../../base/exit.ts'
 import { getRequest, putRequest } from './kv-requests.ts'
 import { leaseId } from '../lease/lease-id.ts'
 import { deletionOf, parseOperation } from './txn-operation.ts'

@@ -1,4 +1,4 @@
-import { UsageError } from '../../config/exit.ts'
+import { UsageError } from '../../base/exit.ts'
 
 export interface Word {
   /** Without its quotes, and with its escapes as they were written. */

@@ -1,14 +1,14 @@
 import type { WatchedEvent } from 'synod/internal/wire'
 import { parseTime } from '../../config/options.ts'
-import { CommandError, exitCodes, UsageError } from '../../config/exit.ts'
+import { CommandError, exitCodes, UsageError } from '../../base/exit.ts'
 import { runChild } from '../child.ts'
 import { withClient } from '../client.ts'
 import { follow } from '@synod/client/internal/cluster'
 import { printParts } from './kv-commands.ts'
 import { intervalOf } from './kv-requests.ts'
 import type { RangeOptions } from './kv-commands.ts'
-import { keyValueJson, printed, printJson, printLine } from '../output.ts'
-import { quotedBytes } from './keys.ts'
+import { keyValueJson, printed, printJson, printLine } from '../../terminal/output.ts'
+import { quotedBytes } from '../../terminal/key-text.ts'
 
 export interface WatchOptions extends RangeOptions {
   readonly rev?: number

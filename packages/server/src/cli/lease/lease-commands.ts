@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readLeaseAnswer, readLeases, writeLeaseGrant, writeLeaseId, writeTimeToLiveRequest } from 'synod/internal/wire'
-import { CommandError, exitCodes } from '../../config/exit.ts'
-import { hexadecimal } from '../../config/identity.ts'
+import { CommandError, exitCodes } from '../../base/exit.ts'
+import { hexadecimal } from '../../base/identity.ts'
 import { withClient } from '../client.ts'
 import type { ClientOptions } from '../client.ts'
 import { renewLease, renewalsPerTime } from '@synod/client/internal/cluster'
 import { leaseId } from './lease-id.ts'
-import { named, printJson, printLine } from '../output.ts'
-import { keyText } from '../kv/keys.ts'
+import { named, printJson, printLine } from '../../terminal/output.ts'
+import { keyText } from '../../terminal/key-text.ts'
 
 const nothing = (): void => {}
 

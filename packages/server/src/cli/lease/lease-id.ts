@@ -1,4 +1,4 @@
-import { UsageError } from '../../config/exit.ts'
+import { UsageError } from '../../base/exit.ts'
 
 /** Parses a lease ID in hexadecimal, as etcdctl prints it. */
 export function leaseId(text: string, where: string): bigint {

@@ -1,14 +1,14 @@
 import { holders, Leases, Rejected, renewalProgram, takeTurn } from '@synod/client/internal/cluster'
 import type { Holder, Lease, Turn } from '@synod/client/internal/cluster'
 import { noBytes } from 'synod/internal/wire'
-import { CommandError, exitCodes, messageOf } from '../../config/exit.ts'
+import { CommandError, exitCodes, messageOf } from '../../base/exit.ts'
 import { parseTime } from '../../config/options.ts'
-import { isExecutable, threadProgram } from '../../config/package-files.ts'
+import { isExecutable, threadProgram } from '../../base/package-files.ts'
 import { runChild } from '../child.ts'
 import { withClient } from '../client.ts'
 import type { ClientOptions } from '../client.ts'
-import { named, printBytes, printError, printJson, reader } from '../output.ts'
-import { onStopSignals, stopSignals } from '../stop-signals.ts'
+import { named, printBytes, printError, printJson, reader } from '../../terminal/output.ts'
+import { onStopSignals, stopSignals } from '../../terminal/stop-signals.ts'
 
 // The client looks for its thread's program on the disk.
 if (isExecutable()) renewalProgram.find = () => threadProgram(new URL('renewal-worker.cjs', import.meta.url)).href

@@ -1,10 +1,10 @@
 import { Rejected, Unknown } from 'synod/internal/core'
 import { connectAdmin, type AdminConnection } from 'synod/internal/replicate/admin'
 import { parseAddresses } from '../../config/addresses.ts'
-import { CommandError, exitCodes, messageOf, UsageError } from '../../config/exit.ts'
+import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { parseTime } from '../../config/options.ts'
 import { clientTlsOf, type ClientTlsOptions } from '../../tls/client-tls.ts'
-import { printWarning } from '../output.ts'
+import { printWarning } from '../../terminal/output.ts'
 
 export interface AdminOptions extends ClientTlsOptions {
   readonly endpoints: string

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import type { Setting } from '../../config/options.ts'
-import { addCommand, type Done } from '../add-command.ts'
+import { addCommand, type Done } from '../../terminal/add-command.ts'
 import type { AdminOptions } from './admin-session.ts'
 import type * as Commands from './replicate-commands.ts'
 import type * as TimerCommands from './timer-commands.ts'

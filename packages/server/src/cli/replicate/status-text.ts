@@ -1,5 +1,5 @@
 import type { ClusterStatus } from 'synod/internal/replicate/admin'
-import { table } from '../output.ts'
+import { table } from '../../terminal/output.ts'
 
 /** The output of `synod replicate status`. */
 export function statusText(status: ClusterStatus): string {

@@ -1,7 +1,7 @@
 import { Unknown } from 'synod/internal/core'
 import type { ClusterStatus, ListedTimer } from 'synod/internal/replicate/admin'
-import { CommandError, exitCodes } from '../../config/exit.ts'
-import { printJson, printLine, printWarning, reader, table } from '../output.ts'
+import { CommandError, exitCodes } from '../../base/exit.ts'
+import { printJson, printLine, printWarning, reader, table } from '../../terminal/output.ts'
 import { withMembers, type AdminOptions } from './admin-session.ts'
 
 export async function list(options: AdminOptions): Promise<number> {

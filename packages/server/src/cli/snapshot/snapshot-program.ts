@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { addCommand } from '../add-command.ts'
-import type { Done } from '../add-command.ts'
+import { addCommand } from '../../terminal/add-command.ts'
+import type { Done } from '../../terminal/add-command.ts'
 import { clientSettings, format, serializable } from '../client-settings.ts'
 import type { Setting } from '../../config/options.ts'
 import { parseRevisionBump, startSettings } from '../../config/start-settings.ts'

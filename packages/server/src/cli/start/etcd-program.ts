@@ -1,7 +1,7 @@
 import { basename } from 'node:path'
 import type { Command } from 'commander'
-import { addCommand } from '../add-command.ts'
-import type { Done } from '../add-command.ts'
+import { addCommand } from '../../terminal/add-command.ts'
+import type { Done } from '../../terminal/add-command.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 

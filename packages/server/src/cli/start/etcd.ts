@@ -1,12 +1,12 @@
 import { Command } from 'commander'
 import { translateCommandLine } from '../../config/etcd-command-line.ts'
 import { addEtcdFlags } from '../../config/etcd-flags.ts'
-import { exitCodes } from '../../config/exit.ts'
+import { exitCodes } from '../../base/exit.ts'
 import { addSettings } from '../../config/options.ts'
 import { startSettings } from '../../config/start-settings.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
-import { etcdVersion, synodVersion } from '../../config/version.ts'
-import { printableLines, printLine } from '../output.ts'
+import { etcdVersion, synodVersion } from '../../base/version.ts'
+import { printableLines, printLine } from '../../terminal/output.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 

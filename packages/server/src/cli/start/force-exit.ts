@@ -1,4 +1,4 @@
-import { isExecutable } from '../../config/package-files.ts'
+import { isExecutable } from '../../base/package-files.ts'
 
 /** Requests that occupy a thread of libuv's pool: file operations and name lookups. */
 const poolRequest = /^(?:FSReq|CloseReq|GetAddrInfoReq)/

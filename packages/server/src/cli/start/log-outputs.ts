@@ -1,9 +1,9 @@
 import { isatty } from 'node:tty'
 import type { Logger } from 'synod/internal/core'
-import { CommandError, messageOf } from '../../config/exit.ts'
-import { checkAppendable, LazySink, standardOutput } from '../../output/destinations.ts'
-import { LogQueue } from '../../output/log-queue.ts'
-import { Output } from '../../output/output.ts'
+import { CommandError, messageOf } from '../../base/exit.ts'
+import { checkAppendable, LazySink, standardOutput } from '../../base/output/destinations.ts'
+import { LogQueue } from '../../base/output/log-queue.ts'
+import { Output } from '../../base/output/output.ts'
 
 /** One destination of the log. */
 export interface LogOutput {

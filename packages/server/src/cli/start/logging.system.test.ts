@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
 import { folderWith } from '../../../test/fixtures/etcd-files.ts'
-import { AuditFile } from '../../request-log/audit-file.ts'
+import { AuditFile } from '../../observe/request-log/audit-file.ts'
 import { createLogger, readableLine } from './logging.ts'
 
 test('untrusted text can neither start a log line nor control the terminal', () => {

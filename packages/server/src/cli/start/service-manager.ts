@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'synod/internal/core'
 import { startTimeout } from 'synod/internal/runtime'
-import { messageOf } from '../../config/exit.ts'
+import { messageOf } from '../../base/exit.ts'
 import { sendDatagram } from './unix-datagram.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>

@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
 import { whole } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
-import { addCommand } from '../add-command.ts'
-import type { Done } from '../add-command.ts'
+import { addCommand } from '../../terminal/add-command.ts'
+import type { Done } from '../../terminal/add-command.ts'
 import { clientSettings, clusterSetting } from '../client-settings.ts'
 import type { TopOptions } from './top-command.ts'
 

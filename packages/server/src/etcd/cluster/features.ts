@@ -1,9 +1,9 @@
 import { membersOf } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
 import { levels } from 'synod/internal/store'
-import { levelSupport } from '../../config/level-support.ts'
-import { synodVersion } from '../../config/version.ts'
-import type { OpenedMember } from '../../open-member.ts'
+import { levelSupport } from '../../base/level-support.ts'
+import { synodVersion } from '../../base/version.ts'
+import type { OpenedMember } from '../opened-member.ts'
 
 /**
  * What this release supports on its peer connections, and earlier ones do not. Each member publishes these names in its

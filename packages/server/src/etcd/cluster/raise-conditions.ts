@@ -1,7 +1,7 @@
 import { membersOf, type NodeId } from 'synod/internal/core'
 import { levels } from 'synod/internal/store'
-import { levelSupport } from '../../config/level-support.ts'
-import type { OpenedMember } from '../../open-member.ts'
+import { levelSupport } from '../../base/level-support.ts'
+import type { OpenedMember } from '../opened-member.ts'
 
 /** The other members that have not published support for a level: they run an earlier release, or have never started. */
 export function membersLacking(

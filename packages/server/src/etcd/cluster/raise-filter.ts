@@ -1,5 +1,5 @@
 import type { Index, Membership } from 'synod/internal/core'
-import { admitsRaise } from '../../config/level-support.ts'
+import { admitsRaise } from '../../base/level-support.ts'
 
 /** Keeps the membership of each decided entry until it is applied, because the engine may discard the entry earlier. */
 export class RaiseFilter {

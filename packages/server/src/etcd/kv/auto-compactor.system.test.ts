@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { putOf } from 'synod/internal/store'
 import type { StartOptions } from '../../config/start-settings.ts'
-import { initialMemberIdentity } from '../../member-identity.ts'
+import { initialMemberIdentity } from '../../member/member-identity.ts'
 import { configFor, ImmediateReplica, noLeader, silent } from '../../../test/fixtures/one-node.ts'
 import { createEtcdParts } from '../parts.ts'
 import type { EtcdParts } from '../parts.ts'

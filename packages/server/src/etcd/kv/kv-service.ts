@@ -25,7 +25,7 @@ import {
   writeRangeResult,
   RequestReader,
 } from 'synod/internal/wire'
-import { decodeTxn } from '../../decoding-limits.ts'
+import { decodeTxn } from '../../config/decoding-limits.ts'
 import type { Needs } from '../parts.ts'
 import { answerNow, refuse, requestTooLarge } from '../failures.ts'
 import type { Status } from '../failures.ts'

@@ -1,6 +1,6 @@
 import { Code, type Unary } from 'synod/internal/grpc'
 import type { Steps } from 'synod/internal/store'
-import { messageOf } from '../../config/exit.ts'
+import { messageOf } from '../../base/exit.ts'
 import { decode } from '../../proto/codec.ts'
 import type { Decoded } from '../../proto/message-types.ts'
 import { refuse } from '../failures.ts'

@@ -1,7 +1,7 @@
 import type { Unary } from 'synod/internal/grpc'
 import { errors, isAlarmType } from 'synod/internal/store'
 import type { StateHash } from 'synod/internal/store'
-import { etcdClusterVersion, etcdVersion, synodVersion } from '../../config/version.ts'
+import { etcdClusterVersion, etcdVersion, synodVersion } from '../../base/version.ts'
 import { alarmText } from '../../proto/alarm-text.ts'
 import { repairingError, repairWaitError } from '../../proto/status-errors.ts'
 import { decode } from '../../proto/codec.ts'

@@ -1,4 +1,4 @@
-import { collectGarbage } from '../../config/garbage.ts'
+import { collectGarbage } from '../../base/garbage.ts'
 
 /** A smaller gain is not worth a collection. */
 const freedBytesMin = 32 * 2 ** 20

@@ -7,7 +7,7 @@ import type { Needs } from '../parts.ts'
 import { refuse } from '../failures.ts'
 import type { Status } from '../failures.ts'
 import { acceptsStale, tryToCatchUp } from '../reads.ts'
-import { etcdClusterVersion } from '../../config/version.ts'
+import { etcdClusterVersion } from '../../base/version.ts'
 
 type Parts = Needs<'member' | 'responses' | 'access'>
 

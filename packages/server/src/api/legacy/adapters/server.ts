@@ -1,10 +1,10 @@
 import type { Logger, WithLater } from 'synod/internal/core'
 import { authSettingsOf } from '../../../config/auth-settings.ts'
 import { corruptionCheckSettingsOf } from '../../../config/corruption-checks.ts'
-import { memoryHere, storeHeapMax } from '../../../config/memory.ts'
+import { memoryHere, storeHeapMax } from '../../../base/memory.ts'
 import { defaultLimits, progressInterval } from '../../../config/server-config.ts'
 import type { ServerConfig as FullConfig } from '../../../config/server-config.ts'
-import * as living from '../../../server.ts'
+import * as living from '../../../member/server.ts'
 
 /** The fields that a configuration may lack if it was built by hand for an earlier release. */
 type Later =

@@ -1,0 +1,128 @@
+import { messageOf } from '../exit.ts'
+import type { Sink, Texts } from './sinks.ts'
+
+const longestRetryMs = 200
+/** A write to a file that takes this long counts as a failure, until it ends. */
+const stalledMs = 5000
+/** The most buffers that one system call takes. */
+const batchMax = 1024
+
+interface QueuedText {
+  /** The part that is not written yet. */
+  bytes: Uint8Array
+  readonly written: () => void
+  /** Whether `beganToFail` has received it. */
+  isReported: boolean
+}
+
+/**
+ * Writes texts in order, without waiting for the destination. A write begins at once if possible, so that the last
+ * lines before a crash are not lost. Otherwise the text is queued and retried. Callers limit how much they queue.
+ */
+export class Output {
+  /** Why the last write failed. A reader that is only behind does not count. */
+  error: string | undefined
+  readonly sink: Sink
+  private readonly beganToFail: ((waiting: readonly Uint8Array[]) => void) | undefined
+  private readonly queue: QueuedText[] = []
+  /** Whether a write or a retry is pending. Its end continues with the queue. */
+  private isBusy = false
+  private isClosed = false
+  private timer: NodeJS.Timeout | undefined
+  private retryMs = 1
+
+  /**
+   * `beganToFail` is called at the first of consecutive failures, with the waiting texts that were queued while the
+   * output worked.
+   */
+  constructor(sink: Sink, beganToFail?: (waiting: readonly Uint8Array[]) => void) {
+    this.sink = sink
+    this.beganToFail = beganToFail
+  }
+
+  write(bytes: Uint8Array, written: () => void): void {
+    this.queue.push({ bytes, written, isReported: this.error !== undefined })
+    if (!this.isBusy) this.drain()
+  }
+
+  /** Discards the queue. Standard output and standard error stay open, because they are shared. */
+  async close(): Promise<void> {
+    if (this.sink.close === undefined) return
+
+    this.isClosed = true
+    clearTimeout(this.timer)
+    await this.sink.close()
+  }
+
+  private drain(): void {
+    this.isBusy = true
+
+    for (let texts = this.nextBatch(); texts !== undefined; texts = this.nextBatch()) {
+      try {
+        const written = this.sink.write(texts)
+        if (typeof written !== 'number') return void this.continueAfter(written)
+        this.advance(written)
+      } catch (error) {
+        return this.retryLater(error)
+      }
+    }
+
+    this.isBusy = false
+  }
+
+  /** Reports the texts that are written, and returns those that come next. */
+  private nextBatch(): Texts | undefined {
+    while (this.queue[0]?.bytes.length === 0) this.queue.shift()?.written()
+
+    const [first, ...others] = this.queue.slice(0, batchMax).map(({ bytes }) => bytes)
+    return first === undefined || this.isClosed ? undefined : [first, ...others]
+  }
+
+  private async continueAfter(writing: Promise<number>): Promise<void> {
+    const stalled = (): void => this.fail(`a write has not finished in ${stalledMs / 1000} s`)
+    const watchdog = setTimeout(stalled, stalledMs).unref()
+
+    try {
+      this.advance(await writing)
+    } catch (error) {
+      return this.retryLater(error)
+    } finally {
+      clearTimeout(watchdog)
+    }
+
+    this.drain()
+  }
+
+  private advance(written: number): void {
+    this.error = undefined
+    this.retryMs = 1
+
+    let remaining = written
+    for (const text of this.queue) {
+      if (remaining === 0) break
+      const taken = Math.min(remaining, text.bytes.length)
+      text.bytes = text.bytes.subarray(taken)
+      remaining -= taken
+    }
+  }
+
+  private retryLater(error: unknown): void {
+    if (this.isClosed) return
+
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') this.error = undefined
+    else this.fail(messageOf(error))
+
+    this.timer = setTimeout(() => this.drain(), this.retryMs).unref()
+    this.retryMs = Math.min(2 * this.retryMs, longestRetryMs)
+  }
+
+  private fail(why: string): void {
+    const wasFailing = this.error !== undefined
+    this.error = why
+    if (wasFailing) return
+
+    const unreported = this.queue.filter(({ isReported }) => !isReported)
+    for (const text of unreported) text.isReported = true
+    this.beganToFail?.(unreported.map(({ bytes }) => bytes))
+  }
+}

@@ -1,0 +1,53 @@
+import { printable } from 'synod/internal/core'
+import { isExecutable } from './package-files.ts'
+
+/** The first words of a printed command. A machine that runs the single executable may have no npm. */
+export function invocation(): string {
+  return isExecutable() ? 'synod' : 'npx synod'
+}
+
+/** Printed commands are for cmd.exe on Windows, and for a POSIX shell elsewhere. */
+export function isForCmd(): boolean {
+  // The playground prints commands too, and a browser has no `process`.
+  return 'process' in globalThis && process.platform === 'win32'
+}
+
+/** Quotes a word for the system's shell, so that it can be printed and pasted. */
+export function quoted(word: string): string {
+  return isForCmd() ? quotedForCmd(word) : quotedForPosix(word)
+}
+
+/** The command that sets an environment variable. */
+export function exportCommand(name: string, value: string): string {
+  if (!isForCmd()) return `export ${name}=${quoted(value)}`
+  // Quotes would become part of the value.
+  return `set ${name}=${value.replaceAll(/["%&()<>^|]/g, '^$&')}`
+}
+
+/** Writes one command on several lines. */
+export function continuedLines(lines: readonly string[]): string {
+  const continuation = isForCmd() ? '^' : '\\'
+  return lines.join(` ${continuation}\n    `)
+}
+
+/** A word with control characters is written as `$'…'`. */
+function quotedForPosix(word: string): string {
+  if (/^[\w@%+=:,./-]+$/.test(word)) return word
+  if (printable(word) === word) return `'${word.replaceAll("'", String.raw`'\''`)}'`
+  return `$'${word.replaceAll(/[^ -&(-[\]-~]+/g, (run) => Buffer.from(run).toString('hex').replaceAll(/../g, '\\x$&'))}'`
+}
+
+/** cmd.exe has no notation for control characters, so they are only made safe to print. */
+function quotedForCmd(word: string): string {
+  if (word === '') return '""'
+  if (/^[\w@+=:,./-]+$/.test(word)) return word
+
+  // cmd.exe expands %NAME% even inside quotes, so each percent sign stands outside them.
+  return printable(word).replaceAll(/%|[^%]+/g, (part) => (part === '%' ? '^%' : inDoubleQuotes(part)))
+}
+
+/** A program splits its own command line, and takes backslashes for escapes if a quote follows them. */
+function inDoubleQuotes(text: string): string {
+  const escaped = text.replaceAll(/\\+(?="|$)/g, '$&$&').replaceAll('"', '""')
+  return `"${escaped}"`
+}

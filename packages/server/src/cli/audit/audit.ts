@@ -1,0 +1,129 @@
+import { createPublicKey } from 'node:crypto'
+import { existsSync, readdirSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
+import { isError } from 'synod/internal/core'
+import type { Scan } from 'synod/internal/journal'
+import { consentIn, Directory, mayReplaceContact, scanJournal } from 'synod/internal/member'
+import type { Identity } from 'synod/internal/member'
+import { defaultPbftOptions, fold, initialState, lose, pbftCodec } from 'synod/internal/protocols/pbft'
+import type { Durable, Group } from 'synod/internal/protocols/pbft'
+import { Ed25519Verifier, nativeChecksum, nativeDigest, ReadOnlyDisk } from 'synod/internal/runtime'
+import { printError, printJson, printLine } from '../../terminal/output.ts'
+import { exitCodes, UsageError } from '../../base/exit.ts'
+import { signersIn } from '../../config/signers.ts'
+import { verdictOn } from './verdict.ts'
+import type { Journal, Keys, FaultyMember, Verdict } from './verdict.ts'
+
+export interface AuditOptions {
+  readonly signersFile?: string
+  readonly json?: boolean
+}
+
+/**
+ * Reports the members that have signed contradictory messages, as proven by the journals in these directories. Returns
+ * exit code 1 if there are any.
+ */
+export async function audit(directories: readonly string[], options: AuditOptions): Promise<number> {
+  const journals = await Promise.all(directories.map(read))
+  const [first] = journals
+  if (first === undefined) throw new UsageError('specify at least one data directory')
+  const other = journals.find(({ cluster }) => cluster !== first.cluster)
+  if (other !== undefined) {
+    throw new UsageError(
+      `${other.directory} belongs to cluster ${other.cluster}, but ${first.directory} to ${first.cluster}: audit each cluster separately`,
+    )
+  }
+  const signersFile = options.signersFile ?? signersBeside(directories)
+  const verdict = verdictOn(journals, first.cluster, keysIn(signersFile))
+  const { liars } = verdict
+  const gap = gapIn(verdict, signersFile)
+  // A proof holds even if the audit is incomplete, but a clean result does not.
+  if (gap !== undefined && liars.length === 0) throw new UsageError(gap)
+  if (gap !== undefined) printError(`Other members may also be faulty: ${gap}`)
+  for (const { directory } of journals.filter(({ isDamaged }) => isDamaged))
+    printError(`Other members may also be faulty: the journal of ${directory} has records that cannot be read`)
+  if (options.json === true) printJson({ liars: liars.map(described) })
+  else printFaultyMembers(liars)
+  return liars.length === 0 ? exitCodes.ok : exitCodes.failed
+}
+
+/** `synod cluster dev` keeps the keys beside the directories of its members. */
+function signersBeside(directories: readonly string[]): string {
+  const found = directories
+    .map((directory) => resolve(directory))
+    .map((directory) => join(dirname(directory), 'certificates', 'members', basename(directory), 'signers'))
+    .find((file) => existsSync(file))
+  if (found !== undefined) return found
+  throw new UsageError(
+    "the members' public keys are required: add --signers-file FILE, with the file that the members were started " +
+      'with. `synod certificates create` writes it as certificates/members/NAME/signers',
+  )
+}
+
+function keysIn(signersFile: string): Keys {
+  const keys = [...signersIn(signersFile)].map(
+    ([name, key]) => [name, createPublicKey({ key: Buffer.from(key, 'base64'), format: 'der', type: 'spki' })] as const,
+  )
+  const verifier = new Ed25519Verifier(Object.fromEntries(keys))
+  return { names: keys.map(([name]) => name), verify: verifier.verify.bind(verifier) }
+}
+
+/** Describes what the audit could not check, if anything. */
+function gapIn({ withKey, withoutKey }: Verdict, signersFile: string): string | undefined {
+  if (withoutKey.length === 0)
+    return withKey.length === 0 ? 'these journals hold no votes: specify the directories of other members' : undefined
+  if (withKey.length === 0)
+    return `no signature in these journals matches a key in ${signersFile}: use this cluster's --signers-file`
+  return `${signersFile} has no key for member ${withoutKey.join(', ')}: use the newest member's --signers-file`
+}
+
+function printFaultyMembers(liars: readonly FaultyMember[]): void {
+  if (liars.length === 0) return printLine('No member contradicts itself in these journals.')
+  for (const { name, first, second } of liars) printLine(`${name} has signed both:\n  ${first}\n  ${second}`)
+}
+
+function described({ name, signer, first, second, signatures }: FaultyMember): Readonly<Record<string, unknown>> {
+  const [one, other] = signatures.map((signature) => Buffer.from(signature).toString('base64'))
+  return {
+    member: name,
+    id: signer,
+    signed: [
+      { message: first, signature: one },
+      { message: second, signature: other },
+    ],
+  }
+}
+
+async function read(directory: string): Promise<Journal & { readonly isDamaged: boolean }> {
+  const disk = new ReadOnlyDisk(directory)
+  const files = new Directory(disk, nativeChecksum)
+  const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
+  if (identity === undefined) throw new UsageError(`${directory} is not a member’s data directory`)
+  if (isError(identity)) throw new UsageError(`${directory}: ${identity.message}`)
+  if (identity.protocol !== pbftCodec.protocol) {
+    throw new UsageError(
+      `${directory} was written by the engine ${identity.protocol}, which does not sign messages: only --engine pbft can be audited`,
+    )
+  }
+  const names = readdirSync(directory).filter((name) => /^journal-\d+$/.test(name))
+  const scan = await new Promise<Scan<Durable> | Error>((done) =>
+    scanJournal({ disk, codec: pbftCodec, checksum: nativeChecksum }, names, done),
+  )
+  if (isError(scan)) throw new UsageError(`${directory}: ${scan.message}`)
+  // Replaying membership changes requires reading the members' consent from the requests.
+  const state = initialState([])
+  const options = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
+  const groups = new Map<number, Group>()
+  const records: Durable[] = []
+  for (const item of scan.items) {
+    // Records after a gap do not continue the state, but they are still evidence.
+    if (item.type === 'hole') lose(state)
+    for (const record of item.type === 'records' ? item.records : item.type === 'checkpoint' ? [item.record] : []) {
+      records.push(record)
+      fold({ state, env: { digest: nativeDigest }, options }, record)
+      if (state.membership.voters.length > 0) groups.set(state.configuration, { replicas: state.replicas })
+    }
+  }
+  const isDamaged = scan.items.some(({ type }) => type === 'hole')
+  return { directory, cluster: identity.cluster, groups, records, isDamaged }
+}

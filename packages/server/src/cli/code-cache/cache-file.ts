@@ -1,0 +1,87 @@
+import { closeSync, constants, fstatSync, mkdirSync, openSync, promises, readFileSync, statSync } from 'node:fs'
+import type { Stats } from 'node:fs'
+import { dirname, isAbsolute, join } from 'node:path'
+import { cachedDataVersionTag } from 'node:v8'
+import { crc32 } from 'node:zlib'
+import { isOpenToOthers } from '../../base/file-modes.ts'
+
+// The file has a u32 checksum of the rest, and then for each script its u32 key, a u32 length and V8's data.
+
+/** Compiled scripts, by a checksum of their source. */
+export type CompiledCode = ReadonlyMap<number, Buffer>
+
+/** After this time, the file of another installation or Node.js version is removed. */
+const keptMs = 7 * 86_400_000
+
+/** The cache file for the bundle in `folder` under this Node.js and its flags, or undefined if there must be none. */
+export function cacheFileFor(folder: string, environment: NodeJS.ProcessEnv): string | undefined {
+  const { NODE_DISABLE_COMPILE_CACHE: disabled = '', XDG_CACHE_HOME: caches = '', HOME: home = '' } = environment
+  const base = [caches, join(home, '.cache')].find((path) => isAbsolute(path))
+  if (disabled !== '' || base === undefined) return undefined
+  const key = crc32(`${folder} ${process.execPath} ${process.version} ${process.arch}`, cachedDataVersionTag())
+  return join(base, 'synod', `code-${key.toString(16)}`)
+}
+
+/** Throws unless the file is intact and private, because V8 runs its contents without checking them. */
+export function readCacheFile(path: string): CompiledCode {
+  const bytes = readPrivateFile(path)
+  if (bytes.length < 4 || bytes.readUInt32LE() !== crc32(bytes.subarray(4))) throw new Error(`${path} is damaged`)
+  const code = new Map<number, Buffer>()
+  for (let at = 4; at < bytes.length;) {
+    const end = at + 8 + bytes.readUInt32LE(at + 4)
+    code.set(bytes.readUInt32LE(at), bytes.subarray(at + 8, end))
+    at = end
+  }
+  return code
+}
+
+function readPrivateFile(path: string): Buffer {
+  checkPrivate(dirname(path), statSync(dirname(path)))
+  // Without O_NONBLOCK, opening a FIFO would wait for a writer.
+  const descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+  try {
+    checkPrivate(path, fstatSync(descriptor))
+    return readFileSync(descriptor)
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+function checkPrivate(path: string, found: Stats): void {
+  if (found.uid !== process.geteuid?.() || isOpenToOthers(found)) throw new Error(`other users have access to ${path}`)
+}
+
+/** Replaces the file. Calls `collect` before it returns, unless the directory is unusable. */
+export async function writeCacheFile(path: string, collect: () => CompiledCode): Promise<void> {
+  const directory = dirname(path)
+  createOwnDirectory(directory)
+  checkPrivate(directory, statSync(directory))
+  const body = Buffer.concat([...collect()].flatMap(([key, data]) => [u32(key), u32(data.length), data]))
+  const aside = `${path}-${process.pid}`
+  try {
+    await promises.writeFile(aside, [u32(crc32(body)), body], { mode: 0o600, flag: 'wx' })
+    await promises.rename(aside, path)
+  } finally {
+    await promises.rm(aside, { force: true })
+  }
+  for (const name of await promises.readdir(directory)) {
+    const file = join(directory, name)
+    if (/^code-[\da-f-]+$/.test(name) && (await promises.stat(file)).mtimeMs < Date.now() - keptMs)
+      await promises.rm(file, { force: true })
+  }
+}
+
+/** Under sudo, the home directory may be that of another user, who could not use a `.cache` that belongs to root. */
+function createOwnDirectory(path: string): void {
+  if (statSync(path, { throwIfNoEntry: false }) !== undefined) return
+  const parent = dirname(path)
+  const { uid } = statSync(parent, { throwIfNoEntry: false }) ?? statSync(dirname(parent))
+  if (uid !== process.geteuid?.()) throw new Error(`${parent} belongs to another user`)
+  mkdirSync(path, { recursive: true, mode: 0o700 })
+}
+
+function u32(value: number): Buffer {
+  const bytes = Buffer.alloc(4)
+  bytes.writeUInt32LE(value)
+  return bytes
+}

@@ -1,0 +1,13 @@
+import { createRequire } from 'node:module'
+import { hasFileModes } from '../../base/file-modes.ts'
+import { cacheFileFor } from './cache-file.ts'
+import { CachedBundle } from './cached-bundle.ts'
+
+// Runs the bundled command with a code cache. Only Node's own loader applies source maps.
+
+const folder = import.meta.dirname
+const isNode = process.versions['bun'] === undefined && process.versions['deno'] === undefined
+const file = isNode && hasFileModes() && !process.sourceMapsEnabled ? cacheFileFor(folder, process.env) : undefined
+if (file !== undefined) CachedBundle.running = new CachedBundle(folder, file)
+const load = CachedBundle.running?.load ?? createRequire(import.meta.url)
+load('./main.cjs')

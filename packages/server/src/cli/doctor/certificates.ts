@@ -1,0 +1,75 @@
+import type { X509Certificate } from 'node:crypto'
+import { statSync } from 'node:fs'
+import { certificatesIn } from 'synod/internal/runtime'
+import { subjectText } from '../../tls/certificates/certificate.ts'
+import { pemOf, daysLeft, expiresSoon, readTlsFile } from '../../tls/certificates/reading.ts'
+import { hasFileModes, isOpenToAll } from '../../base/file-modes.ts'
+import { CommandError, messageOf } from '../../base/exit.ts'
+import { quoted } from '../../base/shell.ts'
+import type { TlsSettings } from '../../config/tls-settings.ts'
+import { readMaterial } from '../../tls/material.ts'
+import { revocationProblem } from '../../tls/revocations.ts'
+import { ok, problem, unknown, warning } from './finding.ts'
+import type { Finding } from './finding.ts'
+
+/** Reports the names and expiry date of every certificate in a file. `flag` is the setting that names the file. */
+export function checkCertificates(flag: string, file: string, now: number): Finding[] {
+  const check = `certificate ${flag}`
+  let certificates: X509Certificate[]
+  try {
+    certificates = certificatesIn(pemOf(readTlsFile(file, file)))
+  } catch (error) {
+    const found = error instanceof CommandError ? error.message : `${file} cannot be read: ${messageOf(error)}`
+    return [problem(check, found, 'specify a PEM file that this user can read')]
+  }
+  if (certificates.length === 0) {
+    return [problem(check, `${file} contains no certificate`, 'specify a file with -----BEGIN CERTIFICATE-----')]
+  }
+  return certificates.map((certificate) => judge(check, file, certificate, now))
+}
+
+/** Reports which users can read a private key. Its contents are checked where it is used. */
+export function checkKey(flag: string, file: string): Finding {
+  const check = `key ${flag}`
+  let mode: number
+  try {
+    mode = statSync(file).mode
+  } catch (error) {
+    return problem(check, `${file} cannot be accessed: ${messageOf(error)}`, 'specify a file that this user can read')
+  }
+  if (!hasFileModes()) return unknown(check, `the access control list of ${file} was not checked`)
+  const permissions = `mode 0${(mode & 0o777).toString(8)}`
+  if (!isOpenToAll({ mode })) return ok(check, `${file} is not world-readable (${permissions})`)
+  const found = `${file} is accessible to all users (${permissions}): anyone who reads it can impersonate its owner`
+  return warning(check, found, `chmod 600 ${quoted(file)}, and renew the certificate if others may have read the key`)
+}
+
+/** A member starts with a revoked certificate, but peers with the same revocation list refuse it. */
+export function checkPeerRevocation(peers: TlsSettings | undefined): Finding[] {
+  if (peers?.revocations === undefined) return []
+  const advice = `replace the certificate, or correct ${peers.revocations.flag} ${peers.revocations.path}`
+  const pairs = peers.outgoing === undefined ? [peers] : [peers, { ...peers, ...peers.outgoing }]
+  return pairs.flatMap((settings) => {
+    const { certificate, intermediates, authorities, revoked } = readMaterial(settings, [], () => undefined)
+    const reason = revocationProblem(certificate, [...intermediates, ...authorities], revoked)
+    const check = `certificate ${settings.certificate.flag}`
+    return reason === undefined ? [] : problem(check, `peers would refuse this member, because ${reason}`, advice)
+  })
+}
+
+function judge(check: string, file: string, certificate: X509Certificate, now: number): Finding {
+  const from = Date.parse(certificate.validFrom)
+  const to = Date.parse(certificate.validTo)
+  const days = daysLeft(certificate, now)
+  const names = certificate.subjectAltName ?? subjectText(certificate.subject)
+  const whose = `${file} (${names})`
+  const renew = 'renew it; changed files are reloaded without a restart (docs/operate/tls.md)'
+  if (now < from) {
+    const found = `${whose} is not valid before ${certificate.validFrom}`
+    return problem(check, found, 'check the clock of this machine and of the one that issued the certificate')
+  }
+  if (now > to) return problem(check, `${whose} expired on ${certificate.validTo}`, renew)
+  if (expiresSoon(certificate, now))
+    return warning(check, `${whose} expires in ${days} days, on ${certificate.validTo}`, renew)
+  return ok(check, `${whose} is valid for ${days} days, until ${certificate.validTo}`)
+}

@@ -1,0 +1,74 @@
+import type { Command } from 'commander'
+import type { ClientOptions } from '../client.ts'
+import type { StartOptions } from '../../config/start-settings.ts'
+import { exitCodes } from '../../base/exit.ts'
+import { printJson, printLine } from '../../terminal/output.ts'
+import { checkCertificates, checkKey } from './certificates.ts'
+import { checkCluster } from './cluster.ts'
+import { readEtcdDeployment } from './etcd/read-deployment.ts'
+import { checkEtcdSettings } from './etcd/settings.ts'
+import type { Finding } from './finding.ts'
+import { checkMachine } from './machine.ts'
+
+export interface DoctorOptions extends StartOptions, ClientOptions {
+  /** Certificate files to check in addition to those in the settings. */
+  readonly certificates?: string
+  /** A file that configures an etcd member. */
+  readonly etcd?: string
+}
+
+/** What to check, from flags, environment and file. */
+export interface Asked {
+  readonly machine: boolean
+  readonly cluster: boolean
+}
+
+/**
+ * Runs all requested checks without changing anything. Exits with 1 if there is a problem. `complete` reads the
+ * configuration file that etcd's settings name.
+ */
+export async function doctor(
+  options: DoctorOptions,
+  asked: Asked,
+  complete: (command: Command) => Promise<void>,
+): Promise<number> {
+  const { cacert, cert, key } = options
+  const etcd = options.etcd === undefined ? undefined : { ...readEtcdDeployment(options.etcd), file: options.etcd }
+  const { findings, options: member } =
+    etcd === undefined
+      ? { findings: new Array<Finding>(), options }
+      : await checkEtcdSettings(etcd.file, etcd, complete)
+  if (member !== undefined && (asked.machine || etcd !== undefined))
+    findings.push(...(await checkMachine(member, etcd)))
+  const files = { ...member, cacert, cert, key }
+  const named = (options.certificates?.split(',') ?? []).map((file) => ['--certificates', file.trim()] as const)
+  for (const [flag, file] of [...filesOf(files, /^(?:cacert|cert|(?:peer)?(?:cert|trustedCa)File)$/i), ...named])
+    findings.push(...checkCertificates(flag, file, Date.now()))
+  for (const [flag, file] of filesOf(files, /^(?:key|keyFile|peerKeyFile)$/)) findings.push(checkKey(flag, file))
+  if (asked.cluster) findings.push(...(await checkCluster(options)))
+  report(findings, options.json === true)
+  return findings.some(({ status }) => status === 'problem') ? exitCodes.failed : exitCodes.ok
+}
+
+/** The flag and path of each given option whose name matches. */
+function filesOf(options: object, names: RegExp): [string, string][] {
+  return Object.entries(options).flatMap(([name, value]): [string, string][] => {
+    const flag = `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+    return names.test(name) && typeof value === 'string' ? [[flag, value]] : []
+  })
+}
+
+function report(findings: readonly Finding[], asJson: boolean): void {
+  const count = (status: Finding['status']): number => findings.filter((finding) => finding.status === status).length
+  const [problems, warnings] = [count('problem'), count('warning')]
+  if (asJson) return printJson({ problems, warnings, checks: findings })
+  const width = findings.reduce((most, { check }) => Math.max(most, check.length), 0)
+  for (const { status, check, found, advice } of findings) {
+    printLine(`${status.padEnd(7)}  ${check.padEnd(width)}  ${found}${advice === undefined ? '' : ` -> ${advice}`}`)
+  }
+  printLine(`${counted(findings.length, 'check')}: ${counted(problems, 'problem')}, ${counted(warnings, 'warning')}`)
+}
+
+function counted(count: number, what: string): string {
+  return `${count} ${what}${count === 1 ? '' : 's'}`
+}

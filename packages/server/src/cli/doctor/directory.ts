@@ -1,0 +1,135 @@
+import { readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { isError } from 'synod/internal/core'
+import { Directory } from 'synod/internal/member'
+import type { Identity } from 'synod/internal/member'
+import { lockOwner, nativeChecksum, ReadOnlyDisk } from 'synod/internal/runtime'
+import { hasFileModes, isOpenToOthers } from '../../base/file-modes.ts'
+import { findEtcdRun, findUnfinishedRestore } from '../../snapshots/directory-markers.ts'
+import { ok, problem, unknown, warning } from './finding.ts'
+import type { Finding } from './finding.ts'
+import { checkStoredData } from './stored-data.ts'
+
+export interface DataDirectory {
+  readonly path: string
+  /** The directory itself, or its nearest existing ancestor. */
+  readonly standing: string
+  readonly exists: boolean
+  readonly usedBytes: number
+  /** The ID of the process that uses the directory, if one can be found. */
+  readonly owner: number | undefined
+}
+
+/** Throws the system error if the directory cannot be read. */
+export function lookAt(directory: string): DataDirectory {
+  const given = resolve(directory)
+  const exists = isThere(given)
+  const path = exists ? realpathSync(given) : given
+  let standing = path
+  while (!isThere(standing)) standing = dirname(standing)
+  const files = exists ? readdirSync(path, { withFileTypes: true }).filter((entry) => entry.isFile()) : []
+  const usedBytes = files.reduce((sum, { name }) => sum + sizeOf(join(path, name)), 0)
+  return { path, standing, exists, usedBytes, owner: exists ? runningOwner(path) : undefined }
+}
+
+function isThere(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false }) !== undefined
+}
+
+/** Returns 0 for a file that a running member has just removed. */
+function sizeOf(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.size ?? 0
+}
+
+/**
+ * The process ID recorded next to the lock, if that process still runs and, as far as can be seen, uses the directory.
+ */
+function runningOwner(path: string): number | undefined {
+  const pid = lockOwner(path)
+  if (pid === undefined || !isAlive(pid)) return undefined
+  try {
+    const files = `/proc/${pid}/fd`
+    const open = readdirSync(files).map((descriptor) => target(join(files, descriptor)))
+    // After a crash, the process ID may have been reused.
+    return open.some((file) => file.startsWith(`${path}/`)) ? pid : undefined
+  } catch {
+    // The process belongs to another user, or this is not Linux. Assume that the directory is in use, because reading
+    // it while a member writes could give wrong results.
+    return pid
+  }
+}
+
+function isAlive(pid: number): boolean {
+  try {
+    return process.kill(pid, 0)
+  } catch (error) {
+    // The process exists, and belongs to another user.
+    return isError(error) && 'code' in error && error.code === 'EPERM'
+  }
+}
+
+/** The descriptor may be closed by now. */
+function target(descriptor: string): string {
+  try {
+    return readlinkSync(descriptor)
+  } catch {
+    return ''
+  }
+}
+
+/** Reports the owner, and which other users can read it. */
+export function checkPermissions({ path, exists }: DataDirectory): Finding {
+  const check = 'directory'
+  if (!exists) return ok(check, `${path} does not exist: the first start creates it with mode 0700`)
+  const stats = statSync(path)
+  if (!stats.isDirectory()) return problem(check, `${path} is not a directory`, 'specify a directory with --data-dir')
+  if (!hasFileModes()) return unknown(check, `the access control list of ${path} was not checked`)
+  const mode = (stats.mode & 0o777).toString(8).padStart(4, '0')
+  const me = process.getuid?.() ?? stats.uid
+  const found = `${path} belongs to user ${stats.uid}, mode ${mode}`
+  if (me !== 0 && stats.uid !== me) {
+    return problem(check, `${found}, but this is user ${me}`, `run the member as its owner, or chown -R ${me} ${path}`)
+  }
+  if ((stats.mode & 0o700) !== 0o700) return problem(check, found, `its owner cannot use it: chmod 0700 ${path}`)
+  if (isOpenToOthers(stats)) return warning(check, `${found}: other users have access`, `chmod 0700 ${path}`)
+  return ok(check, found)
+}
+
+/** Reports the directory's member, cluster and engine, and whether its files are intact. */
+export async function checkContents(directory: DataDirectory, engine: string): Promise<Finding[]> {
+  if (!directory.exists) return []
+  const unfinished = findUnfinishedRestore(directory.path)
+  if (unfinished !== undefined) return [problem('identity', unfinished.found, unfinished.advice)]
+  const files = new Directory(new ReadOnlyDisk(directory.path), nativeChecksum)
+  const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
+  if (isError(identity)) return [problem('identity', identity.message, 'follow the advice in this message')]
+  if (identity === undefined) return [withoutIdentity(directory.path)]
+  const { cluster, self, protocol } = identity
+  const found = `member ${self} of cluster ${cluster}, engine ${protocol}`
+  const removed = await new Promise<{ readonly reason: string } | Error | undefined>((done) => files.readRemoved(done))
+  if (removed !== undefined) {
+    const why = isError(removed) ? removed.message : removed.reason
+    return [
+      problem(
+        'identity',
+        `${found}; ${why}`,
+        'it is no longer a member: delete the directory, and add the member again',
+      ),
+    ]
+  }
+  const other =
+    protocol === engine
+      ? ok('identity', found)
+      : problem('identity', `${found}, not ${engine}`, `start it with --engine=${protocol}`)
+  const etcdRun = findEtcdRun(directory.path)
+  const leftovers = etcdRun === undefined ? [] : [warning('data', etcdRun.found, etcdRun.advice)]
+  return [other, ...leftovers, ...(await checkStoredData(directory, protocol))]
+}
+
+/** The file `openings` is first written after `identity`. */
+function withoutIdentity(path: string): Finding {
+  if (!isThere(join(path, 'openings')) || isThere(join(path, 'new-cluster')))
+    return ok('identity', 'the directory holds no member data yet')
+  const advice = 'restore that file from a copy, or remove the member and add it again with an empty directory'
+  return problem('identity', 'the directory has data but no "identity" file', advice)
+}

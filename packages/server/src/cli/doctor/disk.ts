@@ -1,0 +1,93 @@
+import { closeSync, fdatasyncSync, fsyncSync, openSync, statfsSync, unlinkSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
+import { messageOf } from '../../base/exit.ts'
+import { size } from '../../base/size.ts'
+import { ok, problem, warning } from './finding.ts'
+import type { Finding } from './finding.ts'
+
+const recordBytes = 256
+const records = 250
+const measureMs = 2000
+/** From etcd's guidance (its FAQ, and its metrics): a slower disk does not suit a busy cluster. */
+const guidanceMs = 10
+/** Space for two journal segments, plus the part of the journal that is kept after a snapshot. */
+const journalBytes = 512 * 1024 * 1024
+const almostNothing = 128 * 1024 * 1024
+
+/** The duration of syncs on one disk, in milliseconds. */
+export interface SyncTimes {
+  readonly p50: number
+  readonly p99: number
+  readonly count: number
+}
+
+/**
+ * Measures sync latency the way the journal writes: 256 bytes at a time, sequentially, into preallocated space, each
+ * followed by fdatasync. Removes its file afterwards.
+ */
+export function measureSyncs(directory: string): SyncTimes {
+  const path = join(directory, `.doctor-${process.pid}`)
+  const descriptor = openSync(path, 'wx', 0o600)
+  const times: number[] = []
+  try {
+    writeSync(descriptor, new Uint8Array(recordBytes * records))
+    fsyncSync(descriptor)
+    const record = new Uint8Array(recordBytes).fill(1)
+    const until = performance.now() + measureMs
+    for (let i = 0; i < records && performance.now() < until; i++) {
+      const began = performance.now()
+      writeSync(descriptor, record, 0, recordBytes, i * recordBytes)
+      fdatasyncSync(descriptor)
+      times.push(performance.now() - began)
+    }
+  } finally {
+    closeSync(descriptor)
+    unlinkSync(path)
+  }
+  times.sort((a, b) => a - b)
+  const at = (share: number): number => times[Math.floor((times.length - 1) * share)] ?? 0
+  return { p50: at(0.5), p99: at(0.99), count: times.length }
+}
+
+export function checkSyncs(directory: string, heartbeatInterval: number): Finding {
+  try {
+    return syncFinding(measureSyncs(directory), heartbeatInterval)
+  } catch (error) {
+    const found = `${directory} cannot be written: ${messageOf(error)}`
+    return problem('disk sync', found, "run this as the member's user, or give that user access to the directory")
+  }
+}
+
+export function syncFinding({ p50, p99, count }: SyncTimes, heartbeatInterval: number): Finding {
+  const found = `syncing 256 bytes takes ${p50.toFixed(2)} ms (p50), ${p99.toFixed(2)} ms (p99), over ${count} syncs`
+  const faster = 'use a dedicated local SSD with power-loss protection'
+  if (p99 > heartbeatInterval) {
+    const slower = `longer than a heartbeat (${heartbeatInterval} ms), which will cause leader changes`
+    return problem(
+      'disk sync',
+      `${found}; ${slower}`,
+      `${faster}, or raise --heartbeat-interval and --election-timeout`,
+    )
+  }
+  if (p99 > guidanceMs) return warning('disk sync', `${found}; p99 should be below ${guidanceMs} ms`, faster)
+  return ok('disk sync', found)
+}
+
+export function checkSpace(directory: string, usedBytes: number, quotaBytes: number): Finding {
+  const { bavail, bsize } = statfsSync(directory)
+  return spaceFinding(bavail * bsize, usedBytes, quotaBytes)
+}
+
+/** While a full snapshot is written, the earlier snapshot files may be twice its size. The journal comes on top. */
+export function spaceFinding(freeBytes: number, usedBytes: number, quotaBytes: number): Finding {
+  const needed = 3 * quotaBytes + journalBytes
+  const found = `${size(freeBytes)} free, ${size(usedBytes)} used by this member`
+  if (freeBytes < almostNothing) {
+    return problem('disk space', found, 'free some space: writes are rejected while the disk is full')
+  }
+  if (freeBytes + usedBytes < needed) {
+    const reason = `the quota of ${size(quotaBytes)} may need up to ${size(needed)}`
+    return warning('disk space', `${found}; ${reason}`, 'enlarge the disk, or lower --quota-backend-bytes')
+  }
+  return ok('disk space', found)
+}

@@ -1,0 +1,56 @@
+import { foreignDataError } from '../../../snapshots/foreign-directory.ts'
+import type { ForeignData } from 'synod/internal/runtime'
+import type { ServerConfig } from '../../../config/server-config.ts'
+import type { StartOptions } from '../../../config/start-settings.ts'
+import { findEtcdFiles, readEtcdMembers } from '../../../snapshots/etcd-directory.ts'
+import type { EtcdMember } from '../../../snapshots/etcd-directory.ts'
+import { v2KeysWarning } from '../../../snapshots/etcd-v2-keys.ts'
+import { SnapshotUnusable } from '../../../snapshots/snapshot-unusable.ts'
+import { ok, unknown, warning } from '../finding.ts'
+import type { Finding } from '../finding.ts'
+
+/**
+ * Reports how to import etcd's data. etcd reads `--initial-cluster` only at its first start, so that list may be
+ * outdated, but the import must name the current members.
+ */
+export function checkEtcdData(data: ForeignData, config: ServerConfig, options: StartOptions): Finding[] {
+  const steps = (settings: StartOptions): Finding => {
+    const [, ...lines] = foreignDataError(config.directory, data, settings).message.split('\n')
+    return { ...ok('data', `${data.path} has etcd's data`), advice: lines.join('\n') }
+  }
+  let members: readonly EtcdMember[]
+  try {
+    members = readEtcdMembers(data.path)
+  } catch (error) {
+    if (!(error instanceof SnapshotUnusable)) throw error
+    const advice = "the import's --initial-cluster must name all current members: compare it with etcdctl member list"
+    return [warning('members', `etcd's members are unknown: ${error.message}`, advice), steps(options)]
+  }
+  const [current, listed] = [namesOf(members), namesOf(config.cluster.members)]
+  if (current === listed) return [ok('members', `--initial-cluster names etcd's members: ${current}`), steps(options)]
+  const pairs = members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))
+  return [
+    warning(
+      'members',
+      `etcd's members are ${current}, but --initial-cluster names ${listed}`,
+      'import with the current members, as the command below does',
+    ),
+    steps({ ...options, initialCluster: pairs.toSorted().join(',') }),
+  ]
+}
+
+export function checkV2Keys(directory: string, { walDir }: StartOptions): Finding[] {
+  try {
+    const files = findEtcdFiles(directory, typeof walDir === 'string' ? walDir : undefined)
+    const found = files && v2KeysWarning(files)
+    return found === undefined ? [] : [warning('v2 keys', found, 'see docs/operate/migrate-from-etcd.md')]
+  } catch (error) {
+    if (!(error instanceof SnapshotUnusable)) throw error
+    return [unknown('v2 keys', error.message)]
+  }
+}
+
+function namesOf(members: readonly { readonly name: string }[]): string {
+  const names = members.map(({ name }) => name)
+  return names.toSorted().join(', ')
+}

@@ -1,0 +1,49 @@
+import { resolve } from 'node:path'
+import { readBytes, decodeText } from '../../../base/input.ts'
+import type { Finding } from '../finding.ts'
+
+/** How etcd is started. */
+export interface EtcdDeployment {
+  readonly args: readonly string[]
+  readonly variables: Readonly<Record<string, string>>
+  /** The settings whose values the files do not contain. */
+  readonly unresolved: readonly string[]
+  /** What was noticed in the files, apart from etcd's own settings. */
+  readonly findings: readonly Finding[]
+  /** Translates a path as etcd sees it to one that this process can open. */
+  readonly locate: (path: string) => string
+  /** The memory limit of the unit or the container. */
+  readonly memoryBytes: number
+  /** True for a container that names no user. */
+  readonly runsAsImageUser: boolean
+}
+
+export const plainDeployment: EtcdDeployment = {
+  args: [],
+  variables: {},
+  unresolved: [],
+  findings: [],
+  locate: (path) => resolve(path),
+  memoryBytes: Infinity,
+  runsAsImageUser: false,
+}
+
+export function isSettingVariable(name: string): boolean {
+  return /^(ETCD|SYNOD)_/.test(name)
+}
+
+/** Returns the text with Unix line ends. Throws a `UsageError`. */
+export function readDeploymentFile(file: string): string {
+  return decodeText(readBytes(file, file, { bytes: 2_000_000 }), file).replaceAll(/\r\n?/g, '\n')
+}
+
+/** Returns each flag, with its value if that is a separate argument. */
+export function groupFlags(words: readonly string[]): string[][] {
+  const flags: string[][] = []
+  for (const word of words) {
+    const flag = /^--?[a-z]/.test(word) ? undefined : flags.at(-1)
+    if (flag === undefined) flags.push([word])
+    else flag.push(word)
+  }
+  return flags
+}

@@ -1,0 +1,42 @@
+import { join } from 'node:path'
+import { isError } from 'synod/internal/core'
+import { quotaMax, quotaOf, type Memory } from '../../../base/memory.ts'
+import { size } from '../../../base/size.ts'
+import { importedSize } from '../../../snapshots/imported-size.ts'
+import { SnapshotUnusable } from '../../../snapshots/snapshot-unusable.ts'
+import { ok, problem, warning, type Finding } from '../finding.ts'
+
+/** The import and the first start take about this many times the CPU time of one pass over the database. */
+const passesPerImport = 9
+/** For starting two processes, and for an election. */
+const fixedSeconds = 3
+
+/** Predicts the size and the duration of an import. */
+export function estimateImport(directory: string, quotaSetting: number, memory: Memory): Finding[] {
+  const began = process.cpuUsage()
+  let bytes: number
+  try {
+    bytes = importedSize(join(directory, 'member/snap/db'))
+  } catch (error) {
+    if (!(error instanceof SnapshotUnusable || (isError(error) && 'syscall' in error))) throw error
+    return [warning('quota', `the size of etcd's data is unknown: ${error.message}`, 'run this again, as root')]
+  }
+  const { user, system } = process.cpuUsage(began)
+  const seconds = Math.ceil(fixedSeconds + (passesPerImport * (user + system)) / 1e6)
+  return [
+    checkFit(bytes, quotaSetting, memory),
+    ok('downtime', `the import and the first start will take roughly ${seconds} s, if this machine is otherwise idle`),
+  ]
+}
+
+function checkFit(bytes: number, quotaSetting: number, memory: Memory): Finding {
+  const quota = quotaOf(quotaSetting, memory)
+  const found = `in Synod, etcd's data will use ${size(bytes)} of a quota of ${size(quota)}`
+  if (bytes > quotaMax(memory)) {
+    const needs = `may need ${size(3 * bytes)} of memory, but the member would have ${size(memory.machineBytes)}`
+    return problem('quota', `${found}, and ${needs}`, "compact etcd's history, or give the member more memory")
+  }
+  const advice = `compact etcd's history, or raise --quota-backend-bytes on all members, for example to ${2 * bytes}`
+  if (bytes >= quota) return problem('quota', `${found}, so writes would be rejected`, advice)
+  return bytes >= 0.8 * quota ? warning('quota', found, advice) : ok('quota', found)
+}

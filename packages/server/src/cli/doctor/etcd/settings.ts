@@ -1,0 +1,79 @@
+import { CommanderError } from 'commander'
+import type { Command } from 'commander'
+import { etcdOptions } from '../../start/etcd.ts'
+import { CommandError } from '../../../base/exit.ts'
+import type { StartOptions } from '../../../config/start-settings.ts'
+import { problem } from '../finding.ts'
+import type { Finding } from '../finding.ts'
+import { groupFlags, type EtcdDeployment } from './deployment.ts'
+import { checkImageUser } from './image-user.ts'
+
+type Complete = (command: Command) => Promise<void>
+
+interface Settings extends Pick<EtcdDeployment, 'variables'> {
+  readonly flags: readonly (readonly string[])[]
+}
+
+interface Checked {
+  readonly findings: Finding[]
+  readonly options?: StartOptions
+}
+
+/**
+ * Resolves etcd's settings as `synod etcd` would. It reports every setting that is refused, and returns the options
+ * without those, with this machine's paths, if the rest can be resolved. `complete` reads a configuration file.
+ */
+export async function checkEtcdSettings(file: string, etcd: EtcdDeployment, complete: Complete): Promise<Checked> {
+  const checked = await checkEach(file, etcd, async (command) => {
+    const { configFile } = command.opts<StartOptions>()
+    if (configFile !== undefined) command.setOptionValueWithSource('configFile', etcd.locate(configFile), 'cli')
+    await complete(command)
+  })
+  const findings = [...etcd.findings, ...checked.findings]
+  if (checked.options === undefined) return { findings }
+  const paths = Object.entries(checked.options).flatMap(([key, value]) =>
+    /(?<!config)File$|Dir$/.test(key) && typeof value === 'string' ? [[key, etcd.locate(value)] as const] : [],
+  )
+  const options = { ...checked.options, ...Object.fromEntries(paths) }
+  return { findings: [...findings, ...(etcd.runsAsImageUser ? checkImageUser(options) : [])], options }
+}
+
+async function checkEach(
+  file: string,
+  { args, variables, unresolved }: EtcdDeployment,
+  complete: Complete,
+): Promise<Checked> {
+  const flags = groupFlags(args)
+  const findings = unresolved.map((name) =>
+    problem('settings', `${name} gets its value from outside ${file}`, 'check a copy that has the value written out'),
+  )
+  const refused = (why: string): void => void findings.push(problem('settings', why, `change it in ${file}`))
+  let options = await resolved({ flags, variables }, complete)
+  if (typeof options === 'string') {
+    // Startup stops at the first refusal, so try each setting alone.
+    const isAccepted = async (one: Settings): Promise<boolean> => {
+      const result = await resolved(one, complete)
+      if (typeof result === 'string') refused(result)
+      return typeof result !== 'string'
+    }
+    const rest: { flags: (readonly string[])[]; variables: Record<string, string> } = { flags: [], variables: {} }
+    for (const flag of flags) if (await isAccepted({ flags: [flag], variables: {} })) rest.flags.push(flag)
+    for (const [name, value] of Object.entries(variables))
+      if (await isAccepted({ flags: [], variables: { [name]: value } })) rest.variables[name] = value
+    // Without its file or with unknown values, the member would be checked with defaults that it does not have.
+    if (rest.flags.length === 0 && Object.keys(rest.variables).length === 0) return { findings }
+    options = await resolved(rest, complete)
+  }
+  if (typeof options === 'string') refused(options)
+  return typeof options === 'string' || unresolved.length > 0 ? { findings } : { findings, options }
+}
+
+/** Returns the message if the settings are refused. */
+async function resolved({ flags, variables }: Settings, complete: Complete): Promise<StartOptions | string> {
+  try {
+    return await etcdOptions(flags.flat(), variables, complete, () => undefined)
+  } catch (error) {
+    if (error instanceof CommandError || error instanceof CommanderError) return error.message.replace(/^error: /, '')
+    throw error
+  }
+}

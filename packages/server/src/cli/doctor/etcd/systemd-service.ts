@@ -1,0 +1,124 @@
+import { accessSync } from 'node:fs'
+import { totalmem } from 'node:os'
+import { basename, resolve } from 'node:path'
+import { dropInAdvice } from '../../start/service-manager.ts'
+import { canSendDatagrams } from '../../start/unix-datagram.ts'
+import { UsageError } from '../../../base/exit.ts'
+import { yesOrNo } from '../../../config/options.ts'
+import { ok, problem, warning, type Finding } from '../finding.ts'
+import { isSettingVariable, readDeploymentFile, type EtcdDeployment } from './deployment.ts'
+import { readAssignments } from './environment-file.ts'
+import { splitWords, type UnitFile } from './unit-file.ts'
+
+/** Derives the command line and the environment that systemd gives etcd: see systemd.service(5). */
+export function fromUnit(unit: UnitFile): EtcdDeployment {
+  const files = environmentFilesOf(unit)
+  const patterns = files.filter(isPattern)
+  const { values, findings } = environmentOf(
+    unit,
+    files.filter((file) => !isPattern(file)),
+  )
+  const args = argumentsOf(unit, values)
+  const directory = unit.expand(unit.last('WorkingDirectory') ?? '/').replace(/^-/, '')
+  return {
+    args,
+    variables: Object.fromEntries([...values].filter(([name]) => isSettingVariable(name))),
+    unresolved: [
+      ...patterns,
+      ...unit.unknownSpecifiers,
+      ...unit.all('PassEnvironment').flatMap(splitWords).filter(isSettingVariable),
+    ],
+    findings: [
+      ok('unit', `read ${[...unit.files, ...files].join(', ')}`),
+      ...unit.findings,
+      ...findings,
+      ...checkUnit(unit),
+    ],
+    locate: (path) => resolve(directory, path),
+    memoryBytes: bytesOf(unit.last('MemoryMax') ?? unit.last('MemoryLimit') ?? ''),
+    runsAsImageUser: false,
+  }
+}
+
+/** A file whose name follows a dash may be missing. */
+export function environmentFilesOf(unit: UnitFile): string[] {
+  return unit.all('EnvironmentFile').flatMap((value) => {
+    const file = unit.expand(value.replace(/^-/, ''))
+    return value.startsWith('-') && !isPattern(file) && isMissing(file) ? [] : file
+  })
+}
+
+/** A file that this user may not look for is not missing: systemd reads it as root. */
+function isMissing(file: string): boolean {
+  try {
+    accessSync(file)
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'EACCES'
+  }
+}
+
+function isPattern(file: string): boolean {
+  return /[*?[]/.test(file)
+}
+
+/** The files override `Environment=`, wherever that stands. */
+function environmentOf(unit: UnitFile, files: readonly string[]): ReturnType<typeof readAssignments> {
+  const values = new Map<string, string>()
+  const findings: Finding[] = []
+  for (const word of unit.all('Environment').flatMap(splitWords)) {
+    const [, name, value = ''] = /^(\w+)=(.*)/s.exec(unit.expand(word)) ?? []
+    const found = 'Environment= has a word that is not NAME=value, so systemd and this check ignore it'
+    if (name === undefined) findings.push(warning('file', found, 'put quotes around an assignment with spaces'))
+    else values.set(name, value)
+  }
+  for (const file of files) {
+    const read = readAssignments(readDeploymentFile(file), file)
+    for (const [name, value] of read.values) values.set(name, value)
+    for (const finding of read.findings) findings.push(finding)
+  }
+  const unset = new Set(unit.all('UnsetEnvironment').flatMap(splitWords))
+  for (const [name, value] of values) if (unset.has(name) || unset.has(`${name}=${value}`)) values.delete(name)
+  return { values, findings }
+}
+
+/** `$NAME` as a whole word is split into words, and `${NAME}` is not. */
+function argumentsOf(unit: UnitFile, values: ReadonlyMap<string, string>): string[] {
+  const [first = '', ...rest] = splitWords(unit.last('ExecStart') ?? '').map((word) => unit.expand(word))
+  const [, prefixes = '', program = ''] = /^([-@:+!]*)(.*)/s.exec(first) ?? []
+  const words = rest.slice(prefixes.includes('@') ? 1 : 0)
+  if ((basename(program) === 'synod' ? words.shift() : basename(program)) !== 'etcd') {
+    const advice = "check a copy whose ExecStart= has etcd's own command line"
+    throw new UsageError(`${unit.files.join(', ')} does not run etcd directly: ${advice}`)
+  }
+  if (prefixes.includes(':')) return words
+  return words.flatMap((word) =>
+    /^\$\w+$/.test(word)
+      ? splitWords(values.get(word.slice(1)) ?? '')
+      : word.replaceAll(/\$\$|\$\{(\w+)\}/g, (_, name?: string) =>
+          name === undefined ? '$' : (values.get(name) ?? ''),
+        ),
+  )
+}
+
+/** Finds the settings under which etcd runs, but Synod does not. */
+function checkUnit(unit: UnitFile): Finding[] {
+  const findings: Finding[] = []
+  if (unit.last('Type')?.startsWith('notify') === true && unit.last('NotifyAccess') !== 'all' && !canSendDatagrams()) {
+    const found = `the start would time out, because on Node.js ${process.versions.node} a helper process reports readiness`
+    findings.push(
+      problem('unit', found, `use the single executable, or ${dropInAdvice(unit.name, 'NotifyAccess=all')}`),
+    )
+  }
+  if (yesOrNo(unit.last('MemoryDenyWriteExecute') ?? '') === true) {
+    const found = 'MemoryDenyWriteExecute= would crash Synod, which compiles code while it runs'
+    findings.push(problem('unit', found, dropInAdvice(unit.name, 'MemoryDenyWriteExecute=no')))
+  }
+  return findings
+}
+
+function bytesOf(limit: string): number {
+  const [, count, unit = ''] = /^(\d+(?:\.\d+)?)\s*([KMGT%]?)$/.exec(limit) ?? []
+  if (count === undefined) return Infinity
+  return Number(count) * (unit === '%' ? totalmem() / 100 : 1024 ** ' KMGT'.indexOf(unit))
+}

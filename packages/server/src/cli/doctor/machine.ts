@@ -1,0 +1,147 @@
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import type { Logger } from 'synod/internal/core'
+import { findForeignData } from 'synod/internal/runtime'
+import { foreignDataError } from '../../snapshots/foreign-directory.ts'
+import { capacityText } from '../cluster/capacity.ts'
+import { openCredentials } from '../../tls/open.ts'
+import { listenHost } from '../../config/listen-host.ts'
+import { peerAddressesOf, resolveConfig } from '../../config/server-config.ts'
+import type { ServerConfig } from '../../config/server-config.ts'
+import type { StartOptions } from '../../config/start-settings.ts'
+import { CommandError, messageOf } from '../../base/exit.ts'
+import { memoryHere, quotaOf } from '../../base/memory.ts'
+import { checkPeerRevocation } from './certificates.ts'
+import { checkContents, checkPermissions, lookAt } from './directory.ts'
+import type { DataDirectory } from './directory.ts'
+import { checkSpace, checkSyncs } from './disk.ts'
+import { checkEtcdData, checkV2Keys } from './etcd/data.ts'
+import type { EtcdDeployment } from './etcd/deployment.ts'
+import { estimateImport } from './etcd/import-estimate.ts'
+import { ok, problem, unknown, warning } from './finding.ts'
+import type { Finding } from './finding.ts'
+import { checkPort } from './ports.ts'
+
+/** The recommended open file limit: enough for the member's clients, peers and files. */
+const descriptorsWanted = 4096
+/** If the two clocks diverge by more than this within a few seconds, the wall clock has jumped rather than drifted. */
+const stepMs = 100
+
+const nothing = (): void => undefined
+const silentLogger: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
+
+/** Checks this machine for a member with these settings. If it replaces `etcd`, that may have its directory and ports. */
+export async function checkMachine(options: StartOptions, etcd: EtcdDeployment | undefined): Promise<Finding[]> {
+  const replacesEtcd = etcd !== undefined
+  const clocks = { wall: Date.now(), monotonic: performance.now() }
+  let config: ServerConfig
+  try {
+    config = resolveConfig(options)
+    // The same check as at startup. Expiry is checked separately for every named certificate file.
+    openCredentials(config, silentLogger).close()
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error
+    return [problem('settings', error.message, 'fix the settings: a member would not start with them')]
+  }
+  const settings = [
+    ok('settings', `member ${config.name}, one of ${config.cluster.members.length} initial members`),
+    ...checkPeerRevocation(config.tls.peers),
+  ]
+  const here = memoryHere()
+  const memory = { ...here, machineBytes: Math.min(here.machineBytes, etcd?.memoryBytes ?? Infinity) }
+  const quotaBytes = quotaOf(options.quotaBackendBytes, memory)
+  const foreign = findForeignData(config.directory)
+  const isImport = replacesEtcd && foreign?.kind === 'etcd'
+  if (isImport)
+    settings.push(
+      ...estimateImport(foreign.path, options.quotaBackendBytes, memory),
+      ...checkV2Keys(foreign.path, options),
+      ...checkEtcdData(foreign, config, options),
+    )
+  else if (foreign !== undefined) {
+    const [found = '', ...steps] = foreignDataError(config.directory, foreign, options).message.split('\n')
+    return [...settings, problem('directory', found, steps.join('\n'))]
+  }
+  let directory: DataDirectory
+  try {
+    directory = lookAt(config.directory)
+  } catch (error) {
+    const found = `${config.directory} cannot be accessed: ${messageOf(error)}`
+    return [...settings, problem('directory', found, "run this as the member's user")]
+  }
+  if (replacesEtcd && foreign === undefined) {
+    const advice = "run this on etcd's host, and in etcd's working directory if --data-dir is relative"
+    settings.push(warning('data', `${directory.path} has no etcd data to import`, advice))
+  }
+  const permissions = checkPermissions(directory)
+  const findings = [
+    ...settings,
+    ...config.warnings.map((text) => warning('settings', text, 'see docs/operate/production.md')),
+    permissions,
+    ...(permissions.status === 'problem' || isImport ? [] : await checkContents(directory, config.engine)),
+    checkSyncs(directory.standing, config.heartbeatInterval),
+    checkSpace(directory.standing, directory.usedBytes, quotaBytes),
+    ok('memory', capacityText({ ...config, quotaBytes }, memory)),
+    checkDescriptors(directory.owner),
+  ]
+  return [...findings, ...(await checkPorts(config, directory.owner, replacesEtcd)), checkClock(clocks)]
+}
+
+async function checkPorts(config: ServerConfig, member: number | undefined, replacesEtcd: boolean): Promise<Finding[]> {
+  const findings: Finding[] = []
+  const listeners = {
+    '--listen-client-urls': config.clientAddresses,
+    '--listen-client-http-urls': config.httpAddresses,
+    '--listen-metrics-urls': config.metricsAddresses,
+    '--listen-peer-urls': peerAddressesOf(config),
+  }
+  for (const [flag, addresses] of Object.entries(listeners))
+    for (const at of addresses)
+      findings.push(await checkPort(flag, { ...at, host: listenHost(at, config) }, member, replacesEtcd))
+  return findings
+}
+
+/** Checks the open file limit of the running member, or else of this process. */
+function checkDescriptors(member: number | undefined): Finding {
+  const check = 'descriptors'
+  let limits: string
+  try {
+    limits = readFileSync(`/proc/${member ?? 'self'}/limits`, 'utf8')
+  } catch {
+    return unknown(check, 'this system does not report its open file limit')
+  }
+  const [, , hard] = /^Max open files\s+(\S+)\s+(\S+)/m.exec(limits) ?? []
+  // Node.js raises the soft limit to the hard one.
+  const limit = hard === 'unlimited' ? Infinity : Number(hard)
+  const found = `the open file limit is ${hard ?? '?'}`
+  if (limit >= descriptorsWanted) return ok(check, found)
+  return warning(
+    check,
+    found,
+    `raise it to ${descriptorsWanted} or more: LimitNOFILE= in the unit, ulimit -n in a shell`,
+  )
+}
+
+/** The protocols do not depend on the wall clock: elections, leases and deadlines use monotonic clocks. */
+function checkClock(before: { readonly wall: number; readonly monotonic: number }): Finding {
+  const check = 'clock'
+  const step = Date.now() - before.wall - (performance.now() - before.monotonic)
+  const harm = "the members' logs cannot be correlated, and certificates expire early or late"
+  if (Math.abs(step) > stepMs)
+    return warning(
+      check,
+      `the system clock has just jumped by ${Math.round(step)} ms; ${harm}`,
+      'check NTP on this machine',
+    )
+  const { stdout, status } = spawnSync('timedatectl', ['show', '--property=NTPSynchronized', '--value'], {
+    encoding: 'utf8',
+    timeout: 2000,
+  })
+  if (status === 0 && stdout.trim() === 'yes') return ok(check, 'the system clock is synchronized')
+  if (status === 0 && stdout.trim() === 'no')
+    return warning(check, `the system clock is not synchronized; ${harm}`, 'run chrony or systemd-timesyncd')
+  return unknown(
+    check,
+    'cannot determine whether the system clock is synchronized; only logs, certificates and JWTs depend on it',
+  )
+}

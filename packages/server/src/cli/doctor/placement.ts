@@ -1,0 +1,81 @@
+import { reportedFaultModel } from 'synod/internal/assembly/names'
+import { majority, printable } from 'synod/internal/core'
+import { hexadecimal } from '../../base/identity.ts'
+import type { Member, StatusResponse } from '../../proto/message-types.ts'
+import { ok, unknown, warning, type Finding } from './finding.ts'
+
+type Status = Pick<StatusResponse, 'leader' | 'engine' | 'conditions' | 'leaderPriority' | 'roundTrips'> & {
+  readonly header: { readonly memberId: bigint }
+}
+type Listed = Pick<Member, 'id' | 'name' | 'isLearner'>
+
+/** A healthy voter, or the leader. */
+interface Voter {
+  readonly id: bigint
+  readonly name: string
+  readonly priority: number
+  /** The round-trip time to its nearest quorum, in milliseconds. Infinite if it is not known. */
+  readonly quorumMs: number
+}
+
+const check = 'leader placement'
+const manual = '(docs/operate/regions.md)'
+/** A busy machine alone can add this much to a round trip. */
+const noiseMs = 10
+
+/** Reports the round trips between members, and whether another voter would be a better leader. */
+export function checkPlacement(statuses: readonly Status[], members: readonly Listed[]): Finding[] {
+  const byId = new Map(statuses.map((status) => [status.header.memberId, status]))
+  const measured = (from: Listed, to: Listed): number =>
+    (byId.get(from.id)?.roundTrips.find(({ id }) => id === to.id)?.microseconds ?? Infinity) / 1000
+  // Load only ever adds to a measurement, so the lower of the two directions is the better one.
+  const between = (a: Listed, b: Listed): number => (a === b ? 0 : Math.min(measured(a, b), measured(b, a)))
+  const roundTrips = members.flatMap((from) => {
+    const peers = members.filter((to) => to !== from && between(from, to) < Infinity)
+    const found = peers.map((to) => `${ms(between(from, to))} to ${nameOf(to)}`).join(', ')
+    return peers.length === 0 ? [] : ok(`round trips ${nameOf(from)}`, found)
+  })
+  const leading = statuses.find(({ leader, header }) => leader === header.memberId)
+  if (roundTrips.length === 0 || leading === undefined || reportedFaultModel(leading.engine).isByzantine)
+    return roundTrips
+
+  const voters = members.filter(({ isLearner }) => !isLearner)
+  const isUnhealthy = (voter: Listed): boolean =>
+    leading.conditions.some(({ id, condition }) => id === voter.id && !['healthy', 'unknown'].includes(condition))
+  const able = voters.filter((voter) => voter.id === leading.leader || !isUnhealthy(voter))
+  const described = able.map((voter) => ({
+    id: voter.id,
+    name: nameOf(voter),
+    priority: byId.get(voter.id)?.leaderPriority ?? 0,
+    quorumMs: able.map((to) => between(voter, to)).toSorted((a, b) => a - b)[majority(voters.length) - 1] ?? Infinity,
+  }))
+  const leader = described.find(({ id }) => id === leading.leader)
+  return leader === undefined ? roundTrips : [...roundTrips, placementOf(leader, described)]
+}
+
+function placementOf(leader: Voter, voters: readonly Voter[]): Finding {
+  const preferred = voters.reduce((a, b) => (b.priority > a.priority ? b : a), leader)
+  if (preferred !== leader)
+    return warning(
+      check,
+      `${leader.name} leads with priority ${leader.priority}, although ${preferred.name} has priority ${preferred.priority}`,
+      `this is expected for a while after a restart, a failure or move-leader; to move it now, run synod move-leader ${preferred.name} ${manual}`,
+    )
+  if (leader.quorumMs === Infinity) return unknown(check, 'the round trips to a healthy quorum are not known')
+  const nearest = voters.reduce((a, b) => (b.quorumMs < a.quorumMs ? b : a), leader)
+  const found = `the leader ${leader.name} reaches a quorum in ${ms(leader.quorumMs)}`
+  if (leader.quorumMs <= 2 * nearest.quorumMs + noiseMs) return ok(check, found)
+  return warning(
+    check,
+    `${found}, but ${nearest.name} would need only ${ms(nearest.quorumMs)}`,
+    `give ${nearest.name} a higher --leader-priority than ${leader.name} ${manual}`,
+  )
+}
+
+function nameOf({ id, name }: Listed): string {
+  return name === '' ? hexadecimal(id) : printable(name)
+}
+
+function ms(time: number): string {
+  return `${time.toFixed(1)} ms`
+}

@@ -1,0 +1,416 @@
+import { chmodSync, existsSync, mkdirSync, readdirSync, statSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { freePorts, isFree } from '../../test/fixtures/ports.ts'
+import { main, run, runHere, Running, synod, temporaryFolder } from '../../test/fixtures/processes.ts'
+import type { Ended } from '../../test/fixtures/processes.ts'
+
+// Goal: commands do what the help says, and errors are explained. Method: the command itself, in separate processes,
+// with their own ports and folders.
+
+function words(command: string): string[] {
+  return command.split(' ').filter((word) => word !== '')
+}
+
+const groups = [
+  '',
+  'auth',
+  'user',
+  'role',
+  'cluster',
+  'kubernetes',
+  'lease',
+  'member',
+  'alarm',
+  'endpoint',
+  'snapshot',
+  'replicate',
+  'certificates',
+  'chain',
+  'chain attack',
+]
+
+/** Every command in the help that has no subcommands. */
+async function allCommands(): Promise<string[]> {
+  const found: string[] = []
+  for (const group of groups) {
+    const { stdout } = await runHere([...words(group), '--help'])
+    const list = stdout.replace(/^Examples?:[^]*/m, '').replace(/^[^]*?^Options:/m, '')
+    for (const [, name = ''] of list.matchAll(/^ {2}([a-z][a-z-]*)/gm)) found.push(`${group} ${name}`.trim())
+  }
+  expect(found.length).toBeGreaterThan(40)
+  return found.filter((name) => !groups.includes(name) && !name.endsWith('help'))
+}
+
+describe('help', () => {
+  test('the first page names every command, examples and exit codes', async () => {
+    const { code, stdout } = await run(['--help'])
+    expect(code).toBe(0)
+    for (const word of [
+      'start',
+      'cluster',
+      'put',
+      'get',
+      'del',
+      'txn',
+      'member',
+      'move-leader',
+      'status',
+      'simulate',
+      'check',
+      'Examples:',
+      'Exit codes:',
+      'SYNOD_',
+    ]) {
+      expect(stdout).toContain(word)
+    }
+  })
+
+  test('a reader may close the pipe early', async () => {
+    const program = synod(['--help'])
+    program.child.stdout?.destroy()
+    expect(await program.ended()).toMatchObject({ code: 0, stderr: '' })
+  })
+
+  test('every command has an example, and no page is wider than a terminal', async () => {
+    for (const command of [...groups, ...(await allCommands())]) {
+      const { code, stdout } = await runHere([...words(command), '--help'])
+      expect(code, command).toBe(0)
+      if (!groups.includes(command)) expect(stdout, command).toMatch(/Examples?:\n {2}.*synod/)
+      expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([])
+    }
+  })
+
+  test('the page of get names the exit code for a key that does not exist', async () => {
+    expect((await runHere(['get', '--help'])).stdout).toContain('Exits with 4 if the key does not exist')
+  })
+})
+
+describe('usage errors are explained, and nothing is executed', () => {
+  const wrong: { name: string; args: string[]; env?: Record<string, string>; says: RegExp }[] = [
+    { name: 'an unknown flag', args: ['start', '--nmae', 'a'], says: /unknown option '--nmae'[\s\S]*--name/ },
+    { name: 'an unknown command', args: ['strat'], says: /unknown command 'strat'[\s\S]*start/ },
+    { name: 'a missing argument', args: ['get'], says: /missing required argument 'key'/ },
+    { name: 'a number that is none', args: ['get', 'a', '--limit', 'ten'], says: /--limit.*an integer/ },
+    {
+      name: 'an unknown variable',
+      args: ['get', 'a'],
+      env: { SYNOD_ENDPOINT: 'x:1' },
+      says: /SYNOD_ENDPOINT is unknown: did you mean SYNOD_ENDPOINTS/,
+    },
+    {
+      name: 'an unknown variable that resembles none, though all begin alike',
+      args: ['get', 'a'],
+      env: { SYNOD_XYZZY: 'x' },
+      says: /SYNOD_XYZZY is unknown: see/,
+    },
+    {
+      name: 'a variable that would select data',
+      args: ['get', 'a'],
+      env: { SYNOD_PREFIX: 'true' },
+      says: /SYNOD_PREFIX is unknown/,
+    },
+    {
+      name: 'a variable that would make all members of a cluster the same',
+      args: ['cluster', 'dev', '--data-dir', '/dev/null'],
+      env: { SYNOD_LISTEN_PEER_URLS: 'http://127.0.0.1:1' },
+      says: /SYNOD_LISTEN_PEER_URLS is set, but cluster dev gives each member its own --listen-peer-urls/,
+    },
+    {
+      name: 'a member without an address',
+      args: ['member', 'add', 'm4'],
+      says: /required option '--peer-urls <urls>'/,
+    },
+    {
+      name: 'an address of a member that is none',
+      args: ['member', 'add', 'm4', '--peer-urls', 'nowhere'],
+      says: /--peer-urls: nowhere: expected http:/,
+    },
+    { name: 'an empty directory', args: ['start', '--data-dir', ''], says: /--data-dir is empty/ },
+    { name: 'an empty directory of a cluster', args: ['cluster', 'dev', '--data-dir='], says: /--data-dir is empty/ },
+    {
+      name: 'a key that reads like a flag',
+      args: ['get', '-key'],
+      says: /A key that begins with - goes after --, as in: synod get -- -key/,
+    },
+    {
+      name: 'a yes that is neither yes nor no',
+      args: ['start'],
+      env: { SYNOD_INSECURE_PEERS: 'maybe' },
+      says: /SYNOD_INSECURE_PEERS is "maybe"/,
+    },
+    {
+      name: 'an open address',
+      args: ['start', '--listen-client-urls', '0.0.0.0:1'],
+      says: /--listen-client-urls: 0.0.0.0:1 can be reached/,
+    },
+    {
+      name: 'an open peer address',
+      args: ['start', '--initial-advertise-peer-urls', 'http://10.1.1.1:1'],
+      says: /add --insecure-peers/,
+    },
+  ]
+  for (const { name, args, env, says } of wrong) {
+    test(name, async () => {
+      const { code, stderr } = await runHere(args, env)
+      expect(stderr).toMatch(says)
+      expect(code).toBe(2)
+    })
+  }
+
+  test('a false environment variable is honored, and an invalid transaction is rejected', async () => {
+    const args = ['start', '--initial-advertise-peer-urls', 'http://10.1.1.1:1']
+    const [no, nonsense] = await Promise.all([
+      run(args, { env: { SYNOD_INSECURE_PEERS: 'false' } }),
+      run(['txn'], { stdin: 'nonsense\n' }),
+    ])
+    expect(no.stderr).toContain('add --insecure-peers')
+    expect(nonsense.stderr).toContain('line 1: nonsense: expected a comparison')
+    expect([no.code, nonsense.code]).toEqual([2, 2])
+  })
+
+  test('environment variables apply, and flags override them', async () => {
+    const env = { SYNOD_ENDPOINTS: '127.0.0.1:1', SYNOD_COMMAND_TIMEOUT: '200ms' }
+    const [one, other] = await Promise.all([
+      run(['get', 'a'], { env }),
+      run(['get', 'a', '--endpoints', '127.0.0.1:2'], { env }),
+    ])
+    expect(one.stderr).toContain('http://127.0.0.1:1:')
+    expect(other.stderr).toContain('http://127.0.0.1:2:')
+  })
+
+  test('if no server listens, a write fails definitely', async () => {
+    const port = await freePorts(1)
+    const endpoints = `127.0.0.1:${port}`
+    for (const args of [
+      ['put', 'a', '1'],
+      ['get', 'a'],
+    ]) {
+      const { code, stderr } = await runHere([...args, '--endpoints', endpoints])
+      expect(code).toBe(1)
+      expect(stderr).toContain(`http://${endpoints}`)
+      expect(stderr).toContain('Is it running?')
+    }
+  })
+})
+
+/** One durable member on ports of the system's choice. */
+async function startOne(directory: string, ...flags: string[]): Promise<{ server: Running; url: string }> {
+  const server = synod([
+    'start',
+    '--data-dir',
+    directory,
+    '--listen-client-urls',
+    'http://127.0.0.1:0',
+    '--initial-advertise-peer-urls',
+    'http://127.0.0.1:0',
+    ...flags,
+  ])
+  onTestFinished(() => server.kill())
+  const [, url = ''] = await server.said(/serves clients on (http:[0-9.:/]+)/)
+  return { server, url }
+}
+
+describe('an unusable directory is reported with its flag, without endless retries', () => {
+  for (const command of [['start'], ['cluster', 'dev']]) {
+    for (const path of [process.execPath, '/proc/synod/data']) {
+      test(`${command.join(' ')} --data-dir ${path === process.execPath ? 'of a file' : path}`, async () => {
+        // A start that fails ends its process.
+        const { code, stderr } = await run([...command, '--data-dir', path])
+        expect(code).toBe(1)
+        expect(stderr).toMatch(/(?:^|\n)synod: --data-dir: .* cannot be used: [^\n]*\n$/)
+      })
+    }
+  }
+})
+
+describe('one member', () => {
+  test('clients get the advertised address, and never the listening one', async () => {
+    using folder = temporaryFolder()
+    const { url } = await startOne(folder.path, '--advertise-client-urls', 'http://kv.example:2379')
+    let members = ''
+    while (!members.includes('http://kv.example:2379')) {
+      members = (await runHere(['member', 'list', '--endpoints', url])).stdout
+      expect(members).not.toContain(url)
+    }
+  })
+
+  test.skipIf(!existsSync('/dev/full'))(
+    'output that cannot be written is told, and no write is said to have failed',
+    async () => {
+      using folder = temporaryFolder()
+      const { url } = await startOne(folder.path)
+      const toFullDisk = async (...args: string[]): Promise<Ended> => {
+        const command = [process.execPath, main, ...args]
+        return new Running('sh', ['-c', '"$@" > /dev/full', 'sh', ...command]).ended()
+      }
+      const [help, put] = await Promise.all([toFullDisk('--help'), toFullDisk('put', 'a', '1', '--endpoints', url)])
+      const stderr = expect.stringMatching(/^synod: standard output cannot be written: ENOSPC[^\n]*\n$/) as string
+      expect(help).toMatchObject({ code: 1, stderr })
+      expect(put).toMatchObject({ code: 3, stderr })
+      expect((await runHere(['get', 'a', '--endpoints', url])).stdout).toContain('1')
+    },
+  )
+
+  test('status lists a member without a known client URL, and fails', async () => {
+    using folder = temporaryFolder()
+    const port = await freePorts(3)
+    const initial = `a=http://127.0.0.1:${port},b=http://127.0.0.1:${port + 1}`
+    const flags = ['--data-dir', folder.path, '--name', 'a', '--initial-cluster', initial]
+    const server = synod(['start', ...flags, '--listen-client-urls', `http://127.0.0.1:${port + 2}`])
+    onTestFinished(() => server.kill())
+    await server.said(/serves clients on/)
+    const { code, stdout, stderr } = await runHere(['status', '--cluster', '--endpoints', `127.0.0.1:${port + 2}`])
+    expect(stdout + stderr).toMatch(/ does not respond: it has not published a client URL$/m)
+    expect(code).toBe(1)
+  })
+
+  test('its directory and files are private, and an accessible directory causes a warning', async () => {
+    using folder = temporaryFolder()
+    const own = await startOne(`${folder.path}/own`)
+    own.server.signal('SIGTERM')
+    await own.server.ended()
+    const modes = readdirSync(`${folder.path}/own`, { recursive: true, withFileTypes: true }).map((entry) => {
+      return statSync(`${entry.parentPath}/${entry.name}`).mode & 0o077
+    })
+    expect(modes.length).toBeGreaterThan(3)
+    expect(modes.filter((mode) => mode !== 0)).toEqual([])
+    expect(own.server.stderr).not.toContain('is accessible to other users')
+    mkdirSync(`${folder.path}/open`)
+    chmodSync(`${folder.path}/open`, 0o755)
+    const open = await startOne(`${folder.path}/open`)
+    expect(open.server.stderr).toMatch(/--data-dir .*open is accessible to other users.*chmod 700/)
+  })
+
+  test('a signal stops it at any time, including during startup', async () => {
+    const moments = [/./, /formatted/, /serves clients on/]
+    await Promise.all(
+      moments.map(async (moment) => {
+        using folder = temporaryFolder()
+        const port = await freePorts(1)
+        const addresses = ['--listen-client-urls', 'http://127.0.0.1:0', '--initial-advertise-peer-urls']
+        const server = synod(['start', '--data-dir', folder.path, ...addresses, `http://127.0.0.1:${port}`])
+        await server.said(moment)
+        server.signal('SIGTERM')
+        expect([0, null]).toContain((await server.ended()).code)
+      }),
+    )
+  })
+
+  test('data written by the commands survives a restart', async () => {
+    using folder = temporaryFolder()
+    const { server, url } = await startOne(folder.path)
+    const client = async (args: string[], stdin?: string): Promise<[number | null, string]> => {
+      const asked = [...args, '--endpoints', url]
+      const { code, stdout, stderr } = await (stdin === undefined ? runHere(asked) : run(asked, { stdin }))
+      return [code, stdout + stderr]
+    }
+    expect(await client(['put', 'greeting', 'hello'])).toEqual([0, 'OK\n'])
+    expect(await client(['put', 'piped'], 'a b')).toEqual([0, 'OK\n'])
+    expect(await client(['get', 'greeting'])).toEqual([0, 'greeting\nhello\n'])
+    expect(await client(['get', '', '--prefix', '--keys-only'])).toEqual([0, 'greeting\npiped\n'])
+    expect(await client(['get', 'nothing'])).toEqual([4, ''])
+    const future = 'synod: etcdserver: mvcc: required revision is a future revision\n'
+    expect(await client(['get', 'greeting', '--rev', '99'])).toEqual([1, future])
+    const json = await client(['get', 'greeting', '--json', '--serializable'])
+    expect(JSON.parse(json[1])).toMatchObject({
+      revision: 3,
+      kvs: [{ key: 'greeting', value: 'hello', modRevision: 2 }],
+    })
+    const txn = await client(
+      ['txn', '--json'],
+      '{"compare":[{"target":"value","key":"greeting","operand":"hello"}],"success":[{"get":{"key":"greeting"}}]}',
+    )
+    expect(JSON.parse(txn[1])).toMatchObject({ succeeded: true, responses: [{ get: { count: 1 } }] })
+    const status = await client(['status', '--cluster', '--json'])
+    expect(JSON.parse(status[1])).toMatchObject({
+      endpoints: [{ endpoint: url, leads: true, name: 'default', engine: 'raft' }],
+    })
+    expect((await client(['member', 'list']))[1]).toContain(url)
+
+    server.signal('SIGTERM')
+    expect((await server.ended()).code).toBe(0)
+    const again = await startOne(folder.path)
+    expect((await runHere(['del', 'greeting', '--prev-kv', '--endpoints', again.url])).stdout).toBe(
+      '1\ngreeting\nhello\n',
+    )
+    again.server.signal('SIGINT')
+    expect((await again.server.ended()).code).toBe(0)
+  })
+
+  test('a directory or port that is in use is reported with its flag', async () => {
+    using folder = temporaryFolder()
+    const { server, url } = await startOne(`${folder.path}/a`)
+    const peers = ['--initial-advertise-peer-urls', 'http://127.0.0.1:0']
+    const [sameDirectory, samePort] = await Promise.all([
+      run(['start', '--data-dir', `${folder.path}/a`, '--listen-client-urls', 'http://127.0.0.1:0', ...peers]),
+      run(['start', '--data-dir', `${folder.path}/b`, '--listen-client-urls', url, ...peers]),
+    ])
+    expect(sameDirectory.stderr).toMatch(new RegExp(`--data-dir: .*${server.child.pid}`))
+    expect(samePort.stderr).toContain(`--listen-client-urls: port ${url.split(':')[2]} on 127.0.0.1 is in use`)
+    expect([sameDirectory.code, samePort.code]).toEqual([1, 1])
+    server.signal('SIGTERM')
+    await server.ended()
+
+    const again = await startOne(`${folder.path}/a`, '--initial-cluster-token', 'another')
+    expect(again.server.stderr).toMatch(/has data, so this is still member [0-9a-f]{16} of cluster [0-9a-f]{16}\./)
+  })
+})
+
+describe('cluster dev', () => {
+  async function startCluster(path: string, port: number): Promise<Running> {
+    const cluster = synod(['cluster', 'dev', '--base-port', String(port), '--data-dir', path])
+    onTestFinished(() => cluster.kill())
+    await cluster.said(/Ctrl-C stops the cluster/)
+    return cluster
+  }
+
+  test('a killed member is reported and the others keep serving; Ctrl-C stops all gracefully, a second one at once; the data stays', async () => {
+    using folder = temporaryFolder()
+    const port = await freePorts(6)
+    const endpoints = [0, 2, 4].map((i) => `127.0.0.1:${port + i}`).join(',')
+    const cluster = await startCluster(folder.path, port)
+    expect((await runHere(['put', 'a', '1', '--endpoints', endpoints])).stdout).toBe('OK\n')
+    const [, pid] = await cluster.said(/pid (\d+) *\n/)
+    process.kill(Number(pid), 'SIGKILL')
+    await cluster.said(/was killed by SIGKILL: the others continue/)
+    expect((await runHere(['put', 'b', '2', '--endpoints', endpoints])).code).toBe(0)
+    cluster.signal('SIGINT')
+    expect((await cluster.ended()).code).toBe(0)
+
+    const again = await startCluster(folder.path, port)
+    expect((await runHere(['get', '', '--prefix', '--keys-only', '--endpoints', endpoints])).stdout).toBe('a\nb\n')
+    // A member that ignored signals would be waited for.
+    const [, deaf] = await again.said(/pid (\d+)/)
+    process.kill(Number(deaf), 'SIGSTOP')
+    again.signal('SIGINT')
+    await again.said(/stopping/)
+    // npm forwards the signal that the terminal has already sent, which must not count as a second one.
+    again.signal('SIGINT')
+    await sleep(500)
+    expect(again.child.exitCode).toBeNull()
+    again.signal('SIGINT')
+    expect((await again.ended()).code).toBe(1)
+    while (!(await isFree(port))) await sleep(20)
+  })
+
+  test('a port that is in use stops the start, and is reported with its flag', async () => {
+    using folder = temporaryFolder()
+    const port = await freePorts(4)
+    const { server } = await startOne(`${folder.path}/other`, '--listen-client-urls', `http://127.0.0.1:${port + 2}`)
+    const { code, stdout } = await run([
+      'cluster',
+      'dev',
+      '--nodes',
+      '2',
+      '--base-port',
+      String(port),
+      '--data-dir',
+      `${folder.path}/cluster`,
+    ])
+    expect(code).toBe(1)
+    expect(stdout).toMatch(new RegExp(`m2 .*port ${port + 2} .*in use`))
+    server.signal('SIGTERM')
+    await server.ended()
+  })
+})

@@ -1,0 +1,295 @@
+import { Argument, Command, CommanderError } from 'commander'
+import { addCommand } from '../terminal/add-command.ts'
+import type { Attack } from 'synod/internal/lab/pbft'
+import type { Done } from '../terminal/add-command.ts'
+import { addAuthCommands } from './auth/auth-program.ts'
+import { addCertificates } from './auth/certificates-program.ts'
+import type { DevOptions } from './dev/cluster-dev.ts'
+import { addClusterCommands } from './cluster/cluster-program.ts'
+import { completionFor, shellNames } from './completion.ts'
+import type { Shell } from './completion.ts'
+import { addKubernetes } from './kubernetes/kubernetes-program.ts'
+import { addKvCommands } from './kv/kv-program.ts'
+import { addLeaseCommands } from './lease/lease-program.ts'
+import { printableLines, printError, printLine, printWarning } from '../terminal/output.ts'
+import { addEtcd, withEtcdCommand } from './start/etcd-program.ts'
+import { applyDefaultDataDir, checkAbandonedDataDir } from '../config/default-data-dir.ts'
+import { addEtcdFlags, takeEtcdFlags } from '../config/etcd-flags.ts'
+import { checkEtcdctlVariables, checkEtcdVariables } from '../config/etcd-variables.ts'
+import { CommandError, exitCodes, UsageError } from '../base/exit.ts'
+import { addSettings, checkEnvironment, coversEnvironment, exitCodeOf, whole, writtenOut } from '../config/options.ts'
+import { sharedSettings, startSettingGroups, startSettings } from '../config/start-settings.ts'
+import type { StartOptions } from '../config/start-settings.ts'
+import { synodCommit, synodVersion } from '../base/version.ts'
+import { addDoctor } from './doctor/program.ts'
+import { addAudit } from './audit/audit-program.ts'
+import { addLab, addRegisteredProtocols } from '../study/program.ts'
+
+type Environment = Readonly<Record<string, string | undefined>>
+
+/**
+ * Runs the command in `given` and returns the exit code. A failure that the user can fix is printed as one message on
+ * standard error, without a stack trace.
+ */
+export async function run(given: readonly string[], environment: Environment): Promise<number> {
+  const argv = withEtcdCommand(given)
+  let exitCode: number = exitCodes.ok
+  const program = programFor(argv, environment, (code) => {
+    exitCode = code
+  })
+  await addRegisteredProtocols(program, argv)
+  try {
+    checkEnvironment(environment, program)
+    await program.parseAsync(writtenOut(argv, program))
+    return exitCode
+  } catch (error) {
+    // commander has printed the error already.
+    if (error instanceof CommanderError) {
+      const hint = hints[argv[2] ?? '']
+      if (error.code === 'commander.unknownOption' && hint !== undefined) printError(hint)
+      return exitCodeOf(error.exitCode)
+    }
+    if (!(error instanceof CommandError)) throw error
+    printError(`synod: ${error.message}`)
+    return error.exitCode
+  }
+}
+
+const keyHint = 'A key that begins with - goes after --, as in: synod'
+
+/** Hints by command, for an argument that begins with `-` but is not a flag. */
+const hints: Readonly<Record<string, string>> = {
+  get: `${keyHint} get -- -key`,
+  del: `${keyHint} del -- -key`,
+  watch: `${keyHint} watch -- -key. So does a command with flags: synod watch key -- ls -l`,
+  put: `${keyHint} put -- -key value. So does such a value.`,
+  lock: 'A command with flags goes after --, as in: synod lock name -- ls -l',
+}
+
+const examples = `
+Examples:
+  synod cluster dev       # three members on this machine, data in ./synod-data
+  synod start             # one member on 127.0.0.1:2379
+  synod put greeting hello
+  synod get greeting
+  synod lock backup -- ./backup.sh
+  synod status --cluster
+  synod simulate          # test Raft under simulated faults
+  synod member add --help # options and examples for one command
+
+Exit codes:
+  0    Success
+  1    Failure. A write was not applied.
+  2    Invalid command line, environment or input
+  3    No response. A write may have been applied, or may still be.
+  4    The key does not exist (get)
+  130  Interrupted (lock and elect: only while waiting)
+lock exits with the exit code of its command.
+
+Many options can be set with SYNOD_<OPTION> environment variables, which each
+command's help lists. Flags override them.
+A key that begins with - goes after --, as in: synod get -- -key`
+
+/**
+ * Defining all commands would take a fifth of the time of `synod get`. A command on keys therefore gets only its own
+ * group, and `start` only itself, unless the environment has a variable that must be checked against the others.
+ */
+function programFor(argv: readonly string[], environment: Environment, done: Done): Command {
+  const program = emptyProgram(environment)
+  if (argv[2] === 'start') addStart(program, environment, done)
+  else addKvCommands(program, done, behindDashes(argv))
+  const isEnough =
+    program.commands.some((command) => command.name() === argv[2]) && coversEnvironment(environment, program)
+  return isEnough ? program : createProgram(argv, environment, done)
+}
+
+function behindDashes(argv: readonly string[]): string[] {
+  return argv.includes('--') ? argv.slice(argv.indexOf('--') + 1) : []
+}
+
+function emptyProgram(environment: Environment): Command {
+  const program = new Command('synod')
+    .description('An etcd-compatible key-value store, with tools to study consensus protocols.')
+    .version(synodVersion(), '-V, --version', 'Print the version')
+    .helpOption('-h, --help', 'Show this help')
+    .exitOverride()
+    .configureOutput({ outputError: (text, write) => write(printableLines(text)) })
+    .configureHelp({
+      minWidthToWrap: 30,
+      // Lists show only each command's name and first sentence, so that most entries fit on one line.
+      subcommandTerm: (command) => command.name(),
+      subcommandDescription: (command) => command.description().replace(/\. .*/, '.'),
+    })
+    .addHelpText('after', examples)
+  program.hook('preAction', (_, command) => applyDefaultDataDir(command, environment))
+  program.hook('preAction', (_, command) => checkForeignVariables(command, environment))
+  return program
+}
+
+/** Defines all commands. The reference pages are generated from the result. */
+export function createProgram(argv: readonly string[], environment: Environment, done: Done): Command {
+  const program = emptyProgram(environment)
+  program.commandsGroup('Run a server:')
+  addStart(program, environment, done)
+  // It reads the ETCD_* variables, so the completer has none to warn about.
+  addEtcd(program, environment, settingsCompleter({}), done)
+  addDevCluster(program, environment, done)
+  addKubernetes(program, done)
+  program.commandsGroup('Read and write keys:')
+  addKvCommands(program, done, behindDashes(argv))
+  program.commandsGroup('Leases, locks and elections:')
+  addLeaseCommands(program, done)
+  program.commandsGroup('Operate a cluster:')
+  addClusterCommands(program, done)
+  const doctor = 'Diagnose this machine, a data directory and a cluster. Says how to fix each problem.'
+  addDoctor(addCommand(program, 'doctor', doctor, []), settingsCompleter(environment), async (options, asked) =>
+    done(await (await import('./doctor/command.ts')).doctor(options, asked, settingsCompleter({}))),
+  )
+  program.commandsGroup('Security:')
+  addAuthCommands(program, done)
+  addCertificates(program, done)
+  addAudit(program, done)
+  program.commandsGroup('Study and test protocols:')
+  addLab(program, done)
+  program.commandsGroup('Other commands:').helpCommand('help [command]', 'Show help for a command.')
+  addCompletion(program, done)
+  addCommand(program, 'version', 'Print the version and the commit.', [])
+    .addHelpText('after', '\nExample:\n  synod version')
+    .action(() => {
+      printLine(synodVersion())
+      printLine(`commit ${synodCommit}`)
+      done(exitCodes.ok)
+    })
+  return program
+}
+
+/**
+ * Checks etcd's and etcdctl's variables for client commands, and for `restore`, which has a member's settings but no
+ * log.
+ */
+function checkForeignVariables(command: Command, environment: Environment): void {
+  if (command.options.some(({ long }) => long === '--endpoints'))
+    for (const warning of checkEtcdctlVariables(command, environment)) printWarning(warning)
+  if (command.name() !== 'restore') return
+  const { warnings, errors } = checkEtcdVariables(command, environment)
+  if (errors.length > 0) throw new UsageError(errors.join('\n'))
+  for (const warning of warnings) printWarning(warning)
+}
+
+/** Applies the configuration file below flags and environment variables, and translates etcd's flags. */
+function settingsCompleter(environment: Environment): (command: Command) => Promise<void> {
+  return async (command) => {
+    const { configFile } = command.opts<StartOptions>()
+    const warnings: string[] = []
+    if (configFile !== undefined) {
+      const given = (await import('../config/config-file.ts')).applyConfigFile(command, configFile)
+      if (given.lines.size === 0) warnings.push(`--config-file ${configFile} sets nothing`)
+      warnings.push(...given.overridden)
+      checkAbandonedDataDir(command, environment)
+      command.setOptionValue('settingLines', given)
+    }
+    warnings.push(...takeEtcdFlags(command))
+    const variables = checkEtcdVariables(command, environment)
+    command.setOptionValue('ignored', [...warnings, ...variables.warnings])
+    command.setOptionValue('unread', variables.errors)
+  }
+}
+
+function addStart(program: Command, environment: Environment, done: Done): void {
+  const description =
+    'Run one member. Without options, this is a durable single-member cluster that listens only on loopback.'
+  const start = addCommand(program, 'start', description, [])
+  for (const [heading, settings] of Object.entries(startSettingGroups))
+    addSettings(start.optionsGroup(`${heading}:`), settings)
+  addEtcdFlags(start)
+    .addHelpText(
+      'after',
+      `
+Other etcd flags are translated, ignored with a warning, or rejected with an
+explanation.
+
+Examples:
+  synod start
+  synod start --config-file synod.yaml    # name: a, data-dir: /var/lib/synod …
+  synod start --name a --listen-client-urls http://10.0.0.1:2379 \\
+    --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380 \\
+    --insecure-peers
+  synod certificates create --help        # how to set up TLS`,
+    )
+    .hook('preAction', settingsCompleter(environment))
+    .action(async (options: StartOptions) => done(await (await import('./start/start.ts')).start(options)))
+}
+
+function addDevCluster(program: Command, environment: Environment, done: Done): void {
+  const cluster = program
+    .command('cluster')
+    .description('Run a local development cluster (synod cluster dev).')
+    .exitOverride()
+  const dev = addCommand(cluster, 'dev', 'Run a cluster on this machine, with one process per member.', [
+    {
+      flag: '--nodes',
+      argument: 'count',
+      fallback: 3,
+      parse: whole(1, 13),
+      description: 'Number of members, at most 13',
+    },
+    {
+      flag: '--data-dir',
+      argument: 'directory',
+      fallback: 'synod-data',
+      description: "Directory for the members' data and logs",
+    },
+    {
+      flag: '--base-port',
+      argument: 'port',
+      fallback: 2379,
+      parse: whole(1, 65_500),
+      description: 'First port. Clients use this port, +2, +4 and so on. Peers use +1, +3, +5',
+    },
+    { flag: '--tls', description: 'Use TLS. The first start creates certificates in the data directory' },
+    {
+      flag: '--adversary',
+      argument: 'list',
+      description: 'With --engine pbft: the members that misbehave and their attacks, such as m2=equivocate',
+      environment: false,
+    },
+    ...sharedSettings,
+    { flag: '--log-outputs', argument: 'list', choices: ['default', 'stderr'], hidden: true, description: 'etcd flag' },
+  ])
+  addEtcdFlags(dev)
+    .addHelpText('after', '\nExamples:\n  synod cluster dev --nodes 5\n  synod cluster dev --tls --data-dir tls-data')
+    .hook('preAction', settingsCompleter(environment))
+    .action(async (options: DevOptions) =>
+      done(await (await import('./dev/cluster-dev.ts')).clusterDev(options, environment)),
+    )
+  // `cluster dev` starts Byzantine members with this hidden command. It is deliberately not an option of `start`.
+  const attack = { flag: '--attack', argument: 'name', required: true, environment: false } as const
+  const adversary = addSettings(cluster.command('adversary', { hidden: true }), [
+    ...startSettings,
+    { ...attack, description: 'How the member violates the protocol' },
+  ])
+  adversary
+    .exitOverride()
+    .action(async (options: StartOptions & { readonly attack: Attack }) =>
+      done(await (await import('./start/start.ts')).start(options, { attack: options.attack })),
+    )
+}
+
+function addCompletion(program: Command, done: Done): void {
+  addCommand(program, 'completion', 'Print a shell completion script.', [])
+    .addArgument(new Argument('<shell>').choices(shellNames))
+    .addHelpText(
+      'after',
+      `
+Add the line for your shell to its startup file.
+
+Examples:
+  source <(synod completion bash)       # ~/.bashrc
+  source <(synod completion zsh)        # ~/.zshrc, after compinit
+  synod completion fish | source        # ~/.config/fish/config.fish`,
+    )
+    .action((shell: Shell) => {
+      printLine(completionFor(shell, program))
+      done(exitCodes.ok)
+    })
+}

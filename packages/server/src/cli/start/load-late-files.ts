@@ -1,0 +1,19 @@
+import { readdirSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { CachedBundle } from '../code-cache/cached-bundle.ts'
+import { isExecutable, retainThreadProgram } from '../../base/package-files.ts'
+import { builtSite } from '../../http/site.ts'
+import { passwordProgram } from '../../users/passwords.ts'
+
+/**
+ * Loads the bundle's files that a member would otherwise read at their first use. An upgrade may have replaced or deleted
+ * them by then, while the member keeps running.
+ */
+export function loadLateFiles(): void {
+  if (isExecutable() || !import.meta.filename.endsWith('.cjs')) return
+  builtSite('console-page')
+  retainThreadProgram(passwordProgram())
+  // Unlike `import()`, this does not run the library yet, which would slow down every restart.
+  const load = CachedBundle.running?.load ?? createRequire(import.meta.url)
+  for (const name of readdirSync(import.meta.dirname)) if (/^prom-client-.*\.cjs$/.test(name)) load(`./${name}`)
+}

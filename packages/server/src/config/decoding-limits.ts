@@ -1,0 +1,28 @@
+import type { TxnRequest } from 'synod/internal/store'
+import { listLengthMax, readTxnWithin } from 'synod/internal/wire'
+import { memoryHere } from '../base/memory.ts'
+import type { ServerConfig } from './server-config.ts'
+
+// An element of two bytes in a request can take hundreds on the heap, so a limit on a request's size is not enough.
+
+export type TxnSettings = Pick<ServerConfig, 'maxTxnOps'>
+
+const { heapBytes } = memoryHere()
+/** A transaction is decoded several times: to be checked, logged and applied. */
+const totalOperationsMax = Math.floor(heapBytes / 2048)
+
+/** Decodes a client's transaction. Throws `TooMany` before one that is too long can fill the heap. */
+export function decodeTxn({ maxTxnOps }: TxnSettings, message: Uint8Array): TxnRequest {
+  return readTxnWithin(message, maxTxnOps, totalOperationsMax)
+}
+
+/** The limits for one message in JSON. */
+export interface JsonLimits {
+  readonly arrayLengthMax: number
+  /** Counts every object, array, string, number and literal. */
+  readonly valuesMax: number
+}
+
+export function jsonLimits({ maxTxnOps }: TxnSettings): JsonLimits {
+  return { arrayLengthMax: Math.max(maxTxnOps, listLengthMax), valuesMax: Math.floor(heapBytes / 1024) }
+}

@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest'
+import { connectionQuotas } from './connection-quotas.ts'
+import { silent } from '../../test/fixtures/one-node.ts'
+
+// Goal: a member keeps enough file descriptors for itself, however many clients connect. Method: the computed quotas
+// for a range of open file limits.
+
+function clients(wanted: number | undefined, fileLimit: number): { max: number; warnings: string[] } {
+  const warnings: string[] = []
+  const log = { ...silent, warn: (text: string) => void warnings.push(text) }
+  return { max: connectionQuotas(wanted, fileLimit, log).clients.max, warnings }
+}
+
+test('pitfall own: client and metrics connections leave a member its reserved descriptors', () => {
+  for (const limit of [64, 150, 256, 1024, 65_536, 1_048_576]) {
+    const { clients: ofClients, metrics } = connectionQuotas(undefined, limit, silent)
+    const left = limit - ofClients.max - metrics.max
+    expect(left, String(limit)).toBeGreaterThanOrEqual(Math.min(96, Math.floor(limit / 3)))
+    expect(ofClients.max).toBeGreaterThan(0)
+  }
+})
+
+test('the setting lowers or raises the quota, within the open file limit', () => {
+  expect(clients(undefined, 1_048_576)).toEqual({ max: 16_384, warnings: [] })
+  expect(clients(100_000, 1_048_576)).toEqual({ max: 100_000, warnings: [] })
+  expect(clients(10, 1024)).toEqual({ max: 10, warnings: [] })
+  expect(clients(2000, 1024)).toEqual({ max: 832, warnings: [expect.stringContaining('ulimit -n')] })
+})
+
+test('without a known open file limit, a default applies and the setting is not capped', () => {
+  expect(clients(undefined, 0)).toEqual({ max: 4096, warnings: [] })
+  expect(clients(20_000, 0)).toEqual({ max: 20_000, warnings: [] })
+})

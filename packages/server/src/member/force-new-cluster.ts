@@ -1,0 +1,159 @@
+import { randomUUID } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { isError, simpleMembership } from 'synod/internal/core'
+import type { Logger } from 'synod/internal/core'
+import { syncDirectory } from 'synod/internal/runtime'
+import { isForCmd, quoted } from '../base/shell.ts'
+import { CommandError, messageOf } from '../base/exit.ts'
+import { restoredCluster } from '../base/identity.ts'
+import type { ServerConfig } from '../config/server-config.ts'
+import { initialMemberIdentity } from './member-identity.ts'
+import { readSnapshot } from '../snapshots/read-snapshot.ts'
+import { restoreDirectory } from '../snapshots/restore-directory.ts'
+import { describeSalvaged, memberOnDisk, salvageDirectory } from '../snapshots/salvage-directory.ts'
+import { writeSnapshot } from '../snapshots/write-snapshot.ts'
+
+// The data directory may be a mount point, so everything happens inside it:
+//
+// 1. The files of the new cluster are written to `new-cluster.tmp`.
+// 2. That directory is renamed to `new-cluster`. From here on, any start finishes the remaining steps.
+// 3. The old files move to `old-cluster-ID`, and `identity` moves last.
+// 4. The new files move up, and `identity` moves first. So step 3 is complete once `new-cluster` has no `identity`.
+
+const unfinished = 'new-cluster.tmp'
+const ready = 'new-cluster'
+const identity = 'identity'
+/** Exists from a forced start until the next start without the flag. It holds the revision bump. */
+const marker = 'forced'
+const applied = '--force-new-cluster was already applied to this directory'
+
+/**
+ * Carries out `--force-new-cluster`, or finishes one that was interrupted. The caller holds the lock on the directory,
+ * and has not opened any file in it. Returns true if the flag is ignored because it was already applied.
+ */
+export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger): Promise<boolean> {
+  const { directory, bumpRevision } = config
+  try {
+    await replaceFiles(directory, log)
+    if (!config.forceNewCluster) forgetForcedStart(directory)
+    else if (existsSync(join(directory, marker))) {
+      if (bumpRevision !== undefined && readFileSync(join(directory, marker), 'utf8') !== String(bumpRevision))
+        throw new CommandError(`${applied}, but not with --bump-revision ${bumpRevision}. ${howToRepeat(directory)}`)
+      // Otherwise a flag that was left in a unit file would split the new cluster at each restart.
+      log.warn(`${applied}, and is ignored: remove the flag. ${howToRepeat(directory)}`)
+      return true
+    } else {
+      await writeNewCluster(config, log)
+      await replaceFiles(directory, log)
+    }
+    return false
+  } catch (error) {
+    if (!isError(error) || !('syscall' in error)) throw error
+    throw new CommandError(
+      `--force-new-cluster: ${messageOf(error)}. No data was lost: fix the cause, and start the member again`,
+    )
+  }
+}
+
+/**
+ * The error for a member that has ignored the flag and finds no quorum. Only the operator knows whether this is a second
+ * disaster, or a power failure with the flag left on. In the latter case, forcing would split the cluster.
+ */
+export function forcedWithoutQuorum(directory: string): CommandError {
+  return new CommandError(
+    `${applied}, and the cluster has no quorum. If the other members will come back, remove the flag. ${howToRepeat(directory)}`,
+  )
+}
+
+function howToRepeat(directory: string): string {
+  const remove = isForCmd() ? 'del' : 'rm'
+  return `To force another new cluster, run \`${remove} ${quoted(join(directory, marker))}\` and start the member again`
+}
+
+/** Lets the next `--force-new-cluster` take effect. */
+export function forgetForcedStart(directory: string): void {
+  if (!existsSync(join(directory, marker))) return
+  rmSync(join(directory, marker))
+  syncDirectory(directory)
+}
+
+async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void> {
+  const { directory, engine, bumpRevision = 0 } = config
+  const old = await memberOnDisk(directory)
+  if (old.protocol !== engine)
+    throw new CommandError(`--data-dir ${directory} was written by ${old.protocol}: add --engine ${old.protocol}`)
+  const owner = config.cluster.members.find(({ node }) => node === old.self)
+  if (owner !== undefined && owner.name !== config.name) {
+    throw new CommandError(
+      `--data-dir ${directory} has the data of member ${owner.name}, but --name is ${config.name}: use the settings of ${owner.name}`,
+    )
+  }
+  const data = await salvageDirectory(directory, engine)
+  if (data.damage.length > 0) {
+    throw new CommandError(
+      `--data-dir ${directory} is damaged: ${data.damage.join('; ')}. Use another member's directory, or save what is ` +
+        `left with \`synod snapshot save FILE --data-dir ${quoted(directory)} --skip-damaged\` and restore that file`,
+    )
+  }
+  const { self, membership } = initialMemberIdentity(config)
+  const alone = simpleMembership([self], { [self]: membership.contacts[self] ?? '' })
+  const cluster = restoredCluster(config.cluster, randomUUID())
+  const staging = join(directory, unfinished)
+  rmSync(staging, { recursive: true, force: true })
+  const backup = join(directory, 'snapshot-aside')
+  try {
+    // A backup leaves out what only the old cluster understands: its alarms, and the term that may expire leases.
+    writeSnapshot(data.machine.store, backup)
+    const { machine } = await readSnapshot(backup, {
+      skipHashCheck: false,
+      bumpRevision,
+      markCompacted: bumpRevision > 0,
+    })
+    await restoreDirectory({ directory: staging, engine, cluster, self, membership: alone, state: machine })
+    writeFileSync(join(staging, marker), String(bumpRevision), { mode: 0o600, flush: true })
+    syncDirectory(staging)
+    renameSync(staging, join(directory, ready))
+  } finally {
+    rmSync(backup, { force: true })
+    rmSync(staging, { recursive: true, force: true })
+  }
+  syncDirectory(directory)
+  const bumped = bumpRevision === 0 ? [] : [`The revision was raised to ${data.machine.store.revision + bumpRevision}.`]
+  log.warn(
+    `--force-new-cluster: this member is now the only member of the new cluster ${cluster}. ` +
+      `${[...describeSalvaged(data), ...bumped].join(' ')} Remove the flag, and add members with \`synod member add\``,
+  )
+}
+
+/** Steps 3 and 4. Each rename is atomic, and they can be resumed after a crash. */
+async function replaceFiles(directory: string, log: Logger): Promise<void> {
+  const staged = join(directory, ready)
+  if (!existsSync(staged)) return
+  if (existsSync(join(staged, identity))) {
+    if (existsSync(join(directory, identity))) {
+      const kept = join(directory, `old-cluster-${(await memberOnDisk(directory)).cluster}`)
+      mkdirSync(kept, { recursive: true, mode: 0o700 })
+      syncDirectory(directory)
+      move(directory, kept, filesIn(directory))
+      move(directory, kept, [identity])
+      log.info(`the files of the old cluster are kept in ${kept}; delete that directory when you no longer need it`)
+    }
+    move(staged, directory, [identity])
+  }
+  move(staged, directory, filesIn(staged))
+  rmSync(staged, { recursive: true })
+  syncDirectory(directory)
+}
+
+/** The files of a member, except for its identity and its lock. Other files are the operator's, and stay. */
+function filesIn(directory: string): string[] {
+  const own = /^(?:peers|openings|watermarks|removed|forced|diverged|journal-\d+|(?:snapshot|increment)(?:-\d+)+)$/
+  return readdirSync(directory).filter((name) => own.test(name))
+}
+
+function move(from: string, to: string, names: readonly string[]): void {
+  for (const name of names) renameSync(join(from, name), join(to, name))
+  syncDirectory(to)
+  syncDirectory(from)
+}

@@ -1,0 +1,45 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Logger } from 'synod/internal/core'
+import type { Member } from 'synod/internal/member'
+import type { ServerConfig } from '../config/server-config.ts'
+import { finishesWithin } from '../base/output/finishes-within.ts'
+
+/** Twice the interval at which the other members' event logs look for a new leader. */
+const stayMs = 200
+
+interface StoppingMember {
+  readonly assembled: { readonly member: Pick<Member<unknown, unknown, unknown>, 'status' | 'leadership'> }
+  handOver(graceMs: number, giveUp: Promise<unknown>): Promise<void>
+}
+
+/**
+ * Hands leadership over, and stays connected while the successor takes over. Closed connections would delay its first
+ * commit, and the other members would log them as the cause of the election. `drained` resolves when no client waits.
+ */
+export async function handOver(
+  running: StoppingMember,
+  { electionTimeout, heartbeatInterval }: ServerConfig,
+  graceMs: number,
+  drained: Promise<unknown>,
+  log: Logger,
+): Promise<void> {
+  const { member } = running.assembled
+  const deadline = performance.now() + graceMs
+  const needsSuccessor = member.status.leading && member.status.membership.voters.length > 1
+  // This allows for the round trips to the other members.
+  const { resignAfter } = member.leadership
+  const noSuccessor = drained.then(async () => sleep(resignAfter, undefined, { ref: false }))
+  // The cluster commits nothing during the election, so the work of closing the clients' connections goes first.
+  if (needsSuccessor) await finishesWithin(Math.min(heartbeatInterval, graceMs / 10), drained)
+  await running.handOver(Math.max(0, deadline - performance.now()), noSuccessor)
+  if (!needsSuccessor) return
+  if (!member.status.leading) {
+    const electedBy = Math.min(deadline, performance.now() + resignAfter - electionTimeout)
+    while (member.status.leader === undefined && performance.now() < electedBy) await sleep(stayMs)
+    await sleep(stayMs)
+  }
+  if (member.status.leader !== undefined && !member.status.leading) log.info('transferred leadership')
+  else if (resignAfter > graceMs)
+    log.warn('stopping before a successor has taken over: the disks or the network are slow')
+  else log.warn('stopping without a successor: the other members may be down or stopping too')
+}

@@ -1,0 +1,138 @@
+import { lstatSync, rmSync } from 'node:fs'
+import { connect, createServer, type ListenOptions } from 'node:net'
+import { isError } from 'synod/internal/core'
+import type { GrpcServer, ServeOptions } from 'synod/internal/grpc'
+import { isSocketUrl, whyUnusable, type Address } from '../config/addresses.ts'
+import { CommandError, messageOf } from '../base/exit.ts'
+import { listenHost } from '../config/listen-host.ts'
+import { peerAddressesOf, type ServerConfig } from '../config/server-config.ts'
+
+/** Listens, and returns the URL for clients. Throws a `CommandError` that names the flag. */
+async function listen(
+  server: Pick<GrpcServer, 'listen'>,
+  address: Address,
+  flag: string,
+  config: ServerConfig,
+): Promise<string> {
+  const { host } = address
+  try {
+    const bound = await server.listen(listenHost(address, config), address.port)
+    return address.port === bound.port ? address.url : address.url.replace(/:\d+$/, `:${bound.port}`)
+  } catch (error) {
+    const code = isError(error) && 'code' in error ? String(error.code) : ''
+    if (code === 'EADDRINUSE') {
+      throw new CommandError(
+        `${flag}: port ${address.port} on ${host} is in use: stop the process that uses it, or choose another port`,
+      )
+    }
+    const why = whyUnusable[code]
+    if (why !== undefined) throw new CommandError(`${flag}: ${address.url} ${why}`)
+    throw error
+  }
+}
+
+type Listener = Pick<GrpcServer, 'listen' | 'listenOnSocket'>
+
+/** Like `listen`, for an address that may be a Unix domain socket. */
+async function listenOnClientAddress(
+  server: Listener,
+  address: Address,
+  flag: string,
+  config: ServerConfig,
+): Promise<string> {
+  const { path, url } = address
+  if (path === undefined) return listen(server, address, flag, config)
+  try {
+    await removeStaleSocket(path)
+    await server.listenOnSocket(path)
+    return url
+  } catch (error) {
+    throw new CommandError(`${flag}: cannot listen on ${url}: ${messageOf(error)}`)
+  }
+}
+
+/** A process that is killed leaves its socket's file behind. Throws if the file is anything else. */
+async function removeStaleSocket(path: string): Promise<void> {
+  const found = lstatSync(path, { throwIfNoEntry: false })
+  if (found === undefined) return
+  if (!found.isSocket()) throw new Error('the file exists, and is not a socket: choose another path')
+  await new Promise<void>((resolve, reject) => {
+    const socket = connect({ path }, () => {
+      socket.destroy()
+      reject(new Error('the socket is in use: stop the process that uses it, or choose another path'))
+    })
+    socket.on('error', (error: NodeJS.ErrnoException) => (error.code === 'ECONNREFUSED' ? resolve() : reject(error)))
+  })
+  rmSync(path)
+}
+
+/** The options that differ between the client ports of a member. */
+export type ClientPort = Pick<ServeOptions, 'routes' | 'tls' | 'other' | 'pages'>
+
+/** Opens the client ports, and returns the URLs that serve gRPC. They serve HTTP too, unless that has its own URLs. */
+export async function listenForClients(
+  config: ServerConfig,
+  { routes, tls, ...http }: ClientPort,
+  open: (port: ClientPort) => GrpcServer,
+): Promise<string[]> {
+  const { clientAddresses, httpAddresses } = config
+  const urls: string[] = []
+  for (const address of clientAddresses) {
+    const server = open({ routes, tls: address.secure ? tls : undefined, ...(httpAddresses.length === 0 ? http : {}) })
+    urls.push(await listenOnClientAddress(server, address, '--listen-client-urls', config))
+  }
+  for (const address of httpAddresses) {
+    const server = open({ routes: new Map(), tls: address.secure ? tls : undefined, ...http })
+    await listenOnClientAddress(server, address, '--listen-client-http-urls', config)
+  }
+  return urls
+}
+
+interface MetricsServer {
+  listen(host: string, port: number, tls: ClientPort['tls']): Promise<{ port: number }>
+}
+
+/** Opens the ports that serve only metrics and health endpoints, and returns their URLs. */
+export async function listenForMetrics(
+  config: ServerConfig,
+  web: MetricsServer,
+  tls: ClientPort['tls'],
+): Promise<string[]> {
+  const urls: string[] = []
+  for (const address of config.metricsAddresses) {
+    const port = { listen: async (...at: [string, number]) => web.listen(...at, address.secure ? tls : undefined) }
+    urls.push(await listen(port, address, '--listen-metrics-urls', config))
+  }
+  return urls
+}
+
+/** Checks all listen addresses early, before the directory is formatted or recovered, which can take minutes. */
+export async function checkListenAddresses(config: ServerConfig): Promise<void> {
+  for (const address of config.clientAddresses)
+    await listenOnClientAddress(briefly, address, '--listen-client-urls', config)
+  for (const address of config.httpAddresses)
+    await listenOnClientAddress(briefly, address, '--listen-client-http-urls', config)
+  for (const address of config.metricsAddresses) await listen(briefly, address, '--listen-metrics-urls', config)
+  for (const address of peerAddressesOf(config)) await listen(briefly, address, '--listen-peer-urls', config)
+}
+
+/** The client URLs that a member publishes. Only its own machine can use a socket, so other URLs come first. */
+export function advertisedUrls({ advertisedClientUrls }: ServerConfig, listening: readonly string[]): string[] {
+  const urls = advertisedClientUrls ?? listening
+  const [sockets, others] = [urls.filter(isSocketUrl), urls.filter((url) => !isSocketUrl(url))]
+  return advertisedClientUrls === undefined && others.length > 0 ? others : [...others, ...sockets]
+}
+
+/** Closes the port again at once, because an open port would make the member look as if it were serving. */
+const briefly: Listener = {
+  listen: async (host, port) => listenBriefly({ host, port }).then(() => ({ port })),
+  listenOnSocket: async (path) => listenBriefly({ path }),
+}
+
+async function listenBriefly(at: ListenOptions): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const server = createServer((socket) => socket.destroy())
+    server.once('error', reject)
+    server.listen({ ...at, exclusive: true }, () => server.close(() => resolve()))
+  })
+}

@@ -1,0 +1,51 @@
+import { generateKeyPairSync, type KeyObject } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { mergeContact, writeContact } from 'synod/internal/member'
+import { identify, memberWithKey } from '../base/identity.ts'
+import { signerText } from '../config/signers.ts'
+import { keysOfSeedPeers, wrongKey } from './member-keys.ts'
+import { discoveryOf, initialMemberIdentity } from './member-identity.ts'
+
+// Goal: a Byzantine member that publishes another member's address cannot mislead a joining member. Method: the member
+// metadata that f + 1 honest members would then report.
+
+const url = (name: string): string => `http://${name}.test:2380`
+const keys = new Map(['a', 'liar', 'new'].map((name) => [name, generateKeyPairSync('ed25519').publicKey]))
+const keyOf = (name: string): KeyObject => keys.get(name) as KeyObject
+
+function settings(names: readonly string[], token: string, name: string) {
+  const cluster = identify(
+    names.map((one) => ({ name: one, peerUrl: url(one) })),
+    token,
+  )
+  const publicKeys = Object.fromEntries(cluster.members.map((one) => [one.node, keyOf(one.name)]))
+  const self = cluster.members.find((one) => one.name === name)
+  if (self === undefined) throw new Error(`${name} is named`)
+  return { cluster, self, signing: { publicKeys } }
+}
+
+test('a joining member identifies an initial member by its original key, whatever address it publishes', () => {
+  const liar = settings(['a', 'liar'], 'first', 'liar')
+  const { contacts } = initialMemberIdentity(liar).membership
+  const id = liar.self.node
+  const introducers = { ...contacts, [id]: mergeContact(contacts[id], writeContact({ peerUrls: [url('a')] })) }
+  const { cluster, signing } = settings(['a', 'liar', 'new'], 'another token', 'new')
+  const found = keysOfSeedPeers(introducers, cluster.members, signing.publicKeys)
+  expect(found[id]?.equals(keyOf('liar'))).toBe(true)
+})
+
+test('a joining member recognizes its own ID by its key', () => {
+  const discovery = discoveryOf({ ...settings(['a', 'liar', 'new'], 'first', 'new'), engine: 'pbft' }, undefined)
+  const ids = ['liar', 'new'].map((name) => memberWithKey(signerText(keyOf(name))))
+  expect(ids.map((id) => discovery.isSelf(id))).toEqual([false, true])
+})
+
+test('a moved member refuses the directory of a member with another key', () => {
+  const first = initialMemberIdentity(settings(['a', 'liar'], 'first', 'a'))
+  const refusal = (name: string): string | undefined => {
+    const moved = settings(['a', 'liar', 'new'], 'first', name)
+    const signing = { ...moved.signing, keyFile: 'key', signersFile: 'signers' }
+    return wrongKey({ ...moved, signing, directory: 'data' }, first, first.membership)?.message
+  }
+  expect([refusal('a'), refusal('liar')]).toEqual([undefined, expect.stringMatching(/is not the key of the member/)])
+})

@@ -1,0 +1,268 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { engines, memberPartsOf, MemberWithLeases, pbftEngineWith } from 'synod/internal/assembly'
+import type { Engine, MemberIdentity } from 'synod/internal/assembly'
+import { faultModels } from 'synod/internal/assembly/names'
+import { isByzantineEngine } from 'synod/internal/core'
+import type { Halt, Index, Logger, Membership, NodeId } from 'synod/internal/core'
+import { readContact } from 'synod/internal/member'
+import type { Member, MemberHooks, Replica } from 'synod/internal/member'
+import { HaltedAtStart, launchMember, nativeChecksum, StartFailed, withResolvers } from 'synod/internal/runtime'
+import type { PeerTls, ProcessParts } from 'synod/internal/runtime'
+import { Budget, budgetLimits, ReplicatedStore, type StoreContext } from 'synod/internal/store'
+import type { ServerConfig } from '../config/server-config.ts'
+import { pendingLimits } from '../config/client-limits.ts'
+import { CommandError, exitCodes } from '../base/exit.ts'
+import { listenHost } from '../config/listen-host.ts'
+import { mayLackUsersChange } from '../etcd/auth/restored-permissions.ts'
+import { RaiseFilter } from '../etcd/cluster/raise-filter.ts'
+import { failedCheckIn } from '../etcd/maintenance/failed-check.ts'
+import type { OpenedMember } from '../etcd/opened-member.ts'
+import type { MemberMeters } from '../observe/metrics/sources.ts'
+import { forcedWithoutQuorum, forceNewClusterIfAsked } from './force-new-cluster.ts'
+import { handOver } from './hand-over.ts'
+import { checkListenAddresses } from './listening.ts'
+import { ApplyMeters } from '../observe/metrics/applying.ts'
+import { PeerWatch } from '../etcd/cluster/peer-watch.ts'
+import { keysOf, wrongKey } from './member-keys.ts'
+import { addressBookOf, explainRemoval, hasOtherSettings, identifyMember } from './member-identity.ts'
+import { SlowLog } from '../observe/slow-log.ts'
+
+/** The member has halted, and will halt again unless the cause is fixed. */
+export class MemberHalted extends CommandError {
+  readonly code: Halt['code']
+  constructor(message: string, { code }: Halt) {
+    super(message, code === 'removed' ? exitCodes.ok : exitCodes.failed)
+    this.code = code
+  }
+}
+
+/** Opens or formats the data directory, and joins the cluster. Calls `halted` if the member stops by itself. */
+export async function openMember(
+  config: ServerConfig,
+  tls: PeerTls | undefined,
+  log: Logger,
+  halted: (reason: Halt) => void,
+): Promise<OpenedMember & { readonly meters: MemberMeters }> {
+  const budget = faultModels[config.engine].isByzantine ? new Budget() : undefined
+  const machine = new ReplicatedStore(nativeChecksum, undefined, budget)
+  const applyMeters = new ApplyMeters()
+  const hooks = { ...observingHooks(applyMeters, new SlowLog(config, log)), recovered: () => logRecovery(machine, log) }
+  const peers = new PeerWatch(config.heartbeatInterval, () => performance.now())
+  const needResponsiveness = new Set<object>()
+  const self = withResolvers<NodeId>()
+  const start = { ignoresForce: false, hasHalted: false }
+  // Other halts may occur before the member knows its identity.
+  const explained = async (halt: Halt): Promise<Halt> =>
+    halt.code === 'removed' ? explainRemoval(config, tls, await self.promise, halt) : halt
+  const running = await launchMember({
+    directory: config.directory,
+    listen: { ...config.peerAddress, host: listenHost(config.peerAddress, config) },
+    alsoListen: config.otherPeerAddresses.map((at) => ({ port: at.port, host: listenHost(at, config) })),
+    given: addressBookOf(config),
+    electionTimeout: config.electionTimeout,
+    tls,
+    log,
+    onHalt: (halt) => {
+      start.hasHalted = true
+      void explained(halt).then(halted)
+    },
+    onHeard: (from) => peers.heard(from),
+    mayBlock: () => needResponsiveness.size === 0,
+    refuseFirstRelease: () => refuseFirstRelease(machine),
+    identify: async (ports) => {
+      await checkListenAddresses(config)
+      start.ignoresForce = await forceNewClusterIfAsked(config, log)
+      return identifyMember(config, ports, tls, log)
+    },
+    keys: (identity) => config.signing && keysOf(config.signing, config, identity),
+    assemble: async (parts) => {
+      self.resolve(parts.settings.self)
+      return assemble(config, parts, machine, hooks)
+    },
+    check: (identity, membership) => checkDirectory(config, identity, membership, log),
+  }).catch(async (error: unknown) => {
+    throw await explainFailedStart(error, config, explained)
+  })
+  const { member, restored } = running.assembled
+  // Accept clients only after the member has recovered the data that it had before the restart.
+  await new Promise<void>((resolve) => member.replay.whenSettled(resolve))
+  if (start.ignoresForce && !(await awaitQuorum(member, config)) && !start.hasHalted) {
+    await running.close()
+    throw forcedWithoutQuorum(config.directory)
+  }
+  return {
+    identity: running.identity,
+    replica: member,
+    machine,
+    applied: () => member.applied,
+    mayLackUsersChange: restored.mayLackUsersChange,
+    peers,
+    needResponsiveness,
+    traffic: running.peers,
+    meters: metersOf(member, applyMeters, running.disk),
+    halt: (reason) => running.enter(() => member.halt(reason)),
+    close: async (graceMs, drained) => {
+      if (graceMs > 0) await handOver(running, config, graceMs, drained, log)
+      await drained
+      await running.close()
+    },
+  }
+}
+
+function refuseFirstRelease({ store }: ReplicatedStore): string | undefined {
+  return store.level === 0
+    ? undefined
+    : 'the cluster has users or lease checkpoints, which your release does not support; start a newer release'
+}
+
+function observingHooks(meters: ApplyMeters, slow: SlowLog): MemberHooks<StoreContext> {
+  return {
+    applied: (duration, own) => {
+      meters.record(duration, own)
+      if (own !== undefined) slow.wrote(own)
+    },
+    served: (timings) => slow.served(timings),
+    failed: (error) => slow.failed(error),
+    synced: (duration) => slow.synced(duration),
+  }
+}
+
+function logRecovery({ store }: ReplicatedStore, log: Logger): void {
+  log.warn(`the revision was raised to ${store.revision}, and all earlier revisions were compacted`)
+}
+
+function metersOf(
+  member: Member<unknown, unknown, StoreContext>,
+  store: ApplyMeters,
+  disk: MemberMeters['disk'],
+): MemberMeters {
+  return { counters: member.counters, pending: () => member.proposals.outstanding, store, disk }
+}
+
+/** A store with a budget can fill it regardless of this member's quota, and a snapshot is larger than its data. */
+const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
+
+interface Assembled {
+  readonly member: MemberWithLeases<unknown, unknown, StoreContext>
+  /** Set when the engine starts. */
+  readonly restored: { readonly mayLackUsersChange: boolean }
+}
+
+async function assemble(
+  config: ServerConfig,
+  parts: ProcessParts,
+  machine: ReplicatedStore,
+  hooks: MemberHooks<StoreContext>,
+): Promise<Assembled> {
+  const engine = await engineOf(config)
+  const restored = { mayLackUsersChange: false }
+  const started = (): void => {
+    const undecided = engine.undecided(member.engine.state)
+    restored.mayLackUsersChange = mayLackUsersChange(member.status.repairing, undecided)
+  }
+
+  const raises = new RaiseFilter()
+  machine.admitsRaise = (index, level) => raises.admits(index, level)
+  const decided = (index: Index): void => {
+    if (isByzantineEngine(member.engine)) raises.decided(index, member.engine.membershipAt(index), member.applied)
+  }
+
+  const memberParts = memberPartsOf({
+    ...parts,
+    engine,
+    machine,
+    hooks: {
+      ...hooks,
+      started,
+      decided,
+      callerOf: (context) => context.caller,
+      sizeBytes: () => machine.store.sizeInUseBytes,
+      isDiverged: failedCheckIn(config.directory),
+    },
+    timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },
+    settings: {
+      ...parts.settings,
+      leaderPriority: config.leaderPriority,
+      acceptRevertedMajority: config.acceptRevertedMajority,
+      segmentBytes: config.journalSegmentBytes,
+      changes: { learners: config.maxLearners },
+      // A snapshot piece holds about 800 revisions, which take about as long as one tick's puts.
+      snapshots: { entries: config.snapshotEntries, piecesPerTurn: 1, fetchBytesMax },
+      proposals: pendingLimits(config.engine),
+    },
+  })
+  const member = new MemberWithLeases(memberParts)
+
+  return { member, restored }
+}
+
+async function engineOf({ engine, attack }: ServerConfig): Promise<Engine> {
+  if (attack === undefined) return engines[engine]
+  const { LyingPbft } = await import('synod/internal/lab/pbft')
+  return pbftEngineWith((env, options) => new LyingPbft(env, options, () => undefined, attack))
+}
+
+/** Throws a `CommandError` if the settings belong to a different member than the directory does. */
+function checkDirectory(config: ServerConfig, identity: MemberIdentity, membership: Membership, log: Logger): void {
+  const { directory, name } = config
+  const { cluster, self } = identity
+  const { contacts } = membership
+  const { name: own } = readContact(contacts[self])
+  const isTaken = Object.entries(contacts).some(([id, contact]) => id !== self && readContact(contact).name === name)
+  if (own !== '' && own !== name && isTaken) {
+    throw new CommandError(
+      `--data-dir ${directory} has the data of member ${own}, but --name is ${name}, which is another ` +
+        'member of the same cluster: start each member on its own directory',
+    )
+  }
+  const refused = wrongKey(config, identity, membership)
+  if (refused !== undefined) throw refused
+  if (hasOtherSettings(config, identity)) {
+    log.warn(
+      `${directory} has data, so this is still member ${self} of cluster ${cluster}. --initial-cluster or its token has changed ` +
+        "since the first start, and is used only to find the members' current addresses",
+    )
+  }
+}
+
+/** Turns an error that the operator can fix into one that names the flag. */
+async function explainFailedStart(
+  error: unknown,
+  { directory }: ServerConfig,
+  explained: (halt: Halt) => Promise<Halt>,
+): Promise<unknown> {
+  if (error instanceof HaltedAtStart) {
+    const halt = await explained(error.halt)
+    return new MemberHalted(`${directory}: ${halt.message}`, halt)
+  }
+  if (!(error instanceof StartFailed)) return error
+  return new CommandError(`${error.detail.code === 'address' ? '--listen-peer-urls' : '--data-dir'}: ${error.message}`)
+}
+
+/** Enough for peers that start at the same time to connect and elect a leader. */
+const electionTimeoutsMax = 15
+
+/** Waits for a member that has just started to reach a quorum. Returns false if it does not. */
+async function awaitQuorum(
+  replica: Pick<Replica<StoreContext>, 'read' | 'status'>,
+  { engine, electionTimeout, heartbeatInterval }: ServerConfig,
+): Promise<boolean> {
+  const read = { state: 'none' as 'none' | 'pending' | 'confirmed' }
+  const context: StoreContext = {
+    readable: () => (read.state = 'confirmed'),
+    failed: () => (read.state = 'none'),
+    applied: () => undefined,
+  }
+  for (let waited = 0; waited < electionTimeoutsMax * electionTimeout; waited += heartbeatInterval) {
+    // A PBFT replica knows its primary without hearing from it, so only a read shows that there is a quorum.
+    if (!faultModels[engine].isByzantine) {
+      if (replica.status.leader !== undefined) return true
+    } else if (read.state === 'confirmed') return true
+    else if (read.state === 'none') {
+      read.state = 'pending'
+      replica.read(context)
+    }
+    await sleep(heartbeatInterval)
+  }
+  return false
+}

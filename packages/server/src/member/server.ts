@@ -1,0 +1,137 @@
+import type { Halt, Logger } from 'synod/internal/core'
+import type { StoreObserver } from 'synod/internal/store'
+import { serve } from 'synod/internal/grpc'
+import type { GrpcServer, MethodCounters } from 'synod/internal/grpc'
+import { guardedLogger, hasMember, withResolvers } from 'synod/internal/runtime'
+import { clientLimits, clientMemoryBudget } from '../config/client-limits.ts'
+import { peerUrlsOf } from '../base/identity.ts'
+import type { ServerConfig } from '../config/server-config.ts'
+import { openConsole } from '../observe/console/console.ts'
+import { connectionQuotas } from './connection-quotas.ts'
+import { AutomaticRaise } from '../etcd/cluster/automatic-raise.ts'
+import { publishedFeatures } from '../etcd/cluster/features.ts'
+import { Readiness } from '../etcd/cluster/readiness.ts'
+import type { LocalMember } from '../etcd/local-member.ts'
+import { etcdRoutes } from '../etcd/routes.ts'
+import { afterMeasuring } from '../etcd/maintenance/size-in-use.ts'
+import { createEtcdParts, type Needs } from '../etcd/parts.ts'
+import { Web } from '../http/web.ts'
+import { etcdMetrics } from '../observe/metrics/etcd-metrics.ts'
+import { openFiles } from '../observe/metrics/open-files.ts'
+import { Exposition } from '../observe/metrics/exposition.ts'
+import type { Sources } from '../observe/metrics/sources.ts'
+import { synodMetrics } from '../observe/metrics/synod-metrics.ts'
+import { advertisedUrls, listenForClients, listenForMetrics, type ClientPort } from './listening.ts'
+import { MemberHalted, openMember } from './open-member.ts'
+import { hasOtherSettings } from './member-identity.ts'
+import { checkRecordPaths, RecordKeeping } from '../observe/record-keeping.ts'
+import { openCredentials } from '../tls/open.ts'
+
+/** A running member that serves the etcd API, as returned by {@link startServer}. */
+export interface RunningServer {
+  /** The URLs on which the member listens for clients. A configured port of 0 is replaced by the actual port. */
+  readonly clientUrls: readonly string[]
+  /** The URLs on which the member serves only metrics and health endpoints, with the actual ports. */
+  readonly metricsUrls: readonly string[]
+  /** The IDs of the cluster and of this member. */
+  readonly identity: { readonly cluster: string; readonly self: string }
+  /** Resolves when the member has joined its cluster and has a leader. Stays pending if the member stops before. */
+  readonly ready: Promise<void>
+  /**
+   * Resolves with the reason if the member stops by itself: its disk failed, an invariant was violated, its peers
+   * refused its identity, it failed a corruption check, or it was removed from the cluster. Call `stop` afterwards to
+   * release its resources.
+   */
+  readonly halted: Promise<Halt>
+  /**
+   * Reloads the TLS certificates and keys from their files. If the new files cannot be used, the member logs an error
+   * and keeps the old ones. Does nothing without TLS. With `inBackground`, it returns before the files are read, so a
+   * file system that hangs does not block the member.
+   */
+  reloadCertificates(options?: { readonly inBackground?: boolean }): void
+  /**
+   * Stops the member. It hands over leadership and lets requests in flight finish for at most `graceMs` milliseconds,
+   * then closes its connections and releases its ports and data directory.
+   */
+  stop(graceMs: number): Promise<void>
+}
+
+/**
+ * Opens or creates the data directory, connects to the member's peers, and then listens for clients. `observe`
+ * returns an observer that is called for each change while the store applies it.
+ */
+export async function startServer(
+  config: ServerConfig,
+  logger: Logger,
+  observe?: (member: LocalMember) => StoreObserver,
+): Promise<RunningServer> {
+  const log = guardedLogger(logger)
+  const isRestart = hasMember(config.directory)
+  if (!isRestart) checkRecordPaths(config)
+  const halted = withResolvers<Halt>()
+  const credentials = openCredentials(config, log, isRestart)
+  const opened = await openMember(config, credentials.peers, log, halted.resolve).catch((error: unknown) => {
+    credentials.close()
+    throw error
+  })
+  const etcd = createEtcdParts(opened, config, undefined, observe)
+  const grpcs: GrpcServer[] = []
+  const records = new RecordKeeping(etcd, opened.traffic, log)
+  const readiness = new Readiness(etcd)
+  const raise = new AutomaticRaise(etcd.member)
+  const tasks = [readiness, etcd.lessor, etcd.leader, etcd.space, etcd.compactor, records, raise]
+  const routes = records.observe(etcdRoutes(etcd))
+  const limits = clientLimits(config)
+  const budget = clientMemoryBudget()
+  const quotas = connectionQuotas(config.maxClientConnections, openFiles().limit, log)
+  const methods = (): MethodCounters[] => [...grpcs.flatMap((one) => one.counters.methods), ...web.gateway.called]
+  const console = openConsole({ etcd, peers: opened.traffic, backups: records.backups, methods, log })
+  const options = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console }
+  const web: Web = new Web({ ...options, metricsQuota: quotas.metrics }, async () => scrape(etcd, metrics))
+  const counters: Sources['grpc'] = () => grpcs.map((one) => one.counters)
+  const { meters, traffic } = opened
+  const sources = { etcd, quota: quotas.clients, meters, traffic, web, grpc: counters, records, credentials }
+  const metrics = new Exposition([...etcdMetrics(sources), ...synodMetrics(sources)])
+  const stop = async (graceMs: number): Promise<void> => {
+    for (const task of [...tasks, etcd.watches, etcd.access, etcd.corruption]) task.stop()
+    await etcd.passwords.close()
+    credentials.close()
+    const drained = Promise.all([web, ...grpcs].map(async (port) => port.drain(graceMs)))
+    await opened.close(graceMs, drained)
+    etcd.leaderLoss.stop()
+    await records.close()
+  }
+  const open = (own: ClientPort): GrpcServer => {
+    const grpc = serve({ log, limits, budget, quota: quotas.clients, ...own })
+    grpcs.push(grpc)
+    return grpc
+  }
+  try {
+    const halt = await Promise.race([etcd.corruption.start(log, opened.halt), halted.promise])
+    if (halt !== undefined) throw new MemberHalted(`${config.directory}: ${halt.message}`, halt)
+    const served: ClientPort = { routes, tls: credentials.clients, other: web.take.bind(web), pages: web.http2 }
+    const clientUrls = await listenForClients(config, served, open)
+    const metricsUrls = await listenForMetrics(config, web, credentials.clients)
+    for (const task of tasks) task.start(log)
+    const moved = hasOtherSettings(config, opened.identity) ? { peerUrls: peerUrlsOf(config.self) } : {}
+    const told = advertisedUrls(config, clientUrls)
+    opened.replica.publish({ name: config.name, clientUrls: told, features: publishedFeatures(), ...moved })
+    return {
+      clientUrls,
+      metricsUrls,
+      identity: opened.identity,
+      ready: readiness.ready,
+      halted: halted.promise,
+      reloadCertificates: (how) => (how?.inBackground === true ? credentials.reloadSoon() : credentials.reload()),
+      stop,
+    }
+  } catch (error) {
+    await stop(0)
+    throw error
+  }
+}
+
+async function scrape(etcd: Needs<'member' | 'responses'>, metrics: Exposition): ReturnType<Exposition['text']> {
+  await new Promise<void>((resolve) => afterMeasuring(etcd, resolve))
+  return metrics.text()
+}

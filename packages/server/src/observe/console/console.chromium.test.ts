@@ -1,0 +1,376 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { chromium, type Browser, type Locator, type Page } from 'playwright'
+import { build } from 'vite'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { chromiumOptions } from '../../../../../scripts/programs.ts'
+import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
+import { synodVersion } from '../../base/version.ts'
+
+// Goal: the console works for an operator with a dead member, a developer who edits a value, and a restricted reader,
+// on desktop and phone, by pointer and keyboard. Method: a real member's page in a real browser, under its content
+// security policy.
+
+const base64 = (text: string): string => Buffer.from(text).toString('base64')
+const hostile = '<img src="http://evil.example/x" onerror="alert(1)">'
+const config = '{"replicas":3,"id":12345678901234567890}'
+
+let browser: Browser
+let cluster: RealCluster
+
+beforeAll(async () => {
+  const root = join(import.meta.dirname, '../../../../web')
+  await build({ configFile: join(root, 'vite.console.config.ts'), root, logLevel: 'error' })
+  browser = await chromium.launch(chromiumOptions())
+  cluster = await new RealCluster({ console: 'write', bcryptCost: 4 }).start(3)
+  for (const [key, value] of [
+    ['services/billing/production/config', config],
+    ['services/billing/staging/config', '{}'],
+    [hostile, hostile],
+  ])
+    await cluster.ask(1, 'KV/Put', { key: base64(key ?? ''), value: base64(value ?? '') })
+  await cluster.ask(1, 'KV/Put', { key: base64('binary'), value: Buffer.from([0, 1, 255]).toString('base64') })
+})
+
+afterAll(async () => {
+  await browser.close()
+  await cluster.stop()
+})
+
+const screens = [
+  { name: 'a large screen', width: 1440, height: 900, colorScheme: 'light' },
+  { name: 'a telephone', width: 390, height: 844, colorScheme: 'dark' },
+] as const
+
+type Screen = (typeof screens)[number]
+
+/** The page must cause no errors and contact no other host. `refusals` lists the responses that the test provokes. */
+async function open(screen: Screen = screens[0], member = 1, refusals = false, path = 'keys'): Promise<Page> {
+  const { width, height, colorScheme } = screen
+  const { url } = cluster.member(member)
+  const context = await browser.newContext({ viewport: { width, height }, colorScheme, reducedMotion: 'reduce' })
+  const page = await context.newPage()
+  const unwanted: string[] = []
+  page.on('request', (request) => void (request.url().startsWith(`${url}/console/`) || unwanted.push(request.url())))
+  page.on('pageerror', (error) => void unwanted.push(error.message))
+  page.on('console', (message) => {
+    const isRefusal = refusals && message.text().startsWith('Failed to load resource')
+    if (!isRefusal) unwanted.push(message.text())
+  })
+  onTestFinished(async () => {
+    const width = await page.evaluate<number>('document.documentElement.scrollWidth')
+    await context.close()
+    expect(unwanted).toEqual([])
+    expect(width).toBe(screen.width)
+  })
+  await page.goto(`${url}/console/#/${path}`)
+  await page.locator('h1').waitFor()
+  return page
+}
+
+async function valueOf(key: string): Promise<string> {
+  const { kvs } = (await cluster.ask(1, 'KV/Range', { key: base64(key) })) as { kvs?: { value: string }[] }
+  return Buffer.from(kvs?.[0]?.value ?? '', 'base64').toString()
+}
+
+describe.each(screens)('on $name', (screen) => {
+  test('a developer finds a key by prefix, and changes a number in its JSON value', async () => {
+    const page = await open(screen)
+    await page.getByLabel('Prefix').fill('services/billing/pro')
+    await page.getByRole('link', { name: 'production/' }).click()
+    await page.getByRole('link', { name: 'config' }).click()
+    await page.getByRole('button', { name: 'Edit' }).click()
+    const field = page.getByRole('textbox', { name: 'Value' })
+    await field.fill((await field.inputValue()).replace(/"replicas": \d+/, `"replicas": ${screen.width}`))
+    await page.getByRole('button', { name: 'Save' }).click()
+    await page.getByText('Saved.').waitFor()
+    expect(await valueOf('services/billing/production/config')).toBe(config.replace('3', String(screen.width)))
+    await page.getByText(`+   "replicas": ${screen.width}`).first().waitFor()
+  })
+
+  test('a developer creates a key, and is warned if it already exists', async () => {
+    const page = await open(screen)
+    const name = `services/mail/${screen.width}`
+    await page.getByLabel('Prefix').fill('services/mail/')
+    await page.getByRole('button', { name: 'New key' }).click()
+    await page.keyboard.type(String(screen.width))
+    expect(await page.getByLabel('Key', { exact: true }).inputValue()).toBe(name)
+    await page.getByLabel('Value').fill('on')
+    await cluster.ask(1, 'KV/Put', { key: base64(name), value: base64('theirs') })
+    await page.getByRole('button', { name: 'Create' }).click()
+    await page.getByText('a key with this name already exists').waitFor()
+    await page.getByLabel('Key', { exact: true }).fill(`${name}/new`)
+    await page.getByRole('button', { name: 'Create' }).click()
+    await page.getByRole('button', { name: 'Edit' }).waitFor()
+    expect([await valueOf(name), await valueOf(`${name}/new`)]).toEqual(['theirs', 'on'])
+  })
+
+  test('text is shown as text, and binary values are marked', async () => {
+    const page = await open(screen)
+    await page.getByLabel('Prefix').fill('<img')
+    await page.getByRole('link', { name: hostile.slice(0, hostile.lastIndexOf('/') + 1), exact: true }).waitFor()
+    await page.getByLabel('Prefix').fill('bin')
+    await page.getByRole('link', { name: 'binary' }).click()
+    await page.getByText('This value is binary.').waitFor()
+    expect(await page.locator('.entry pre').textContent()).toContain('00 01 ff')
+    expect(await page.getByRole('button', { name: 'Edit' }).count()).toBe(0)
+  })
+})
+
+test('the cluster view shows the revision, member IDs and the times of events', async () => {
+  const { header } = (await cluster.ask(1, 'KV/Range', { key: base64('a') })) as {
+    header: { revision: string }
+  }
+  const page = await open(screens[0], 1, false, 'cluster')
+  await page.getByText(`at revision ${Number(header.revision).toLocaleString('en')}.`).waitFor()
+  const ids = await page.locator('.member-id').allTextContents()
+  expect(new Set(ids.filter((id) => /^[\da-f]+$/.test(id))).size).toBe(3)
+  expect(await page.locator('.events time').first().textContent()).toMatch(/^\d\d:\d\d:\d\d \S+$/)
+})
+
+test.each([true, false])(
+  'a colored value is copied and downloaded as stored (with execCommand: %s)',
+  async (hasCommand) => {
+    const value = `{"id":12345678901234567890,"hasCommand":${hasCommand}}`
+    await cluster.ask(1, 'KV/Put', { key: base64('exported/app.json'), value: base64(value) })
+    const page = await open()
+    await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
+    await page.evaluate(
+      hasCommand ? 'delete Clipboard.prototype.writeText' : 'void (document.execCommand = () => false)',
+    )
+    await page.getByLabel('Prefix').fill('exported/')
+    await page.getByRole('link', { name: 'app.json' }).click()
+    await page.getByRole('button', { name: 'Copy' }).click()
+    await page.getByText('Copied.').waitFor()
+    expect(await page.evaluate('navigator.clipboard.readText()')).toBe(value)
+    expect(await page.locator('[data-token=key]').allTextContents()).toEqual(['"id"', '"hasCommand"'])
+    const [file] = await Promise.all([
+      page.waitForEvent('download'),
+      page.getByRole('button', { name: 'Download' }).click(),
+    ])
+    expect([file.suggestedFilename(), readFileSync(await file.path(), 'utf8')]).toEqual(['app.json', value])
+    await cluster.ask(1, 'KV/Put', { key: base64('exported/app.json'), value: base64('changed') })
+    await page.getByText('Copied.').waitFor({ state: 'detached' })
+    expect(await page.evaluate('document.activeElement.textContent')).toBe('Download')
+  },
+)
+
+test.each(screens)('a key of 10,000 characters hides neither its value nor the next key on $name', async (screen) => {
+  const long = 'long'.repeat(2500)
+  await cluster.ask(1, 'KV/Put', { key: base64(long), value: base64('its value') })
+  await cluster.ask(1, 'KV/Put', { key: base64('longer'), value: base64('') })
+  const page = await open(screen)
+  await page.getByLabel('Prefix').fill('long')
+  const top = async (place: Locator): Promise<number> => (await place.boundingBox())?.y ?? NaN
+  const row = page.getByRole('link', { name: long })
+  expect((await top(page.getByRole('link', { name: 'longer' }))) - (await top(row))).toBeLessThan(100)
+  await row.click()
+  const value = page.getByText('its value', { exact: true })
+  expect((await top(value)) - (await top(page.locator('.entry h2')))).toBeLessThan(200)
+})
+
+test('by keyboard alone: a value that another client changes meanwhile is not lost, and a deletion asks once', async () => {
+  const page = await open()
+  await cluster.ask(1, 'KV/Put', { key: base64('note'), value: base64('mine') })
+  const press = async (...keys: string[]): Promise<void> => {
+    for (const key of keys) await page.keyboard.press(key)
+  }
+  const isFound = async (): Promise<boolean> => page.evaluate<boolean>('document.activeElement.type === "search"')
+  for (let left = 20; left > 0 && !(await isFound()); left--) await press('Tab')
+  await page.keyboard.type('note')
+  await page.getByRole('link', { name: 'note' }).waitFor()
+  await press('ArrowDown', 'ArrowDown', 'Enter')
+  await page.getByRole('button', { name: 'Edit' }).waitFor()
+  await press('Tab', 'Enter')
+  await page.getByRole('textbox', { name: 'Value' }).waitFor()
+  await page.keyboard.type('all ')
+  await cluster.ask(1, 'KV/Put', { key: base64('note'), value: base64('theirs') })
+  await page.getByText('Another client has changed this value. It is now:').waitFor()
+  expect(await page.getByRole('button', { name: 'Save', exact: true }).isDisabled()).toBe(true)
+  expect(await valueOf('note')).toBe('theirs')
+  await press('Tab', 'Tab', 'Enter')
+  await page.getByRole('button', { name: 'Save', exact: true }).focus()
+  await press('Enter')
+  await page.getByText('Saved.').waitFor()
+  expect(await valueOf('note')).toContain('mine')
+
+  await page.getByRole('button', { name: 'Delete' }).focus()
+  await press('Enter', 'Enter')
+  expect(await valueOf('note')).toContain('mine')
+  await page.getByRole('button', { name: 'Delete' }).focus()
+  await press('Enter', 'Shift+Tab', 'Enter')
+  await page.getByText('Deleted.').waitFor()
+  expect(await valueOf('note')).toBe('')
+})
+
+test('the old value is never shown as “Saved”, however slowly the new one loads', async () => {
+  const page = await open()
+  await cluster.ask(1, 'KV/Put', { key: base64('slow'), value: base64('old') })
+  await page.getByLabel('Prefix').fill('slow')
+  await page.getByRole('link', { name: 'slow' }).click()
+  await page.getByRole('button', { name: 'Edit' }).click()
+  await page.route(/kv\/range/, async (route) => {
+    await new Promise((resolve) => setTimeout(resolve, 500))
+    await route.continue()
+  })
+  await page.getByRole('textbox', { name: 'Value' }).fill('new')
+  await page.getByRole('button', { name: 'Save', exact: true }).click()
+  await page.getByText('Saved.').waitFor()
+  expect(await page.locator('.entry pre').first().textContent()).toBe('new')
+})
+
+test('a folder with more than 200 keys stays up to date, and a search looks inside names', async () => {
+  for (const hundred of [1, 2, 3]) {
+    const success = Array.from({ length: 100 }, (_, i) => ({
+      requestPut: { key: base64(`many/s${100 * hundred + i}`) },
+    }))
+    await cluster.ask(1, 'KV/Txn', { success })
+  }
+  const page = await open(screens[0], 1, false, 'keys?prefix=many/')
+  await page.getByRole('button', { name: 'Show more' }).click()
+  await page.getByRole('link', { name: 's399' }).waitFor()
+  for (const key of ['many/s103', 'many/s398']) await cluster.ask(1, 'KV/DeleteRange', { key: base64(key) })
+  await page.getByText('298 keys').waitFor()
+  expect(await page.locator('.rows a').count()).toBe(298)
+  await page.getByRole('button', { name: 'Up' }).click()
+  await page.getByLabel('Name contains').fill('S25')
+  await page.getByText(/^10 matches/).waitFor()
+  await page.getByRole('link', { name: 'many/s257' }).click()
+  await page.reload()
+  await page.getByRole('heading', { name: 'many/s257' }).waitFor()
+})
+
+test('an unsaved edit survives a visit to another key and another view', async () => {
+  for (const key of ['draft/one', 'draft/two']) await cluster.ask(1, 'KV/Put', { key: base64(key), value: base64('1') })
+  const page = await open(screens[0], 1, false, 'keys?key=draft/one')
+  await page.getByRole('button', { name: 'Edit' }).click()
+  await page.getByRole('textbox', { name: 'Value' }).fill('unsaved')
+  await page.getByRole('link', { name: 'two' }).click()
+  await page.getByRole('link', { name: 'Alarms' }).click()
+  await page.getByText('No alarm is active.').waitFor()
+  await page.getByRole('link', { name: 'draft/one' }).click()
+  await page.getByRole('button', { name: 'Save', exact: true }).click()
+  await page.getByText('Saved.').waitFor()
+  expect(await valueOf('draft/one')).toBe('unsaved')
+})
+
+test('the history shows every changed line, and restores an old value or a deleted key', async () => {
+  const text = (mark: string): string =>
+    Array.from({ length: 80 }, (_, i) => `${i % 10 === 0 ? mark : 'line'} ${i}`).join('\n')
+  for (const mark of ['old', hostile])
+    await cluster.ask(1, 'KV/Put', { key: base64('lines'), value: base64(text(mark)) })
+  const page = await open(screens[0], 1, false, 'keys?key=lines')
+  const added = page.locator('.diff').first().locator('.added')
+  await added.first().waitFor()
+  expect(await added.allTextContents()).toEqual(Array.from({ length: 8 }, (_, i) => `+ ${hostile} ${10 * i}\n`))
+  const restore = async (): Promise<void> => {
+    await page.getByRole('button', { name: 'Restore', exact: true }).first().click()
+    await page.getByRole('button', { name: 'Restore this value' }).click()
+  }
+  await restore()
+  await page.getByText('Version 3', { exact: true }).waitFor()
+  expect(await valueOf('lines')).toBe(text('old'))
+  const { header } = await cluster.ask(1, 'KV/DeleteRange', { key: base64('lines') })
+  await page.reload()
+  await page.getByLabel('enter a revision').fill(String(Number(Object(header).revision) - 1))
+  await page.getByRole('button', { name: 'Show history' }).click()
+  await restore()
+  await page.getByText('Restored.').waitFor()
+  expect(await valueOf('lines')).toBe(text('old'))
+})
+
+test('the views for leases, load, backups and users fit on a phone, and show names as text', async () => {
+  await cluster.ask(1, 'Lease/LeaseGrant', { TTL: 600, ID: 255 })
+  await cluster.ask(1, 'KV/Put', { key: base64(`${hostile}/ff`), value: base64(hostile), lease: 255 })
+  await cluster.ask(1, 'Auth/RoleAdd', { name: hostile })
+  const page = await open(screens[1], 1, false, 'leases')
+  await page.getByRole('table', { name: 'Locks' }).getByText(hostile, { exact: true }).waitFor()
+  await page.getByRole('link', { name: 'Load' }).click()
+  await page.getByRole('table', { name: 'Largest prefixes' }).getByText('services/').first().waitFor()
+  await page.getByLabel('Group by').selectOption('Method')
+  await page.getByRole('table', { name: 'Requests' }).getByText('Maintenance/Load').waitFor()
+  await page.getByRole('link', { name: 'Backups' }).click()
+  await page.getByText('m1 saves no scheduled backups').waitFor()
+  await page.getByRole('link', { name: 'Users' }).click()
+  await page.getByText(hostile).waitFor()
+  expect(await page.locator('main img').count()).toBe(0)
+})
+
+test('another page can neither read nor frame the console', async () => {
+  const page = await browser.newPage()
+  onTestFinished(async () => page.close())
+  // Another port is another origin.
+  await page.goto(`${cluster.member(2).url}/health`)
+  const got = await page.evaluate(async (url) => {
+    const asked = [fetch(`${url}/console/api/cluster`, { method: 'POST', body: '{}' }), fetch(`${url}/console/`)]
+    return (await Promise.allSettled(asked)).map(({ status }) => status)
+  }, cluster.member(1).url)
+  expect(got).toEqual(['rejected', 'rejected'])
+})
+
+test('a reader sees only the permitted keys', async () => {
+  const { client } = cluster.member(1)
+  for (const name of ['root', 'reader']) {
+    await client.call('Auth/RoleAdd', { name })
+    await client.call('Auth/UserAdd', { name, password: 'secret' })
+    await client.call('Auth/UserGrantRole', { user: name, role: name })
+  }
+  const perm = { permType: 'READ', key: base64('services/'), rangeEnd: base64('services0') }
+  await client.call('Auth/RoleGrantPermission', { name: 'reader', perm })
+  await client.call('Auth/AuthEnable', {})
+  const page = await open(screens[1], 1, true)
+  const logIn = async (password: string): Promise<void> => {
+    await page.getByLabel('User').fill('reader')
+    await page.getByLabel('Password').fill(password)
+    await page.getByRole('button', { name: 'Log in' }).click()
+  }
+  await logIn('wrong')
+  await page.getByText('The user name or password is wrong.').waitFor()
+  await logIn('secret')
+  await page.getByText('You may not read this prefix. You may read:').waitFor()
+  await page.getByRole('link', { name: 'services/' }).click()
+  await page.getByRole('link', { name: 'billing/' }).waitFor()
+  await page.getByLabel('Prefix').fill('services/billing/staging/')
+  await page.getByRole('link', { name: 'config' }).click()
+  await page.getByText('You may read this key, but not change it.').waitFor()
+  expect(await page.getByRole('button', { name: 'Edit' }).count()).toBe(0)
+  await page.getByRole('link', { name: 'Users' }).click()
+  await page.getByText('This view requires the root role.').waitFor()
+  await page.getByRole('button', { name: 'Log out' }).click()
+  await page.getByText('Log in to see this cluster').waitFor()
+  const { token } = Object(await client.call('Auth/Authenticate', { name: 'root', password: 'secret' })) as {
+    token: string
+  }
+  await client.call('Auth/AuthDisable', {}, { token })
+})
+
+test('one dead member of three is a warning, and two are an outage, in color, title and icon', async () => {
+  const dead = await cluster.leader()
+  const [first = 0, second = 0] = [1, 2, 3].filter((number) => number !== dead)
+  const restart = async (): Promise<void> => {
+    await Promise.all(cluster.members.filter(({ running }) => !running).map(async (member) => member.start()))
+  }
+  onTestFinished(restart)
+  await cluster.member(dead).stop()
+  // A member serves its own copy in an outage only if it has caught up once, which its own write ensures.
+  await cluster.until(async () => 'header' in (await cluster.ask(second, 'KV/Put', { key: base64('late') })))
+  const leader = await open(screens[1], await cluster.leader(), true, 'cluster')
+  await leader.locator('tr.unreachable').waitFor()
+  await leader.locator('tr.follower').getByText('0 entries', { exact: true }).waitFor()
+  await leader.locator('tr.follower').getByText(synodVersion(), { exact: true }).waitFor()
+  const page = await open(screens[0], second, true, 'cluster')
+  const expectLevel = async (level: string, headline: string, title: string): Promise<void> => {
+    await page.locator(`.banner.${level}`).getByRole('heading', { name: headline }).waitFor()
+    await page.locator(`link[rel=icon][href*="/${level}-"]`).waitFor({ state: 'attached' })
+    await cluster.until(async () => (await page.title()).startsWith(title))
+  }
+  await expectLevel('warning', `m${dead} is unreachable`, 'Warning: ')
+  await cluster.member(first).stop()
+  await expectLevel('outage', 'No quorum: writes fail', 'OUTAGE: No quorum')
+  await page.getByRole('link', { name: 'Keys' }).click()
+  await page.getByRole('link', { name: 'late' }).waitFor()
+  await cluster.member(second).stop()
+  await expectLevel('outage', `No connection to m${second}`, 'OUTAGE: No connection')
+  await restart()
+  await expectLevel('ok', 'All 3 members are up', `m${second}`)
+})

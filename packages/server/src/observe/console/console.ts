@@ -1,0 +1,187 @@
+import type { Logger } from 'synod/internal/core'
+import type { MethodCounters } from 'synod/internal/grpc'
+import type { Store } from 'synod/internal/store'
+import { backupState } from '../../backups/backup-state.ts'
+import type { ScheduledBackups } from '../../backups/scheduled-backups.ts'
+import type { BackupSettings } from '../../config/backup-settings.ts'
+import { messageOf } from '../../base/exit.ts'
+import type { Asking } from '../../etcd/auth/access.ts'
+import type { Needs } from '../../etcd/parts.ts'
+import { afterMeasuring } from '../../etcd/maintenance/size-in-use.ts'
+import { readSerializable, tryToCatchUp } from '../../etcd/reads.ts'
+import { gatewayRoutes, rpcs } from '../../etcd/rpcs.ts'
+import { answerJson, answerNotFound, answerText, onlyGet } from '../../http/exchange.ts'
+import type { Exchange } from '../../http/exchange.ts'
+import type { Gateway } from '../../http/gateway.ts'
+import type { ConsolePages } from '../../http/pages.ts'
+import { builtSite, siteHeaders } from '../../http/site.ts'
+import { statusOf } from '../../http/status.ts'
+import { enums } from '../../proto/schema.ts'
+import { ClusterReport, type ClusterSources } from './cluster-report.ts'
+import { leaseReport } from './lease-report.ts'
+import { refusalOfCall, refusalOfPage } from './origin.ts'
+import { RequestRates } from './request-rates.ts'
+import { SideJob } from '../../base/side-job.ts'
+
+const sampleIntervalMs = 500
+
+interface ConsoleSources extends ClusterSources {
+  readonly etcd: Needs<'config' | 'member' | 'access' | 'leader' | 'lessor' | 'responses'>
+  readonly log: Logger
+  readonly backups: ScheduledBackups | undefined
+  /** The counters of gRPC and gateway calls. */
+  readonly methods: () => readonly MethodCounters[]
+}
+
+/** Returns undefined if the console is turned off. */
+export function openConsole(sources: ConsoleSources): Console | undefined {
+  return sources.etcd.config.console === 'off' ? undefined : new Console(sources)
+}
+
+/** Serves the web console and its API calls. The console has no permissions of its own. */
+class Console implements ConsolePages {
+  private readonly sources: ConsoleSources
+  private readonly mayWrite: boolean
+  /** The allowed calls, by their gateway names. */
+  private readonly calls: ReadonlySet<string>
+  private readonly report: ClusterReport
+  private readonly rates: RequestRates
+  private readonly timer: NodeJS.Timeout
+
+  constructor(sources: ConsoleSources) {
+    this.sources = sources
+    this.mayWrite = sources.etcd.config.console === 'write'
+    const allowed = [...rpcs.values()].filter(
+      (rpc) => rpc.console === 'read' || (rpc.console === 'write' && this.mayWrite),
+    )
+    this.calls = new Set(allowed.flatMap(({ json }) => json.slice(0, 1)))
+    this.report = new ClusterReport(sources)
+    this.rates = new RequestRates(sources.methods)
+    const job = new SideJob('the console', sources.log)
+    const sample = (): void => job.run(() => this.sample())
+    sample()
+    this.timer = setInterval(sample, sampleIntervalMs)
+    this.timer.unref()
+  }
+
+  close(): void {
+    clearInterval(this.timer)
+  }
+
+  serve(exchange: Exchange, gateway: Gateway): void {
+    const path = exchange.path.replace(/^\/console/, '')
+    const isCall = path.startsWith('/api/')
+    const refusal = (isCall ? refusalOfCall : refusalOfPage)(exchange, this.report.hosts())
+    if (refusal !== undefined) return answerText(exchange, 403, `${refusal}\n`)
+    if (isCall) return this.call(exchange, gateway, path.slice('/api/'.length))
+    onlyGet(exchange, () => this.file(exchange, path))
+  }
+
+  private sample(): void {
+    this.report.history.record()
+    this.rates.record()
+  }
+
+  private file(exchange: Exchange, path: string): void {
+    // The page loads its assets by relative URLs, which need the trailing slash.
+    if (path === '') return answerText(exchange, 308, '', { location: '/console/' })
+    const site = builtSite('console-page')
+    if (site === undefined) return answerText(exchange, 503, 'the console is not built yet: npm run build:pages\n')
+    const file = site.get(path === '/' ? '/console.html' : path)
+    if (file === undefined) return answerNotFound(exchange)
+    const headers = { ...siteHeaders, 'cross-origin-resource-policy': 'same-origin', 'content-type': file.type }
+    // An asset's name has a hash of its content. The icon for an outage must load from the cache when the member is down.
+    const cache = path.startsWith('/assets/') && { 'cache-control': 'max-age=31536000, immutable' }
+    exchange.respond(200, { ...headers, ...cache }, Buffer.from(file.bytes).toString())
+  }
+
+  private call(exchange: Exchange, gateway: Gateway, name: string): void {
+    if (exchange.method !== 'POST') return answerText(exchange, 405, 'Method Not Allowed\n', { allow: 'POST' })
+    const { etcd, backups } = this.sources
+    if (name === 'cluster') return afterMeasuring(etcd, () => exchange.guard(() => this.cluster(exchange)))
+    if (name === 'leases') return this.forRoot(exchange, () => leaseReport(etcd, exchange.query.get('search') ?? ''))
+    if (name === 'users') return this.forRoot(exchange, () => userReport(etcd.member.store))
+    if (name === 'backups') return this.forRoot(exchange, async () => backupReport(etcd.config.backups, backups))
+    const route = this.calls.has(name) ? gatewayRoutes.get(`/v3/${name}`) : undefined
+    if (route === undefined) return answerText(exchange, 403, "this member's console does not allow this call\n")
+    gateway.answer(exchange, route)
+  }
+
+  /** Like `Status` and `MemberList`, this requires an authenticated user. */
+  private cluster(exchange: Exchange): void {
+    const { etcd, backups } = this.sources
+    const call = askingOf(exchange)
+    const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.refusalOf(call, 'user')
+    if (refused !== undefined) {
+      // Without a quorum, the page must ask for another kind of login.
+      const { readsLocally } = this.report
+      const status = etcd.member.knowsPermissions ? 401 : statusOf(refused.code)
+      return answerJson(exchange, status, { code: refused.code, message: refused.message, readsLocally })
+    }
+    const caller = etcd.access.callerOf(call)
+    answerJson(exchange, 200, {
+      ...this.report.current(),
+      ...(caller !== undefined && 'user' in caller && { user: caller.user }),
+      mayWrite: this.mayWrite,
+      backups: backupState(backups),
+      rates: this.rates.samples(),
+    })
+  }
+
+  /**
+   * Responds with a report that requires the root role. As for the API's root-only reads, the member first tries to catch
+   * up, in case the role was revoked. Without a quorum it uses its own state.
+   */
+  private forRoot(exchange: Exchange, report: () => object | Promise<object>): void {
+    const { member, access } = this.sources.etcd
+    const fail = (code: number, message: string): void => answerJson(exchange, statusOf(code), { code, message })
+    const respond = async (): Promise<void> => {
+      const refused = access.refusalOf(askingOf(exchange), 'root')
+      if (refused !== undefined) return fail(refused.code, refused.message)
+      answerJson(exchange, 200, await report())
+    }
+    tryToCatchUp(member, () => readSerializable(member, { fail }, 0, () => exchange.guard(respond)))
+  }
+}
+
+function askingOf(exchange: Exchange): Asking {
+  return { metadata: (name) => exchange.header(name), certificateName: exchange.certificateName }
+}
+
+/** This member's schedule and files. The backup command is left out, because it may contain credentials. */
+async function backupReport(
+  settings: BackupSettings | undefined,
+  backups: ScheduledBackups | undefined,
+): Promise<object> {
+  if (settings === undefined || backups === undefined) return {}
+  const { directory, intervalMs, keep } = settings
+  const listed = await backups.files().then(
+    (files) => ({ files }),
+    (error: unknown) => ({ files: [], listError: messageOf(error) }),
+  )
+  const { lastSuccess, lastError, failures, dueAt } = backups
+  return {
+    schedule: { directory, intervalMs, keep, now: Date.now(), lastSuccess, lastError, failures, dueAt, ...listed },
+  }
+}
+
+/** All users and roles, sorted by name. Permissions have the gateway's form. Password hashes are left out. */
+function userReport({ users: { enabled, users, roles } }: Store): object {
+  const types = Object.keys(enums['authpb.Permission.Type'])
+  return {
+    enabled,
+    users: byName(users).map(({ name, roles: granted, noPassword }) => ({ name, roles: granted, noPassword })),
+    roles: byName(roles).map(({ name, permissions }) => ({
+      name,
+      permissions: permissions.map(({ type, key, rangeEnd }) => ({
+        permType: types[type],
+        key: Buffer.from(key).toString('base64'),
+        range_end: Buffer.from(rangeEnd).toString('base64'),
+      })),
+    })),
+  }
+}
+
+function byName<Named extends { readonly name: string }>(all: ReadonlyMap<string, Named>): Named[] {
+  return [...all.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
+}

@@ -1,0 +1,36 @@
+import { isIP } from 'node:net'
+import type { Exchange } from '../../http/exchange.ts'
+
+type Asked = Pick<Exchange, 'header'>
+
+function hostOf(asked: Asked): string {
+  return (asked.header(':authority') ?? asked.header('host') ?? '').toLowerCase()
+}
+
+/** The name without the port; an IPv6 address without its brackets. */
+function nameIn(host: string): string {
+  return host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1')
+}
+
+/**
+ * Returns the reason if a request for the page is refused. Unknown host names are refused to prevent DNS rebinding, by
+ * which another site's pages could pass for the console. IP addresses cannot be rebound. `names` lists the cluster's
+ * advertised host names.
+ */
+export function refusalOfPage(asked: Asked, names: ReadonlySet<string>): string | undefined {
+  const name = nameIn(hostOf(asked))
+  if (isIP(name) === 0 && name !== 'localhost' && !names.has(name))
+    return "the console is not served under this host name: use the member's IP address, or add the name to --advertise-client-urls"
+  const site = asked.header('sec-fetch-site') ?? 'none'
+  // Other sites may link to the console, but may not make any other request.
+  const isVisit = asked.header('sec-fetch-dest') === 'document'
+  return site === 'same-origin' || site === 'none' || isVisit ? undefined : 'the console refuses cross-site requests'
+}
+
+/** The same check for an API call. Browsers send the origin with every POST, so a call without one is refused. */
+export function refusalOfCall(asked: Asked, names: ReadonlySet<string>): string | undefined {
+  const origin = asked.header('origin')?.toLowerCase()
+  const isOwn = origin === `http://${hostOf(asked)}` || origin === `https://${hostOf(asked)}`
+  if (!isOwn) return 'only the console may use this path: programs should use /v3/'
+  return refusalOfPage(asked, names)
+}

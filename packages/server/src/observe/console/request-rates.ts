@@ -1,0 +1,65 @@
+import type { MethodCounters } from 'synod/internal/grpc'
+import { rpcs } from '../../etcd/rpcs.ts'
+
+/** The requests that ended in one interval. */
+export interface RateSample {
+  /** Milliseconds since the interval ended. */
+  readonly ago: number
+  readonly perSecond: number
+  /** The mean duration. Undefined if there were no requests. */
+  readonly latencyMs: number | undefined
+}
+
+interface Totals {
+  readonly at: number
+  readonly requests: number
+  readonly seconds: number
+}
+
+const intervalMs = 5000
+/** Ten minutes. */
+const keptSamples = 120
+
+/** The rate and latency of this member's unary requests, derived from the counters behind its metrics. */
+export class RequestRates {
+  private readonly methods: () => readonly MethodCounters[]
+  /** Monotonic, in milliseconds. */
+  private readonly clock: () => number
+  private readonly totals: Totals[]
+
+  constructor(methods: () => readonly MethodCounters[], clock: () => number = () => performance.now()) {
+    this.methods = methods
+    this.clock = clock
+    this.totals = [{ at: clock(), requests: 0, seconds: 0 }]
+  }
+
+  /** Takes a sample if one is due. */
+  record(): void {
+    const { totals } = this
+    const at = this.clock()
+    if (at - (totals.at(-1)?.at ?? 0) < intervalMs) return
+    let [requests, seconds] = [0, 0]
+    for (const { kind, path, handling } of this.methods()) {
+      const rpc = rpcs.get(path)
+      if (kind !== 'unary' || (rpc?.kind !== 'stream' && rpc?.waitsForClients === true)) continue
+      for (const count of handling.counts) requests += count
+      seconds += handling.sum
+    }
+    totals.push({ at, requests, seconds })
+    if (totals.length > keptSamples + 1) totals.shift()
+  }
+
+  /** Oldest first. */
+  samples(): readonly RateSample[] {
+    const now = this.clock()
+    return this.totals.slice(1).map((end, i) => {
+      const start = this.totals[i] ?? end
+      const requests = end.requests - start.requests
+      return {
+        ago: Math.round(now - end.at),
+        perSecond: (1000 * requests) / (end.at - start.at),
+        latencyMs: requests === 0 ? undefined : (1000 * (end.seconds - start.seconds)) / requests,
+      }
+    })
+  }
+}

@@ -1,0 +1,126 @@
+import type { Logger, NodeId } from 'synod/internal/core'
+import { spareVoters } from 'synod/internal/member'
+import type { PeerTraffic } from 'synod/internal/runtime'
+import type { Needs } from '../etcd/parts.ts'
+
+/** An election normally ends within this many election timeouts. */
+const timeoutsUntilWarning = 3
+const reminderMs = 30_000
+/** Several times the interval between checks. */
+const shortestPauseMs = 300
+
+export type Connections = ReadonlyMap<NodeId, Pick<PeerTraffic, 'connected'>>
+
+/** Logs elections with their probable cause, and the loss and return of the quorum. */
+export class LeaderLog {
+  private readonly etcd: Needs<'config' | 'member' | 'leader' | 'peers'>
+  private readonly connections: Connections
+  private readonly titleOf: (id: NodeId) => string
+  private leader: NodeId | undefined
+  /** The last election. Its winner may be out of reach. */
+  private elected: { readonly leader: NodeId; readonly term: number } | undefined
+  /** Why the last leader was lost, until the next one is known. */
+  private cause: string | undefined
+  private checked: number | undefined
+  /** The last time that this process did not run for an election timeout. */
+  private pause = { ms: 0, ended: -Infinity }
+  private outage: { readonly began: number; warned: number | undefined } | undefined
+
+  constructor(etcd: LeaderLog['etcd'], connections: Connections, titleOf: (id: NodeId) => string) {
+    this.etcd = etcd
+    this.connections = connections
+    this.titleOf = titleOf
+  }
+
+  /** `now` is monotonic, in milliseconds. */
+  check(log: Logger, now: number): void {
+    const gap = now - (this.checked ?? now)
+    this.checked = now
+    if (gap >= Math.max(shortestPauseMs, this.etcd.config.electionTimeout)) this.pause = { ms: gap, ended: now }
+    const { leader, term } = this.etcd.member.replica.status
+    if (leader !== this.leader || (leader !== undefined && term !== this.elected?.term)) this.logChange(log, now)
+    this.checkQuorum(log, now)
+  }
+
+  private logChange(log: Logger, now: number): void {
+    const { leader, term } = this.etcd.member.replica.status
+    const old = this.leader
+    const cause = old === undefined ? this.cause : this.causeOfLoss(old, now)
+    const { terms } = this.etcd.member.faultModel
+    const fields = { [terms.leader]: leader ?? old, [terms.term]: term }
+    if (leader !== undefined) {
+      const title = `${terms.leader} ${this.titleOf(leader)}`
+      const isBack = leader === this.elected?.leader && term === this.elected.term
+      if (isBack)
+        log.info(`${this.isElected ? 'elected ' : ''}${title} is back, still in ${terms.term} ${term}`, fields)
+      else log.info(`${this.isElected ? 'elected' : 'new'} ${title} in ${terms.term} ${term}`, { ...fields, cause })
+    } else if (old !== undefined) log.info(`lost ${terms.leader} ${this.titleOf(old)}`, { ...fields, cause })
+    this.leader = leader
+    if (leader !== undefined) this.elected = { leader, term }
+    this.cause = cause
+  }
+
+  /** A PBFT primary is not elected: the members take turns. */
+  private get isElected(): boolean {
+    return !this.etcd.member.faultModel.isByzantine
+  }
+
+  /** The engines do not say why they hold an election, so this reports what the member can see. */
+  private causeOfLoss(old: NodeId, now: number): string {
+    const { member, config, peers } = this.etcd
+    const title = this.titleOf(old)
+    if (!member.replica.status.membership.voters.includes(old)) return `${title} is no longer a voter`
+    const wasPaused = now - this.pause.ended < 2 * config.electionTimeout
+    const pause = `this process did not run for ${seconds(this.pause.ms)}`
+    if (!this.isConnected(old)) return `the connection to ${title} was lost${wasPaused ? `, and ${pause}` : ''}`
+    if (wasPaused) return pause
+    if (old === member.identity.self) {
+      const answers = (id: NodeId): boolean => this.isConnected(id) && !this.isSilent(id)
+      if (!this.isQuorum(answers)) return `${title} did not hear from a quorum`
+    } else if (this.isSilent(old)) return `${title} was silent for ${seconds(peers?.silence(old) ?? 0)}`
+    if (this.isElected) return `${title} is reachable, but handed over leadership or was replaced`
+    // Without a quorum, the view that this member asks for never begins.
+    if (member.replica.status.leader === undefined) return `${title} is reachable, but this member asked for a new view`
+    return `${title} is reachable, but a view change replaced it`
+  }
+
+  private checkQuorum(log: Logger, now: number): void {
+    const { member, leader, config } = this.etcd
+    const { voters } = member.replica.status.membership
+    // A PBFT primary stays in place without a quorum. With other engines, only the leader needs to reach one.
+    const needsConnections = !leader.isPresent || member.faultModel.isByzantine
+    const isCutOff = needsConnections && !this.isQuorum((id) => this.isConnected(id))
+    if (voters.length <= 1 || (leader.isPresent && !isCutOff)) {
+      if (this.outage?.warned !== undefined) log.info(`quorum restored after ${seconds(now - this.outage.began)}`)
+      this.outage = undefined
+      return
+    }
+    this.outage ??= { began: now, warned: undefined }
+    const { began, warned } = this.outage
+    const due = warned === undefined ? began + timeoutsUntilWarning * config.electionTimeout : warned + reminderMs
+    if (now < due) return
+    this.outage.warned = now
+    const missing = voters.filter((id) => !this.isConnected(id)).map((id) => this.titleOf(id))
+    const noLeader = this.isElected ? 'no leader has been elected' : 'the view change has not finished'
+    const why = isCutOff ? `cannot reach ${missing.join(', ')}` : noLeader
+    log.warn(`no quorum for ${seconds(now - began)}: ${why}. Writes and linearizable reads fail on this member`)
+  }
+
+  private isQuorum(counts: (id: NodeId) => boolean): boolean {
+    return spareVoters(this.etcd.member.replica.status.membership, this.etcd.member.faultModel.quorum, counts) >= 0
+  }
+
+  private isConnected(id: NodeId): boolean {
+    return id === this.etcd.member.identity.self || this.connections.get(id)?.connected === true
+  }
+
+  /** Meaningful only between a leader and its followers, which exchange heartbeats. */
+  private isSilent(id: NodeId): boolean {
+    const { member, peers, config } = this.etcd
+    return id !== member.identity.self && (peers?.silence(id) ?? 0) >= config.electionTimeout / 2
+  }
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`
+}

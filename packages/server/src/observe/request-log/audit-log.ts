@@ -1,0 +1,195 @@
+import type { Logger } from 'synod/internal/core'
+import type { Streaming, Unary } from 'synod/internal/grpc'
+import { startTimeout } from 'synod/internal/runtime'
+import { errors } from 'synod/internal/store'
+import { ProtoReader } from 'synod/internal/wire'
+import type { AuditLogSettings } from '../../config/audit-settings.ts'
+import type { Needs } from '../../etcd/parts.ts'
+import type { StreamRpc, UnaryRpc } from '../../etcd/rpc-row.ts'
+import { methodOf, fieldsOf, isWrite } from '../../etcd/summaries.ts'
+import type { Fields, Keys, Summary } from '../../etcd/summaries.ts'
+import { decode } from '../../proto/codec.ts'
+import { SideJob } from '../../base/side-job.ts'
+import type { Monitor, OnCall, OnStream } from './monitors.ts'
+import type { CallObserver, Trailers } from './observed-call.ts'
+import type { StreamObserver } from './observed-stream.ts'
+import type { AuditFile } from './audit-file.ts'
+import { loginName, userOf } from './request-details.ts'
+
+type Parts = Needs<'config' | 'member' | 'access'>
+type Client = Pick<Unary, 'path' | 'peer' | 'certificateName' | 'metadata'>
+
+interface Result extends Fields {
+  /** `denied` and `rejected` requests had no effect. An `unknown` write may have been applied. */
+  readonly outcome: 'ok' | 'denied' | 'rejected' | 'unknown'
+}
+
+/** Compared by message, because locks and elections report every error with the same code. */
+const denials: readonly string[] = [
+  errors.permissionDenied,
+  errors.invalidToken,
+  errors.noUser,
+  errors.oldUsers,
+  errors.wrongPassword,
+  errors.noPasswordUser,
+].map(({ message }) => message)
+
+/** A write is committed or times out sooner than this, so its real outcome is recorded even if its client has left. */
+const abandonedMs = 10_000
+const abandoned: Result = { outcome: 'unknown', error: 'the call was canceled, or its connection was closed' }
+
+/** Records who asked this member for what, and with which outcome. */
+export class AuditLog implements Monitor {
+  private readonly etcd: Parts
+  readonly file: AuditFile
+  private readonly job: SideJob
+  private readonly reads: boolean
+  private readonly prefixes: readonly Buffer[]
+  /** For each write whose client has left, the function that records it as unknown. */
+  private readonly unfinished = new Set<() => void>()
+
+  constructor(etcd: Parts, { reads, prefixes }: AuditLogSettings, file: AuditFile, log: Logger) {
+    this.job = new SideJob('the audit log', log)
+    this.etcd = etcd
+    this.file = file
+    this.reads = reads
+    this.prefixes = prefixes.map((prefix) => Buffer.from(prefix))
+  }
+
+  /** How often a record could not be built or written. */
+  get failures(): number {
+    return this.job.failures + this.file.failures
+  }
+
+  calls(rpc: UnaryRpc): OnCall | undefined {
+    return rpc.skipsAudit === true ? undefined : (call, message) => this.observeCall(rpc, call, message)
+  }
+
+  streams(rpc: StreamRpc): OnStream | undefined {
+    return rpc.skipsAudit === true ? undefined : (call) => this.observeStream(rpc, call)
+  }
+
+  /** Call this after the member has stopped serving. */
+  async close(): Promise<void> {
+    for (const giveUp of this.unfinished) giveUp()
+    await this.file.close()
+  }
+
+  private observeCall(rpc: UnaryRpc, call: Unary, message: Uint8Array): CallObserver {
+    const isLogin = rpc.isLogin === true
+    const isRead = rpc.kind === 'read' && !isLogin
+    const { member } = this.etcd
+    const request = Buffer.from(message)
+    const user = isLogin ? () => loginName(member.store.users.users, request) : this.identify(call)
+    let timer: NodeJS.Timeout | undefined
+    const end = (result: Result, succeeded?: boolean): void => {
+      if (timer !== undefined && !this.unfinished.delete(giveUp)) return
+      clearTimeout(timer)
+      if (isRead && !this.wantsRead(result)) return
+      const summary = rpc.summarize(this.etcd.config, request, succeeded)
+      if (summary.isRead === true && !this.wantsRead(result)) return
+      this.record(call, user, summary, result)
+    }
+    const giveUp = (): void => this.job.run(() => end(abandoned))
+    return {
+      job: this.job,
+      responded: (start) => {
+        if (isRead && !this.reads) return
+        const fields = responseFields(rpc, start)
+        end({ outcome: 'ok', ...fields }, fields.succeeded)
+      },
+      failed: (error, trailers) => end(failure(error, trailers)),
+      abandoned: () => {
+        if (isRead) return
+        timer = startTimeout(giveUp, abandonedMs)
+        this.unfinished.add(giveUp)
+      },
+    }
+  }
+
+  /** Each watch gets a record when it is created or refused. Other streams get one at their first response. */
+  private observeStream(rpc: StreamRpc, call: Streaming): StreamObserver {
+    const user = this.identify(call)
+    const isWatch = rpc.carries === 'watches'
+    /** The requests without a response, oldest first. */
+    const waiting: Summary[] = []
+    const end = (summary: Summary | undefined, result: Result): void => {
+      if (summary !== undefined && this.wantsRead(result)) this.record(call, user, summary, result)
+    }
+    return {
+      job: this.job,
+      received: (message, isFirst) => {
+        if (rpc.carries === 'renewals' || !(isFirst || isWatch)) return
+        const summary = rpc.summarize(this.etcd.config, Buffer.from(message))
+        if (!isWatch || summary.keys !== undefined) waiting.push(summary)
+      },
+      sent: (message) => {
+        const result = waiting.length === 0 ? undefined : isWatch ? watchResult(message) : ({ outcome: 'ok' } as const)
+        if (result !== undefined) end(waiting.shift(), result)
+      },
+      failed: (error, trailers) => {
+        const result = failure(error, trailers)
+        end(waiting.shift() ?? (result.outcome === 'denied' ? {} : undefined), result)
+      },
+    }
+  }
+
+  /**
+   * Looks up the user now, because the request may invalidate the credentials, for example by changing the password. If
+   * that fails, the result tries again: this member may learn of the token only while it serves the request.
+   */
+  private identify(call: Client): () => string | undefined {
+    const user = this.job.run(() => userOf(this.etcd.access, call))
+    return () => user ?? userOf(this.etcd.access, call)
+  }
+
+  private wantsRead({ outcome }: Result): boolean {
+    return this.reads || outcome === 'denied'
+  }
+
+  private record(call: Client, user: () => string | undefined, summary: Summary, result: Result): void {
+    const { keys, operations } = summary
+    const touched = keys === undefined ? operations?.filter((one) => this.wantsRead(result) || isWrite(one)) : [keys]
+    const isSelected = (one: Keys): boolean => this.prefixes.some((prefix) => overlaps(one, prefix))
+    if (this.prefixes.length > 0 && touched?.some(isSelected) === false) return
+    this.file.append({
+      time: new Date().toISOString(),
+      member: this.etcd.config.name,
+      client: call.peer,
+      user: user(),
+      certificate: call.certificateName,
+      method: methodOf(call),
+      ...fieldsOf(summary),
+      ...result,
+    })
+  }
+}
+
+function failure(error: string, trailers: Trailers): Result {
+  if (denials.includes(error)) return { outcome: 'denied', error }
+  return { outcome: trailers?.['synod-outcome'] === 'rejected' ? 'rejected' : 'unknown', error }
+}
+
+/** Returns undefined unless the message responds to a request to create a watch. */
+function watchResult(message: Uint8Array): Result | undefined {
+  const { created, canceled, cancelReason: error, header } = decode('WatchResponse', message)
+  if (!created) return undefined
+  if (!canceled) return { outcome: 'ok', revision: header?.revision }
+  return { outcome: denials.some((denial) => error.includes(denial)) ? 'denied' : 'rejected', error }
+}
+
+/** Reads only the header and the field after it, because the rest of a response may be large. */
+function responseFields(rpc: UnaryRpc, start: Uint8Array): Fields & { succeeded?: boolean } {
+  const input = new ProtoReader(start)
+  let field = input.next()
+  const revision = field === 1 ? decode('ResponseHeader', input.bytes()).revision || undefined : undefined
+  if (field === 1) field = input.next()
+  return { revision, ...rpc.result?.(field === 2 ? input : undefined) }
+}
+
+/** Whether any of the keys may begin with the prefix. A range end of one zero byte means that there is no end. */
+function overlaps({ key, rangeEnd }: Keys, prefix: Buffer): boolean {
+  if (prefix.equals(key.subarray(0, prefix.length))) return true
+  if (rangeEnd.length === 0 || prefix.compare(key) < 0) return false
+  return (rangeEnd.length === 1 && rangeEnd[0] === 0) || prefix.compare(rangeEnd) < 0
+}

@@ -1,0 +1,52 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import type { Route } from 'synod/internal/grpc'
+import { bytes, DirectCalls } from '../../../test/fixtures/direct-calls.ts'
+import { startedNode } from '../../../test/fixtures/started-node.ts'
+import { LoadTables } from '../../etcd/load/load-tables.ts'
+import { encode } from '../../proto/codec.ts'
+import { loadSampling, Sampler } from './load-sampling.ts'
+import { withMonitors } from './monitors.ts'
+import { silent } from '../../../test/fixtures/one-node.ts'
+
+// Goal: few calls are measured under load, and the estimates are still right. Method: random numbers come from a fixed
+// sequence, and handlers respond at once.
+
+beforeEach(() => {
+  let state = 1
+  const random = vi.spyOn(Math, 'random').mockImplementation(() => (state = (state * 48_271) % 0x7fff_ffff) / 2 ** 31)
+  return () => random.mockRestore()
+})
+
+afterEach(() => void vi.useRealTimers())
+
+test('a sampler measures few of many events, and all of them again when they become rare', () => {
+  vi.useFakeTimers()
+  const sampler = new Sampler()
+  const second = (length: number): number[] => {
+    const weights = Array.from({ length }, () => sampler.next()).filter((weight) => weight > 0)
+    vi.advanceTimersByTime(1000)
+    return weights
+  }
+  const weights = Array.from({ length: 10 }, () => second(10_000)).flat()
+  expect(weights.length).toBeLessThan(1700)
+  expect(weights.reduce((sum, weight) => sum + weight) / 100_000).toBeCloseTo(1, 0.5)
+  second(1)
+  expect(second(100)).toEqual(Array.from({ length: 100 }, () => 1))
+  second(0)
+  expect(vi.getTimerCount()).toBe(0)
+})
+
+test('one range among many reads of single keys is counted exactly', async () => {
+  const { etcd } = await startedNode()
+  const path = '/etcdserverpb.KV/Range'
+  const route: Route = { unary: (call) => call.respond(new Uint8Array(10)) }
+  const calls = new DirectCalls(withMonitors(new Map([[path, route]]), [loadSampling(etcd, silent)]))
+  const get = encode('RangeRequest', { key: bytes('hot/a') })
+  for (let i = 0; i < 5000; i++) void calls.raw(path, get.slice())
+  await calls.call(path, { key: bytes('\0'), rangeEnd: bytes('\0') })
+  const sum = new LoadTables()
+  for (const slice of etcd.load.requests.last(60, performance.now()).slices) sum.addAll(slice)
+  const [hot, all] = sum.report().prefixes ?? []
+  expect((hot?.requests ?? 0) / 5000).toBeCloseTo(1, 0.5)
+  expect(all).toMatchObject({ prefix: bytes(''), requests: 1, bytes: 16 })
+})

@@ -1,0 +1,75 @@
+import { assert } from 'synod/internal/core'
+import type { Route, Streaming, StreamHandler, StreamRoute, Unary, UnaryRoute } from 'synod/internal/grpc'
+import { refuse } from '../../etcd/failures.ts'
+import type { StreamRpc, UnaryRpc } from '../../etcd/rpc-row.ts'
+import { rpcAt } from '../../etcd/rpcs.ts'
+import { ObservedCall, type CallObserver } from './observed-call.ts'
+import { ObservedStream, type StreamObserver } from './observed-stream.ts'
+
+/** Called before the handler. Returns undefined to ignore this call. `message` is valid only until it returns. */
+export type OnCall = (call: Unary, message: Uint8Array) => CallObserver | undefined
+export type OnStream = (call: Streaming) => StreamObserver | undefined
+
+/**
+ * Follows calls for one purpose, such as the audit log. Its methods are called once for each RPC, at startup, and return
+ * undefined if the row is of no interest.
+ */
+export interface Monitor {
+  calls(rpc: UnaryRpc): OnCall | undefined
+  streams?(rpc: StreamRpc): OnStream | undefined
+}
+
+/**
+ * Lets the monitors observe the routes. A call is wrapped at most once, and not at all if every monitor ignores it.
+ *
+ * Metrics and the console's rates read the transport's counters instead, because they include the calls that never
+ * reach a route, and the statuses that the transport sets.
+ */
+export function withMonitors(routes: ReadonlyMap<string, Route>, monitors: readonly Monitor[]): Map<string, Route> {
+  const monitored = (path: string, route: Route): Route => {
+    const rpc = rpcAt(path)
+    if (rpc.kind === 'stream') {
+      assert(route.stream !== undefined, 'a stream RPC has a stream route')
+      const listeners = monitors.flatMap((monitor) => monitor.streams?.(rpc) ?? [])
+      return { stream: (call) => serveStream(route, listeners, call) }
+    }
+    assert(route.unary !== undefined, 'a unary RPC has a unary route')
+    const listeners = monitors.flatMap((monitor) => monitor.calls(rpc) ?? [])
+    return { ...route, unary: (call, message) => serveCall(route, listeners, call, message) }
+  }
+  return new Map([...routes].map(([path, route]) => [path, monitored(path, route)]))
+}
+
+function serveCall(route: UnaryRoute, listeners: readonly OnCall[], call: Unary, message: Uint8Array): void {
+  let observers: CallObserver[] | undefined
+  for (const onCall of listeners) {
+    const observer = onCall(call, message)
+    if (observer !== undefined) (observers ??= []).push(observer)
+  }
+  if (observers === undefined) return route.unary(call, message)
+  const observed = new ObservedCall(call, observers)
+  for (const { refusal } of observers) if (refusal !== undefined) return refuse(observed, refusal)
+  try {
+    route.unary(observed, message)
+  } catch (error) {
+    observed.reportFailure('internal error', undefined)
+    throw error
+  }
+}
+
+function serveStream(route: StreamRoute, listeners: readonly OnStream[], call: Streaming): StreamHandler {
+  const observers = listeners.flatMap((onStream) => onStream(call) ?? [])
+  const observed = new ObservedStream(call, observers)
+  const refusal = observers.find((observer) => observer.refusal !== undefined)?.refusal
+  if (refusal !== undefined) refuse(observed, refusal)
+  const handler = refusal === undefined ? route.stream(observed) : undefined
+  return {
+    message: (message) => {
+      observed.reportReceived(message)
+      handler?.message(message)
+    },
+    halfClosed: () => handler?.halfClosed?.(),
+    writable: () => handler?.writable?.(),
+    cancelled: () => handler?.cancelled?.(),
+  }
+}

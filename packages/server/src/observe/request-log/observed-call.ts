@@ -1,0 +1,105 @@
+import type { Unary } from 'synod/internal/grpc'
+import type { Status } from '../../etcd/failures.ts'
+import type { SideJob } from '../../base/side-job.ts'
+
+export type Trailers = Readonly<Record<string, string>> | undefined
+
+/** Enough for a response's header and the number or flag that follows it. */
+const startBytes = 256
+
+export interface Observer {
+  /** Receives the exceptions that the methods throw. */
+  readonly job: SideJob
+  /** Rejects the call before its handler sees it. All observers learn of that failure. */
+  readonly refusal?: Status | undefined
+}
+
+/** Learns how a call ends. At most one of `responded` and `failed` is called, possibly after `abandoned`. */
+export interface CallObserver extends Observer {
+  /** `start` is the beginning of the response, and is valid only until this method returns. */
+  responded?(start: Uint8Array, bytes: number): void
+  failed?(message: string, trailers: Trailers): void
+  /** The client has stopped waiting. The handler may or may not go on. */
+  abandoned?(): void
+}
+
+/** A unary call that reports its response, even if the client no longer receives it. */
+export class ObservedCall implements Required<Unary> {
+  private readonly call: Unary
+  private observers: readonly CallObserver[]
+  private cancelListener: (() => void) | undefined = undefined
+
+  constructor(call: Unary, observers: readonly CallObserver[]) {
+    this.call = call
+    this.observers = observers
+    call.onCancel?.(() => {
+      for (const observer of this.observers) observer.job.run(() => observer.abandoned?.())
+      this.cancelListener?.()
+    })
+  }
+
+  get path(): string {
+    return this.call.path
+  }
+
+  get peer(): string {
+    return this.call.peer
+  }
+
+  get certificateName(): string | undefined {
+    return this.call.certificateName
+  }
+
+  get deadline(): number | undefined {
+    return this.call.deadline
+  }
+
+  get timeLeft(): number | undefined {
+    return this.call.timeLeft
+  }
+
+  get cancelled(): boolean {
+    return this.call.cancelled
+  }
+
+  metadata(name: string): string | undefined {
+    return this.call.metadata(name)
+  }
+
+  onCancel(listener: () => void): void {
+    this.cancelListener = listener
+  }
+
+  reserve(bytes: number, granted: () => void): boolean {
+    return this.call.reserve?.(bytes, granted) ?? true
+  }
+
+  respond(message: Uint8Array, tail?: readonly Uint8Array[]): void {
+    const bytes = tail?.reduce((sum, part) => sum + part.length, message.length) ?? message.length
+    const start = tail === undefined ? message : Buffer.concat([message, ...tail], Math.min(bytes, startBytes))
+    for (const observer of this.end()) {
+      try {
+        observer.responded?.(start, bytes)
+      } catch (error) {
+        observer.job.failed(error)
+      }
+    }
+    this.call.respond(message, tail)
+  }
+
+  fail(code: number, message: string, trailers?: Trailers): void {
+    this.reportFailure(message, trailers)
+    this.call.fail(code, message, trailers)
+  }
+
+  reportFailure(message: string, trailers: Trailers): void {
+    for (const observer of this.end()) observer.job.run(() => observer.failed?.(message, trailers))
+  }
+
+  /** Returns the observers only the first time, because a second response is ignored. */
+  private end(): readonly CallObserver[] {
+    const { observers } = this
+    this.observers = []
+    return observers
+  }
+}

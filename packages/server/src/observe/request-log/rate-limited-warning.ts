@@ -1,0 +1,45 @@
+import type { Logger, Milliseconds } from 'synod/internal/core'
+import { SideJob } from '../../base/side-job.ts'
+
+const once = 1000
+
+export function rounded(ms: Milliseconds): number {
+  return Math.round(ms * 10) / 10
+}
+
+/** Logs a warning at most once a second, with the number of suppressed occurrences. */
+export class RateLimitedWarning {
+  /** Guards the work that is done for this warning. */
+  readonly job: SideJob
+  private readonly log: Logger
+  private readonly message: string
+  private quietUntil: Milliseconds = -Infinity
+  private suppressed = 0
+  private longest: Milliseconds = 0
+
+  constructor(log: Logger, message: string) {
+    this.log = log
+    this.message = message
+    this.job = new SideJob(`the warning "${message}"`, log)
+  }
+
+  /** `fields` is called only if the warning is logged. */
+  warn(now: Milliseconds, ms: Milliseconds | undefined, fields: () => object): void {
+    if (now < this.quietUntil) {
+      this.suppressed++
+      this.longest = Math.max(this.longest, ms ?? 0)
+      return
+    }
+    const before = this.suppressed === 0 ? {} : { suppressed: this.suppressed }
+    const longest = this.longest === 0 ? {} : { longest: rounded(this.longest) }
+    this.log.warn(this.message, {
+      ...(ms === undefined ? {} : { ms: rounded(ms) }),
+      ...this.job.run(fields),
+      ...before,
+      ...longest,
+    })
+    this.quietUntil = now + once
+    this.suppressed = 0
+    this.longest = 0
+  }
+}

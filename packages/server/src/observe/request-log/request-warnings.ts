@@ -1,0 +1,120 @@
+import type { Logger } from 'synod/internal/core'
+import type { Unary } from 'synod/internal/grpc'
+import { errors } from 'synod/internal/store'
+import type { Needs } from '../../etcd/parts.ts'
+import type { UnaryRpc } from '../../etcd/rpc-row.ts'
+import { methodOf, fieldsOf } from '../../etcd/summaries.ts'
+import { rpcAt } from '../../etcd/rpcs.ts'
+import type { Fields, Summary } from '../../etcd/summaries.ts'
+import type { SideJob } from '../../base/side-job.ts'
+import type { Monitor, OnCall } from './monitors.ts'
+import type { CallObserver } from './observed-call.ts'
+import { RateLimitedWarning } from './rate-limited-warning.ts'
+import { isForOneKey, loginName, userOf } from './request-details.ts'
+
+type Parts = Needs<'config' | 'member' | 'access'>
+
+/** Logs failed logins and slow requests with their client. */
+export function requestWarnings(etcd: Parts, log: Logger): Monitor {
+  return { calls: (rpc) => (rpc.isLogin === true ? warnOfFailedLogins(etcd, log) : warnOfSlowCalls(rpc, etcd, log)) }
+}
+
+/** Logs who deleted many keys with one request, and which ranges or lease. */
+export function warnOfLargeDeletions(
+  { config, access, deletions }: Needs<'config' | 'access' | 'deletions'>,
+  log: Logger,
+): void {
+  const warning = new RateLimitedWarning(log, 'deleted many keys')
+  deletions.listener = ({ call, request, succeeded, deleted, revision }) =>
+    warning.warn(performance.now(), undefined, () => {
+      const summary = rpcAt(call.path).summarize(config, request, succeeded)
+      const operations = summary.operations?.filter(({ type }) => type === 'delete')
+      return { ...requestFields(access, call, operations ? { operations } : summary), deleted, revision }
+    })
+}
+
+function requestFields(access: Parts['access'], call: Unary, summary: Summary): Fields {
+  const user = userOf(access, call)
+  return { client: call.peer, ...(user !== undefined && { user }), method: methodOf(call), ...fieldsOf(summary) }
+}
+
+function warnOfFailedLogins({ member }: Parts, log: Logger): OnCall {
+  const warning = new RateLimitedWarning(log, 'failed login')
+  return (call, message) => {
+    const request = Buffer.from(message)
+    return {
+      job: warning.job,
+      failed: (error) => {
+        if (error !== errors.wrongPassword.message && error !== errors.noPasswordUser.message) return
+        warning.warn(performance.now(), undefined, () => {
+          const user = loginName(member.store.users.users, request)
+          if (user === undefined) return { client: call.peer, why: 'unknown user' }
+          const why = error === errors.wrongPassword.message ? 'wrong password' : 'the user has no password'
+          return { client: call.peer, user, why }
+        })
+      },
+    }
+  }
+}
+
+function warnOfSlowCalls(rpc: UnaryRpc, etcd: Parts, log: Logger): OnCall | undefined {
+  const { timed, hasRange = false } = rpc
+  if (timed === undefined || etcd.config.slowRequestThreshold === 0) return undefined
+  const method: TimedMethod = { rpc, etcd, warning: new RateLimitedWarning(log, 'slow request'), open: 0 }
+  return (call, message) => {
+    const isSkipped = (timed === 'sample' && method.open > 0) || (hasRange && isForOneKey(message))
+    return isSkipped ? undefined : new TimedCall(method, call, message)
+  }
+}
+
+interface TimedMethod {
+  readonly rpc: UnaryRpc
+  readonly etcd: Parts
+  readonly warning: RateLimitedWarning
+  /** The number of calls that are being timed. */
+  open: number
+}
+
+class TimedCall implements CallObserver {
+  private readonly method: TimedMethod
+  private readonly call: Unary
+  private readonly began = performance.now()
+  /** Undefined once the call has ended. */
+  private request: Uint8Array | undefined
+
+  constructor(method: TimedMethod, call: Unary, message: Uint8Array) {
+    this.method = method
+    this.call = call
+    this.request = Buffer.from(message)
+    method.open++
+  }
+
+  get job(): SideJob {
+    return this.method.warning.job
+  }
+
+  responded(_: Uint8Array, responseBytes: number): void {
+    this.end({ responseBytes })
+  }
+
+  failed(why: string): void {
+    this.end({ why })
+  }
+
+  abandoned(): void {
+    this.end({ why: 'the call was canceled, or its connection was closed' })
+  }
+
+  private end(result: Fields): void {
+    const { method, call, request } = this
+    if (request === undefined) return
+    this.request = undefined
+    method.open--
+    const now = performance.now()
+    if (now - this.began < method.etcd.config.slowRequestThreshold) return
+    method.warning.warn(now, now - this.began, () => ({
+      ...requestFields(method.etcd.access, call, method.rpc.summarize(method.etcd.config, request)),
+      ...result,
+    }))
+  }
+}

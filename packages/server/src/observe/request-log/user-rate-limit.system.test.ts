@@ -1,0 +1,119 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { bytes, DirectCalls } from '../../../test/fixtures/direct-calls.ts'
+import { Ended, EtcdClient } from '../../../test/fixtures/etcd-client.ts'
+import { silent } from '../../../test/fixtures/one-node.ts'
+import { runHere } from '../../../test/fixtures/processes.ts'
+import { RealNode } from '../../../test/fixtures/real-node.ts'
+import { startedNode } from '../../../test/fixtures/started-node.ts'
+import { etcdRoutes } from '../../etcd/routes.ts'
+import { UserRateLimit } from './user-rate-limit.ts'
+import { withMonitors } from './monitors.ts'
+
+// Goal: a user over the limit is rejected without effect, and nobody else is. Method: the test moves the clock.
+
+const put = '/etcdserverpb.KV/Put'
+const range = '/etcdserverpb.KV/Range'
+const tooMany = 'etcdserver: too many requests'
+const key = bytes('k')
+
+/** A limit of two requests per second. The users app and other may write the key `k`. */
+async function limited(): Promise<{
+  calls: DirectCalls
+  clock: { now: number }
+  warnings: object[]
+  accepted: (attempts: number) => Promise<number>
+}> {
+  const { etcd } = await startedNode({ bcryptCost: 4 })
+  const clock = { now: 0 }
+  const warnings: object[] = []
+  const log = { ...silent, warn: (_: string, fields: object = {}) => void warnings.push(fields) }
+  const calls = new DirectCalls(withMonitors(etcdRoutes(etcd), [new UserRateLimit(etcd, 2, log, () => clock.now)]))
+  await calls.call('/etcdserverpb.Auth/RoleAdd', { name: 'writer' })
+  await calls.call('/etcdserverpb.Auth/RoleGrantPermission', { name: 'writer', perm: { type: 2, key } })
+  await calls.call('/etcdserverpb.Auth/UserAdd', { name: 'other', password: 'secret' })
+  await calls.enableAuth()
+  await calls.logIn('root')
+  for (const user of ['app', 'other']) await calls.call('/etcdserverpb.Auth/UserGrantRole', { user, role: 'writer' })
+  await calls.logIn('app')
+  const accepted = async (attempts: number): Promise<number> => {
+    const before = etcd.member.store.revision
+    const refusals: string[] = []
+    for (let i = 0; i < attempts; i++) {
+      const response = await calls.call(put, { key })
+      if (typeof response === 'string') refusals.push(response)
+    }
+    const applied = etcd.member.store.revision - before
+    expect(refusals).toEqual(Array.from({ length: attempts - applied }, () => tooMany))
+    return applied
+  }
+  return { calls, clock, warnings, accepted }
+}
+
+test('each user has its own limit, which saves up at most a second, and root has none', async () => {
+  const { calls, clock, warnings, accepted } = await limited()
+  expect(await accepted(5)).toBe(2)
+  expect(warnings).toEqual([{ client: '192.0.2.1:5000', user: 'app', method: 'KV/Put' }])
+  clock.now += 500
+  expect(await accepted(5)).toBe(1)
+  clock.now += 60_000
+  expect(await accepted(5)).toBe(2)
+  await calls.logIn('other')
+  expect(await accepted(5)).toBe(2)
+  await calls.logIn('root')
+  expect(await accepted(5)).toBe(5)
+})
+
+test.each([
+  [3, 2000],
+  [23, 10_500],
+])('a response of %i times 64 KiB blocks its user for %i ms', async (times, ms) => {
+  const { calls, clock, accepted } = await limited()
+  await calls.call(put, { key, value: new Uint8Array(times * 64 * 1024) })
+  await calls.call(range, { key })
+  clock.now = ms - 1
+  expect(await accepted(1)).toBe(0)
+  clock.now += 2
+  expect(await accepted(2)).toBe(1)
+})
+
+test('a user over the limit can still log in and revoke a lease', async () => {
+  const { calls, accepted } = await limited()
+  await calls.call('/etcdserverpb.Lease/LeaseGrant', { id: 7n, ttl: 600 })
+  expect(await accepted(2)).toBe(1)
+  await calls.logIn('app')
+  expect(await calls.call('/etcdserverpb.Lease/LeaseRevoke', { id: 7n })).toBeInstanceOf(Uint8Array)
+  expect(await accepted(1)).toBe(0)
+})
+
+test('a real member rejects a limited write with the reason, limits streamed ranges, and serves watches', async () => {
+  const node = await new RealNode({ bcryptCost: 4, userRateLimit: 1 }).start()
+  const client = new EtcdClient(Number(new URL(node.url).port))
+  onTestFinished(async () => {
+    client.close()
+    await node.stop()
+  })
+  const synod = async (line: string): ReturnType<typeof runHere> =>
+    runHere([...line.split(' '), '--endpoints', node.url])
+  await client.call('KV/Put', { key: btoa('k'), value: btoa('x'.repeat(1024 * 1024)) })
+  const users = ['user add root:pw', 'user grant-role root root', 'user add app:pw', 'role add writer']
+  for (const line of [
+    ...users,
+    'role grant-permission writer readwrite k',
+    'user grant-role app writer',
+    'auth enable',
+  ])
+    expect(await synod(line)).toMatchObject({ code: 0 })
+  const { token } = Object(await client.call('Auth/Authenticate', { name: 'app', password: 'pw' })) as { token: string }
+  const first = async (method: string, request: Parameters<EtcdClient['call']>[1]): Promise<unknown> => {
+    const stream = client.stream(method, { token })
+    stream.send(request)
+    return stream.next(30_000).finally(() => stream.cancel())
+  }
+  // This blocks the user for eleven seconds.
+  expect(await first('KV/RangeStream', { key: btoa('k') })).not.toBeInstanceOf(Ended)
+  expect(await first('KV/RangeStream', { key: btoa('k') })).toEqual(new Ended(8, tooMany))
+  const refused = await synod('put k v --user app:pw')
+  expect(refused.stderr).toMatch(/too many requests .*--user-rate-limit\): retry in \d+ ms/)
+  expect(refused.code).toBe(1)
+  expect(await first('Watch/Watch', { createRequest: { key: btoa('k') } })).toMatchObject({ created: true })
+})

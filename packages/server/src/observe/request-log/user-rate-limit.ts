@@ -1,0 +1,106 @@
+import type { Logger } from 'synod/internal/core'
+import type { Streaming, Unary } from 'synod/internal/grpc'
+import { rootName } from 'synod/internal/store'
+import { tooManyRequests, type Status } from '../../etcd/failures.ts'
+import type { Needs } from '../../etcd/parts.ts'
+import type { Rpc, StreamRpc, UnaryRpc } from '../../etcd/rpc-row.ts'
+import { methodOf } from '../../etcd/summaries.ts'
+import { SideJob } from '../../base/side-job.ts'
+import type { Monitor, OnCall, OnStream } from './monitors.ts'
+import type { CallObserver } from './observed-call.ts'
+import type { StreamObserver } from './observed-stream.ts'
+import { RateLimitedWarning } from './rate-limited-warning.ts'
+import { userOf } from './request-details.ts'
+
+type Parts = Needs<'member' | 'access'>
+
+/** A response counts as one more request for each of these, because a few large ranges can saturate a member. */
+const bytesPerRequest = 64 * 1024
+/** Large responses block their user for at most this long. */
+const debtSecondsMax = 10
+
+/** The requests that a user may still make, as of the time `at`. */
+interface Bucket {
+  tokens: number
+  at: number
+}
+
+/** Limits the requests of each user without the root role. Bursts of one second's requests are allowed. */
+export class UserRateLimit implements Monitor {
+  private readonly etcd: Parts
+  private readonly perSecond: number
+  private readonly job: SideJob
+  private readonly warning: RateLimitedWarning
+  /** Monotonic, in milliseconds. */
+  private readonly clock: () => number
+  private readonly buckets = new Map<string, Bucket>()
+
+  constructor(etcd: Parts, perSecond: number, log: Logger, clock: () => number = () => performance.now()) {
+    this.etcd = etcd
+    this.perSecond = perSecond
+    this.warning = new RateLimitedWarning(log, 'rejected a request over --user-rate-limit')
+    this.job = new SideJob('the accounting for --user-rate-limit', log)
+    this.clock = clock
+  }
+
+  calls(rpc: UnaryRpc): OnCall | undefined {
+    return isLimited(rpc) ? (call) => this.observe(call) : undefined
+  }
+
+  streams(rpc: StreamRpc): OnStream | undefined {
+    return isLimited(rpc) ? (call) => this.observe(call) : undefined
+  }
+
+  private observe(call: Unary | Streaming): (CallObserver & StreamObserver) | undefined {
+    const user = this.limitedUser(call)
+    if (user === undefined) return undefined
+    const charge = (_: Uint8Array, bytes: number): void => this.charge(user, bytes)
+    return { job: this.job, refusal: this.takeToken(user, call), responded: charge, sent: charge }
+  }
+
+  private limitedUser(call: Unary | Streaming): string | undefined {
+    const user = userOf(this.etcd.access, call)
+    const roles = user === undefined ? undefined : this.etcd.member.store.users.users.get(user)?.roles
+    return roles === undefined || roles.includes(rootName) ? undefined : user
+  }
+
+  /** Returns the error for the call if the user has no token left. */
+  private takeToken(user: string, call: Unary | Streaming): Status | undefined {
+    const bucket = this.bucketOf(user)
+    if (bucket.tokens >= 1) {
+      bucket.tokens--
+      return undefined
+    }
+    this.warning.warn(bucket.at, undefined, () => ({ client: call.peer, user, method: methodOf(call) }))
+    const waitMs = Math.ceil((1000 * (1 - bucket.tokens)) / this.perSecond)
+    const limit = `this user is limited to ${this.perSecond} requests per second (--user-rate-limit)`
+    return { ...tooManyRequests, reason: `${limit}: retry in ${waitMs} ms` }
+  }
+
+  private charge(user: string, responseBytes: number): void {
+    if (responseBytes < bytesPerRequest) return
+    const bucket = this.bucketOf(user)
+    const left = bucket.tokens - Math.floor(responseBytes / bytesPerRequest)
+    bucket.tokens = Math.max(left, -debtSecondsMax * this.perSecond)
+  }
+
+  /** Returns the user's bucket, refilled for the time that has passed. */
+  private bucketOf(user: string): Bucket {
+    const { perSecond, buckets } = this
+    const now = this.clock()
+    let bucket = buckets.get(user)
+    if (bucket === undefined) {
+      const { users } = this.etcd.member.store.users
+      if (buckets.size >= 2 * users.size) for (const name of buckets.keys()) if (!users.has(name)) buckets.delete(name)
+      bucket = { tokens: perSecond, at: now }
+      buckets.set(user, bucket)
+    }
+    bucket.tokens = Math.min(perSecond, bucket.tokens + ((now - bucket.at) * perSecond) / 1000)
+    bucket.at = now
+    return bucket
+  }
+}
+
+function isLimited({ right, skipsRateLimit }: Rpc): boolean {
+  return right !== 'anybody' && skipsRateLimit !== true
+}

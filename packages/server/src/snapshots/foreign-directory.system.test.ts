@@ -1,0 +1,87 @@
+import { readdirSync, renameSync } from 'node:fs'
+import { join } from 'node:path'
+import { findForeignData } from 'synod/internal/runtime'
+import { describe, expect, test } from 'vitest'
+import { startServer } from '../member/server.ts'
+import { etcdDirectory, folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
+import { configFor, silent } from '../../test/fixtures/one-node.ts'
+import { freePorts } from '../../test/fixtures/ports.ts'
+import { runHere } from '../../test/fixtures/processes.ts'
+
+// Goal: another program's data is never served as an empty store, and the import that Synod suggests loses nothing.
+// Method: the files of etcd 3.5.30 with one key, a user and a lease, killed after it acknowledged a put of the key
+// "late" and before it committed that to its database.
+
+function withEtcd(): string {
+  return join(etcdDirectory(recorded('3.5-killed.db'), recorded('3.5-killed.wal')), '..')
+}
+
+/** Runs the import that doctor prints. */
+async function importFrom(directory: string, ...flags: string[]): ReturnType<typeof runHere> {
+  const { stdout } = await runHere(['doctor', '--data-dir', directory, ...flags])
+  const [, words = ''] = /^ {2}synod (snapshot restore .*)$/m.exec(stdout) ?? []
+  return runHere(words.split(' '))
+}
+
+describe('etcd’s data directory', () => {
+  test.each(['start', 'cluster dev', 'snapshot restore backup.db'])('is refused by %s, untouched', async (command) => {
+    const parent = withEtcd()
+    const before = readdirSync(parent, { recursive: true })
+    const port = await freePorts(6)
+    const ports = {
+      start: [`--listen-client-urls=127.0.0.1:${port}`, `--initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`],
+      'cluster dev': [`--base-port=${port}`],
+    }[command]
+    for (const below of ['etcd', '.', 'etcd/member', 'etcd/member/wal', 'etcd/member/new']) {
+      const { code, stderr } = await runHere([
+        ...command.split(' '),
+        ...(ports ?? []),
+        '--data-dir',
+        join(parent, below),
+      ])
+      expect([code, stderr]).toEqual([2, expect.stringContaining(`snapshot restore ${parent}/etcd --data-dir`)])
+    }
+    expect(readdirSync(parent, { recursive: true })).toEqual(before)
+  })
+
+  test('is refused by the library too', async () => {
+    const dataDir = join(withEtcd(), 'etcd')
+    const config = configFor('m1', { dataDir, initialCluster: `m1=http://127.0.0.1:${await freePorts(1)}` })
+    await expect(startServer(config, silent)).rejects.toThrow("found etcd's data")
+    expect(readdirSync(dataDir)).toEqual(['member'])
+  })
+
+  test('is imported by the printed command, with the write that is only in its WAL', async () => {
+    expect(await importFrom(join(withEtcd(), 'etcd'))).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('Restored 2 keys at revision 3'),
+      stderr: '',
+    })
+  })
+
+  test('is imported by the printed command with the WAL in its --wal-dir', async () => {
+    const parent = withEtcd()
+    renameSync(join(parent, 'etcd/member/wal'), join(parent, 'fast'))
+    const { stdout } = await importFrom(join(parent, 'etcd'), '--wal-dir', join(parent, 'fast'))
+    expect(stdout).toContain('Restored 2 keys at revision 3')
+  })
+
+  test('a copy of its database is imported with a warning about the log', async () => {
+    const directory = join(folderWith({ 'copy/db': recorded('3.5-killed.db') }), 'copy')
+    expect(await importFrom(directory)).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("only in etcd's WAL"),
+    })
+  })
+})
+
+test.each([
+  [['data/PG_VERSION'], 'other'],
+  [['version-2/log.1'], 'other'],
+  [['default/identity', 'default/openings'], 'synod'],
+  [['lost+found/member/wal/x', '.snapshot/hourly/openings', 'README', 'certs/ca.crt', 'member/list.txt'], undefined],
+  [['new-cluster/identity', 'old-cluster-1/openings'], undefined],
+  [['identity', 'member/snap/db'], undefined],
+])('a directory with %j has foreign data of the kind %s', (names, kind) => {
+  expect(findForeignData(folderWith(Object.fromEntries(names.map((name) => [name, '']))))?.kind).toBe(kind)
+})

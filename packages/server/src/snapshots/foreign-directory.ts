@@ -1,0 +1,90 @@
+import { accessSync, constants, statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { findForeignData } from 'synod/internal/runtime'
+import type { ForeignData } from 'synod/internal/runtime'
+import { defaultEngine } from 'synod/internal/assembly/names'
+import { UsageError } from '../base/exit.ts'
+import { hasFileModes } from '../base/file-modes.ts'
+import type { InitialMemberOptions } from '../config/server-config.ts'
+import { defaultClusterToken } from '../config/start-settings.ts'
+import type { StartOptions } from '../config/start-settings.ts'
+import { findUnfinishedRestore } from './directory-markers.ts'
+import { quoted } from '../base/shell.ts'
+
+/** The member's settings, which an import must repeat. */
+type Settings = Partial<InitialMemberOptions> & Pick<StartOptions, 'walDir'>
+
+/**
+ * Throws a `UsageError` that says what to do if the directory holds another program's data, or an incomplete import.
+ * Writes nothing.
+ */
+export function refuseForeignData(directory: string, settings: Settings): void {
+  const unfinished = findUnfinishedRestore(directory)
+  if (unfinished !== undefined) throw new UsageError(`--data-dir ${unfinished.found}; ${unfinished.advice}`)
+  const found = findForeignData(directory)
+  if (found !== undefined) throw foreignDataError(directory, found, settings)
+}
+
+export function foreignDataError(directory: string, found: ForeignData, settings: Settings): UsageError {
+  const where = found.path === resolve(directory) ? '' : ` at ${found.path}`
+  const problem = `--data-dir ${directory} is not an empty directory: found ${found.description}${where}. Nothing was changed.`
+  return new UsageError(`${problem}\n${adviceFor(directory, found, settings)}`)
+}
+
+function adviceFor(directory: string, { kind, path }: ForeignData, settings: Settings): string {
+  switch (kind) {
+    case 'etcd':
+      return `To import it, stop etcd and run:\n${importSteps(path, path, settings)}`
+    case 'bbolt':
+      return `To start from its contents, run:\n${importSteps(path, resolve(directory), settings)}`
+    case 'synod':
+      return `To start that member, use --data-dir ${quoted(path)}. Otherwise, move it away or choose another directory.`
+    case 'other':
+      return 'Choose another --data-dir.'
+  }
+}
+
+/** `source` is etcd's data directory, or a file. */
+function importSteps(source: string, beside: string, settings: Settings): string {
+  const { name, initialCluster, initialAdvertisePeerUrls, initialClusterToken, engine, signersFile } = settings
+  const target = targetBeside(beside)
+  const isDirectory = source === beside
+  const flags = Object.entries({
+    '--etcd-wal-dir': isDirectory && typeof settings.walDir === 'string' ? settings.walDir : undefined,
+    '--data-dir': target,
+    '--name': name === 'default' ? undefined : name,
+    '--initial-cluster': initialCluster,
+    '--initial-advertise-peer-urls': initialAdvertisePeerUrls,
+    '--initial-cluster-token': initialClusterToken === defaultClusterToken ? undefined : initialClusterToken,
+    '--engine': engine === defaultEngine ? undefined : engine,
+    '--signers-file': signersFile,
+  }).flatMap(([flag, value]) => (value === undefined ? [] : `${flag}=${quoted(value)}`))
+  const check = isDirectory || hasChecksum(source) ? [] : ['--skip-hash-check']
+  const others = isDirectory
+    ? 'Do the same on every host, after all etcd members have stopped.'
+    : 'All members must import the same file.'
+  return [
+    `  synod snapshot restore ${[quoted(source), ...check, ...flags].join(' ')}`,
+    ...(isDirectory && hasFileModes() && statSync(source).uid !== process.getuid?.()
+      ? [`  chown -R --reference=${quoted(source)} ${quoted(target)}`]
+      : []),
+    ...(initialCluster?.includes(',') === true ? [others] : []),
+    `Then start the member with --data-dir=${quoted(target)} (docs/operate/migrate-from-etcd.md).`,
+  ].join('\n')
+}
+
+/** A saved snapshot ends with a SHA-256 after its last page. etcd's own database does not. */
+function hasChecksum(file: string): boolean {
+  return statSync(file).size % 512 === 32
+}
+
+/** A sibling of the directory, or a subdirectory if the sibling would be on another volume or cannot be created. */
+function targetBeside(directory: string): string {
+  const parent = dirname(directory)
+  try {
+    accessSync(parent, constants.W_OK)
+  } catch {
+    return join(directory, 'synod')
+  }
+  return statSync(parent).dev === statSync(directory).dev ? `${directory}-synod` : join(directory, 'synod')
+}

@@ -1,0 +1,212 @@
+import { InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
+import { addCommand } from '../../terminal/add-command.ts'
+import type { Done } from '../../terminal/add-command.ts'
+import { positive, whole } from '../../config/options.ts'
+import type { Setting } from '../../config/options.ts'
+import type { DoubleSpendOptions, GrowthOptions, SelfishOptions, TimewarpOptions } from './attack.ts'
+import type { BalancingOptions, LeakOptions, SplitOptions, TwoBlocksOptions } from './stake-attacks.ts'
+
+/** Adds `chain attack`. Its code is loaded only when it runs. */
+export function addAttack(chain: Command, done: Done): void {
+  const attack = addCommand(chain, 'attack', 'Simulate an attack on a blockchain.', [])
+    .addHelpText(
+      'after',
+      `
+Attacks on proof of work print the exact value and a measured one, with a 99.9 %
+confidence interval. They use the same block tree and fork choice rule as real
+nodes. The other attacks run against the nodes' rules, first without the defense
+and then with it.
+
+To run your own attack, export it from a module. \`exact\` is optional:
+
+  import { doubleSpendSucceeds } from 'synod/testing'
+  const patient = { share: 0.3, confirmations: 12, attack: 'get-ahead' }
+  export const attack = {
+    name: 'a patient merchant',
+    exact: 0.025,
+    attempt: (stream) => doubleSpendSucceeds(patient, stream),
+  }
+
+Examples:
+  synod chain attack double-spend --share 0.3 --confirmations 6
+  synod chain attack selfish --share 0.4 --followed 0.5
+  synod chain attack growth --blocks-per-delay 0.5
+  synod chain attack nothing-at-stake
+  synod chain attack ./my-attack.ts`,
+    )
+    .argument('[attack]', 'Attack name, or a module with your own attack; omit it to list the attacks')
+    .action(async (name: string | undefined) => done(await (await import('./attack.ts')).attackNamed(name)))
+
+  addCommand(attack, 'double-spend', 'Reverse a payment that has been confirmed.', [
+    share(0.3),
+    {
+      flag: '--confirmations',
+      argument: 'blocks',
+      fallback: 6,
+      parse: whole(0, 1000),
+      description: 'Number of blocks that the merchant waits for',
+      environment: false,
+    },
+    ...sample('races', 1_000_000),
+  ])
+    .addHelpText('after', '\nExample:\n  synod chain attack double-spend --share 0.1 --confirmations 2')
+    .action(async (options: DoubleSpendOptions) => done(await (await import('./attack.ts')).doubleSpend(options)))
+
+  addCommand(attack, 'selfish', 'Withhold blocks to earn more than a fair share of the chain.', [
+    share(0.35),
+    {
+      flag: '--followed',
+      argument: 'part',
+      fallback: 0,
+      parse: between(0, 1),
+      description: "Fraction of honest miners that build on the attacker's block in a tie",
+      environment: false,
+    },
+    ...sample('rounds', 200_000),
+  ])
+    .addHelpText('after', '\nExample:\n  synod chain attack selfish --share 0.4 --followed 0.5')
+    .action(async (options: SelfishOptions) => done(await (await import('./attack.ts')).selfish(options)))
+
+  addGrowth(attack, done)
+  addTimewarp(attack, done)
+}
+
+function addGrowth(attack: Command, done: Done): void {
+  addCommand(attack, 'growth', 'Measure how network delay wastes honest work and helps an attacker.', [
+    {
+      flag: '--blocks-per-delay',
+      argument: 'blocks',
+      fallback: 0.1,
+      parse: positive,
+      description: 'Number of blocks found while one block propagates to all miners',
+      environment: false,
+    },
+    {
+      flag: '--miners',
+      argument: 'count',
+      fallback: 10_000,
+      parse: whole(1, 1_000_000),
+      description: 'Number of miners, all with equal hash power; the exact value assumes very many',
+      environment: false,
+    },
+    ...sample('blocks', 200_000),
+  ])
+    .addHelpText('after', '\nExample:\n  synod chain attack growth --blocks-per-delay 0.5 --miners 4')
+    .action(async (options: GrowthOptions) => done(await (await import('./attack.ts')).growth(options)))
+
+  addStakeAttacks(attack, done)
+}
+
+/** Adds the attacks on proof of stake and delegated proof of stake. */
+function addStakeAttacks(attack: Command, done: Done): void {
+  addCommand(attack, 'nothing-at-stake', 'Vote on both sides of a fork.', [])
+    .addHelpText('after', '\nExample:\n  synod chain attack nothing-at-stake')
+    .action(async () => done((await import('./stake-attacks.ts')).nothingAtStake()))
+  addCommand(attack, 'two-blocks', 'Sign two blocks for one slot, and spend the same money in both.', [
+    count('slots', 100, 1, 1000, 'Number of slots, a quarter of which belong to the attacker'),
+  ])
+    .addHelpText('after', '\nExample:\n  synod chain attack two-blocks --slots 40')
+    .action(async (options: TwoBlocksOptions) => done((await import('./stake-attacks.ts')).twoBlocks(options)))
+  addCommand(attack, 'long-range', "Forge a history with former validators' keys.", [])
+    .addHelpText('after', '\nExample:\n  synod chain attack long-range')
+    .action(async () => done((await import('./stake-attacks.ts')).longRange()))
+  addCommand(attack, 'balancing', 'Time a few votes to keep honest validators split.', [
+    count('slots', 64, 1, 10_000, 'Maximum number of slots'),
+  ])
+    .addHelpText('after', '\nExample:\n  synod chain attack balancing --slots 100')
+    .action(async (options: BalancingOptions) => done((await import('./stake-attacks.ts')).balancing(options)))
+  addCommand(attack, 'leak', 'Partition the network until both halves finalize blocks.', [
+    count(
+      'quotient',
+      100,
+      1,
+      10_000,
+      'Inactivity penalty quotient: higher values leak stake more slowly. Ethereum uses 2^24',
+    ),
+  ])
+    .addHelpText('after', '\nExample:\n  synod chain attack leak --quotient 1000')
+    .action(async (options: LeakOptions) => done((await import('./stake-attacks.ts')).leak(options)))
+  addCommand(
+    attack,
+    'split',
+    "Delay honest producers' blocks until two branches are irreversible.",
+    sample('runs', 5000, 10),
+  )
+    .addHelpText(
+      'after',
+      `
+synod explore delegated-proof-of-stake tries all orders of messages.
+
+Example:
+  synod chain attack split --runs 1000`,
+    )
+    .action(async (options: SplitOptions) => done(await (await import('./stake-attacks.ts')).split(options)))
+}
+
+function count(name: string, fallback: number, min: number, max: number, description: string): Setting {
+  return {
+    flag: `--${name}`,
+    argument: 'count',
+    fallback,
+    parse: whole(min, max),
+    description,
+    environment: false,
+  }
+}
+
+function addTimewarp(attack: Command, done: Done): void {
+  addCommand(attack, 'timewarp', 'Lower the difficulty with false timestamps, given most of the hash power.', [
+    {
+      flag: '--periods',
+      argument: 'count',
+      fallback: 6,
+      parse: whole(1, 20),
+      description: 'Number of difficulty periods, of 2,016 blocks each',
+      environment: false,
+    },
+  ])
+    .addHelpText('after', '\nExample:\n  synod chain attack timewarp --periods 10')
+    .action(async (options: TimewarpOptions) => done((await import('./attack.ts')).timewarpAttack(options)))
+}
+
+function share(fallback: number): Setting {
+  return {
+    flag: '--share',
+    argument: 'part',
+    fallback,
+    parse: between(0, 0.49),
+    description: "Attacker's fraction of the hash power, below 0.5 (from there, every attack succeeds)",
+    environment: false,
+  }
+}
+
+function sample(unit: string, fallback: number, min = 1000): Setting[] {
+  return [
+    {
+      flag: `--${unit}`,
+      argument: 'count',
+      fallback,
+      parse: whole(min, 1_000_000_000),
+      description: `Number of ${unit} to simulate; more give a more precise result`,
+      environment: false,
+    },
+    {
+      flag: '--seed',
+      argument: 'number',
+      fallback: 1,
+      parse: whole(0, 0xffff_ffff),
+      description: 'Seed for the random numbers',
+      environment: false,
+    },
+  ]
+}
+
+function between(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = Number(text)
+    if (text.trim() === '' || !(value >= min && value <= max))
+      throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`)
+    return value
+  }
+}

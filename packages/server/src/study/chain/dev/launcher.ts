@@ -1,0 +1,112 @@
+import { dirname, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { present, type Halt, type NodeId, type Signs } from 'synod/internal/core'
+import { HaltedAtStart, StartFailed, type LostDirectory } from 'synod/internal/runtime'
+import { CommandError, exitCodes, messageOf } from '../../../base/exit.ts'
+import { founders, joiners } from './commands.ts'
+import type { ChainEngine, ChainSettings } from './engines.ts'
+import type { ChainMember } from './member.ts'
+
+/** The dependencies of `Launcher`. */
+export interface LauncherParts {
+  readonly engine: ChainEngine
+  readonly chain: ChainSettings
+  /** The chain's directory, which has one subdirectory for each node. */
+  readonly directory: string
+  readonly basePort: number
+  readonly keys: ReadonlyMap<string, Signs>
+  canReach(from: NodeId, to: NodeId): boolean
+  /** Called if a node halts after it has started. */
+  stopped(id: NodeId, reason: Halt): void
+}
+
+const segmentBytes = 1024 * 1024
+const pollMs = 10
+const portMax = 65_535
+
+/** Starts and stops the nodes of a chain, and explains why one cannot start. */
+export class Launcher {
+  private readonly parts: LauncherParts
+  /** Each node that was started, and a promise that settles once it has opened its directory or has failed to. */
+  private readonly opening = new Map<ChainMember, Promise<unknown>>()
+  isClosed = false
+
+  constructor(parts: LauncherParts) {
+    this.parts = parts
+  }
+
+  /** Waits until these nodes are connected, or `close` is called. Throws `CommandError` if one cannot start. */
+  async start(members: readonly ChainMember[]): Promise<void> {
+    await Promise.all(members.map(async (member) => this.startOne(member)))
+  }
+
+  private async startOne(member: ChainMember): Promise<void> {
+    if (this.isClosed) return
+    let isRunning = false
+    let refusal: Halt | undefined
+    const opened = this.open(member, (reason) => {
+      if (isRunning) this.parts.stopped(member.id, reason)
+      else refusal = reason
+    })
+    this.opening.set(member, Promise.allSettled([opened]))
+
+    try {
+      await opened
+      while (!member.runs && !this.isClosed) {
+        if (refusal !== undefined) throw new HaltedAtStart(refusal)
+        await sleep(pollMs)
+      }
+      isRunning = true
+    } catch (error) {
+      await member.close()
+      throw startError(error, member.id, join(this.parts.directory, member.id))
+    }
+  }
+
+  private async open(member: ChainMember, onHalt: (reason: Halt) => void): Promise<void> {
+    const { engine, chain, directory, keys } = this.parts
+    const { id } = member
+    await member.start(engine, chain, {
+      data: join(directory, id),
+      group: `chain dev ${JSON.stringify(chain)}`,
+      members: Object.fromEntries(founders.map((each) => [each, this.addressOf(each)])),
+      joinsAt: founders.includes(id) ? undefined : this.addressOf(id),
+      segmentBytes,
+      signs: present(keys.get(id), `${id} has a key`),
+      reaches: (peer) => this.parts.canReach(id, peer),
+      onHalt,
+    })
+  }
+
+  private addressOf(id: NodeId): string {
+    const port = this.parts.basePort + [...founders, ...joiners].indexOf(id)
+    if (port > portMax) throw new CommandError(`${id} would need port ${port}: use a lower --base-port`)
+    return `127.0.0.1:${port}`
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true
+    await Promise.all(this.opening.values())
+    await Promise.all([...this.opening.keys()].map(async (member) => member.close()))
+  }
+}
+
+function startError(error: unknown, id: NodeId, directory: string): unknown {
+  const failure = (message: string): CommandError => new CommandError(message, exitCodes.failed, { cause: error })
+
+  if (error instanceof HaltedAtStart && isLostDirectory(error.halt)) {
+    const advice = founders.includes(id)
+      ? `Use another --data-dir, or delete ${dirname(directory)} to start a new chain`
+      : 'Delete that directory, and join under another name'
+    return failure(`${directory} is damaged: ${error.halt.problem}. ${advice}`)
+  }
+  if (error instanceof StartFailed && error.detail.code === 'address')
+    return failure(
+      `port ${error.detail.port} is not available: use another --base-port, or stop the process that listens there`,
+    )
+  return error instanceof StartFailed || error instanceof HaltedAtStart ? failure(messageOf(error)) : error
+}
+
+function isLostDirectory(halt: Halt): halt is LostDirectory {
+  return 'problem' in halt
+}

@@ -1,0 +1,45 @@
+import { clearLine, createInterface, cursorTo } from 'node:readline'
+import type { Interface } from 'node:readline'
+import { printLine } from '../../../terminal/output.ts'
+
+/** Reads commands while events are printed. The line being typed stays below the output. */
+export class Terminal {
+  private readonly lines: Interface
+  /** Created in the constructor, because lines that arrive before the iterator exists are lost. */
+  private readonly typed: AsyncIterable<string>
+  private readonly isInteractive = process.stdin.isTTY && process.stdout.isTTY
+
+  /** `interrupted` is called on Ctrl-C. */
+  constructor(interrupted: () => void) {
+    this.lines = createInterface({
+      input: process.stdin,
+      prompt: '> ',
+      ...(this.isInteractive ? { output: process.stdout } : {}),
+    })
+    const typed = this.lines[Symbol.asyncIterator]()
+    this.typed = { [Symbol.asyncIterator]: () => typed }
+    this.lines.on('SIGINT', interrupted)
+  }
+
+  print(text: string): void {
+    if (this.isInteractive) {
+      clearLine(process.stdout, 0)
+      cursorTo(process.stdout, 0)
+    }
+    printLine(text)
+    if (this.isInteractive) this.lines.prompt(true)
+  }
+
+  /** Yields each command after the previous one has finished. Redirected input is echoed as if it had been typed. */
+  async *commands(): AsyncGenerator<string> {
+    for await (const line of this.typed) {
+      if (!this.isInteractive) printLine(`> ${line}`)
+      yield line
+      if (this.isInteractive) this.lines.prompt()
+    }
+  }
+
+  close(): void {
+    this.lines.close()
+  }
+}

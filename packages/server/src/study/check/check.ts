@@ -1,0 +1,186 @@
+import { existsSync, realpathSync, writeFileSync } from 'node:fs'
+import { basename } from 'node:path'
+import { printable } from 'synod/internal/core'
+import { check, draw, explain, MalformedHistory, modelOf, parseHistories, verdictText } from 'synod/internal/history'
+import type { Explanation, History, Limits, Verdict } from 'synod/internal/history'
+import type { Picture } from '../picture/page.ts'
+import { checkPage } from './check-page.ts'
+import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
+import { decodeText, readBytes, readStandardBytes } from '../../base/input.ts'
+import { printError, printJson, printLine, reader } from '../../terminal/output.ts'
+import { checkWritable } from '../../terminal/check-writable.ts'
+import { invocation, quoted } from '../../base/shell.ts'
+import { freeHeapBytes, largerHeapAdvice } from '../../terminal/heap.ts'
+
+export interface CheckOptions {
+  readonly model?: string
+  /** In seconds. */
+  readonly timeout?: number
+  /** For the search, in MB. */
+  readonly maxMemory?: number
+  readonly html?: string
+  readonly json?: boolean
+}
+
+/** The exit codes of `synod check`: different from those of other commands, and the same as other checkers use. */
+const codes = { linearizable: exitCodes.ok, 'not-linearizable': exitCodes.failed, unknown: exitCodes.usage } as const
+
+const inputLimit = { advice: 'Split the history into several files, each with a shorter run or fewer keys' }
+const searchBytesDefault = 2 ** 30
+const searchBytesMin = 1_000_000
+
+/**
+ * Checks the histories in a file, or on standard input for `-`. Exit code 1 must always mean "not linearizable", so an
+ * internal error exits with 2 here, unlike in other commands.
+ */
+export async function checkFile(file: string, options: CheckOptions): Promise<number> {
+  // The exit code is the result, even if the rest of the output is not read.
+  reader.needed = false
+  try {
+    return await checkHistories(file, options)
+  } catch (error) {
+    if (error instanceof CommandError) throw error
+    throw new UsageError(`no verdict for ${file}: ${messageOf(error)}`, { cause: error })
+  }
+}
+
+async function checkHistories(file: string, options: CheckOptions): Promise<number> {
+  if (options.html !== undefined) checkOutputPath(options.html, file)
+  const name = file === '-' ? 'standard input' : basename(file)
+  const bytes = file === '-' ? await readStandardBytes(inputLimit) : readBytes(file, file, inputLimit)
+  const free = freeHeapBytes() - heapNeeded(bytes)
+  if (free < searchBytesMin)
+    throw new UsageError(
+      `${file}: undecided: the history does not fit in memory: ${largerHeapAdvice(searchBytesMin - free)}`,
+    )
+  const histories = read(decodeText(bytes, file === '-' ? name : file), file)
+  const wanted = options.maxMemory === undefined ? searchBytesDefault : options.maxMemory * 1_000_000
+  const limits = limitsOf(options, Math.min(wanted, free))
+  const checked = histories.map((history) => checkHistory(history, name, options, limits, file))
+  for (const one of checked) {
+    if (options.json === true) printJson(asJson(one, file))
+    else printLine(histories.length === 1 ? one.text : `${one.heading}\n${one.text}\n`)
+  }
+  if (free < wanted && checked.some(({ verdict }) => verdict.outcome === 'unknown' && verdict.limit === 'memory')) {
+    const megabytes = Math.floor(free / 1_000_000)
+    printError(
+      `synod: undecided: the heap leaves only ${megabytes} MB for the search: ${largerHeapAdvice(wanted - free)}`,
+    )
+  }
+  if (options.html !== undefined) writePage(options.html, name, checked)
+  else if (options.json !== true && checked.some(({ verdict }) => verdict.outcome === 'not-linearizable'))
+    printLine(`\n${timelineHint(file, options)}`)
+  const outcomes = new Set(checked.map(({ verdict }) => verdict.outcome))
+  return codes[(['not-linearizable', 'unknown'] as const).find((one) => outcomes.has(one)) ?? 'linearizable']
+}
+
+/** Heap usage per input byte. Punctuation also accounts for the object, field or line that it starts. */
+const heapPerByte = Uint16Array.from({ length: 256 }, (_, byte) => {
+  const character = String.fromCharCode(byte)
+  return '\n\r'.includes(character) ? 300 : '{['.includes(character) ? 80 : character === ',' ? 24 : 4
+})
+
+/** An estimate, on the high side, of the heap that a history takes apart from the search. */
+function heapNeeded(bytes: Uint8Array): number {
+  let sum = 0
+  for (let at = 0; at < bytes.length; at++) sum += heapPerByte[bytes[at] ?? 0] ?? 0
+  return sum
+}
+
+/** Throws `UsageError`. Called first, so that an unwritable path is reported before a search that may take minutes. */
+function checkOutputPath(html: string, file: string): void {
+  checkWritable(html)
+  if (file === '-' || !existsSync(html) || !existsSync(file) || realpathSync(html) !== realpathSync(file)) return
+  throw new UsageError(`--html ${html} is the history itself: choose another file`)
+}
+
+/** Standard input cannot be read a second time. */
+function timelineHint(file: string, { model }: CheckOptions): string {
+  if (file === '-') return 'With --html history.html, the same command also writes an interactive timeline.'
+  const modelFlag = model === undefined ? '' : `--model ${quoted(model)} `
+  return `For an interactive timeline, run: ${invocation()} check ${quoted(file)} ${modelFlag}--html history.html`
+}
+
+interface CheckedHistory extends Picture {
+  readonly verdict: Verdict
+  readonly explanation: Explanation | undefined
+  readonly name: string | undefined
+  readonly model: string
+  readonly milliseconds: number
+}
+
+const noDrawing: Picture['drawing'] = { lanes: [], calls: [], partials: [], states: [], operations: 0 }
+
+function checkHistory(
+  history: History,
+  file: string,
+  options: CheckOptions,
+  limits: Limits,
+  path: string,
+): CheckedHistory {
+  const where = history.name === undefined ? path : `${path}: ${printable(history.name)}`
+  if (history.events.length === 0)
+    throw new UsageError(`${where}: there is nothing to check: the history has no events`)
+  const model = withUsageErrors(where, () => modelOf(history, options.model))
+  const began = performance.now()
+  const verdict = withUsageErrors(where, () => check(history, model, limits))
+  const milliseconds = performance.now() - began
+  const explanation = verdict.outcome === 'not-linearizable' ? explain(verdict, model, limits) : undefined
+  const sign = { linearizable: '✓', 'not-linearizable': '✗', unknown: '?' }[verdict.outcome]
+  return {
+    heading: `${sign} ${printable(history.name ?? file)} (model: ${model.name})`,
+    text: verdictText(verdict, model, explanation),
+    outcome: verdict.outcome,
+    drawing: options.html === undefined ? noDrawing : draw(history, model, verdict, explanation, limits),
+    verdict,
+    explanation,
+    name: history.name,
+    model: model.name,
+    milliseconds,
+  }
+}
+
+function limitsOf({ timeout }: CheckOptions, bytes: number): Limits {
+  return timeout === undefined ? { bytes } : { bytes, milliseconds: timeout * 1000, clock: () => performance.now() }
+}
+
+function read(content: string, file: string): readonly History[] {
+  return withUsageErrors(file, () => parseHistories(content))
+}
+
+/** Reports a malformed history as a usage error, without a stack trace. */
+function withUsageErrors<T>(file: string, run: () => T): T {
+  try {
+    return run()
+  } catch (error) {
+    if (!(error instanceof MalformedHistory)) throw error
+    throw new UsageError(`${file}: ${error.message}`)
+  }
+}
+
+function asJson({ verdict, explanation, name, model, milliseconds }: CheckedHistory, file: string): object {
+  const { outcome, steps, bytes, partitions, operations } = verdict
+  return {
+    file,
+    ...(name === undefined ? {} : { name }),
+    model,
+    outcome,
+    ...(verdict.outcome === 'unknown' ? { limit: verdict.limit, unfinished: verdict.unfinished } : {}),
+    ...explanation,
+    operations,
+    partitions,
+    steps,
+    bytes,
+    milliseconds: Math.round(milliseconds),
+  }
+}
+
+/** The verdict and its exit code stay valid if the timeline cannot be written. */
+function writePage(path: string, name: string, checked: readonly CheckedHistory[]): void {
+  const pictures = checked.map(({ heading, text, outcome, drawing }) => ({ heading, text, outcome, drawing }))
+  try {
+    writeFileSync(path, checkPage(name, pictures))
+  } catch (error) {
+    printError(`synod: the timeline cannot be written to ${path}: ${messageOf(error)}`)
+  }
+}

@@ -1,0 +1,86 @@
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { sourceOf } from '../../../test/fixtures/exercises/variants.ts'
+import { runHere, Running, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { packagePath } from '../../base/package-files.ts'
+
+/** Creates a project with these files, in which synod is installed. */
+function project(files: Readonly<Record<string, string>> = {}): string {
+  const folder = temporaryFolder()
+  onTestFinished(() => folder[Symbol.dispose]())
+  mkdirSync(join(folder.path, 'node_modules'))
+  symlinkSync(packagePath('../synod'), join(folder.path, 'node_modules/synod'))
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder.path, name), text)
+  return folder.path
+}
+
+/** Runs from source, so that the command and the solution share one copy of the library. */
+function exercise(directory: string, ...args: string[]): Running {
+  const command = ['-C', '@synod/source', packagePath('src/main.ts'), 'exercise', ...args]
+  const running = new Running(process.execPath, command, { directory })
+  onTestFinished(() => running.kill())
+  return running
+}
+
+function startingWith(code: string): string {
+  return sourceOf('raft', { 'start(): void {': `start(): void { ${code}` })
+}
+
+test.each([
+  [['zab'], /paxos, raft/],
+  [['paxos', '--stage', '4'], /stages are 1 to 3/],
+  [['raft', '--check', 'figure-9'], /use one of .*figure-8/],
+  [['raft', 'missing.mts', '--stage', '1'], /does not exist/],
+  [['raft', import.meta.dirname], /it is a directory/],
+  [['raft', 'missing.py'], /name a TypeScript file/],
+  [['raft', 'missing/raft.mts'], /cannot be written/],
+])('exercise %j is refused', async (args, message) => {
+  expect(await runHere(['exercise', ...args])).toMatchObject({ code: 2, stderr: expect.stringMatching(message) })
+})
+
+test('an existing file is never replaced by the skeleton', async () => {
+  const file = join(project({ 'raft.mts': '// notes' }), 'raft.mts')
+  expect((await runHere(['exercise', 'raft', file])).stderr).toContain('has no `export class Raft`')
+  expect(readFileSync(file, 'utf8')).toBe('// notes')
+})
+
+for (const [name, hint] of Object.entries({ raft: 'did not start an election', paxos: 'did not send prepare' })) {
+  test(`the empty ${name} skeleton loads, and its first check says where to begin`, async () => {
+    const folder = project()
+    expect((await runHere(['exercise', name, join(folder, `${name}.mts`)])).code).toBe(0)
+    expect(await exercise(folder, name).ended()).toMatchObject({ code: 1, stdout: expect.stringContaining(hint) })
+    expect(readFileSync(join(folder, `synod-${name}-exercise.json`), 'utf8')).toContain(hint)
+  })
+}
+
+test('a correct solution exits with 0', async () => {
+  const ended = await exercise(project({ 'paxos.mts': sourceOf('paxos') }), 'paxos', '--seeds', '1').ended()
+  expect(ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/All \d+ checks passed/) })
+})
+
+test('a syntax error is reported with its line', async () => {
+  const ended = await exercise(project({ 'raft.mts': '\nconst = 1' }), 'raft').ended()
+  expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining('raft.mts:2') })
+})
+
+test('a .ts file in a CommonJS project gets advice', async () => {
+  const folder = project({ 'package.json': '{"type":"commonjs"}', 'raft.ts': sourceOf('raft') })
+  expect((await exercise(folder, 'raft', 'raft.ts').ended()).stderr).toContain('Rename it to end in .mts')
+})
+
+test('an exception is reported with its line, and the replay file replaces no other file', async () => {
+  const folder = project({ 'raft.mts': startingWith('this.missing()'), 'synod-raft-exercise.json': 'notes' })
+  const { stdout } = await exercise(folder, 'raft').ended()
+  expect(stdout).toMatch(/start threw TypeError.*\n +at Raft.start \(raft.mts:\d+/)
+  expect(stdout).toContain('The run was not saved')
+  expect(readFileSync(join(folder, 'synod-raft-exercise.json'), 'utf8')).toBe('notes')
+})
+
+test('Ctrl-C stops a handler, and names the check', async () => {
+  const running = exercise(
+    project({ 'raft.mts': startingWith("process.kill(process.pid, 'SIGINT'); for (;;);") }),
+    'raft',
+  )
+  expect(await running.ended()).toMatchObject({ code: 130, stderr: expect.stringContaining('during first-election') })
+})

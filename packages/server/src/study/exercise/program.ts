@@ -1,0 +1,43 @@
+import { Argument, type Command } from 'commander'
+import { addCommand, type Done } from '../../terminal/add-command.ts'
+import { whole } from '../../config/options.ts'
+import type { ExerciseOptions } from './command.ts'
+
+export function addExercise(program: Command, done: Done): void {
+  addCommand(program, 'exercise', 'Implement Paxos or Raft yourself, and check it in stages.', [
+    {
+      flag: '--stage',
+      argument: 'number',
+      parse: whole(1, 100),
+      description: 'Run only the checks of this stage',
+      environment: false,
+    },
+    { flag: '--check', argument: 'name', description: 'Run only this check', environment: false },
+    {
+      flag: '--seeds',
+      argument: 'number',
+      parse: whole(1, 100_000),
+      fallback: 30,
+      description: 'Number of random runs in each stage',
+      environment: false,
+    },
+  ])
+    .addArgument(new Argument('<exercise>', 'Protocol to implement').choices(['paxos', 'raft']))
+    .argument('[file]', 'Your solution; a skeleton is written if it does not exist (default: paxos.mts or raft.mts)')
+    .addHelpText(
+      'after',
+      `
+Exit codes:
+  0  the skeleton was written, or all checks passed
+  1  a check failed
+  2  the file cannot be loaded or written
+
+Examples:
+  synod exercise paxos
+  synod exercise raft my-raft.mts
+  synod exercise raft --check figure-8`,
+    )
+    .action(async (name: 'paxos' | 'raft', file: string | undefined, options: ExerciseOptions) =>
+      done(await (await import('./command.ts')).runExercise(name, file ?? `${name}.mts`, options)),
+    )
+}

@@ -1,0 +1,36 @@
+import { existsSync, writeFileSync } from 'node:fs'
+import { ExplorationUnreadable, isExploration, readExploration, type Exploration } from 'synod/internal/explorer'
+import { messageOf, UsageError } from '../../base/exit.ts'
+import { readText } from '../../base/input.ts'
+import { checkWritable } from '../../terminal/check-writable.ts'
+
+/** Throws `UsageError` unless the file is new or is a model checker replay file, of any version. */
+export function checkOutputPath(file: string): void {
+  if (existsSync(file) && !isExploration(readText(file)))
+    throw new UsageError(
+      `${file} is not overwritten, because it is not a replay file from synod explore: choose another --artefact`,
+    )
+  checkWritable(file)
+}
+
+/** Throws `UsageError`. */
+export function writeExplorationFile(file: string, text: string): void {
+  try {
+    writeFileSync(file, text)
+  } catch (error) {
+    throw new UsageError(`${file} cannot be written: ${messageOf(error)}`)
+  }
+}
+
+/** Throws `UsageError` if the file is not a model checker replay file. */
+export function explorationIn(file: string, text: string): Exploration {
+  try {
+    return readExploration(text)
+  } catch (error) {
+    if (!(error instanceof ExplorationUnreadable)) throw error
+    const hint = text.startsWith('{"synod":"artefact"')
+      ? ' It comes from the simulator: use synod simulate --artefact'
+      : ''
+    throw new UsageError(`${file} cannot be replayed: ${error.message}${hint}`)
+  }
+}

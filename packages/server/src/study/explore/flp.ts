@@ -1,0 +1,61 @@
+import { writeExploration } from 'synod/internal/explorer'
+import { exhibitFlp, explorableFlp, type Exhibit } from 'synod/internal/lab/flp'
+import { exitCodes } from '../../base/exit.ts'
+import { printJson, printLine } from '../../terminal/output.ts'
+import { replayHint } from './replay-hint.ts'
+import { writeExplorationFile } from './artefact.ts'
+import { pathLines, readable } from './readable.ts'
+import type { ExploreOptions } from './settings.ts'
+
+export function exploreFlp(
+  chosen: Readonly<Record<string, number>>,
+  artefact: string,
+  { json = false }: ExploreOptions,
+): number {
+  const { participants = 3, steps = 1000 } = chosen
+  const began = performance.now()
+  const found = exhibitFlp(participants, steps)
+  const seconds = (performance.now() - began) / 1000
+  const { property, path, inputs } = found
+  const bounds = { ...chosen, inputs: Number.parseInt(inputs, 2) }
+  writeExplorationFile(
+    artefact,
+    writeExploration({
+      model: explorableFlp.name,
+      bounds,
+      property,
+      text: 'no process has decided',
+      start: 0,
+      path,
+    }),
+  )
+  if (json) printJson({ ...found, seconds, artefact })
+  else printFound(found, seconds, artefact)
+  return exitCodes.ok
+}
+
+/** How many steps of a long run are printed. */
+const shown = 40
+
+function printFound(found: Exhibit, seconds: number, artefact: string): void {
+  const { initial, inputs, witnesses, kept, run, path } = found
+  printLine("Lemma 2. The initial configurations, by the participants' input bits:")
+  for (const one of initial) printLine(`  ${one.inputs}  ${one.valence}`)
+  printLine(`\n${inputs} is bivalent. A schedule that decides 0:`)
+  for (const line of pathLines(witnesses['0'])) printLine(line)
+  printLine('A schedule that decides 1:')
+  for (const line of pathLines(witnesses['1'])) printLine(line)
+  printLine('\nLemma 3. Each pending event, after any events that must come first to keep the configuration bivalent:')
+  for (const { event, before } of kept) printLine(`  ${[...before, event].map(readable).join('; then ')}`)
+  printLine('\nThe run (--- marks each delivery of the message that had waited longest):')
+  for (const [i, line] of pathLines(path.slice(0, shown)).entries())
+    printLine(`${line}${run.stages.includes(i + 1) ? '  ---' : ''}`)
+  if (path.length > shown) printLine(`   …  up to step ${path.length}`)
+  printLine(
+    `\n${path.length} steps in ${run.stages.length} stages, in ${seconds.toFixed(1)} s. No message waited for more than ${run.longestWait} steps, no process crashed, and none decided.`,
+  )
+  printLine(
+    `In ${run.detours} stages, delivering the message at once would have fixed the decision, so other events came first.`,
+  )
+  printLine(replayHint(artefact))
+}

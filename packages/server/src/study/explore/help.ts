@@ -1,0 +1,85 @@
+import type { Command } from 'commander'
+import type { Explorable } from 'synod/internal/explorer'
+import { table } from '../../terminal/output.ts'
+import { addSettings, whole, type Setting } from '../../config/options.ts'
+import { isFile } from '../simulate/protocol-file.ts'
+import { anyFile, boundNames, models } from './models.ts'
+
+const exitCodesText = `Exit codes:
+  0    no violation
+  1    a property was violated
+  2    invalid arguments or file
+  3    out of memory, with no violation so far
+  130  interrupted`
+
+const examples: readonly string[] = [
+  'raft --elections 1 --crashes 1     # every order of events',
+  'raft --order random --walks 10000  # a sample of longer runs',
+  'dolev-strong --rounds 1            # f rounds are not enough',
+  'pbft --liars 2                     # two faulty replicas of four',
+  './raft.ts --timeouts 3             # your own protocol',
+  '--artefact synod-explore-pbft.json # replay a counterexample',
+]
+
+const modelsHint = `Run \`synod explore\` to list the models. Each has some of the following bounds,
+which \`synod explore MODEL --help\` describes:`
+
+/** The width of a help page, without the indentation. */
+const listWidth = 78
+
+/**
+ * Adds the models' bounds as flags, and the help text. The help describes only the bounds of the model that `argv` names.
+ * A search accepts all bounds, so that `chosenBy` can explain a bound of the wrong model.
+ */
+export function addModels(command: Command, argv: readonly string[]): void {
+  const wantsHelp = argv[2] === 'help' || argv.includes('--help') || argv.includes('-h')
+  if (!wantsHelp) return addAllBounds(command)
+
+  const words = argv.slice(3)
+  const model = models.find(({ name }) => words.includes(name)) ?? (words.some(isFile) ? anyFile : undefined)
+  if (model !== undefined) return addOneModel(command, model)
+
+  const sections = [`${modelsHint}\n${boundsText(command)}`, exitCodesText, examplesText(examples)]
+  command.addHelpText('after', `\n${sections.join('\n\n')}`)
+}
+
+/** Names the bounds of all models, in a few lines. */
+function boundsText(command: Command): string {
+  const flags = [...boundNames].toSorted().map((name) => `--${name}`)
+  const lines = command.createHelp().boxWrap(flags.join(' '), listWidth)
+  return lines.replaceAll(/^/gm, '  ')
+}
+
+function addAllBounds(command: Command): void {
+  const settings = [...boundNames].map((bound) => {
+    const withBound = [...models, anyFile].filter(({ parameters }) => parameters.some(({ name }) => name === bound))
+    // Shell completion shows this description.
+    return boundSetting(bound, `Bound for ${withBound.map(({ name }) => name).join(', ')}`)
+  })
+  addSettings(command, settings)
+}
+
+function addOneModel(command: Command, { name, description, parameters }: Explorable): void {
+  const settings = parameters.map((one) =>
+    boundSetting(one.name, `${one.description} (range: ${one.least} to ${one.most}, default: ${one.fallback})`),
+  )
+  const own = examples.filter((example) => example.startsWith(`${name} `))
+  addSettings(command.optionsGroup(`Bounds for ${name}:`), settings)
+    .usage(`${name} [options]`)
+    .description(`${description}.`)
+    .addHelpText('after', `\n${exitCodesText}\n\n${examplesText([name, ...own])}`)
+}
+
+function boundSetting(name: string, description: string): Setting {
+  return { flag: `--${name}`, argument: 'number', parse: whole(0, 9999), description, environment: false }
+}
+
+function examplesText(lines: readonly string[]): string {
+  return ['Examples:', ...lines.map((line) => `  synod explore ${line}`)].join('\n')
+}
+
+/** Lists the models, one per line. */
+export function listText(): string {
+  const rows = [...models, anyFile].map(({ name, description }) => [name, description])
+  return `${table(rows)}\n\nRun \`synod explore MODEL\` to check one, and add --help to see its bounds.\n`
+}

@@ -1,0 +1,77 @@
+import { isError } from 'synod/internal/core'
+import { replay, type Envelope, type Explorable, type Exploration } from 'synod/internal/explorer'
+import { describedModel, NotExplorable, type DescribedSpace } from 'synod/internal/lab'
+import { descriptionOf, type AnyDescription } from 'synod/internal/simulator'
+import { CommandError, messageOf, UsageError } from '../../base/exit.ts'
+import { forbidNondeterminism } from '../nondeterminism.ts'
+import { StepTape } from '../play/step-tape.ts'
+import { subjectOfFile } from '../simulate/protocol-file.ts'
+import { readable } from './readable.ts'
+
+/** Loads a user's protocol and passes it to `use`. Throws `UsageError` if the model checker cannot run it. */
+export async function withDescription<Result>(
+  module: string,
+  use: (description: AnyDescription) => Result | Promise<Result>,
+): Promise<Result> {
+  const description = descriptionOf(await subjectOfFile(module))
+  if (description === undefined)
+    throw new UsageError(`${module} cannot be explored: \`subject\` must be the unchanged result of describeProtocol`)
+  try {
+    return await use(description)
+  } catch (cause) {
+    if (cause instanceof CommandError) throw cause
+    // Any other error comes from the user's code outside the handlers, so its stack says where.
+    const why = isError(cause) && !(cause instanceof NotExplorable) ? cause.stack?.split('\n', 2).join('\n') : undefined
+    throw new UsageError(`${module} cannot be explored: ${why ?? messageOf(cause)}`, { cause })
+  }
+}
+
+/** Runs part of a search. A handler that called `Math.random` would have outcomes that the search never sees. */
+export function deterministically<Result>(run: () => Result): Result {
+  const restore = forbidNondeterminism((what) => new NotExplorable(`it ${what}`))
+  try {
+    return run()
+  } finally {
+    restore()
+  }
+}
+
+/** The model in which a counterexample can be replayed. Throws `UsageError` if it comes from another model. */
+export function modelFor(file: string, { model: name, bounds }: Exploration, description: AnyDescription): Explorable {
+  if (Object.keys(bounds).length === 0)
+    throw new UsageError(`${file} records a scripted run, which can only be viewed: pass it alone to synod play`)
+  if (name !== description.name)
+    throw new UsageError(`${file} is a replay file for ${name}, not for ${description.name}`)
+  const model = describedModel(description)
+  for (const { name: bound, least, most } of model.parameters) {
+    const value = bounds[bound]
+    if (value === undefined) throw new UsageError(`${file} is a replay file for a built-in model: omit --protocol`)
+    if (!Number.isInteger(value) || value < least || value > most)
+      throw new UsageError(`${file}: bounds.${bound} must be an integer from ${least} to ${most}`)
+  }
+  return model
+}
+
+/** Follows a path, and returns a replay file with a recording, which the playground shows without the user's module. */
+export function recordPath(space: DescribedSpace, exploration: Exploration): string {
+  const { model, start, path, property } = exploration
+  const tape = new StepTape(model)
+  let inFlight = new Map<Envelope<unknown>, () => void>()
+  const show = (state: Int32Array): void => {
+    for (const node of space.participants(state)) tape.node(node.id, node.up ? node : undefined)
+    const sent = space.scene(state).messages.filter(({ from, to }) => from !== to)
+    inFlight = new Map(sent.map((one) => [one, inFlight.get(one) ?? tape.sent(one.from, one.to, one.message)]))
+  }
+  const { state: first } = replay(space, start, [])
+  if (first === undefined) throw new UsageError(`${model} no longer has initial state ${start}`)
+  show(first)
+  const { state = first, at } = replay(space, start, path, (next, event) => {
+    const { text, delivery } = space.happening(event)
+    tape.step(readable(text))
+    if (delivery !== undefined) inFlight.get(delivery.envelope)?.()
+    show(next)
+  })
+  if (typeof at === 'number') tape.step(`This event is no longer possible: ${readable(path[at]?.event ?? '')}`)
+  const index = space.properties.findIndex(({ name }) => name === property)
+  return tape.file(exploration, index >= 0 && space.judge(state, 1 << index) !== 0)
+}

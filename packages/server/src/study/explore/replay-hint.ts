@@ -1,0 +1,8 @@
+import { invocation, quoted } from '../../base/shell.ts'
+
+/** The commands that show a saved counterexample again. `module` is the file of a user's protocol. */
+export function replayHint(artefact: string, module?: string): string {
+  const file = quoted(artefact)
+  const protocol = module === undefined ? '' : ` --protocol ${quoted(module)}`
+  return `\nView it in a browser:\n  ${invocation()} play ${file}\n\nReplay it:\n  ${invocation()} explore --artefact ${file}${protocol}`
+}

@@ -1,0 +1,73 @@
+import { replay, type Explorable, type Exploration } from 'synod/internal/explorer'
+import { exitCodes, UsageError } from '../../base/exit.ts'
+import { printJson, printLine } from '../../terminal/output.ts'
+import { invocation, quoted } from '../../base/shell.ts'
+import { readText } from '../../base/input.ts'
+import { stepTapeIn } from '../play/tape-format.ts'
+import { explorationIn } from './artefact.ts'
+import { modelFor, withDescription } from './own-protocol.ts'
+import { modelNamed, spaceOf } from './models.ts'
+import { pathLines, readable } from './readable.ts'
+
+/** How much to print. */
+interface ReplayOutput {
+  readonly json?: boolean
+  /** Omits the list of events. */
+  readonly quiet?: boolean
+}
+
+/** The final state and its violation, or else the first step that is no longer possible. */
+interface Ending {
+  readonly stopsAt?: number | 'start'
+  readonly state?: string
+  readonly broken?: string
+}
+
+/** Replays a counterexample against the current code. Returns the exit code. */
+export async function replayExploration(
+  file: string,
+  options: ReplayOutput & { readonly protocol?: string | undefined },
+  text: string = readText(file),
+): Promise<number> {
+  const exploration = explorationIn(file, text)
+  const { protocol } = options
+  if (protocol !== undefined)
+    return withDescription(protocol, (own) => replayIn(modelFor(file, exploration, own), exploration, options))
+  if (stepTapeIn(file, text) === undefined) return replayIn(modelNamed(exploration.model), exploration, options)
+  throw new UsageError(
+    `${file} is a run of your own protocol. Pass its file: ${invocation()} explore --artefact ${quoted(file)} --protocol ./protocol.ts`,
+  )
+}
+
+function replayIn(model: Explorable, exploration: Exploration, { json = false, quiet = false }: ReplayOutput): number {
+  const ending = replayPath(model, exploration)
+  if (json) printJson(asJson(exploration, ending))
+  else printReplay(exploration, ending, quiet)
+  return ending.broken === undefined ? exitCodes.ok : exitCodes.failed
+}
+
+function replayPath(explorable: Explorable, { model, bounds, property, start, path }: Exploration): Ending {
+  const space = spaceOf(explorable, bounds)
+  const index = space.properties.findIndex(({ name }) => name === property)
+  if (index < 0) throw new UsageError(`${model} has no property "${property}"`)
+  const { state, at } = replay(space, start, path)
+  if (at !== undefined) return { stopsAt: at }
+  const isBroken = space.judge(state, 1 << index) !== 0
+  return { state: space.stateText(state), ...(isBroken && { broken: space.finding(state, index) }) }
+}
+
+function asJson({ model, bounds, property, start, path }: Exploration, { stopsAt, state, broken }: Ending): object {
+  const events = path.map(({ event }) => event)
+  const ending = { stopsAt: stopsAt ?? null, state: state ?? null, broken: broken ?? null }
+  return { model, bounds, property, start, path: events, ...ending }
+}
+
+function printReplay({ model, property, start, path }: Exploration, ending: Ending, quiet: boolean): void {
+  const { stopsAt, state, broken } = ending
+  if (stopsAt === 'start') return printLine(`${model} no longer has initial state ${start}`)
+  if (!quiet) for (const line of pathLines(path.slice(0, stopsAt))) printLine(line)
+  if (stopsAt !== undefined)
+    return printLine(`\nThis event is no longer possible: ${readable(path[stopsAt]?.event ?? '')}`)
+  printLine(`\nFinal state:\n${readable(state ?? '')}\n`)
+  printLine(broken === undefined ? `No longer violated: ${property}` : `Violated: ${property}\n  ${readable(broken)}`)
+}

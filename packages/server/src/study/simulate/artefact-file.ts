@@ -1,0 +1,63 @@
+import { existsSync, writeFileSync } from 'node:fs'
+import { ArtefactUnreadable, readArtefact, writeArtefact, type Artefact } from 'synod/internal/simulator'
+import { messageOf, UsageError } from '../../base/exit.ts'
+import { NotText, readText } from '../../base/input.ts'
+import { checkWritable } from '../../terminal/check-writable.ts'
+import { withTape, type Tape } from '../play/tape-format.ts'
+
+/** A replay file should be small enough for a bug report. A larger one is still written. */
+export const artefactBytes = 64_000
+
+/** Throws `UsageError` if the text is not a replay file. `checkPlan` validates its plan later. */
+export function artefactIn(file: string, text: string): Artefact {
+  try {
+    return readArtefact(text)
+  } catch (error) {
+    if (!(error instanceof ArtefactUnreadable)) throw error
+    throw new UsageError(`${file} cannot be replayed: ${error.message}`)
+  }
+}
+
+/** Throws `UsageError` if the file exists: the user may have meant to replay it, and these flags prevent that. */
+export function checkFree(file: string, flags: readonly string[]): void {
+  if (existsSync(file)) {
+    const because = flags.join(' and ')
+    throw new UsageError(
+      `${file} already exists. With ${because}, --artefact names a new file for the failed run. ` +
+        `To replay the file, omit ${because}; otherwise choose another name, or remove the file`,
+    )
+  }
+  checkWritable(file)
+}
+
+/** Throws `UsageError` unless the file is new or is an earlier replay file. */
+function checkOutputPath(file: string): void {
+  if (existsSync(file)) {
+    try {
+      readArtefact(readText(file))
+    } catch (error) {
+      if (!(error instanceof ArtefactUnreadable || error instanceof NotText)) throw error
+      throw new UsageError(
+        `${file} is not overwritten, because it is not a replay file of this version: choose another --artefact`,
+      )
+    }
+  }
+  checkWritable(file)
+}
+
+/** Returns the number of bytes. Throws `UsageError`. */
+export function writeArtefactFile(
+  file: string,
+  artefact: Parameters<typeof writeArtefact>[0],
+  tape?: Tape | null,
+): number {
+  checkOutputPath(file)
+  const text = writeArtefact(artefact)
+  const bytes = Buffer.from(tape === undefined ? text : withTape(text, tape))
+  try {
+    writeFileSync(file, bytes)
+  } catch (error) {
+    throw new UsageError(`${file} cannot be written: ${messageOf(error)}`)
+  }
+  return bytes.length
+}

@@ -1,0 +1,230 @@
+import { writeFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
+import { extname } from 'node:path'
+import { isExploration } from 'synod/internal/explorer'
+import { counted, type Artefact } from 'synod/internal/simulator'
+import { checkWritable } from '../../terminal/check-writable.ts'
+import { Interruption } from '../../terminal/interruption.ts'
+import { ProgressLine } from '../../terminal/progress-line.ts'
+import { quoted } from '../../base/shell.ts'
+import { exitCodes, UsageError } from '../../base/exit.ts'
+import { readText } from '../../base/input.ts'
+import { threadProgram } from '../../base/package-files.ts'
+import { explorationIn } from '../explore/artefact.ts'
+import { replayExploration } from '../explore/replay.ts'
+import { artefactIn, checkFree } from './artefact-file.ts'
+import { campaign, type SeedRange } from './campaign.ts'
+import { Coverage } from './coverage.ts'
+import { isFile } from './protocol-file.ts'
+import { plotOf } from './figures-plot.ts'
+import { saveFailure } from './finding.ts'
+import { checkPlan } from './plan-shape.ts'
+import { findProtocol, type Protocol } from './protocols.ts'
+import { replay } from './replay.ts'
+import { report, showsTimeline, type CampaignResult } from './report.ts'
+import { readScenario, type Scenario } from './scenario.ts'
+import { seedRangeOf } from './seed-range.ts'
+import { simulateServer } from './server.ts'
+import { type SimulateOptions, seedMax } from './settings.ts'
+import { progressText } from './summary.ts'
+import { Thread } from './thread.ts'
+
+/** The command's dependencies. Tests substitute faulty protocols. */
+export interface SimulateEnvironment {
+  readonly findProtocol: (argument: string) => Promise<Protocol>
+  readonly program: URL
+  /** A run counts as hung after this many milliseconds without an event. */
+  readonly hangsAfter: number
+}
+
+const production: SimulateEnvironment = {
+  findProtocol,
+  program: threadProgram(new URL(`./worker${extname(import.meta.filename)}`, import.meta.url)),
+  hangsAfter: 60_000,
+}
+
+const defaultProtocol = 'raft'
+
+/** `synod simulate`: runs a range of seeds, or replays a file. Throws `UsageError`. */
+export async function simulate(
+  name: string | undefined,
+  given: SimulateOptions,
+  environment: SimulateEnvironment = production,
+): Promise<number> {
+  const options = shareOf(given)
+  if (name === 'server') {
+    const seedRange = seedRangeOf(name, options)
+    return simulateServer(options, seedRange, { ...environment, jobs: jobsOf(options, seedRange) })
+  }
+
+  return options.artefact !== undefined && campaignFlags(options).length === 0
+    ? replayFile(options.artefact, name, options, environment)
+    : runCampaign(name ?? defaultProtocol, options, environment)
+}
+
+/** The campaign flags that were given. With any of them, `--artefact` names an output file. */
+function campaignFlags({ seeds, seed, hours, scenario }: SimulateOptions): string[] {
+  const flags = { '--seeds': seeds, '--seed': seed, '--hours': hours, '--scenario': scenario }
+  return Object.entries(flags).flatMap(([flag, value]) => (value === undefined ? [] : [flag]))
+}
+
+async function replayFile(
+  file: string,
+  name: string | undefined,
+  options: SimulateOptions,
+  environment: SimulateEnvironment,
+): Promise<number> {
+  const text = readText(file)
+  if (isExploration(text)) return replayExplored(file, text, name, options)
+  const artefact = artefactIn(file, text)
+  const { protocol: itsName } = artefact.plan
+  const protocol = await (name === undefined
+    ? protocolOfArtefact(file, itsName, environment)
+    : environment.findProtocol(name))
+  if (itsName !== protocol.name)
+    throw new UsageError(`${file} is a replay file for ${itsName}, not for ${protocol.name}`)
+  checkArtefactPlan(file, artefact, protocol, name)
+  return withThreads(environment, protocol, {}, 1, async ([thread], interruption) =>
+    thread === undefined ? exitCodes.failed : replay(artefact, protocol, thread, options, interruption),
+  )
+}
+
+/** Throws `UsageError`. A user's protocol may share a name with a built-in one, whose plans look different. */
+function checkArtefactPlan(file: string, { plan }: Artefact, protocol: Protocol, name: string | undefined): void {
+  try {
+    checkPlan(`${file}: plan`, plan, protocol)
+  } catch (cause) {
+    if (name !== undefined || !(cause instanceof UsageError)) throw cause
+    throw new UsageError(
+      `${cause.message}\nIf it comes from your own protocol that is also called ${protocol.name}, pass that protocol's file: ` +
+        replayOfFile(file),
+      { cause },
+    )
+  }
+}
+
+function replayOfFile(artefact: string): string {
+  return `npx synod simulate ./protocol.ts --artefact ${quoted(artefact)}`
+}
+
+/** Throws `UsageError` for a user's protocol, because a replay file has its name but not its source file. */
+async function protocolOfArtefact(file: string, name: string, environment: SimulateEnvironment): Promise<Protocol> {
+  try {
+    return await environment.findProtocol(name)
+  } catch (cause) {
+    if (!(cause instanceof UsageError)) throw cause
+    throw new UsageError(
+      `${file} is a run of ${JSON.stringify(name)}, which is not a built-in protocol. Pass the protocol's file: ` +
+        replayOfFile(file),
+      { cause },
+    )
+  }
+}
+
+/** A model checker replay file holds a path through a model instead of a plan, so the model checker replays it. */
+function replayExplored(
+  file: string,
+  text: string,
+  name: string | undefined,
+  options: SimulateOptions,
+): Promise<number> {
+  if (name !== undefined && isFile(name)) return replayExploration(file, { ...options, protocol: name }, text)
+  const { model } = explorationIn(file, text)
+  if (name !== undefined && name !== model)
+    throw new UsageError(`${file} is a model checker replay file for ${model}, not for ${name}`)
+  return replayExploration(file, options, text)
+}
+
+async function runCampaign(name: string, options: SimulateOptions, environment: SimulateEnvironment): Promise<number> {
+  const protocol = await environment.findProtocol(name)
+  const scenario = options.scenario === undefined ? {} : readScenario(options.scenario, protocol)
+  if (options.artefact !== undefined) checkFree(options.artefact, campaignFlags(options))
+  if (options.svg !== undefined) checkWritable(options.svg)
+  const seedRange = seedRangeOf(protocol.argument, options)
+  return withThreads(environment, protocol, scenario, jobsOf(options, seedRange), async (threads, interruption) => {
+    const result = await play(protocol, options, seedRange, threads, interruption)
+    report(protocol, options, result)
+    if (options.svg !== undefined) draw(options.svg, protocol, result)
+    if (result.finding !== undefined) return exitCodes.failed
+    return result.info.interrupted ? exitCodes.interrupted : exitCodes.ok
+  })
+}
+
+/** Throws `UsageError` if the protocol measures nothing. */
+function draw(file: string, { name }: Protocol, { coverage: { figures, seeds } }: CampaignResult): void {
+  if (figures.isEmpty) throw new UsageError(`${name} has no measurements for --svg to plot`)
+  writeFileSync(file, plotOf(figures, `${name}: ${counted(seeds, 'run')}`))
+}
+
+function jobsOf({ jobs }: SimulateOptions, { seeds }: SeedRange): number {
+  return Math.min(jobs ?? availableParallelism(), seeds ?? Infinity)
+}
+
+/** Starts threads for `use`, and stops them afterwards. Ctrl-C stops the current work. */
+async function withThreads(
+  { program, hangsAfter }: SimulateEnvironment,
+  { argument }: Protocol,
+  scenario: Scenario,
+  count: number,
+  use: (threads: readonly Thread[], interruption: Interruption) => Promise<number>,
+): Promise<number> {
+  const interruption = new Interruption()
+  const threads = Array.from({ length: count }, () => new Thread(program, { protocol: argument, scenario }, hangsAfter))
+  try {
+    return await use(threads, interruption)
+  } finally {
+    await Promise.all(threads.map((thread) => thread.stop()))
+    interruption.release()
+  }
+}
+
+async function play(
+  protocol: Protocol,
+  options: SimulateOptions,
+  seedRange: SeedRange,
+  threads: readonly Thread[],
+  interruption: Interruption,
+): Promise<CampaignResult> {
+  const coverage = new Coverage(() => performance.now())
+  const progress = new ProgressLine(() => progressText(coverage))
+  progress.say(beginning(protocol, seedRange, threads.length))
+  interruption.endBy(() => void Promise.all(threads.map((thread) => thread.stop())))
+  try {
+    const finding = await campaign(threads, seedRange, coverage, showsTimeline(options))
+    const { seconds } = coverage
+    const { happened: interrupted } = interruption
+    const info = { protocol: protocol.name, first: seedRange.first, threads: threads.length, seconds, interrupted }
+    if (finding?.result === undefined) return { coverage, info, finding, saved: undefined }
+    progress.say(`seed ${finding.seed} fails: ${finding.result.violation?.invariant}`)
+    const file = options.artefact ?? `./synod-${protocol.name}-${finding.seed}.json`
+    const saved = await saveFailure(finding, file, protocol, threads, progress, interruption)
+    return { coverage, info, finding, saved }
+  } finally {
+    progress.end()
+  }
+}
+
+function beginning({ name }: Protocol, { first, seeds, hours }: SeedRange, threads: number): string {
+  const last = seeds === undefined ? ' and up' : ` to ${first + seeds - 1}`
+  const which = seeds === 1 ? `seed ${first}` : `seeds ${first}${last}`
+  const until = hours === undefined ? '' : `, until ${hours} hours are simulated`
+  return `${name}: ${which}${until}, on ${counted(threads, 'thread')}`
+}
+
+/**
+ * Converts one machine's share of a campaign to `--seed` and `--seeds`, so that a job scheduler needs no arithmetic:
+ * `--seed-index 3 --seed-count 1000` means seeds 3001 to 4000. Throws `UsageError`.
+ */
+function shareOf(options: SimulateOptions): SimulateOptions {
+  const { seedIndex, seedCount, seeds, ...others } = options
+  if (seedIndex === undefined && seedCount === undefined) return options
+  if (seedIndex === undefined || seedCount === undefined)
+    throw new UsageError('--seed-index and --seed-count must be used together')
+  if (seeds !== undefined) throw new UsageError('--seeds cannot be combined with --seed-count: omit --seeds')
+  const first = (options.seed ?? 1) + seedIndex * seedCount
+  if (first + seedCount - 1 > seedMax)
+    throw new UsageError(
+      `--seed-index ${seedIndex} with --seed-count ${seedCount} ends at seed ${first + seedCount - 1}, beyond the last seed, ${seedMax}`,
+    )
+  return { ...others, seed: first, seeds: seedCount }
+}

@@ -1,0 +1,154 @@
+import { counted, grouped } from 'synod/internal/simulator'
+import { sizeOf, type Plan } from 'synod/internal/simulator'
+import { CommandError } from '../../base/exit.ts'
+import { invocation, quoted } from '../../base/shell.ts'
+import { artefactBytes, writeArtefactFile } from './artefact-file.ts'
+import type { Finding } from './campaign.ts'
+import type { Interruption } from '../../terminal/interruption.ts'
+import type { ProgressLine } from '../../terminal/progress-line.ts'
+import type { Protocol } from './protocols.ts'
+import { eventsText, headingText, violationText } from './timeline.ts'
+import type { Result, ShrunkRun } from './tasks.ts'
+import { ThreadDied } from '../../simulation/task-thread.ts'
+import type { Thread } from './thread.ts'
+
+/** A number of simulated events. A limit on real time would give a worse result on a busy machine. */
+const shrinkWork = 5_000_000
+
+/** Shrinking statistics. `from` and `to` are the event counts before and after. */
+interface Shrinking {
+  readonly from: number
+  readonly to: number
+  readonly runs: number
+  readonly seconds: number
+  /** Why it stopped before it was finished, if it did. `time limit` is the released name of the work limit. */
+  readonly stoppedBy?: 'time limit' | 'interruption'
+}
+
+/** A failed run as it is saved: the shrunk run, or the original and the reason why it was not shrunk. */
+export interface SavedFailure extends Pick<Result, 'plan' | 'trace'> {
+  readonly violation: NonNullable<Result['violation']>
+  readonly shrunk: Shrinking | undefined
+  readonly unshrunk: string | undefined
+  readonly place:
+    | { readonly file: string; readonly bytes: number; readonly needsModule: boolean }
+    | { readonly file?: undefined; readonly why: string }
+}
+
+export type Failed = Extract<Finding, { readonly result: Result }>
+
+/** Shrinks a failing run in one thread, and writes it to `file`. After Ctrl-C the smallest run so far is written. */
+export async function saveFailure(
+  { seed, result }: Failed,
+  file: string,
+  protocol: Protocol,
+  [thread]: readonly Thread[],
+  progress: ProgressLine,
+  interruption: Interruption,
+): Promise<SavedFailure> {
+  const { plan, trace, violation } = result
+  if (violation === undefined) throw new TypeError(`seed ${seed} has no violation`)
+  const began = performance.now()
+  const smallest = interruption.happened
+    ? 'it was interrupted'
+    : await shrinkIn(thread, plan, violation.invariant, progress, interruption)
+  const seconds = (performance.now() - began) / 1000
+  const stoppedBy: Shrinking['stoppedBy'] = interruption.happened ? 'interruption' : 'time limit'
+  const what =
+    typeof smallest === 'string'
+      ? { plan, trace, violation, shrunk: undefined, unshrunk: smallest }
+      : {
+          ...smallest,
+          shrunk: {
+            from: sizeOf(plan),
+            to: sizeOf(smallest.plan),
+            runs: smallest.runs,
+            seconds,
+            ...(smallest.stoppedEarly && { stoppedBy }),
+          },
+          unshrunk: undefined,
+        }
+  return { ...what, place: written(file, what, protocol) }
+}
+
+/** Returns the shrunk run, or the reason why shrinking failed. */
+async function shrinkIn(
+  thread: Thread | undefined,
+  plan: Plan,
+  invariant: string,
+  progress: ProgressLine,
+  interruption: Interruption,
+): Promise<ShrunkRun | string> {
+  const enough = new Int32Array(new SharedArrayBuffer(4))
+  interruption.endBy(() => void Atomics.store(enough, 0, 1))
+  let text = `shrinking: ${counted(sizeOf(plan), 'event')}`
+  progress.become(() => text)
+  try {
+    const smallest = await thread?.shrink({ plan, invariant, work: shrinkWork, enough }, (events, runs) => {
+      text = `shrinking: ${counted(events, 'event')} after ${counted(runs, 'run')}`
+    })
+    return smallest ?? 'it did not fail again, so it is not deterministic'
+  } catch (error) {
+    if (!(error instanceof ThreadDied)) throw error
+    return `the thread that shrank it died: ${error.message}`
+  }
+}
+
+function written(
+  file: string,
+  { plan, trace, violation }: Pick<SavedFailure, 'plan' | 'trace' | 'violation'>,
+  { record }: Protocol,
+): SavedFailure['place'] {
+  const { invariant, message } = violation
+  try {
+    const tape = record?.(plan)
+    const bytes = writeArtefactFile(file, { plan, trace, violation: { invariant, message } }, tape)
+    return { file, bytes, needsModule: tape === null }
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error
+    return { why: error.message }
+  }
+}
+
+/** The command that replays it. */
+export function replayCommand(
+  saved: SavedFailure | undefined,
+  seed: number,
+  protocol: Protocol,
+  scenario?: string,
+): string {
+  const { name, argument } = protocol
+  if (saved?.place.file !== undefined)
+    return `${invocation()} simulate ${name === argument ? '' : `${quoted(argument)} `}--artefact ${quoted(saved.place.file)}`
+  const fixed = scenario === undefined ? '' : ` --scenario ${quoted(scenario)}`
+  return `${invocation()} simulate ${quoted(argument)} --seed ${seed}${fixed}`
+}
+
+/** Describes how the run was shrunk, what happens in it, and where it was saved. */
+export function savedFailureText(saved: SavedFailure, protocol: Protocol): string {
+  const { plan, violation, shrunk, unshrunk, place } = saved
+  const made =
+    shrunk === undefined
+      ? `Not shrunk, because ${unshrunk}.`
+      : `Shrunk from ${counted(shrunk.from, 'event')} to ${grouped(shrunk.to)}, in ${counted(shrunk.runs, 'run')} and ${grouped(shrunk.seconds, 1)} s.`
+  const why = shrunk?.stoppedBy === 'time limit' ? 'reached its work limit' : 'was interrupted'
+  const unfinished = shrunk?.stoppedBy === undefined ? '' : ` Shrinking ${why}, so a smaller run may also fail.`
+  // The target does not apply to a file with a recording.
+  const target = protocol.record === undefined ? artefactBytes : Infinity
+  const where =
+    place.file === undefined
+      ? `Not written: ${place.why}`
+      : `Written to ${place.file}, ${counted(place.bytes, 'byte')}${place.bytes > target ? ` (above the target of ${grouped(target)})` : ''}.`
+  return `${made}${unfinished}\n${headingText(plan)}${eventsText(plan, protocol)}${violationText(violation)}\n\n${where}\n`
+}
+
+/** The JSON form of `savedFailureText`. */
+export function savedFailureJson({ plan, violation, shrunk, unshrunk, place }: SavedFailure): object {
+  return {
+    shrunk: shrunk ?? null,
+    ...(unshrunk === undefined ? {} : { unshrunk }),
+    smallest: { nodes: plan.nodes.length, events: sizeOf(plan), message: violation.message },
+    artefact: place.file ?? null,
+    ...(place.file === undefined ? { notWritten: place.why } : { bytes: place.bytes }),
+  }
+}

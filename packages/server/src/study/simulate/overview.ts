@@ -1,0 +1,91 @@
+import { counted, grouped } from 'synod/internal/simulator'
+import { table } from '../../terminal/output.ts'
+import { invocation, quoted } from '../../base/shell.ts'
+import { checkText } from './check-text.ts'
+import type { Coverage } from './coverage.ts'
+import { faultKinds, faultParts } from './fault-text.ts'
+import { introductions } from './introductions.ts'
+import { usualSeeds } from './seed-range.ts'
+import { inProgressText, seedsText, type CampaignInfo } from './summary.ts'
+
+// The default report on a campaign. It must fit on one screen, and need no knowledge of the simulator.
+
+const namedChecksMax = 4
+/** Every run has this check of the simulator's own machinery, which says little about a protocol. */
+const haltCheck = 'no halt without a cause'
+
+/** Says what has run. */
+export function runsText(coverage: Coverage, { protocol, first, seconds, interrupted }: CampaignInfo): string {
+  const { seeds, hours, sizes, operations } = coverage
+  const interruption = interrupted ? `Interrupted. ${inProgressText(coverage)}\n` : ''
+  if (seeds === 0) return `${interruption}No run of ${protocol} has finished.`
+
+  const smallest = Math.min(...sizes)
+  const largest = Math.max(...sizes)
+  const nodes = smallest === largest ? counted(smallest, 'node') : `${smallest} to ${largest} nodes`
+  const runs = `${counted(seeds, 'run')} of ${protocol} (${seedsText(first, coverage.last)})`
+  const requests = operations.ok + operations.rejected + operations.unknown + operations.unsent
+  const clients = requests === 0 ? '' : ` Clients sent ${counted(requests, 'request')}.`
+
+  return (
+    `${interruption}Simulated ${runs} on ${nodes}.\n` +
+    `${simulatedText(hours)} of simulated time took ${grouped(seconds, 1)} s.${clients}`
+  )
+}
+
+function simulatedText(hours: number): string {
+  if (hours >= 1) return `${grouped(hours, 1)} hours`
+  return hours >= 1 / 60 ? `${grouped(hours * 60, 1)} minutes` : `${grouped(hours * 3600, 1)} seconds`
+}
+
+/** Lists the kinds of faults that took effect. Those that were only planned do not count. */
+export function faultsText({ faults, byzantineRuns }: Coverage): string {
+  const hasHappened = (name: string): boolean => (faults.get(name)?.fired ?? 0) > 0
+  const rows = faultParts.flatMap((part) => {
+    const kinds = faultKinds(part, hasHappened)
+    return kinds.length === 0 ? [] : [[`  ${part}`, kinds.join(', ')]]
+  })
+  if (byzantineRuns > 0)
+    rows.push(['  Byzantine', `nodes that may lie or withhold messages, in ${counted(byzantineRuns, 'run')}`])
+
+  return rows.length === 0 ? 'No faults happened.' : `Faults that happened:\n${table(rows)}`
+}
+
+/** Names the main checks that have passed, and says how much the runs have left untested. */
+export function checksText(coverage: Coverage, argument: string): string {
+  const { tested, untested } = coverage.checks
+  const { mainChecks, progress } = introductions.get(argument) ?? {}
+  const main = mainChecks ?? tested.filter((name) => name !== haltCheck)
+  const describe = (name: string): string =>
+    name === 'progress' && progress !== undefined ? `${name}: ${progress}` : checkText(name)
+  const named = main.filter((name) => tested.includes(name)).slice(0, namedChecksMax)
+
+  const unreached = coverage.situations.size - coverage.reached
+  const gaps = [
+    ...(untested.length === 0 ? [] : [counted(untested.length, 'other check')]),
+    ...(unreached === 0 ? [] : [`${unreached} of ${counted(coverage.situations.size, 'coverage goal')}`]),
+  ]
+
+  return [
+    `${counted(tested.length, 'check')} passed${named.length === 0 ? '.' : ', including:'}`,
+    ...named.map((name) => `  ${describe(name)}`),
+    ...(gaps.length === 0 ? [] : [`These runs did not exercise ${gaps.join(' and ')}. --verbose lists them.`]),
+    ...(coverage.figures.isEmpty ? [] : ['--verbose also prints the measurements, and --svg FILE plots them.']),
+  ].join('\n')
+}
+
+/** Suggests commands to run after a first look. */
+export function nextStepsText({ seeds }: Coverage, argument: string): string {
+  const simulate = `  ${invocation()} simulate ${quoted(argument)}`
+  const more = seeds < usualSeeds ? usualSeeds : 10 * usualSeeds
+  const { lesson, firstSeed = 1 } = introductions.get(argument) ?? {}
+
+  const steps = [
+    [`${simulate} --seed ${firstSeed}`, '# one run, event by event'],
+    [`${simulate} --seeds ${more}`, '# more runs, to find rarer bugs'],
+    lesson === undefined
+      ? [`  ${invocation()} explore ${quoted(argument)}`, '# every order of events']
+      : [`  ${invocation()} play ${lesson}`, '# a lesson in the browser'],
+  ]
+  return `Random runs can miss a bug. Try next:\n${table(steps)}`
+}

@@ -1,0 +1,93 @@
+import { existsSync, statSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, extname, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { isMainThread } from 'node:worker_threads'
+import { isInstance } from 'synod/internal/core'
+import type { Subject } from 'synod/internal/simulator'
+import { messageOf, UsageError } from '../../base/exit.ts'
+import { isExecutable } from '../../base/package-files.ts'
+import { printError } from '../../terminal/output.ts'
+
+const extensions: ReadonlySet<string> = new Set(['.js', '.mjs', '.ts', '.mts'])
+/** The name becomes part of file names. */
+const nameShape = /^[\w-]{1,40}$/
+
+/** Whether the argument is a file name. No built-in protocol has a name like this. */
+export function isFile(name: string): boolean {
+  return extensions.has(extname(name)) || /[/\\]/.test(name)
+}
+
+/** Loads a user's protocol: the result of `describeProtocol`, exported as `subject`. Throws `UsageError`. */
+export async function subjectOfFile(file: string): Promise<Subject> {
+  if (!existsSync(file)) throw new UsageError(`${file} does not exist: expected a module that exports a protocol`)
+  if (isMainThread) warnOfCopies(file)
+  const { subject } = await moduleOf(file)
+  if (!isSubject(subject)) {
+    throw new UsageError(
+      `${file} exports no protocol: expected \`export const subject = describeProtocol({ … })\`, using synod/simulator`,
+    )
+  }
+  if (!nameShape.test(subject.name)) {
+    throw new UsageError(
+      `${file}: the protocol name ${JSON.stringify(subject.name)} must consist of at most 40 letters, digits, _ and -`,
+    )
+  }
+  return subject
+}
+
+/** The path that `synod` resolves to from a module, or undefined if it does not resolve. */
+function libraryOf(module: string): string | undefined {
+  try {
+    return createRequire(module).resolve('synod')
+  } catch {
+    return undefined
+  }
+}
+
+/** One copy of the library does not recognize another's error classes, so an expected halt can look like a bug. */
+function warnOfCopies(file: string): void {
+  const [theirs, own] = [libraryOf(resolve(file)), libraryOf(import.meta.filename)]
+  if (theirs === undefined || own === undefined || theirs === own) return
+  printError(
+    `warning: ${file} imports another copy of synod (${theirs}) than this command (${own}), which can cause false ` +
+      `violations. Run \`npx synod\` in ${dirname(resolve(file))}`,
+  )
+}
+
+/** Imports a user's module. Throws `UsageError`. */
+export async function moduleOf(file: string): Promise<Readonly<Record<string, unknown>>> {
+  // The module would import a second copy of the library, which can cause false violations.
+  if (isExecutable())
+    throw new UsageError(`the single executable cannot load ${file}: run \`npx synod\` in the project that has it`)
+  try {
+    return (await import(pathToFileURL(resolve(file)).href)) as Readonly<Record<string, unknown>>
+  } catch (error) {
+    throw new UsageError(`${file} cannot be loaded: ${whyNotLoaded(file, error)}`, { cause: error })
+  }
+}
+
+/** The TypeScript file may be the module itself, or one that it imports. */
+function whyNotLoaded(file: string, error: unknown): string {
+  const message = messageOf(error)
+  if (statSync(file, { throwIfNoEntry: false })?.isDirectory() === true) return 'it is a directory. Name a file in it'
+  if (/^Cannot use import statement|^Unexpected token 'export'/.test(message))
+    return 'Node.js reads it as CommonJS. Rename it to end in .mts or .mjs, or set "type": "module" in package.json'
+  if (message.startsWith("Cannot find package 'synod'"))
+    return `${message}. Move the file into a project in which synod is installed`
+  // Node.js puts the position and the source line of a syntax error before the stack trace.
+  const position = isInstance(error, SyntaxError) ? /^(\S+:\d+\n.*?)\s+^SyntaxError/ms.exec(error.stack ?? '') : null
+  if (position !== null) return `${message}\n\n${position[1]}`
+  if (!/^Unknown file extension "\.[cm]?ts"/.test(message)) return message
+  return (
+    `Node.js ${process.versions.node} does not run TypeScript here. ` +
+    'Use Node.js 22.18 or newer, or compile the file to JavaScript first'
+  )
+}
+
+function isSubject(value: unknown): value is Subject {
+  if (typeof value !== 'object' || value === null) return false
+  const { name, play, operation, settings, sizes } = value as Partial<Subject>
+  const functions = [play, operation, settings].every((method) => typeof method === 'function')
+  return typeof name === 'string' && functions && Array.isArray(sizes)
+}

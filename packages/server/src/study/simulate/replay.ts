@@ -1,0 +1,85 @@
+import { counted } from 'synod/internal/simulator'
+import type { Artefact } from 'synod/internal/simulator'
+import { CommandError, exitCodes } from '../../base/exit.ts'
+import { printJson, printLine } from '../../terminal/output.ts'
+import type { Interruption } from '../../terminal/interruption.ts'
+import type { Protocol } from './protocols.ts'
+import type { SimulateOptions } from './settings.ts'
+import { fullTimelineText, endingText, eventsText, headingText } from './timeline.ts'
+import type { Result } from './tasks.ts'
+import { ThreadDied } from '../../simulation/task-thread.ts'
+import type { Thread } from './thread.ts'
+
+/** Runs the plan of a replay file, and reports whether it fails in the same way. */
+export async function replay(
+  artefact: Artefact,
+  protocol: Protocol,
+  thread: Thread,
+  options: SimulateOptions,
+  interruption: Interruption,
+): Promise<number> {
+  interruption.endBy(() => void thread.stop())
+  const quiet = options.quiet === true || options.json === true
+  const result = await played(thread, artefact, !quiet)
+  if (result === undefined) return exitCodes.interrupted
+  const outcome = compare(artefact, result)
+  const found = result.violation
+  if (options.json === true) {
+    const { invariant, message } = artefact.violation ?? {}
+    printJson({
+      protocol: protocol.name,
+      outcome,
+      expected: invariant === undefined ? null : { invariant, message },
+      found: found ?? null,
+      sameRun: result.trace === artefact.trace,
+    })
+  } else {
+    // A second replay tells changed code from a protocol that is not deterministic.
+    const again = result.trace === artefact.trace ? result : await played(thread, artefact, false)
+    if (again === undefined) return exitCodes.interrupted
+    printLine(
+      `${headingText(artefact.plan)}${quiet ? eventsText(artefact.plan, protocol) : fullTimelineText(result, protocol)}` +
+        `${endingText(result)}\n\n${runText(artefact, result, again)}\n${outcomeText(outcome, artefact, result)}`,
+    )
+  }
+  return found === undefined ? exitCodes.ok : exitCodes.failed
+}
+
+/** A run that crashes its thread has no result. */
+async function played(thread: Thread, { plan }: Artefact, withTimeline: boolean): Promise<Result | undefined> {
+  try {
+    return await thread.replay(plan, withTimeline)
+  } catch (error) {
+    if (!(error instanceof ThreadDied)) throw error
+    throw new CommandError(`the replay's worker thread died: ${error.message}`)
+  }
+}
+
+type Outcome = 'same' | 'another' | 'none'
+
+function compare({ violation }: Artefact, result: Result): Outcome {
+  if (result.violation === undefined) return 'none'
+  return result.violation.invariant === violation?.invariant ? 'same' : 'another'
+}
+
+function runText({ trace }: Artefact, result: Result, again: Result): string {
+  if (result.trace === trace) return `The run is identical to the recorded one (${counted(result.events, 'event')}).`
+  if (result.trace === again.trace)
+    return `The run differs from the recorded one, probably because the code has changed. Its trace hash is now ${result.trace}.`
+  return (
+    'The run differs from the recorded one, and from a second replay, so the protocol is not deterministic. ' +
+    'Look for Math.random, Date, or mutable data outside `state`.'
+  )
+}
+
+function outcomeText(outcome: Outcome, { violation }: Artefact, result: Result): string {
+  const expected = violation === undefined ? 'no violation' : `a violation of "${violation.invariant}"`
+  switch (outcome) {
+    case 'same':
+      return `The violation was reproduced: ${violation?.invariant}.`
+    case 'another':
+      return `A different violation occurred: ${result.violation?.invariant}. The replay file recorded ${expected}.`
+    case 'none':
+      return `No violation occurred. The replay file recorded ${expected}.${violation === undefined ? '' : ' Either the bug is fixed, or this run no longer triggers it.'}`
+  }
+}

@@ -1,0 +1,100 @@
+import { counted } from 'synod/internal/simulator'
+import { printableLines, printJson, printLine } from '../../terminal/output.ts'
+import { quoted } from '../../base/shell.ts'
+import type { Finding } from './campaign.ts'
+import type { Coverage } from './coverage.ts'
+import { replayCommand, savedFailureJson, savedFailureText, type SavedFailure } from './finding.ts'
+import { checksText, faultsText, nextStepsText, runsText } from './overview.ts'
+import { isFile } from './protocol-file.ts'
+import type { Protocol } from './protocols.ts'
+import { isFirstLook } from './seed-range.ts'
+import type { SimulateOptions } from './settings.ts'
+import { overlapWarning, summaryJson, summaryText, type CampaignInfo } from './summary.ts'
+import type { Result } from './tasks.ts'
+import { endingText, eventsText, fullTimelineText, headingText, violationText } from './timeline.ts'
+
+/** The result of a campaign. */
+export interface CampaignResult {
+  readonly coverage: Coverage
+  readonly info: CampaignInfo
+  readonly finding: Finding | undefined
+  readonly saved: SavedFailure | undefined
+}
+
+/** A single seed is described in detail. */
+export function showsTimeline({ seed, seeds, hours, json }: SimulateOptions): boolean {
+  return seed !== undefined && seeds === undefined && hours === undefined && json !== true
+}
+
+/** Prints the result of a campaign, as text or as JSON. */
+export function report(protocol: Protocol, options: SimulateOptions, result: CampaignResult): void {
+  const { coverage, info, finding, saved } = result
+  const replayHint = finding === undefined ? undefined : replayCommand(saved, finding.seed, protocol, options.scenario)
+  if (options.json === true) {
+    printJson({ ...summaryJson(coverage, info), violation: findingJson(finding, saved, replayHint) })
+    return
+  }
+
+  const { lastRun } = coverage
+  if (showsTimeline(options) && lastRun !== undefined)
+    process.stdout.write(printableLines(detail(lastRun, protocol, options.quiet === true)))
+
+  if (finding === undefined) return reportSuccess(protocol, options, result)
+
+  if (options.verbose === true) printLine(summaryText(coverage, info))
+  printLine(`seed ${finding.seed}: ${findingText(finding)}`)
+  if (saved !== undefined) reportSaved(protocol, saved)
+  printLine(`\nReplay it:\n  ${replayHint}`)
+}
+
+function reportSuccess({ argument }: Protocol, options: SimulateOptions, { coverage, info }: CampaignResult): void {
+  // Ctrl-C came before the first result, so there is no verdict.
+  if (coverage.seeds === 0) return printLine(runsText(coverage, info))
+
+  if (options.verbose === true) printLine(summaryText(coverage, info))
+  else printLine(`${runsText(coverage, info)}\n\n${faultsText(coverage)}\n\n${checksText(coverage, argument)}\n`)
+
+  const warning = overlapWarning(coverage, !isFile(argument))
+  if (warning !== undefined) printLine(`${warning}\n`)
+
+  // A script can read the verdict from the last line, because only a first look adds advice.
+  printLine(`No violation in ${counted(coverage.seeds, 'run')}.`)
+  if (isFirstLook(options)) printLine(nextStepsText(coverage, argument))
+}
+
+function reportSaved(protocol: Protocol, saved: SavedFailure): void {
+  process.stdout.write(printableLines(`\n${savedFailureText(saved, protocol)}`))
+
+  const { place } = saved
+  if (place.file === undefined) return
+
+  const module = place.needsModule ? ` --protocol ${quoted(protocol.argument)}` : ''
+  printLine(`\nView it in a browser:\n  npx synod play ${quoted(place.file)}${module}`)
+}
+
+function detail(result: Result, protocol: Protocol, quiet: boolean): string {
+  const { plan } = result
+  const happened = quiet ? eventsText(plan, protocol) : fullTimelineText(result, protocol)
+  const ending = result.violation === undefined ? `${endingText(result)}\n` : ''
+  return `${headingText(plan)}${happened}${ending}\n`
+}
+
+function findingText({ result, death }: Finding): string {
+  if (result?.violation !== undefined) return violationText(result.violation)
+  return `the worker thread died\n  ${death}`
+}
+
+function findingJson(
+  finding: Finding | undefined,
+  saved: SavedFailure | undefined,
+  replayHint: string | undefined,
+): object | null {
+  if (finding === undefined) return null
+  const { seed, result, death } = finding
+  return {
+    seed,
+    ...(death === undefined ? result?.violation : { death }),
+    ...(saved === undefined ? {} : savedFailureJson(saved)),
+    replay: replayHint,
+  }
+}

@@ -1,0 +1,52 @@
+import { invocation } from '../../base/shell.ts'
+import { parentPort } from 'node:worker_threads'
+import { guarantees, type Guarantee } from '../../simulation/campaign/guarantees.ts'
+import { planOf } from '../../simulation/campaign/plan.ts'
+import { campaignSetup } from '../../simulation/campaign/scenario.ts'
+import { failureText, shrinkFailure } from '../../simulation/failure.ts'
+import { intercept } from '../../simulation/node/interception.ts'
+import { runSeed } from '../../simulation/run.ts'
+import { timelineText } from '../../simulation/timeline/text.ts'
+
+export interface ServerTask {
+  readonly seed: number
+  readonly withTimeline: boolean
+}
+
+/** The outcome of one seed of `synod simulate server`. */
+export interface ServerRun {
+  /** The simulated time in milliseconds. */
+  readonly duration: number
+  readonly faults: number
+  /** How often each check was made. */
+  readonly checks: ReadonlyMap<string, number>
+  /** Each guarantee, with whether it was in force. */
+  readonly inForce: ReadonlyMap<string, boolean>
+  /** Only if the task asked for it. */
+  readonly timeline: string | undefined
+  /** The report on a failed seed, after shrinking. */
+  readonly violation: string | undefined
+}
+
+/** Runs the parent thread's seeds, one at a time. `beats` changes for as long as no simulated callback hangs. */
+export function serveServer(beats: Int32Array): void {
+  setInterval(() => Atomics.add(beats, 0, 1), 1000)
+  intercept()
+  // A rejection ends the thread, and the parent reports it with the seed.
+  parentPort?.on('message', (task: ServerTask) => void play(task).then((run) => parentPort?.postMessage(run, [])))
+}
+
+async function play({ seed, withTimeline }: ServerTask): Promise<ServerRun> {
+  const checks = new Map<string, number>()
+  const inForce = new Set<Guarantee>()
+  const run = await runSeed(campaignSetup(planOf(seed), checks, inForce), seed)
+  const failure = run.failure && (await shrinkFailure(campaignSetup(planOf(seed), new Map()), run))
+  return {
+    duration: run.duration,
+    faults: run.faults,
+    checks,
+    inForce: new Map(guarantees.map((name) => [name, inForce.has(name)])),
+    timeline: withTimeline && failure === undefined ? timelineText(run) : undefined,
+    violation: failure && failureText(failure, `${invocation()} simulate server --seed ${seed}`),
+  }
+}

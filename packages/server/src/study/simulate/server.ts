@@ -1,0 +1,94 @@
+import { counted, grouped } from 'synod/internal/simulator'
+import { Interruption } from '../../terminal/interruption.ts'
+import { printJson, printLine } from '../../terminal/output.ts'
+import { ProgressLine } from '../../terminal/progress-line.ts'
+import { exitCodes, UsageError } from '../../base/exit.ts'
+import { campaign } from './campaign.ts'
+import type { SeedRange, Finding, Tally } from './campaign.ts'
+import { CheckCounts } from './check-counts.ts'
+import type { ServerRun, ServerTask } from './serve-server.ts'
+import type { SimulateOptions } from './settings.ts'
+import { TaskThread } from '../../simulation/task-thread.ts'
+
+const hourMs = 3_600_000
+
+class Totals implements Tally<ServerRun> {
+  seeds = 0
+  hours = 0
+  faults = 0
+  readonly checks = new Map<string, number>()
+  readonly inForce = new CheckCounts()
+  timeline: string | undefined
+
+  add(_seed: number, run: ServerRun): void {
+    this.seeds++
+    this.hours += run.duration / hourMs
+    this.faults += run.faults
+    this.timeline = run.timeline
+    this.inForce.add(run.inForce)
+    for (const [what, count] of run.checks) this.checks.set(what, (this.checks.get(what) ?? 0) + count)
+  }
+
+  get text(): string {
+    return `${counted(this.seeds, 'run')}, ${grouped(this.hours, 2)} simulated hours, ${counted(this.faults, 'fault')}`
+  }
+}
+
+interface Threads {
+  readonly jobs: number
+  readonly program: URL
+  readonly hangsAfter: number
+}
+
+/** `synod simulate server`: runs real clients against real members in the simulated world. Throws `UsageError`. */
+export async function simulateServer(
+  options: SimulateOptions,
+  seedRange: SeedRange,
+  { jobs, program, hangsAfter }: Threads,
+): Promise<number> {
+  const unsupported = (['scenario', 'artefact', 'svg'] as const).find((flag) => options[flag] !== undefined)
+  if (unsupported !== undefined)
+    throw new UsageError(`--${unsupported} cannot be used with server. Replay a run with --seed`)
+  const showsTimeline = seedRange.seeds === 1 && options.json !== true && options.quiet !== true
+  const totals = new Totals()
+  const interruption = new Interruption()
+  const progress = new ProgressLine(() => totals.text)
+  const threads = Array.from(
+    { length: jobs },
+    () => new TaskThread<ServerTask, ServerRun>(program, { protocol: 'server' }, hangsAfter),
+  )
+  const stop = async (): Promise<unknown> => Promise.all(threads.map(async (thread) => thread.stop()))
+  interruption.endBy(() => void stop())
+  const runners = threads.map((thread) => ({
+    run: async (seed: number, withTimeline: boolean) => thread.ask({ seed, withTimeline }),
+  }))
+  let finding: Finding<ServerRun> | undefined
+  try {
+    finding = await campaign(runners, seedRange, totals, showsTimeline)
+  } finally {
+    progress.end()
+    await stop()
+    interruption.release()
+  }
+  report(options, seedRange, totals, finding)
+  if (finding !== undefined) return exitCodes.failed
+  return interruption.happened ? exitCodes.interrupted : exitCodes.ok
+}
+
+function report(options: SimulateOptions, { first }: SeedRange, totals: Totals, finding?: Finding<ServerRun>): void {
+  const { seeds, hours, faults, timeline } = totals
+  const checks = [...totals.checks].toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const violation = finding && {
+    seed: finding.seed,
+    report: finding.result?.violation ?? `Seed ${finding.seed} crashed its thread: ${finding.death}`,
+  }
+  if (options.json === true) {
+    const sums = { seeds, hours, faults, checks: Object.fromEntries(checks), ...totals.inForce.json() }
+    return printJson({ protocol: 'server', first, ...sums, violation: violation ?? null })
+  }
+  if (timeline !== undefined) printLine(`${timeline}\n`)
+  printLine(`server: ${totals.text}`)
+  for (const [what, count] of checks) printLine(`${grouped(count).padStart(12)}  ${what}`)
+  for (const line of totals.inForce.lines()) printLine(line)
+  printLine(`\n${violation?.report ?? `No violation in ${counted(seeds, 'run')}.`}`)
+}

@@ -1,0 +1,106 @@
+import { existsSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { isError, isInstance } from 'synod/internal/core'
+import { createDirectory, findForeignData, StartFailed } from 'synod/internal/runtime'
+import { CommandError } from '../base/exit.ts'
+import { foreignDataError } from '../snapshots/foreign-directory.ts'
+
+/** The options that member IDs depend on. With different ones, the members would not recognize their own data. */
+export interface DevShape {
+  readonly nodes: number
+  readonly basePort: number
+  /** The members' URLs begin with `https://`. */
+  readonly tls: boolean
+  /** Missing in files from earlier releases. */
+  readonly engine?: string
+  /** A member that signed extra requests, with numbers that it cannot continue from after a restart. */
+  readonly equivocator?: string
+}
+
+/** The format version of `cluster.json`. */
+const version = 1
+const fileName = 'cluster.json'
+
+/** Creates the directory and records its cluster's options. Throws a `CommandError` that names the flag. */
+export function claimDirectory(directory: string, shape: DevShape): void {
+  guarded(directory, () => {
+    const file = join(directory, fileName)
+    // Synod members below the directory are expected: the default is also the parent of `synod start`'s.
+    const found = existsSync(file) ? undefined : findForeignData(directory)
+    if (found !== undefined && found.kind !== 'synod') throw foreignDataError(directory, found, {})
+    createDirectory(directory)
+    const held = readdirSync(directory).some((name) => /^m\d$/.test(name)) ? shapeIn(file) : undefined
+    if (held === undefined) writeShape(directory, shape)
+    else checkHeld(directory, held, shape)
+  })
+}
+
+export function writeShape(directory: string, shape: DevShape): void {
+  const text = `${JSON.stringify({ v: version, ...shape })}\n`
+  guarded(directory, () => writeFileSync(join(directory, fileName), text, { mode: 0o600 }))
+}
+
+function checkHeld(directory: string, held: DevShape, shape: DevShape): void {
+  const { nodes, basePort, tls, engine = shape.engine, equivocator } = held
+  if (equivocator !== undefined) {
+    throw new CommandError(
+      `--data-dir ${directory} holds a cluster in which ${equivocator} has equivocated, so it cannot be restarted: ` +
+        'keep it for `synod audit`, and give another --data-dir',
+    )
+  }
+  if (nodes === shape.nodes && basePort === shape.basePort && tls === shape.tls && engine === shape.engine) return
+  const withEngine = held.engine === undefined ? '' : ` with --engine ${held.engine}`
+  throw new CommandError(
+    `--data-dir ${directory} holds a cluster of --nodes ${nodes} on --base-port ${basePort}${withEngine}${tls ? ' --tls' : ', without --tls'}: ` +
+      'start it with these, give another --data-dir, or delete this one',
+  )
+}
+
+/** Opens a log for appending. Throws a `CommandError` that names the flag. */
+export function openLog(directory: string, name: string): number {
+  return guarded(directory, () => openSync(join(directory, name), 'a', 0o600))
+}
+
+function shapeIn(file: string): DevShape | undefined {
+  try {
+    const value: unknown = JSON.parse(readFileSync(file, 'utf8'))
+    const written = typeof value === 'object' && value !== null && 'v' in value ? value.v : undefined
+    if (typeof written === 'number' && written !== version) {
+      throw new CommandError(
+        `${file} has format version ${written}, but this release reads version ${version}: use the release that wrote it, or give another --data-dir`,
+      )
+    }
+    return written === version && isShape(value) ? value : undefined
+  } catch (error) {
+    // The file is missing, or a crash truncated it. That is harmless: it only improves error messages, and the members
+    // check their own data.
+    if (isInstance(error, SyntaxError) || (isError(error) && 'code' in error && error.code === 'ENOENT'))
+      return undefined
+    throw error
+  }
+}
+
+function isShape(value: unknown): value is DevShape {
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    'nodes' in value &&
+    typeof value.nodes === 'number' &&
+    'basePort' in value &&
+    typeof value.basePort === 'number' &&
+    'tls' in value &&
+    typeof value.tls === 'boolean'
+  )
+}
+
+/** Runs `use`, and converts file system errors to a `CommandError` that names the flag. */
+export function guarded<Result>(directory: string, use: () => Result): Result {
+  try {
+    return use()
+  } catch (error) {
+    if (error instanceof StartFailed) throw new CommandError(`--data-dir: ${error.message}`)
+    if (isError(error) && 'syscall' in error)
+      throw new CommandError(`--data-dir ${directory} cannot be used: ${error.message}`)
+    throw error
+  }
+}

@@ -1,0 +1,81 @@
+import { printable } from 'synod/internal/core'
+import type { KeyValue } from 'synod/internal/store'
+import { hexadecimal } from '../base/identity.ts'
+import { asText } from './key-text.ts'
+
+/** Determines what happens if standard output is closed or cannot be written. */
+export const reader = {
+  /** If true, the command exits when its output is closed. */
+  needed: true,
+  /** The command has changed the cluster, and its output reports that. */
+  waitsForWrite: false,
+}
+
+/** Prints one JSON object on standard output. The escapes of `printable` are also JSON's, so no value changes. */
+export function printJson(value: object): void {
+  process.stdout.write(`${printable(JSON.stringify(value))}\n`)
+}
+
+/** Prints bytes as they are, each part followed by a new line. */
+export function printBytes(...parts: readonly Uint8Array[]): void {
+  const newLine = Uint8Array.of(10)
+  process.stdout.write(Buffer.concat(parts.flatMap((part) => [part, newLine])))
+}
+
+/** Resolves when the reader of standard output has kept up. */
+export async function printed(): Promise<void> {
+  if (process.stdout.writableNeedDrain) await new Promise((resolve) => process.stdout.once('drain', resolve))
+}
+
+/** Escapes control characters except line feeds and tabs. Pass a name through `printable` to keep it on one line. */
+export function printableLines(text: string): string {
+  return text.replaceAll(/[^\n\t]+/g, (part) => printable(part))
+}
+
+/** Prints text on standard output, with control characters escaped. */
+export function printLine(text: string): void {
+  process.stdout.write(`${printableLines(text)}\n`)
+}
+
+/** Prints text on standard error, with control characters escaped. */
+export function printError(text: string): void {
+  process.stderr.write(`${printableLines(text)}\n`)
+}
+
+/** Prints to standard error, so that scripts can still parse the output. */
+export function printWarning(text: string): void {
+  printError(`synod: warning: ${text}`)
+}
+
+/** A key with its value for JSON. */
+export function keyValueJson(kv: KeyValue): object {
+  return {
+    ...named('key', kv.key),
+    ...named('value', kv.value),
+    createRevision: kv.createRevision,
+    modRevision: kv.modRevision,
+    version: kv.version,
+    ...(kv.lease === 0n ? {} : { lease: hexadecimal(kv.lease) }),
+  }
+}
+
+/** Bytes for JSON: as text, or in base64 under another name if they are not UTF-8. */
+export function named(name: string, bytes: Uint8Array): object {
+  const text = asText(bytes)
+  return text === undefined ? { [`${name}Base64`]: Buffer.from(bytes).toString('base64') } : { [name]: text }
+}
+
+/** Columns as wide as their widest cell, two spaces apart. Control characters in cells are escaped. */
+export function table(cells: readonly (readonly string[])[]): string {
+  const rows = cells.map((row) => row.map((cell) => printable(cell)))
+  const widths: number[] = []
+  for (const row of rows) for (const [i, cell] of row.entries()) widths[i] = Math.max(widths[i] ?? 0, cell.length)
+  return rows
+    .map((row) =>
+      row
+        .map((cell, i) => cell.padEnd(widths[i] ?? 0))
+        .join('  ')
+        .trimEnd(),
+    )
+    .join('\n')
+}

@@ -1,0 +1,164 @@
+import { randomBytes, X509Certificate } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
+import { isIP } from 'node:net'
+import { join } from 'node:path'
+import { memberUri } from 'synod/internal/runtime'
+import { checkName } from '../../config/server-config.ts'
+import { CommandError, UsageError } from '../../base/exit.ts'
+import { createAuthority, issue, type Authority } from './certificate.ts'
+import { CertificateFolder } from './folder.ts'
+import { hostsIn } from './names.ts'
+import { createSigningKeys } from './signing-keys.ts'
+
+/** Which certificates to create. */
+export interface CertificateOrder {
+  readonly directory: string
+  /** Each member's host names and addresses. The first is the advertised one. */
+  readonly members: ReadonlyMap<string, readonly string[]>
+  readonly clients: readonly string[]
+  readonly days: number
+  readonly authorityDays: number
+  /** Replaces existing certificates; if none are named, all of them. */
+  readonly renew: boolean
+}
+
+export interface CreatedCertificates {
+  readonly folder: CertificateFolder
+  readonly newAuthority: boolean
+  readonly members: ReadonlyMap<string, readonly string[]>
+  readonly clients: readonly string[]
+  readonly to: Date
+  /** Whether the validity was shortened because the CA expires earlier. */
+  readonly shortened: boolean
+}
+
+const dayMs = 86_400_000
+/** Certificates are backdated by this much, because another machine's clock may be behind. */
+const toleranceMs = 300_000
+/** Always in the server certificate, for clients on the member's own machine. */
+const localHosts = ['localhost', '127.0.0.1', '::1']
+
+/**
+ * Creates the missing certificates, with the directory's CA or a new one. Validates the order before it writes
+ * anything, and throws a `CommandError` if it is invalid.
+ */
+export function createCertificates(order: CertificateOrder): CreatedCertificates {
+  const folder = new CertificateFolder(order.directory)
+  const known = folder.readAuthority()
+  const { members, clients } = wanted(order, folder, known !== undefined)
+  refuseOverwriting(folder, members, clients, order.renew)
+  const now = Date.now()
+  const from = new Date(now - toleranceMs)
+  const authority = known ?? makeAuthority(folder, from, new Date(now + order.authorityDays * dayMs))
+  const asked = new Date(now + order.days * dayMs)
+  const end = new Date(authority.certificate.validTo)
+  const to = end < asked ? end : asked
+  for (const [name, hosts] of members) {
+    const reached = { commonName: name, from, to, hosts }
+    folder.writeFor('members', name, {
+      server: issue(
+        { ...reached, hosts: [...new Set([...hosts, ...localHosts])], purposes: ['server'], uris: [] },
+        authority,
+      ),
+      // A member is both client and server in peer connections.
+      peer: issue({ ...reached, purposes: ['server', 'client'], uris: [memberUri(name)] }, authority),
+    })
+  }
+  for (const name of clients) {
+    const client = { commonName: name, from, to, purposes: ['client'], hosts: [], uris: [] } as const
+    folder.writeFor('clients', name, { client: issue(client, authority) })
+  }
+  createSigningKeys(folder)
+  return { folder, newAuthority: known === undefined, members, clients, to, shortened: end < asked }
+}
+
+/** A new CA gets a default client named `client`. With `renew` and no names, all existing certificates are replaced. */
+function wanted(
+  order: CertificateOrder,
+  folder: CertificateFolder,
+  hasAuthority: boolean,
+): Pick<CreatedCertificates, 'members' | 'clients'> {
+  const { members, clients, renew, directory } = order
+  if (renew && !hasAuthority) throw new CommandError(`${directory} has no CA (ca.crt): there is nothing to renew`)
+  if (!renew) {
+    if (!hasAuthority && members.size === 0)
+      throw new UsageError('--members is missing: list the members and their hosts, as in a=10.0.0.1,b=10.0.0.2')
+    if (hasAuthority && members.size + clients.length === 0)
+      throw new UsageError(
+        `${directory} already has a CA: add certificates with --members or --client, or replace them with --renew`,
+      )
+    return { members, clients: hasAuthority || clients.length > 0 ? clients : ['client'] }
+  }
+  if (members.size + clients.length > 0) return { members, clients }
+  const all = new Map(folder.existing('members').map((name) => [name, hostsOf(folder, name)]))
+  return { members: all, clients: folder.existing('clients') }
+}
+
+function hostsOf(folder: CertificateFolder, name: string): readonly string[] {
+  const file = join(folder.place('members', name), 'peer.crt')
+  try {
+    return hostsIn(new X509Certificate(readFileSync(file)))
+  } catch (error) {
+    throw new CommandError(`${file} cannot be read, so its hosts are unknown: specify them with --members`, undefined, {
+      cause: error,
+    })
+  }
+}
+
+function refuseOverwriting(
+  folder: CertificateFolder,
+  members: ReadonlyMap<string, unknown>,
+  clients: readonly string[],
+  renew: boolean,
+): void {
+  if (renew) return
+  const places = [
+    ...Array.from(members.keys(), (name) => folder.place('members', name)),
+    ...clients.map((name) => folder.place('clients', name)),
+  ]
+  const taken = places.filter((place) => existsSync(place))
+  if (taken.length === 0) return
+  throw new CommandError(
+    `${taken.join(', ')}: certificates already exist: omit these names, or replace the certificates with --renew`,
+  )
+}
+
+function makeAuthority(folder: CertificateFolder, from: Date, to: Date): Authority {
+  // Two CAs with the same name could be confused while both are trusted during a rotation.
+  const mark = `${from.toISOString().slice(0, 10)} ${randomBytes(4).toString('hex')}`
+  folder.writeAuthority(createAuthority(`Synod authority ${mark}`, from, to))
+  const made = folder.readAuthority()
+  if (made === undefined) throw new CommandError(`${folder.authorityFile} disappeared after it was created`)
+  return made
+}
+
+/** Reads `a=10.0.0.1,b=b.example,b=10.0.0.2`: a member is named once for each of its hosts. */
+export function parseMembers(text: string): ReadonlyMap<string, readonly string[]> {
+  const members = new Map<string, string[]>()
+  for (const part of text.split(',')) {
+    const at = part.indexOf('=')
+    const [name, host] = [
+      part.slice(0, at).trim(),
+      part
+        .slice(at + 1)
+        .trim()
+        .toLowerCase(),
+    ]
+    if (at <= 0) throw new UsageError(`--members: ${JSON.stringify(part)}: expected name=host, separated by commas`)
+    checkName(name, '--members')
+    checkHost(host)
+    members.set(name, [...(members.get(name) ?? []), host])
+  }
+  return members
+}
+
+function checkHost(host: string): void {
+  if (isIP(host) !== 0) return
+  const isName =
+    host.length <= 253 &&
+    /^(?:[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/.test(host)
+  if (isName && !/(?:^|\.)\d+$/.test(host)) return
+  throw new UsageError(
+    `--members: ${JSON.stringify(host)}: expected a host name or IP address, without scheme and port, such as 10.0.0.1`,
+  )
+}

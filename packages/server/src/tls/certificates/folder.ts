@@ -1,0 +1,129 @@
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { join } from 'node:path'
+import { CommandError, messageOf } from '../../base/exit.ts'
+import { isOpenToOthers } from '../../base/file-modes.ts'
+import { commonNameOf, type Authority, type Issued } from './certificate.ts'
+
+/** The owners of certificates. */
+export type Kind = 'members' | 'clients'
+
+/**
+ * The certificates of a cluster, in one directory:
+ *
+ *     ca.crt, ca.key                    the CA; the key is needed only to issue more certificates
+ *     members/NAME/ca.crt               all files of one member: copy the folder to its machine
+ *                  server.crt, .key     for its clients
+ *                  peer.crt, .key       for the other members; the member's name is in it
+ *                  signing.key, signers for `--engine pbft`: its own key, and the public keys of all
+ *     clients/NAME/ca.crt               all files of a client
+ *                  client.crt, .key
+ */
+export class CertificateFolder {
+  readonly path: string
+
+  constructor(path: string) {
+    this.path = path
+  }
+
+  get authorityFile(): string {
+    return join(this.path, 'ca.crt')
+  }
+
+  place(kind: Kind, name: string): string {
+    return join(this.path, kind, name)
+  }
+
+  /** The names of the members or clients that have certificates. */
+  existing(kind: Kind): string[] {
+    const place = join(this.path, kind)
+    return existsSync(place) ? readdirSync(place).toSorted() : []
+  }
+
+  /** Returns undefined if there is no CA. Throws a `CommandError` if the CA cannot sign. */
+  readAuthority(): Authority | undefined {
+    const [file, keyFile] = [this.authorityFile, join(this.path, 'ca.key')]
+    if (!existsSync(file)) {
+      if (!existsSync(keyFile)) return undefined
+      throw new CommandError(`${keyFile} exists, but ${file} does not: restore it, or start with an empty directory`)
+    }
+    if (!existsSync(keyFile)) {
+      throw new CommandError(`${keyFile} does not exist: the key of ${file} is needed there to create certificates`)
+    }
+    const certificate = guarded(file, () => new X509Certificate(readFileSync(file)))
+    const key = guarded(keyFile, () => createPrivateKey(readFileSync(keyFile)))
+    if (!certificate.ca) throw new CommandError(`${file} is not a CA certificate`)
+    if (!certificate.checkPrivateKey(key)) throw new CommandError(`${keyFile} is not the key of ${file}`)
+    if (certificate.subject !== `O=Synod\nCN=${commonNameOf(certificate.subject)}` || key.asymmetricKeyType !== 'ec') {
+      throw new CommandError(
+        `${file} was not created by this command, which cannot sign with other CAs: use that CA's own tools. ` +
+          'docs/operate/tls.md lists what the certificates must contain',
+      )
+    }
+    if (new Date(certificate.validTo) <= new Date()) {
+      throw new CommandError(
+        `${file}: the CA has expired (${certificate.validTo}): create a new one in another directory`,
+      )
+    }
+    return { certificate, key }
+  }
+
+  writeAuthority(issued: Issued): void {
+    this.write(this.path, 'ca', issued)
+  }
+
+  /** Writes the certificates, and a copy of the CA certificate next to them. */
+  writeFor(kind: Kind, name: string, made: Readonly<Record<string, Issued>>): void {
+    const place = this.place(kind, name)
+    for (const [file, issued] of Object.entries(made)) this.write(place, file, issued)
+    replace(
+      join(place, 'ca.crt'),
+      guarded(this.authorityFile, () => readFileSync(this.authorityFile, 'utf8')),
+      0o644,
+    )
+  }
+
+  writeFile(kind: Kind, name: string, file: string, text: string, mode: number): void {
+    replace(join(this.place(kind, name), file), text, mode)
+  }
+
+  /** Writes the key first, because a member reloads both files when the certificate changes. */
+  private write(place: string, file: string, { certificate, key }: Issued): void {
+    guarded(place, () => mkdirSync(place, { recursive: true, mode: 0o700 }))
+    replace(join(place, `${file}.key`), key, 0o600)
+    replace(join(place, `${file}.crt`), certificate, 0o644)
+  }
+
+  /** Whether other users can list the directory. Even then, the keys are protected by their own file modes. */
+  get isOpen(): boolean {
+    return existsSync(this.path) && isOpenToOthers(statSync(this.path))
+  }
+}
+
+/** Replaces a file atomically. */
+function replace(file: string, text: string, mode: number): void {
+  guarded(file, () => {
+    const aside = `${file}.new`
+    writeFileSync(aside, text, { mode })
+    // A umask removes permissions, and an existing file keeps its own.
+    chmodSync(aside, mode)
+    renameSync(aside, file)
+  })
+}
+
+function guarded<Result>(file: string, use: () => Result): Result {
+  try {
+    return use()
+  } catch (error) {
+    throw new CommandError(`${file}: ${messageOf(error)}`)
+  }
+}

@@ -1,0 +1,64 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { readStartupFile, type InputLimit } from '../../base/input.ts'
+import { purposeIds, type Purpose } from './certificate.ts'
+
+const dayMs = 86_400_000
+
+export const tlsFileLimit: InputLimit = { bytes: 100_000_000 }
+
+/**
+ * Whether a certificate is in its last 30 days. A short-lived one is presumably renewed automatically, so it causes a
+ * warning only in the second half of its lifetime, or in its last 14 days.
+ */
+export function expiresSoon(certificate: X509Certificate, now: number): boolean {
+  const lifetime = daysLeft(certificate, Date.parse(certificate.validFrom))
+  return daysLeft(certificate, now) < Math.min(30, Math.max(14, lifetime / 2))
+}
+
+/** Reads certificates, a key or revocation lists. Throws a `CommandError` that starts with `name`. */
+export function readTlsFile(file: string, name: string): Buffer {
+  return readStartupFile(file, name, tlsFileLimit)
+}
+
+/**
+ * Converts a certificate or key file to ASCII PEM. The file may also hold a single item in DER, or PEM in UTF-16, as
+ * some Windows programs save it.
+ */
+export function pemOf(bytes: Uint8Array): string {
+  const [first, second = 0] = bytes
+  // DER starts with an ASN.1 sequence tag and a length, which text never does.
+  if (first === 0x30 && (second >= 0x80 || bytes.length === second + 2)) return pemOfDer(Buffer.from(bytes)) ?? ''
+  const text = Buffer.from(bytes.filter((byte) => byte !== 0)).toString('utf8')
+  // Removes what is left of a byte-order mark that is not valid UTF-8.
+  return text.replace(/^[\uFEFF\uFFFD]+/, '')
+}
+
+function pemOfDer(der: Buffer): string | undefined {
+  const readers = [
+    () => new X509Certificate(der).toString(),
+    ...(['pkcs8', 'sec1', 'pkcs1'] as const).map(
+      (type) => () => createPrivateKey({ key: der, format: 'der', type }).export({ type: 'pkcs8', format: 'pem' }),
+    ),
+  ]
+  for (const read of readers) {
+    try {
+      return read()
+    } catch {
+      // Try the next format.
+    }
+  }
+  return undefined
+}
+
+/** Whole days until the certificate expires. Negative if it has expired. */
+export function daysLeft(certificate: X509Certificate, now: number): number {
+  return Math.floor((Date.parse(certificate.validTo) - now) / dayMs)
+}
+
+/** The certificate's extended key usages. Returns undefined if it names none, and so is valid for all purposes. */
+export function purposesOf(certificate: X509Certificate): readonly Purpose[] | undefined {
+  // undefined for a certificate without the extension, although the types of Node.js say otherwise.
+  const ids: readonly string[] | undefined = certificate.keyUsage
+  if (ids === undefined) return undefined
+  return (['server', 'client'] as const).filter((purpose) => ids.includes(purposeIds[purpose]))
+}
