@@ -317,7 +317,7 @@ describe('disk faults', () => {
     cluster.run(2_000)
     expect(cluster.present(victim).status.repairing).toBe(false)
     expect(cluster.logs).toContain(`${victim} info the journal has a gap, but the log is complete without it`)
-    expect(cluster.logs).not.toContain(`${victim} error corrupt journal`)
+    expect(cluster.logs).not.toContain(`${victim} error the journal has a gap that needs a repair`)
   })
 
   it('a member with a damaged snapshot is repaired by its peers', () => {

@@ -62,6 +62,24 @@ describe.each([
   })
 })
 
+test('a reverted member does not report damage, even if it restarts during its repair', () => {
+  const cluster = raft()
+  const { id, revert } = copied(cluster)
+  cluster.puts(4, 4)
+  cluster.run(300)
+  restart(cluster, id, revert)
+  for (const peer of cluster.members) if (peer !== id) cluster.kill(peer)
+
+  restart(cluster, id)
+  const atFirstStart = cluster.logs.join('\n')
+  restart(cluster, id)
+
+  expect(cluster.present(id).status.repairing).toBe(true)
+  expect(atFirstStart).toContain(`${id} error the data directory is an older copy: this member neither votes`)
+  expect(atFirstStart).not.toContain('the disk has lost records')
+  expect(cluster.logs.join('\n')).not.toContain('corrupt')
+})
+
 test('a revert is noticed after the member has restarted alone, and its peers have lost power', () => {
   const cluster = raft()
   const { id, revert } = copied(cluster)

@@ -74,6 +74,7 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<Recovered | Halt>
     const does = faultModel.isByzantine ? 'does not vote' : 'neither votes nor serves'
     const meanwhile = `this member ${does} until its peers have repaired it`
     if (isSetAside) ports.log.warn(`the state was set aside: ${meanwhile}`)
+    else if (watermarks?.isReverted === true) ports.log.error(`the data directory is an older copy: ${meanwhile}`)
     else ports.log.error(`the disk has lost records that were synced: ${meanwhile}`)
   }
   const epoch = yield* countStartup(parts, lastEpoch(watermarks))
@@ -225,11 +226,12 @@ function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unk
     restoreItem(engine, item)
   }
 
-  // A gap stays in the journal after its repair, until its segment is compacted.
+  // A gap stays in the journal after its repair, until its segment is compacted. It does not show its cause: damage,
+  // or the writes that a reverted directory has forgotten.
   for (const item of found.items) {
     if (item.type !== 'hole') continue
     const range = { from: item.from, to: item.to }
-    if (engine.status.repairing) ports.log.error('corrupt journal', range)
+    if (engine.status.repairing) ports.log.error('the journal has a gap that needs a repair', range)
     else ports.log.info('the journal has a gap, but the log is complete without it', range)
   }
 

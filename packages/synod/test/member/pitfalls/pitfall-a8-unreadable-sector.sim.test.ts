@@ -85,7 +85,7 @@ test.each([
   expect(errors).toEqual(
     expect.arrayContaining([
       `${found.id} error ${cannotRead}`,
-      `${found.id} error corrupt journal`,
+      `${found.id} error the journal has a gap that needs a repair`,
       `${found.id} error the disk has lost records that were synced: this member neither votes nor serves until its peers have repaired it`,
     ]),
   )
