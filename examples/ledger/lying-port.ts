@@ -1,5 +1,5 @@
 /**
- * What Mallory shows to clients in place of her member. See "Client connections" in docs/reference/formats.md. It never
+ * What Mallory shows to clients in place of her member. See "Client connections" in docs/contribute/formats.md. It never
  * looks at the ledger, so it responds sooner than the correct members.
  */
 import { createPublicKey, hash, sign } from 'node:crypto'

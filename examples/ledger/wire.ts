@@ -1,4 +1,4 @@
-/** As much of the client protocol as Mallory needs. See "Client connections" in docs/reference/formats.md. */
+/** As much of the client protocol as Mallory needs. See "Client connections" in docs/contribute/formats.md. */
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
 

@@ -29,7 +29,7 @@ export function apiIndex(surface: readonly EntryPoint[]): string {
     '# API',
     "On the manual's website, each entry point has a page that describes its names. `npm run build:site` generates these pages from the doc comments, which your editor shows too. In a clone, the links below open the entry point's source file.",
     'Deprecated names keep working but are not listed; your editor shows their replacements. Paths that contain `/internal/` are not API, and may change in any release.',
-    'For an introduction, read [the client library](../build/client.md) or the [guide to `replicate()`](../build/replicate.md).',
+    'For an introduction, read [the client library](../build/client.md) or the [guide to `replicate()`](../replicate/guide.md).',
     list(items),
   )
 }

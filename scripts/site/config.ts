@@ -11,7 +11,7 @@ import { sidebarOf } from './pages.ts'
 function searchWeight(url: string, _term: string, section?: Record<string, unknown>): number {
   const parents = section?.['titles']
   const isTop = Array.isArray(parents) && parents.length === 0
-  if (/^\/(start|concepts|operate|build|learn)\//.test(url)) return isTop ? 1.5 : 1
+  if (/^\/(start|concepts|operate|replicate|build|learn)\//.test(url)) return isTop ? 1.5 : 1
   return url.startsWith('/reference/api/') ? 0.15 : 0.3
 }
 

@@ -9,7 +9,7 @@ afterEach(async () => {
   for (const one of opened.splice(0)) await one.close()
 })
 
-/** The greeting that opens a connection between peers, as docs/reference/formats.md defines it. */
+/** The greeting that opens a connection between peers, as docs/contribute/formats.md defines it. */
 function greeting(from: string): Buffer {
   const text = (value: string): Buffer => {
     const length = Buffer.alloc(4)

@@ -2,7 +2,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 
 /**
  * A proxy between the members that can cut and delay their links. Members know each other only by their proxy ports.
- * The greeting that opens a peer connection (docs/reference/formats.md) identifies the sender, so each direction of a
+ * The greeting that opens a peer connection (docs/contribute/formats.md) identifies the sender, so each direction of a
  * link can be cut separately.
  *
  * A cut behaves like an unplugged cable, and neither side is notified. Bytes are buffered and delivered after healing,

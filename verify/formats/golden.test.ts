@@ -9,7 +9,7 @@ import { GoldenFiles, hexDump, plain } from './golden-file.ts'
 // Goal: the bytes of a format never change within a version, and every version that was recorded can still be read.
 
 const root = join(import.meta.dirname, 'golden')
-const needsVersion = 'a format change needs a new version: see "Change a format" in docs/reference/formats.md'
+const needsVersion = 'a format change needs a new version: see "Change a format" in docs/contribute/formats.md'
 
 describe.each(allFormats)('$name', (format) => {
   const files = new GoldenFiles(root, format.name)

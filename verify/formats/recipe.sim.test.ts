@@ -9,7 +9,7 @@ import { formatVersions, present, type Codec, type Reader } from '../../packages
 import { freePorts } from '../free-ports.ts'
 import { importNext, isolateNext, nextVersion } from './next-release.ts'
 
-// Goal: "Change a format" in docs/reference/formats.md works. Method: a second copy of the library follows the recipe, and adds a
+// Goal: "Change a format" in docs/contribute/formats.md works. Method: a second copy of the library follows the recipe, and adds a
 // field to every record and message. A cluster with real connections and directories moves to it member by member.
 
 type Release = typeof current

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { allFormats } from './all-formats.ts'
 
-// Goal: the numbers of messages and records agree between each codec, docs/reference/formats.md and the golden
+// Goal: the numbers of messages and records agree between each codec, docs/contribute/formats.md and the golden
 // samples. Method: read the tables of numbers in the codec's source, and the page's lists, which have
 // titles like `raft: records`.
 
 const root = join(import.meta.dirname, '../..')
-const page = readFileSync(join(root, 'docs/reference/formats.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/contribute/formats.md'), 'utf8')
 const protocols = join(root, 'packages/synod/src/protocols')
 
 /** The parts of the page that begin with a heading or a bold name, by folder name: `**Lock step.**` is `lock-step`. */
@@ -67,7 +67,7 @@ function documentedFor(protocol: string): Numbered {
   return numbered
 }
 
-describe('docs/reference/formats.md', () => {
+describe('docs/contribute/formats.md', () => {
   test.each(numberedProtocols)('has the numbers of %s', (protocol) => {
     const written = writtenBy(protocol)
     expect(written.messages, 'the codec has a table `const messages = { … } as const`').not.toEqual([])

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { freePorts } from '../../packages/server/test/fixtures/ports.ts'
 import type { Project } from './project.ts'
 
-/** The first program of docs/build/replicate.md with one member, a start that must be rejected, and a restart. */
+/** The first program of docs/replicate/guide.md with one member, a start that must be rejected, and a restart. */
 const replica = `
 import assert from 'node:assert/strict'
 import process from 'node:process'

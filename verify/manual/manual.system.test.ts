@@ -6,10 +6,9 @@ import { runPage } from './run-page.ts'
 import { stepsOf } from './steps.ts'
 
 // The performance page's commands are benchmarks, which take too long.
-const pages = globSync(
-  ['docs/{start,operate}/*.md', 'docs/build/replicate-upgrades.md', 'docs/concepts/guarantees.md'],
-  { exclude: ['**/performance.md'] },
-)
+const pages = globSync(['docs/{start,operate}/*.md', 'docs/replicate/upgrades.md', 'docs/concepts/guarantees.md'], {
+  exclude: ['**/performance.md'],
+})
   .toSorted()
   .filter((page) => stepsOf(page, readFileSync(page, 'utf8')).length > 0)
 

@@ -64,8 +64,8 @@ describe('the mutants', () => {
   })
 })
 
-describe('docs/contribute/pitfalls.md', () => {
-  const page = 'docs/contribute/pitfalls.md'
+describe('verify/pitfalls.md', () => {
+  const page = 'verify/pitfalls.md'
 
   test('lists the mutants. UPDATE=1 regenerates the list', () => {
     const text = readFileSync(page, 'utf8')

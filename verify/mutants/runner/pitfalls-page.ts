@@ -23,7 +23,7 @@ export function pitfallOf({ name }: Mutant): string | undefined {
   return /(?:^|-)([a-z]\d+)-/.exec(name)?.[1]?.toUpperCase()
 }
 
-/** The list in docs/contribute/pitfalls.md: one line for each mutant with a number, by subject. */
+/** The list in verify/pitfalls.md: one line for each mutant with a number, by subject. */
 export function pitfallList(mutants: readonly Mutant[]): string {
   const lines = new Map<string, string[]>()
   for (const [number, mutant] of mutants
@@ -32,7 +32,7 @@ export function pitfallList(mutants: readonly Mutant[]): string {
     .toSorted(byNumber)) {
     if (number === undefined) continue
     const title = subjects[number.charAt(0)] ?? 'Others'
-    lines.set(title, [...(lines.get(title) ?? []), `- [${number}](../../${mutant.test}): ${mutant.description}`])
+    lines.set(title, [...(lines.get(title) ?? []), `- [${number}](../${mutant.test}): ${mutant.description}`])
   }
   return [...lines].map(([title, own]) => `### ${title}\n\n${own.join('\n')}\n`).join('\n')
 }

@@ -16,7 +16,7 @@ export interface StateHead {
   readonly users: Users
 }
 
-/** Writes a state in the store's own format (docs/reference/formats.md, "A snapshot's file"), whose reader checks all of it. */
+/** Writes a state in the store's own format (docs/contribute/formats.md, "A snapshot's file"), whose reader checks all of it. */
 export class StateWriter {
   private readonly sink: SnapshotSink
   private readonly checksum: Checksum

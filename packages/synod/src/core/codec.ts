@@ -9,7 +9,7 @@ export interface VersionRange {
 
 /**
  * The versions of journal records and peer messages that this release supports. Any change to their bytes raises
- * `highest`: see "Change a format" in docs/reference/formats.md. A journal is written in the highest version, and a connection
+ * `highest`: see "Change a format" in docs/contribute/formats.md. A journal is written in the highest version, and a connection
  * uses the highest one that both peers support.
  */
 export const formatVersions: VersionRange = /* @__PURE__ */ new (class {

@@ -1,7 +1,7 @@
 import { formatVersions, Malformed, Reader, type Checksum, type Codec, type Writer } from '../core/index.ts'
 
 /**
- * The bytes of a journal (docs/reference/formats.md has the tables). A segment is a file of fixed size: a head, then flush
+ * The bytes of a journal (docs/contribute/formats.md has the tables). A segment is a file of fixed size: a head, then flush
  * records one after the other, each at a multiple of eight bytes, and at the very end a copy of the head. After the
  * last record the file holds what it held before: zeros, or records of an earlier segment, which have another seed.
  *

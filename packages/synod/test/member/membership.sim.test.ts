@@ -47,7 +47,7 @@ function segmentOf(disk: VirtualDisk): Buffer {
   return Buffer.from(disk.files.get(segment)?.bytes ?? [])
 }
 
-/** Where the records of the first segment begin (docs/reference/formats.md). */
+/** Where the records of the first segment begin (docs/contribute/formats.md). */
 function recordsOf(disk: VirtualDisk): number[] {
   return [...segmentOf(disk).toString('latin1').matchAll(/SYNR/g)].map(({ index }) => index)
 }

@@ -1,6 +1,6 @@
 /**
  * The messages between a client and a member. Each is one line: a JSON head, and optionally a tab and a value from
- * `encodeValue`. Unknown fields are ignored. See "Client connections" in docs/reference/formats.md.
+ * `encodeValue`. Unknown fields are ignored. See "Client connections" in docs/contribute/formats.md.
  *
  * @module
  */

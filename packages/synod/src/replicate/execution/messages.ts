@@ -1,6 +1,6 @@
 /**
  * What a member and the leader tell each other about commands. A command's outcome is in no message: it is in the log. See
- * "Forwarded commands" in docs/reference/formats.md.
+ * "Forwarded commands" in docs/contribute/formats.md.
  *
  * @module
  */
